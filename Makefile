@@ -108,7 +108,7 @@ deps-dev: ## install what only `make tidy`, `make format`, `make fuzz` and debug
 # Said instead of the compiler's first error on a machine that has only `make`.
 can-build:
 	@command -v $(firstword $(CC)) >/dev/null && pkg-config --exists $(PKGS) $(COMMAND_PKGS) 2>/dev/null && \
-	  printf '#include <uthash.h>\n#include <csv.h>\n' | $(CC) -E - >/dev/null 2>&1 || \
+	  printf '#include <uthash.h>\n#include <csv.h>\n#include <microhttpd.h>\n' | $(CC) -E - >/dev/null 2>&1 || \
 	  { echo 'make: the compiler or a library is missing. Install them with: make deps' >&2; exit 1; }
 
 $(BUILD)/%.o: %.c | can-build
@@ -381,6 +381,8 @@ install: all ## install programs, library, headers and pkg-config file (DESTDIR,
 	install -m 644 $(wildcard chaos/scenarios/*) $(DESTDIR)$(datadir)/assent/scenarios
 	sed -e 's|@prefix@|$(prefix)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; s|@version@|$(VERSION)|' \
 	  client/assent.pc.in > $(DESTDIR)$(libdir)/pkgconfig/assent.pc
+
+include gateway/gateway.mk
 
 clean: ## remove everything that was built
 	rm -rf build

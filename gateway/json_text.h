@@ -1,0 +1,13 @@
+/* JSON from bytes and to bytes. Pure. */
+#ifndef GATEWAY_JSON_TEXT_H
+#define GATEWAY_JSON_TEXT_H
+
+#include "common/bytes.h"
+#include "gateway/refusal.h"
+
+/* A request's body, as a new reference; or NULL. */
+json_t *json_text_read(struct bytes text, struct refusal *no);
+/* Appends it on one line; `flags` are Jansson's. */
+void json_text_write(const json_t *json, size_t flags, struct writer *out);
+
+#endif

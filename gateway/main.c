@@ -1,0 +1,99 @@
+/* assent-gateway: what it starts, and in which order that ends. */
+#include <sysexits.h>
+
+#include "gateway/access.h"
+#include "gateway/server.h"
+#include "system/log.h"
+#include "system/process.h"
+
+static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
+#define SIGNALS (sizeof signal_numbers / sizeof *signal_numbers)
+static uv_signal_t signals[SIGNALS];
+
+/* What works beside the handlers. */
+static void start_parts(struct gateway *g)
+{
+    (void)g;
+}
+
+/* Every request has been answered. Calls of libassent that are still under way end after this. */
+static void stop_parts(struct gateway *g)
+{
+    assent_close_uv(g->db, NULL, NULL);
+    g->db = NULL;
+}
+
+static void reload(struct gateway *g)
+{
+    char why[512];
+    if (g->options.token_file == NULL)
+        return;
+    struct access *access = access_load(g->options.token_file, why, sizeof why);
+    if (access == NULL) {
+        LOG(LOGGER_ERROR, "gateway.not_reloaded", "the tokens stay as they were",
+            LOG_TEXT("why", why));
+        return;
+    }
+    free(g->access);
+    g->access = access;
+    LOG(LOGGER_INFO, "gateway.reloaded", "the tokens were read again");
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    struct gateway *g = handle->data;
+    if (number == SIGHUP && (process_is_nohup() || !process_terminal_gone())) {
+        reload(g);
+        return;
+    }
+    LOG(LOGGER_INFO, "gateway.stopping", "stopping when all requests are answered");
+    for (size_t i = 0; i < SIGNALS; i++) /* a second signal ends the process at once */
+        uv_close((uv_handle_t *)&signals[i], NULL);
+    g->stopping = true;
+    server_stop(g->server, stop_parts);
+}
+
+static int fail(const char *why)
+{
+    fprintf(stderr, "assent-gateway: %s\n", why);
+    return EX_CONFIG;
+}
+
+static int start(struct gateway *g)
+{
+    char said[LISTENER_TEXT];
+    const char *tokens = g->options.token_file;
+    if (tokens != NULL && (g->access = access_load(tokens, said, sizeof said)) == NULL)
+        return fail(said);
+    if (assent_open_uv(&g->db, g->loop, &g->options.client) != ASSENT_OK)
+        return fail(assent_error());
+    if ((g->server = server_start(g, said)) == NULL) {
+        assent_close_uv(g->db, NULL, NULL);
+        return fail(said);
+    }
+    start_parts(g);
+    for (size_t i = 0; i < SIGNALS; i++) {
+        uv_signal_init(g->loop, &signals[i]);
+        signals[i].data = g;
+        uv_signal_start(&signals[i], on_signal, signal_numbers[i]);
+    }
+    LOG(LOGGER_INFO, "gateway.listening", "listening", LOG_TEXT("url", said));
+    return EXIT_SUCCESS;
+}
+
+int main(int argc, char **argv)
+{
+    struct gateway g = {0};
+    process_fill_standard();
+    options_parse(argc, argv, &g.options);
+    process_signals();
+    signal(SIGPIPE, SIG_IGN);
+    logger_open("gateway", LOGGER_INFO);
+    json_set_alloc_funcs(xmalloc, free);
+    g.loop = uv_default_loop();
+    int rc = start(&g);
+    uv_run(g.loop, UV_RUN_DEFAULT);
+    uv_loop_close(g.loop);
+    free(g.access);
+    return rc;
+}

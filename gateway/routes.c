@@ -1,0 +1,43 @@
+#include "gateway/routes.h"
+
+static void version_get(struct request *r)
+{
+    request_answer_json(r, 200, json_pack("{s:s}", "version", ASSENT_VERSION));
+}
+
+static const struct route routes[] = {
+    {"GET", "/v1/version", "", version_get, false},
+};
+
+static bool matches(const struct route *route, struct bytes path, struct bytes *rest)
+{
+    size_t len = strcspn(route->path, "{");
+    if (!bytes_has_prefix(path, bytes_of(route->path, len)))
+        return false;
+    *rest = bytes_of(path.data + len, path.len - len);
+    return route->path[len] == '{' || rest->len == 0;
+}
+
+const struct route *routes_find(struct request *r, const char *method, struct refusal *no)
+{
+    char allowed[64] = "";
+    for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
+        const struct route *route = &routes[i];
+        if (!matches(route, r->target.path, &r->rest))
+            continue;
+        if (strcmp(route->method, strcmp(method, "HEAD") == 0 ? "GET" : method) == 0)
+            return target_only(&r->target, route->parameters, no) ? route : NULL;
+        size_t len = strlen(allowed);
+        snprintf(allowed + len, sizeof allowed - len, "%s%s", len > 0 ? ", " : "", route->method);
+    }
+    if (allowed[0] == '\0') {
+        refuse(no, 404, "NO_ROUTE",
+               "nothing is at %.200s: this gateway speaks /v1/, as /v1/openapi.json describes it",
+               r->target.path.data);
+    } else {
+        request_set_header(r, "Allow", allowed);
+        refuse(no, 405, "METHOD", "%.200s takes %s, not %.16s", r->target.path.data, allowed,
+               method);
+    }
+    return NULL;
+}

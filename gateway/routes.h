@@ -1,0 +1,18 @@
+/* Which handler answers which request. gateway/openapi.json describes those under /v1/. */
+#ifndef GATEWAY_ROUTES_H
+#define GATEWAY_ROUTES_H
+
+#include "gateway/request.h"
+
+struct route {
+    const char *method;     /* GET answers HEAD as well */
+    const char *path;       /* "{...}" at its end stands for all the rest */
+    const char *parameters; /* separated by spaces; others are refused */
+    void (*handler)(struct request *r);
+    bool open; /* needs no token */
+};
+
+/* Sets r->rest. NULL: there is none, or it does not take these parameters. */
+const struct route *routes_find(struct request *r, const char *method, struct refusal *no);
+
+#endif
