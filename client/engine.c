@@ -473,7 +473,7 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
         id = m->watch_result.request;
         break;
     case MSG_STATUS_RESULT:
-        id = m->status_result.request;
+        id = m->status_result.request & ~FIGURES_WANTED;
         kind = CALL_NODES;
         break;
     case MSG_MAP_ORDERED:

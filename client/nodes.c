@@ -2,12 +2,35 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+
+/* assent_node is as it was released, and has no room for figures. They lie in the same allocation:
+ * behind the n nodes for each where its text begins, or 0, and then the texts. */
+const char *nodes_figures(const assent_node *nodes, size_t n, size_t i)
+{
+    size_t at = ((const size_t *)(nodes + n))[i];
+    return at == 0 ? "" : (const char *)nodes + at;
+}
+
+static void keep_figures(struct nodes *s, size_t i, struct bytes text)
+{
+    size_t at = s->used;
+    s->used += text.len + 1;
+    if (s->used > s->size) {
+        s->size = s->used + s->used / 4;
+        s->node = xrealloc(s->node, s->size);
+    }
+    ((size_t *)(s->node + s->n))[i] = at;
+    snprintf((char *)s->node + at, text.len + 1, "%.*s", (int)text.len,
+             text.len == 0 ? "" : (const char *)text.data);
+}
 
 void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request)
 {
     size_t n = (size_t)cluster->nodes;
     *s = (struct nodes){.request = request, .cluster = cluster, .n = n, .left = n};
-    s->node = xcalloc(n, sizeof *s->node);
+    s->size = s->used = n * (sizeof *s->node + sizeof(size_t));
+    s->node = xcalloc(1, s->size);
     s->settled = xcalloc(n, sizeof *s->settled);
     for (size_t i = 0; i < n; i++) {
         s->node[i].name = cluster->node[i].name;
@@ -36,11 +59,10 @@ static void settle(struct nodes *s, size_t i, const struct roster *roster, const
 
 static void take_answer(struct nodes *s, size_t i, const struct call_event *e)
 {
-    struct bytes text = blob_bytes(e->result->status_result.text);
-    size_t most = sizeof s->node[i].text - 1;
-    snprintf(s->node[i].text, sizeof s->node[i].text, "%.*s",
-             (int)(text.len < most ? text.len : most),
-             text.len == 0 ? "" : (const char *)text.data);
+    keep_figures(s, i, blob_bytes(e->result->status_result.text));
+    const char *all = nodes_figures(s->node, s->n, i), *gap = strstr(all, "\n\n");
+    size_t len = gap == NULL ? strlen(all) : (size_t)(gap + 1 - all);
+    memcpy(s->node[i].text, all, len < sizeof s->node[i].text ? len : sizeof s->node[i].text - 1);
     settle(s, i, e->roster, "");
 }
 
@@ -72,7 +94,7 @@ void nodes_step(struct nodes *s, const struct call_event *e, const struct explai
     case CALL_EVENT_UP:
         out->to = e->node;
         out->msg = msg_new(MSG_STATUS, NULL);
-        out->msg->status.request = s->request;
+        out->msg->status.request = s->request | FIGURES_WANTED;
         break;
     case CALL_EVENT_DOWN:
         settle(s, i, e->roster, explain_node(x, e->node));

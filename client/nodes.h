@@ -6,6 +6,7 @@
 #include <assent/assent.h>
 
 #include "client/explain.h"
+#include "common/figures.h"
 
 struct nodes {
     uint64_t request;
@@ -13,6 +14,7 @@ struct nodes {
     assent_node *node;             /* owned, until taken: in the order of the cluster file */
     bool *settled;
     size_t n, left;
+    size_t size, used; /* bytes at `node` */
 };
 
 void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request);
@@ -22,5 +24,9 @@ void nodes_step(struct nodes *s, const struct call_event *e, const struct explai
                 struct call_effects *out);
 /* But for the answers. */
 void nodes_free(struct nodes *s);
+
+/* All that the i-th of the n nodes from assent_nodes() has said: its text, an empty line and its
+ * figures (docs/wire-format.md, "Figures"). "": it has not answered. Lives as long as they do. */
+const char *nodes_figures(const assent_node *nodes, size_t n, size_t i);
 
 #endif

@@ -1,5 +1,6 @@
 #include "common/bytes.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "common/reserve.h"
@@ -118,6 +119,20 @@ void writer_bytes(struct writer *w, struct bytes b)
 {
     writer_u32(w, (uint32_t)b.len);
     writer_raw(w, b.data, b.len);
+}
+
+void writer_format(struct writer *w, const char *format, ...)
+{
+    va_list args, again;
+    va_start(args, format);
+    va_copy(again, args);
+    int len = vsnprintf(NULL, 0, format, args);
+    if (len > 0) {
+        writer_reserve(w, (size_t)len + 1);
+        w->len += (size_t)vsnprintf((char *)w->data + w->len, (size_t)len + 1, format, again);
+    }
+    va_end(again);
+    va_end(args);
 }
 
 void writer_free(struct writer *w)

@@ -128,6 +128,8 @@ static inline void writer_u64(struct writer *w, uint64_t v)
 
 /* u32 length, then the bytes. */
 void writer_bytes(struct writer *w, struct bytes b);
+/* Text as printf makes it, without a zero at its end. */
+__attribute__((format(printf, 2, 3))) void writer_format(struct writer *w, const char *format, ...);
 
 static inline struct bytes writer_view(const struct writer *w)
 {

@@ -10,6 +10,7 @@
 #include "daemon/daemon.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -22,7 +23,9 @@
 
 #include "daemon/crashpoint.h"
 #include "daemon/daemon_args.h"
+#include "daemon/disk_probe.h"
 #include "daemon/driver.h"
+#include "daemon/figures.h"
 #include "daemon/signals.h"
 #include "daemon/understands.h"
 #include "cluster/keys.h"
@@ -59,6 +62,8 @@ struct daemon {
     uv_async_t stored;
     uv_timer_t deadline, beat, stopping, crash;
     struct signals signals;
+    struct figures figures;
+    struct disk_probe disk;
     uint64_t stop_at_us;
     bool closing;
     uint64_t started_us;
@@ -123,10 +128,23 @@ static void on_crash(uv_timer_t *timer)
     crashpoint_die();
 }
 
+static void count_result(struct daemon *d, const struct msg *m)
+{
+    uint32_t floor_us = 0;
+    for (int i = 0; i < m->result.participants.n; i++) {
+        const struct peer *peer = transport_peer(d->transport, m->result.participants.id[i]);
+        if (peer != NULL && peer->rtt_us > floor_us)
+            floor_us = peer->rtt_us;
+    }
+    figures_result(&d->figures, m, floor_us, uv_now(&d->loop) * 1000);
+}
+
 static void send_message(void *arg, struct addr to, struct msg *m)
 {
     struct daemon *d = arg;
     crashpoint("before-send", msg_name(m->type));
+    if (m->type == MSG_RESULT && to.node == 0)
+        count_result(d, m);
     assent_status status = transport_send(d->transport, to, m);
     if (status == ASSENT_OVERLOADED || status == ASSENT_TOO_LARGE)
         LOG(LOGGER_WARN, "daemon.not_sent", assent_status_text(status),
@@ -193,6 +211,26 @@ static void say_clock(const struct daemon *d, struct writer *text)
     writer_raw(text, line, (size_t)n);
 }
 
+/* Behind an empty line, as many lines as a message has room for. */
+static void say_figures(const struct daemon *d, const struct transport_stats *net,
+                        struct writer *text)
+{
+    writer_format(text,
+                  "\nversion " ASSENT_VERSION "\nstorage_queued %u\nbytes_in %" PRIu64
+                  "\nbytes_out %" PRIu64 "\nconnections_refused %" PRIu64 "\n",
+                  storage_queued(d->storage), net->bytes_in, net->bytes_out, net->refused);
+    disk_probe_say(&d->disk, now_us(), text);
+    for (int i = 0; i < d->cluster->nodes; i++) {
+        const struct peer *peer = transport_peer(d->transport, d->cluster->node[i].id);
+        if (peer != NULL && peer->rtt_us != 0)
+            writer_format(text, "peer.%u %u %" PRId64 "\n", (unsigned)peer->node, peer->rtt_us,
+                          peer->clock_ahead_ms);
+    }
+    figures_say(&d->figures, d->role->role, now_us(), text);
+    while (text->len > STATUS_TEXT_BYTES_MAX || text->data[text->len - 1] != '\n')
+        text->len--;
+}
+
 static void answer_status(struct daemon *d, const struct peer *peer, const struct msg *ask)
 {
     struct msg *m = msg_new(MSG_STATUS_RESULT, NULL);
@@ -219,6 +257,8 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
     writer_raw(&text, line, (size_t)n);
     say_clock(d, &text);
     d->role->status(d->role->arg, now_us(), &text);
+    if ((ask->status.request & FIGURES_WANTED) != 0)
+        say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;
     m->status_result.text = blob_new(writer_view(&text));
     writer_free(&text);
@@ -233,6 +273,8 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
                       .from = {peer->node, peer->conn},
                       .client = peer->node == 0 ? &peer->name : NULL,
                       .msg = m};
+    if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
+        figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), now_us());
     if (m->type != MSG_STATUS || d->role->role == ROLE_COORDINATOR)
         driver_step(&d->driver, &e);
     if (m->type == MSG_STATUS)
@@ -279,6 +321,8 @@ static void on_beat(uv_timer_t *timer)
     d->beat_ms = now_ms;
     if (!d->closing)
         follow_cluster(d);
+    if (!d->closing && second)
+        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
     for (int i = 0; i < d->cluster->coordinators; i++) {
         const struct peer *peer = transport_peer(d->transport, d->cluster->coordinator[i]);
         bool silent = transport_is_silent(d->transport, d->cluster->coordinator[i]);
@@ -577,6 +621,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
     if (rc == 0) {
         d->storage = storage_new(d->start.store, &host);
         storage_start(d->storage);
+        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
         driver_start(&d->driver);
         dial_peers(d);
     } else {

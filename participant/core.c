@@ -558,6 +558,7 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     struct branch *b, *next;
     *out = p->stats;
     out->floor = p->past.watermark;
+    out->has_lease = lease_held(p);
     out->reads_waiting = p->reads_n;
     out->watches = p->watches_n;
     out->changes = changes_kept(p->changes);

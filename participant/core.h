@@ -60,6 +60,7 @@ struct participant_stats {
     uint64_t in_doubt_oldest_us; /* age */
     struct txid in_doubt_oldest;
     hlc_ts floor;
+    bool has_lease; /* or needs none */
 };
 
 struct participant *participant_new(const struct participant_config *config,

@@ -457,6 +457,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
                        txid_text(&s.in_doubt_oldest, txid));
         writer_raw(text, line, (size_t)len);
     }
+    writer_format(text, "has_lease %d\n", s.has_lease);
     say_copies(n->core, text);
     say_followed(n->core, now_us, text);
     say_pins(n->core, text);

@@ -1,0 +1,40 @@
+#include "daemon/disk_probe.h"
+
+#include <inttypes.h>
+
+static assent_status run(struct storage_job *job, struct log_store *store)
+{
+    struct disk_probe *p = (struct disk_probe *)job;
+    (void)store;
+    return statvfs(p->dir, &p->found) == 0 ? ASSENT_OK : ASSENT_SYSTEM;
+}
+
+static void done(struct storage_job *job)
+{
+    struct disk_probe *p = (struct disk_probe *)job;
+    p->asked_us = 0;
+    if (job->status != ASSENT_OK)
+        return;
+    p->bytes = (uint64_t)p->found.f_blocks * p->found.f_frsize;
+    p->free_bytes = (uint64_t)p->found.f_bavail * p->found.f_frsize;
+}
+
+void disk_probe_ask(struct disk_probe *p, struct storage *storage, const char *dir, uint64_t now_us)
+{
+    if (p->asked_us != 0)
+        return;
+    p->job = (struct storage_job){
+        .run = run, .done = done, .refusable = true, .lazy = true, .reads_only = true};
+    p->dir = dir;
+    p->asked_us = now_us;
+    storage_submit(storage, &p->job);
+}
+
+void disk_probe_say(const struct disk_probe *p, uint64_t now_us, struct writer *text)
+{
+    writer_format(text, "storage_stalled_ms %" PRIu64 "\n",
+                  p->asked_us == 0 ? 0 : (now_us - p->asked_us) / 1000);
+    if (p->bytes > 0)
+        writer_format(text, "disk_bytes %" PRIu64 "\ndisk_free_bytes %" PRIu64 "\n", p->bytes,
+                      p->free_bytes);
+}
