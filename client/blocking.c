@@ -16,6 +16,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "client/doubts.h"
 #include "client/list.h"
 #include "client/look.h"
 #include "cluster/keys.h"
@@ -28,6 +29,7 @@ struct waiter {
     bool done;
     uint64_t queued_us; /* in the engine's time */
     struct call *call;
+    const struct nodes_question *question; /* beside deadline_us; NULL: STATUS */
     union {
         const struct pursuit_config *pursuit;
         const struct read_config *read;
@@ -262,7 +264,12 @@ static void start_order(struct waiter *w)
 
 static void start_nodes(struct waiter *w)
 {
-    engine_start_nodes(w->db->engine, (struct nodes_call *)w->call, w->deadline_us);
+    engine_start_question(w->db->engine, (struct nodes_call *)w->call, w->question, w->deadline_us);
+}
+
+static void start_doubts(struct waiter *w)
+{
+    doubts_start(w->db->engine, (struct doubts_call *)w->call);
 }
 
 /* ---- the blocking calls ---- */
@@ -497,6 +504,39 @@ assent_status assent_nodes(assent *db, uint32_t timeout_ms, assent_node **out, s
 void assent_nodes_free(assent_node *nodes)
 {
     free(nodes);
+}
+
+/* Of a call that fails only when the handle is closed. */
+static assent_status run_to_end(assent *db, struct waiter *w, struct call *call)
+{
+    assent_status status = blocking_enter(db);
+    if (status != ASSENT_OK)
+        return status;
+    if (!blocking_run(db, w, call) || call->status != ASSENT_OK)
+        status = error_set(ASSENT_CLOSED, "the handle was closed");
+    blocking_leave(db);
+    return status;
+}
+
+assent_status handle_ask(assent *db, const struct nodes_question *question, uint32_t timeout_ms,
+                         struct nodes *out)
+{
+    struct nodes_call c = {0};
+    struct waiter w = {.start = start_nodes,
+                       .question = question,
+                       .deadline_us = handle_deadline_us(db, timeout_ms)};
+    assent_status status = run_to_end(db, &w, &c.call);
+    *out = c.nodes;
+    return status;
+}
+
+assent_status handle_doubts(assent *db, const struct doubts_query *query, struct doubts *out)
+{
+    struct doubts_call c = {.query = *query};
+    struct waiter w = {.start = start_doubts};
+    assent_status status = run_to_end(db, &w, &c.call);
+    *out = c.doubts;
+    return status;
 }
 
 static assent_status run_order(assent *db, struct order_config config, uint32_t timeout_ms,

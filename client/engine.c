@@ -476,6 +476,10 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
         id = m->status_result.request & ~FIGURES_WANTED;
         kind = CALL_NODES;
         break;
+    case MSG_DOUBTS:
+        id = m->doubts.request;
+        kind = CALL_NODES;
+        break;
     case MSG_MAP_ORDERED:
         id = m->map_ordered.request;
         kind = CALL_ORDER;
@@ -635,8 +639,16 @@ void engine_start_order(struct engine *e, struct order_call *c, const struct ord
 
 void engine_start_nodes(struct engine *e, struct nodes_call *c, uint64_t deadline_us)
 {
+    engine_start_question(e, c, NULL, deadline_us);
+}
+
+void engine_start_question(struct engine *e, struct nodes_call *c,
+                           const struct nodes_question *question, uint64_t deadline_us)
+{
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
+    if (question != NULL)
+        nodes_ask(&c->nodes, question);
     call_start(e, &c->call, CALL_NODES);
     timer_set(&e->timers, &c->call.timer, deadline_us);
     call_begin(e, &c->call);
@@ -650,6 +662,11 @@ void engine_start_nothing(struct engine *e, struct call *call)
 }
 
 /* ---- ending ---- */
+
+bool engine_is_closing(const struct engine *e)
+{
+    return e->closing;
+}
 
 void engine_free(struct engine *e)
 {

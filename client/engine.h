@@ -88,6 +88,7 @@ struct engine *engine_new(uv_loop_t *loop, const struct engine_config *config);
 /* Ends all calls, then everything else; closed() comes last. What may be called on any thread works
  * until the engine is freed. */
 void engine_close(struct engine *e, void (*closed)(void *arg), void *arg);
+bool engine_is_closing(const struct engine *e);
 /* After closed(), or in it. NULL is fine. */
 void engine_free(struct engine *e);
 
@@ -107,6 +108,9 @@ void engine_hear(struct engine *e, hlc_ts ts);
 void engine_start_read(struct engine *e, struct read_call *c, const struct read_config *config);
 void engine_start_order(struct engine *e, struct order_call *c, const struct order_config *config);
 void engine_start_nodes(struct engine *e, struct nodes_call *c, uint64_t deadline_us);
+/* The same with another question; NULL: STATUS. */
+void engine_start_question(struct engine *e, struct nodes_call *c,
+                           const struct nodes_question *question, uint64_t deadline_us);
 /* A call that is done already, with ASSENT_OK: it ends on a later loop turn, as all do. */
 void engine_start_nothing(struct engine *e, struct call *call);
 

@@ -39,10 +39,34 @@ void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request
     }
 }
 
+void nodes_ask(struct nodes *s, const struct nodes_question *question)
+{
+    s->question = *question;
+    blob_ref(question->body);
+    s->answer = xcalloc(s->n, sizeof *s->answer);
+    for (size_t i = 0; i < s->n; i++) {
+        s->answer[i].status = ASSENT_UNREACHABLE;
+        s->settled[i] = question->only != 0 && question->only != s->cluster->node[i].id;
+        s->left -= s->settled[i];
+    }
+}
+
+void nodes_free_answers(struct nodes *s)
+{
+    for (size_t i = 0; s->answer != NULL && i < s->n; i++)
+        blob_unref(s->answer[i].body);
+    free(s->answer);
+    assent_nodes_free(s->node);
+    s->answer = NULL;
+    s->node = NULL;
+}
+
 void nodes_free(struct nodes *s)
 {
     free(s->settled);
     s->settled = NULL;
+    blob_unref(s->question.body);
+    s->question.body = NULL;
 }
 
 static void settle(struct nodes *s, size_t i, const struct roster *roster, const char *why)
@@ -64,6 +88,26 @@ static void take_answer(struct nodes *s, size_t i, const struct call_event *e)
     size_t len = gap == NULL ? strlen(all) : (size_t)(gap + 1 - all);
     memcpy(s->node[i].text, all, len < sizeof s->node[i].text ? len : sizeof s->node[i].text - 1);
     settle(s, i, e->roster, "");
+}
+
+static void take_doubts(struct nodes *s, size_t i, const struct call_event *e)
+{
+    const struct msg_doubts *m = &e->result->doubts;
+    s->answer[i] = (struct node_answer){m->status, blob_ref(m->body)};
+    settle(s, i, e->roster, m->status == ASSENT_OK ? "" : assent_status_text(m->status));
+    if (m->status != ASSENT_OK && m->detail != NULL)
+        snprintf(s->node[i].why, sizeof s->node[i].why, "%.*s", (int)m->detail->len,
+                 (const char *)m->detail->data);
+}
+
+static struct msg *question_of(const struct nodes *s)
+{
+    struct msg *m = msg_new(s->answer == NULL ? MSG_STATUS : s->question.type, NULL);
+    if (s->answer == NULL)
+        m->status.request = s->request | FIGURES_WANTED;
+    else
+        m->doubt_ask = (struct msg_doubt_ask){s->request, blob_ref(s->question.body)};
+    return m;
 }
 
 static void give_up(struct nodes *s, const struct call_event *e, const struct explain *x)
@@ -93,17 +137,22 @@ void nodes_step(struct nodes *s, const struct call_event *e, const struct explai
     switch (e->kind) {
     case CALL_EVENT_UP:
         out->to = e->node;
-        out->msg = msg_new(MSG_STATUS, NULL);
-        out->msg->status.request = s->request | FIGURES_WANTED;
+        out->msg = question_of(s);
         break;
     case CALL_EVENT_DOWN:
         settle(s, i, e->roster, explain_node(x, e->node));
         break;
     case CALL_EVENT_UNSENT:
-        settle(s, i, e->roster, assent_status_text(e->status));
+        settle(s, i, e->roster,
+               s->answer != NULL && e->status == ASSENT_UNREACHABLE
+                   ? "its version of Assent cannot be asked this: upgrade it"
+                   : assent_status_text(e->status));
         break;
     case CALL_EVENT_RESULT:
-        take_answer(s, i, e);
+        if (e->result->type == MSG_STATUS_RESULT)
+            take_answer(s, i, e);
+        else if (s->answer != NULL)
+            take_doubts(s, i, e);
         break;
     case CALL_EVENT_BEGIN:
     case CALL_EVENT_TICK:

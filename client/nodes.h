@@ -8,6 +8,18 @@
 #include "client/explain.h"
 #include "common/figures.h"
 
+/* Another question than STATUS: one that DOUBTS answers. */
+struct nodes_question {
+    enum msg_type type;
+    struct blob *body;
+    node_id only; /* 0: to all */
+};
+
+struct node_answer {
+    assent_status status; /* ASSENT_UNREACHABLE: there is none. Unless OK, the node has a `why` */
+    struct blob *body;
+};
+
 struct nodes {
     uint64_t request;
     const struct cluster *cluster; /* as it was when the question began */
@@ -15,6 +27,8 @@ struct nodes {
     bool *settled;
     size_t n, left;
     size_t size, used; /* bytes at `node` */
+    struct nodes_question question;
+    struct node_answer *answer; /* to that; owned like `node`. NULL: STATUS is asked */
 };
 
 void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request);
@@ -28,5 +42,8 @@ void nodes_free(struct nodes *s);
 /* All that the i-th of the n nodes from assent_nodes() has said: its text, an empty line and its
  * figures (docs/wire-format.md, "Figures"). "": it has not answered. Lives as long as they do. */
 const char *nodes_figures(const assent_node *nodes, size_t n, size_t i);
+/* After nodes_init(). Shares the body. */
+void nodes_ask(struct nodes *s, const struct nodes_question *question);
+void nodes_free_answers(struct nodes *s);
 
 #endif

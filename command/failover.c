@@ -51,13 +51,6 @@ static uint32_t timeout_of(const struct command_call *call)
 
 /* ---- who, and what ---- */
 
-static struct blob *blob_of(struct writer *w)
-{
-    struct blob *blob = blob_new(writer_view(w));
-    writer_free(w);
-    return blob;
-}
-
 /* The participants of the datacenter; 0, or an exit status. */
 static int choose_nodes(const struct command_call *call)
 {
@@ -69,7 +62,7 @@ static int choose_nodes(const struct command_call *call)
             strcmp(c->datacenter[c->node[i].datacenter], call->word[0]) == 0)
             writer_u16(&w, c->node[i].id);
     bool any = w.len > 0;
-    own->to = blob_of(&w);
+    own->to = writer_blob(&w);
     return any ? 0
                : command_fail(EX_USAGE, "failover: no participant is in a datacenter \"%s\"",
                               call->word[0]);
@@ -91,7 +84,7 @@ static int choose_prefixes(const struct command_call *call)
         else
             writer_u16(&w, (uint16_t)(p - c->placement));
     }
-    own->prefixes = w.len == 0 ? NULL : blob_of(&w);
+    own->prefixes = w.len == 0 ? NULL : writer_blob(&w);
     return rc;
 }
 
@@ -265,7 +258,7 @@ static struct blob *agreed(const struct failover_plan *plan)
     for (uint32_t i = 0; i < plan->n; i++)
         if (plan->prefix[i].kind == FAILOVER_TAKES_OVER)
             writer_u16(&w, plan->prefix[i].placement);
-    return blob_of(&w);
+    return writer_blob(&w);
 }
 
 static int take_over(const struct command_call *call)

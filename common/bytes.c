@@ -135,6 +135,13 @@ void writer_format(struct writer *w, const char *format, ...)
     va_end(args);
 }
 
+struct blob *writer_blob(struct writer *w)
+{
+    struct blob *blob = blob_new(writer_view(w));
+    writer_free(w);
+    return blob;
+}
+
 void writer_free(struct writer *w)
 {
     free(w->data);

@@ -138,6 +138,8 @@ static inline struct bytes writer_view(const struct writer *w)
 
 /* Frees the buffer and empties the writer. */
 void writer_free(struct writer *w);
+/* The same, and gives what was written: the caller's reference. */
+struct blob *writer_blob(struct writer *w);
 
 /* Reads what a writer wrote. After the first read past the end or over a bound `bad` stays set and
  * every read gives zero; check it once, at the end. */

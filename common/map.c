@@ -70,40 +70,6 @@ static void node_set_read(struct reader *r, struct node_set *s)
 
 /* ---- parts ---- */
 
-static void outcome_write(struct writer *w, const struct outcome *o)
-{
-    writer_u8(w, (uint8_t)o->kind);
-    writer_u64(w, o->commit_ts);
-    writer_u16(w, (uint16_t)o->reason);
-}
-
-static void outcome_read(struct reader *r, struct outcome *o)
-{
-    uint8_t kind = reader_u8(r);
-    o->commit_ts = reader_u64(r);
-    o->reason = (assent_status)reader_u16(r);
-    if (kind > OUTCOME_ABORTED)
-        r->bad = true;
-    o->kind = r->bad ? OUTCOME_NONE : (enum outcome_kind)kind;
-}
-
-static bool flag_read(struct reader *r)
-{
-    uint8_t flag = reader_u8(r);
-    if (flag > 1)
-        r->bad = true;
-    return flag == 1;
-}
-
-static void some_participants_read(struct reader *r, struct participants *p)
-{
-    participants_read(r, p);
-    if (p->n > 0 && !participants_valid(p)) {
-        r->bad = true;
-        p->n = 0;
-    }
-}
-
 static uint32_t count_read(struct reader *r, uint32_t max, size_t least_bytes)
 {
     uint32_t n = reader_u32(r);

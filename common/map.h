@@ -140,6 +140,20 @@ struct map {
     struct map_listed *list; /* ascending by txid */
 };
 
+/* A rescue goes on at the next multiple of this: above whatever the lost coordinators have decided
+ * unseen, and every later number says that there was one (docs/protocol.md, "Rescue"). */
+#define MAP_ERA 1000000u
+
+static inline uint32_t map_era(uint32_t number)
+{
+    return number / MAP_ERA;
+}
+
+static inline bool map_is_rescue(const struct map *m)
+{
+    return m->number % MAP_ERA == 0 && m->set.at == m->number;
+}
+
 /* An empty map for so many placements. */
 struct map *map_new(int placements);
 struct map *map_copy(const struct map *m);

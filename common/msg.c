@@ -49,6 +49,10 @@ static size_t msg_size(enum msg_type type)
         PART(MERGED, merged);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
+        PART(DOUBT_ASK, doubt_ask);
+        PART(FORCE, doubt_ask);
+        PART(RESCUE, doubt_ask);
+        PART(DOUBTS, doubts);
         PART(MAP_ORDER, map_order);
         PART(MAP_ORDERED, map_ordered);
 #undef PART
@@ -151,6 +155,15 @@ static void msg_free(struct msg *m)
     case MSG_MAP_ORDER:
         blob_unref(m->map_order.text);
         break;
+    case MSG_DOUBT_ASK:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+        blob_unref(m->doubt_ask.body);
+        break;
+    case MSG_DOUBTS:
+        blob_unref(m->doubts.detail);
+        blob_unref(m->doubts.body);
+        break;
     case MSG_FAILOVER:
         blob_unref(m->failover.to);
         blob_unref(m->failover.prefixes);
@@ -217,6 +230,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_FEED;
     if (type == MSG_MERGE_ASK || type == MSG_MERGED)
         return UNDERSTANDS_MERGE;
+    if (type >= MSG_DOUBT_ASK && type <= MSG_RESCUE)
+        return UNDERSTANDS_DOUBTS;
     if (type == MSG_FEED_OLD)
         return UNDERSTANDS_FEED_OLD;
     if (type == MSG_FOLLOWED || type == MSG_FAILOVER)
@@ -255,6 +270,10 @@ bool msg_has_head(enum msg_type type)
     case MSG_MERGED:
     case MSG_FEED_OLD:
     case MSG_FOLLOWED:
+    case MSG_DOUBT_ASK:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+    case MSG_DOUBTS:
     case MSG_FAILOVER:
         return false;
     default:

@@ -57,7 +57,11 @@
     X(MERGE_ASK,   40, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(MERGED,      41, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(FEED_OLD,    42, ROLE_CLIENT,                    ROLE_PARTICIPANT)                           \
-    X(FAILOVER,    43, ROLE_CLIENT,                    ROLE_COORDINATOR)
+    X(FAILOVER,    43, ROLE_CLIENT,                    ROLE_COORDINATOR)                           \
+    X(DOUBT_ASK,   44, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
+    X(DOUBTS,      45, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_CLIENT)                           \
+    X(FORCE,       46, ROLE_CLIENT,                    ROLE_PARTICIPANT)                           \
+    X(RESCUE,      47, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -381,6 +385,20 @@ struct msg_merged {
     struct blob *ops; /* MERGE operations, or NULL */
 };
 
+/* operator -> node. DOUBT_ASK and FORCE: as common/doubt.h says; RESCUE: a map. */
+struct msg_doubt_ask {
+    uint64_t request;
+    struct blob *body;
+};
+
+/* The answer to all three. */
+struct msg_doubts {
+    uint64_t request;
+    assent_status status;
+    struct blob *detail; /* a sentence about a refusal, or NULL */
+    struct blob *body;   /* to DOUBT_ASK; else NULL */
+};
+
 struct msg_ping {
     uint64_t token;   /* returned by PONG */
     uint64_t wall_ms; /* the sender's wall clock */
@@ -426,6 +444,8 @@ struct msg {
         struct msg_merge_ask merge_ask;
         struct msg_merged merged;
         struct msg_failover failover;
+        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE too */
+        struct msg_doubts doubts;
         struct msg_ping ping; /* PONG too */
     };
 };

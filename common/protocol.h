@@ -23,9 +23,10 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_FOLLOWERS (1u << 2) /* maps with replicas that follow */
 #define UNDERSTANDS_MERGE     (1u << 3) /* prefixes with several masters */
 #define UNDERSTANDS_FEED_OLD  (1u << 4)
+#define UNDERSTANDS_DOUBTS    (1u << 5) /* what is in doubt, forced outcomes, rescues */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS | UNDERSTANDS_MERGE |             \
-     UNDERSTANDS_FEED_OLD)
+     UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

@@ -96,6 +96,40 @@ void accepted_read(struct reader *r, struct accepted *a)
         a->vote.kind = (enum vote_kind)kind;
 }
 
+void outcome_write(struct writer *w, const struct outcome *o)
+{
+    writer_u8(w, (uint8_t)o->kind);
+    writer_u64(w, o->commit_ts);
+    writer_u16(w, (uint16_t)o->reason);
+}
+
+void outcome_read(struct reader *r, struct outcome *o)
+{
+    uint8_t kind = reader_u8(r);
+    o->commit_ts = reader_u64(r);
+    o->reason = (assent_status)reader_u16(r);
+    if (kind > OUTCOME_ABORTED)
+        r->bad = true;
+    o->kind = r->bad ? OUTCOME_NONE : (enum outcome_kind)kind;
+}
+
+bool flag_read(struct reader *r)
+{
+    uint8_t flag = reader_u8(r);
+    if (flag > 1)
+        r->bad = true;
+    return flag == 1;
+}
+
+void some_participants_read(struct reader *r, struct participants *p)
+{
+    participants_read(r, p);
+    if (p->n > 0 && !participants_valid(p)) {
+        r->bad = true;
+        p->n = 0;
+    }
+}
+
 struct txid record_id(uint32_t number)
 {
     struct txid id = {{0}};

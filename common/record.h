@@ -26,7 +26,8 @@
     X(ABORTED, 22)   /* drops a prepared record, or remembers an abort without one */              \
     X(APPLIED, 23)   /* one participant, one phase: operations applied; ts = commit_ts */          \
     X(FILLED, 24)    /* a piece of a prefix, copied from another participant, as of ts */          \
-    X(REACHED, 25)   /* how far all prefixes are that this participant follows */
+    X(REACHED, 25)   /* how far all prefixes are that this participant follows */                  \
+    X(FORCED, 28)    /* an outcome that was forced, or is contradicted; kept for good */
 
 enum record_kind {
 #define RECORD_ENUM(name, number) RECORD_##name = (number),
@@ -46,6 +47,11 @@ void ballot_write(struct writer *w, struct ballot b);
 struct ballot ballot_read(struct reader *r);
 void accepted_write(struct writer *w, const struct accepted *a);
 void accepted_read(struct reader *r, struct accepted *a);
+void outcome_write(struct writer *w, const struct outcome *o);
+void outcome_read(struct reader *r, struct outcome *o);
+bool flag_read(struct reader *r);
+/* None, or valid ones. */
+void some_participants_read(struct reader *r, struct participants *p);
 
 /* Records that are about a number, not a transaction: it stands in the txid, so that each has a row
  * of its own. */

@@ -189,6 +189,7 @@ void coordinator_free(struct coordinator *c)
         txn_remove(c, t);
     stash_free(&c->past.stash);
     maps_free(c);
+    inquests_free(&c->inquests);
     free(c);
 }
 
@@ -372,6 +373,7 @@ static void on_loaded(struct coordinator *c, const struct event *e)
         coordinator_restore(c, e->loaded.record);
     stash_replay(&c->past.stash, &txid, e, again, c);
     maps_loaded(c, &txid);
+    operator_loaded(c, &txid);
 }
 
 /* A message that is about a transaction, with the transaction found or made. */
@@ -497,6 +499,14 @@ void txn_drop_if_empty(struct coordinator *c, struct txn *t)
 static void on_message(struct coordinator *c, const struct event *e, bool looked_up)
 {
     const struct msg *m = e->msg;
+    if (m->type == MSG_DOUBT_ASK) {
+        operator_ask(c, e);
+        return;
+    }
+    if (m->type == MSG_RESCUE) {
+        operator_rescue(c, e);
+        return;
+    }
     if (!c->member && !members_listen(c, e))
         return;
     if (maps_is_message(m->type)) {

@@ -158,7 +158,7 @@ static void send_map(struct coordinator *c, struct addr to, const struct map *ma
     const struct kept_map *oldest = TAILQ_FIRST(&c->maps.kept);
     struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
     m->map.body = map_encode(map, list);
-    m->map.oldest = oldest != NULL && oldest->map == map;
+    m->map.oldest = (oldest != NULL && oldest->map == map) || map_is_rescue(map);
     effect_send(c->effects, to, m);
 }
 

@@ -9,6 +9,7 @@
  *   forget.c    FORGET: the coordinators tell each other what is finished
  *   overdue.c   records that nobody has finished
  *   members.c   who the coordinators are
+ *   operator.c  what is told to an operator; a rescue
  *
  * States (one function moves: txn_move):
  *
@@ -28,6 +29,7 @@
 
 #include <uthash.h>
 
+#include "common/inquest.h"
 #include "common/mutant.h"
 #include "common/past.h"
 #include "common/prng.h"
@@ -159,6 +161,7 @@ struct coordinator {
     bool is_participant[NODES_MAX + 1];
     struct clocks clocks;
     struct maps maps;
+    struct inquests inquests;
     struct forget_entry forget[FORGET_MAX];
     uint16_t forget_n;
     uint32_t leading;
@@ -317,5 +320,11 @@ void overdue_look(struct coordinator *c);
 /* Once a second: records below W. */
 void overdue_ask_participants(struct coordinator *c);
 void overdue_settled(struct coordinator *c, const struct msg *m, node_id from);
+
+/* operator.c */
+void operator_ask(struct coordinator *c, const struct event *e);
+/* What the disk had of it is in memory. */
+void operator_loaded(struct coordinator *c, const struct txid *txid);
+void operator_rescue(struct coordinator *c, const struct event *e);
 
 #endif

@@ -3,6 +3,8 @@
  *   core.c     the table, dispatch, timers, memory, clock and floor
  *   prepare.c  PREPARE to VOTE; repeating the vote and asking while in doubt
  *   decide.c   DECIDE to DECIDED; questions for the outcome of a one-participant transaction
+ *   doubt.c    what is told to an operator
+ *   force.c    outcomes that an operator forces, and what contradicts them
  *   read.c     reads outside transactions
  *   watch.c    reads that wait for a change
  *   pins.c     snapshots that are kept for who goes on reading them
@@ -23,6 +25,7 @@
 
 #include <uthash.h>
 
+#include "common/inquest.h"
 #include "common/mutant.h"
 #include "common/past.h"
 #include "common/prng.h"
@@ -53,6 +56,7 @@ struct branch {
     int state;
     struct tx_head head;
     struct participants participants;
+    struct client_name client; /* from when it is locked */
     struct claim *claim;
     uint32_t map;        /* by which it was judged */
     struct msg *prepare; /* while LOCKING and PREPARING */
@@ -86,6 +90,7 @@ struct read {
     TAILQ_ENTRY(read) link;
     uint64_t token;
     struct addr from;
+    struct client_name client;
     uint64_t request;
     struct blob *ops;
     struct claim *claim;
@@ -246,6 +251,9 @@ struct participant {
     struct branch *branches;
     struct txid_hash_key branches_key;
     struct past past;
+    struct inquests inquests;
+    struct force *forces;       /* by txid */
+    TAILQ_HEAD(, force) untold; /* of these, what no coordinator has decided yet */
     TAILQ_HEAD(, read) reads;
     uint32_t reads_n;
     uint64_t read_token;
@@ -376,6 +384,29 @@ void feed_ceiling_durable(struct participant *p, struct watch *w);
 void feed_timer(struct participant *p, struct watch *w);
 void feed_read_done(struct participant *p, struct watch *w, const struct event_read_done *d);
 
+/* doubt.c */
+void doubt_message(struct participant *p, const struct event *e);
+void doubt_loaded(struct participant *p, const struct event_loaded *loaded);
+bool doubt_hears_majority(const struct participant *p);
+bool doubt_from_admin(const struct participant *p, const struct event *e);
+
+/* force.c */
+void force_message(struct participant *p, const struct event *e);
+void force_rescue_message(struct participant *p, const struct event *e);
+/* Sees a coordinator's message about a transaction first. True: it is dealt with. */
+bool force_takes(struct participant *p, const struct event *e, struct branch *b);
+/* NULL: it was neither forced nor contradicted. */
+const struct forced *force_find(const struct participant *p, const struct txid *txid);
+/* Whether it was forced, and the coordinators' outcome is not durable here yet. */
+bool force_is_untold(const struct participant *p, const struct txid *txid);
+void force_list(const struct participant *p, enum doubt_topic topic, struct writer *txids);
+void force_stored(struct participant *p, const struct txid *txid);
+/* Once a second. */
+void force_second(struct participant *p);
+bool force_restore(struct participant *p, const struct record *record);
+void force_start(struct participant *p);
+void force_free(struct participant *p);
+
 /* pins.c */
 /* Keeps a snapshot for so long from now on. False: there are too many. */
 bool pin_snapshot(struct participant *p, const struct client_name *client, hlc_ts ts, uint32_t ms);
@@ -397,6 +428,8 @@ uint64_t lease_gap_us(const struct participant *p);
 void lease_want(struct participant *p, hlc_ts ts);
 void lease_ask(struct participant *p);
 void lease_message(struct participant *p, const struct event *e);
+/* Takes over a later map, and works by it. */
+void lease_adopt(struct participant *p, struct map *m);
 void lease_map_message(struct participant *p, const struct event *e);
 bool lease_restore_map(struct participant *p, const struct record *record);
 

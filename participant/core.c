@@ -175,6 +175,8 @@ void branch_locked(struct participant *p, struct branch *b)
     const struct branch *first = TAILQ_FIRST(&p->unsettled);
     b->fresh_us = first == NULL ? b->locked_us : first->locked_us;
     b->unsettled = true;
+    if (b->prepare != NULL)
+        b->client = b->prepare->prepare.client;
     TAILQ_INSERT_TAIL(&p->unsettled, b, unsettled_link);
 }
 
@@ -204,6 +206,7 @@ struct participant *participant_new(const struct participant_config *config,
     timers_init(&p->timers);
     TAILQ_INIT(&p->finished);
     TAILQ_INIT(&p->unsettled);
+    TAILQ_INIT(&p->untold);
     TAILQ_INIT(&p->reads);
     TAILQ_INIT(&p->watches);
     p->changes = changes_new(config->changes_max == 0 ? CHANGES_MAX : config->changes_max,
@@ -235,6 +238,8 @@ void participant_free(struct participant *p)
     HASH_ITER (hh, p->branches, b, next)
         branch_remove(p, b);
     stash_free(&p->past.stash);
+    inquests_free(&p->inquests);
+    force_free(p);
     fill_free(p);
     merge_free(p);
     map_free(p->map);
@@ -254,6 +259,8 @@ bool participant_restore(struct participant *p, const struct record *prepared)
         return p->leased = true;
     if (prepared->kind == RECORD_MAP_CHOSEN)
         return lease_restore_map(p, prepared);
+    if (prepared->kind == RECORD_FORCED)
+        return force_restore(p, prepared);
     if (prepared->kind == RECORD_REACHED)
         return reached_restore(p, prepared);
     if (prepared->kind == RECORD_FILLED)
@@ -266,6 +273,7 @@ bool participant_restore(struct participant *p, const struct record *prepared)
     struct branch *b = branch_add(p, &r.head);
     struct blob *ops = blob_new(r.ops);
     b->participants = r.participants;
+    b->client = r.client;
     b->prepare_ts = prepared->ts;
     b->results = r.results.len > 0 ? blob_new(r.results) : NULL;
     b->claim = p->resource->restore(p->resource->arg, &r.head.txid, r.priority_ms, ops, b);
@@ -314,6 +322,7 @@ void participant_start(struct participant *p, uint64_t now_us, uint64_t wall_ms,
     }
     past_advance(&p->past, &p->clocks, p->config.retention_ms, pins_first(p), p->effects);
     timer_set(&p->timers, &p->second, now_us + SECOND_US);
+    force_start(p);
     lease_start(p);
     fill_map_came(p);
     merge_map_came(p);
@@ -351,6 +360,8 @@ static void evict(struct participant *p, int most)
 
 static void branch_message(struct participant *p, const struct event *e, struct branch *b)
 {
+    if (force_takes(p, e, b))
+        return;
     switch (e->msg->type) {
     case MSG_PREPARE:
         prepare_message(p, e, b);
@@ -380,14 +391,11 @@ static void on_loaded(struct participant *p, const struct event *e)
     if (r != NULL && head != NULL) { /* with messages kept for it, it is not in memory */
         struct branch *b = branch_add(p, head);
         b->outcome_durable = true;
-        if (r->kind == RECORD_COMMITTED)
-            b->outcome = (struct outcome){OUTCOME_COMMITTED, r->ts, ASSENT_OK};
-        else
-            b->outcome =
-                (struct outcome){OUTCOME_ABORTED, 0, aborted_record_decode(blob_bytes(r->body))};
+        b->outcome = outcome_of_record(r);
         branch_move(p, b, r->kind == RECORD_COMMITTED ? BRANCH_COMMITTED : BRANCH_ABORTED);
     }
     stash_replay(&p->past.stash, &txid, e, again, p);
+    doubt_loaded(p, &e->loaded);
 }
 
 static void on_message(struct participant *p, const struct event *e)
@@ -409,6 +417,12 @@ static void on_message(struct participant *p, const struct event *e)
     } else if (e->msg->type == MSG_WATCH || e->msg->type == MSG_FEED ||
                e->msg->type == MSG_FEED_OLD) {
         watch_message(p, e);
+    } else if (e->msg->type == MSG_DOUBT_ASK) {
+        doubt_message(p, e);
+    } else if (e->msg->type == MSG_FORCE) {
+        force_message(p, e);
+    } else if (e->msg->type == MSG_RESCUE) {
+        force_rescue_message(p, e);
     } else if (e->msg->type == MSG_SETTLE_ASK) {
         settle_ask(p, e);
     } else {
@@ -439,6 +453,10 @@ static void on_stored(struct participant *p, const struct event_stored *s)
     if (s->kind == RECORD_LEASED) {
         p->leased = true;
         lease_ask(p);
+        return;
+    }
+    if (s->kind == RECORD_FORCED) {
+        force_stored(p, &s->txid);
         return;
     }
     if (s->kind == RECORD_FILLED) {
@@ -481,6 +499,7 @@ static void on_timer(struct participant *p, struct timer *timer)
     case TIMER_SECOND:
         past_advance(&p->past, &p->clocks, p->config.retention_ms, pins_first(p), p->effects);
         evict(p, EVICT_MAX);
+        force_second(p);
         timer_set(&p->timers, &p->second, p->now_us + SECOND_US);
         break;
     case TIMER_BRANCH:

@@ -25,6 +25,8 @@ struct participant_files {
      * it. */
     bool (*describe)(void *arg, const struct map *map, struct participant_terms *terms, int *from,
                      char *why, size_t why_size);
+    /* Whether the client may see all keys, and force outcomes. NULL: nobody may. */
+    bool (*admin)(void *arg, const struct client_name *client);
 };
 
 struct participant_config {
@@ -53,7 +55,8 @@ struct pin {
 
 struct participant_stats {
     uint32_t locking, preparing, in_doubt, deciding, in_memory, reads_waiting, watches;
-    uint32_t changes; /* kept for watches */
+    uint32_t forced, mixed; /* ever */
+    uint32_t changes;       /* kept for watches */
     uint64_t prepared, refused, committed, aborted, one_phase, inquiries, reads;
     uint64_t copied_bytes;       /* from other replicas */
     uint32_t copies_refused;     /* pieces of these that could not be read */

@@ -233,6 +233,7 @@ void settle_ask(struct participant *p, const struct event *e)
     for (uint16_t i = 0; i < ask->n; i++) {
         const struct branch *b = branch_find(p, &ask->txid[i]);
         bool open = b != NULL && b->state != BRANCH_COMMITTED && b->state != BRANCH_ABORTED;
+        open |= force_is_untold(p, &ask->txid[i]);
         if (MUTANT(SETTLED_WHILE_PREPARED))
             open = false;
         if (!open && below_floor(p, &ask->txid[i]))

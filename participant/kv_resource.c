@@ -436,6 +436,17 @@ static void kv_written(void *arg, const struct claim *claim,
             each(each_arg, claim->request.want[i].key);
 }
 
+static void kv_locked(void *arg, const struct claim *claim,
+                      void (*each)(void *each_arg, struct bytes key, bool range, bool writes),
+                      void *each_arg)
+{
+    (void)arg;
+    for (uint32_t i = 0; i < claim->request.n; i++) {
+        const struct lock_want *want = &claim->request.want[i];
+        each(each_arg, want->key, want->range, want->mode != LOCK_SHARED);
+    }
+}
+
 static bool kv_covers(void *arg, const struct claim *read, struct bytes key)
 {
     (void)arg;
@@ -586,6 +597,7 @@ struct resource kv_resource_ops(struct kv_resource *r)
                              .claim_read = kv_claim_read,
                              .writers = kv_claim_writers,
                              .written = kv_written,
+                             .locked = kv_locked,
                              .covers = kv_covers,
                              .shared = kv_shared,
                              .placed = kv_placed,

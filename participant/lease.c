@@ -190,7 +190,7 @@ static bool work_by(struct participant *p, struct map *m, char *why, size_t why_
     return good;
 }
 
-static void adopt(struct participant *p, struct map *m)
+void lease_adopt(struct participant *p, struct map *m)
 {
     char why[DETAIL_BYTES_MAX];
     if (!work_by(p, m, why, sizeof why)) {
@@ -222,7 +222,7 @@ void lease_map_message(struct participant *p, const struct event *e)
 {
     struct map *m = map_decode(blob_bytes(e->msg->map.body));
     if (m != NULL && m->number > p->map->number && fits(p->map, m))
-        adopt(p, m);
+        lease_adopt(p, m);
     else
         map_free(m);
 }

@@ -54,6 +54,13 @@ static bool granted(void *arg, const char *client, struct bytes key, bool write)
     return cluster_granted(n->cluster, client, key, write ? GRANT_WRITE : GRANT_READ);
 }
 
+static bool admin(void *arg, const struct client_name *name)
+{
+    const struct participant_node *n = arg;
+    const struct cluster_client *client = cluster_client_named(n->cluster, name->text);
+    return client != NULL && client->admin;
+}
+
 static bool granted_range(void *arg, const char *client, struct bytes key, struct bytes end)
 {
     const struct participant_node *n = arg;
@@ -236,7 +243,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;
     config.map = first;
-    n->ask = (struct participant_files){n, describe};
+    n->ask = (struct participant_files){n, describe, admin};
     config.files = &n->ask;
     struct participant *core = participant_new(&config, &resource);
     map_free(first);
@@ -452,6 +459,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
         (unsigned long long)s.reads, (unsigned long long)hlc_to_ms(s.floor),
         (unsigned long long)s.copied_bytes, s.copies_refused);
     writer_raw(text, line, (size_t)len);
+    writer_format(text, "forced %u\nmixed %u\n", s.forced, s.mixed);
     if (s.in_doubt_oldest_us > 0) {
         len = snprintf(line, sizeof line, "in_doubt_oldest %s\n",
                        txid_text(&s.in_doubt_oldest, txid));

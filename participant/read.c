@@ -327,6 +327,7 @@ static struct read *read_new(struct participant *p, const struct event *e)
     r->owner = OWNER_READ;
     r->token = ++p->read_token;
     r->from = e->from;
+    r->client = *e->client;
     r->request = m->request;
     r->point = (struct read_point){.level = m->level, .at = READ_NEWEST};
     r->ops = blob_ref(m->ops);

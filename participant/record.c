@@ -43,6 +43,13 @@ assent_status aborted_record_decode(struct bytes body)
     return (assent_status)reader_u16(&r);
 }
 
+struct outcome outcome_of_record(const struct record *r)
+{
+    if (r->kind == RECORD_COMMITTED)
+        return (struct outcome){OUTCOME_COMMITTED, r->ts, ASSENT_OK};
+    return (struct outcome){OUTCOME_ABORTED, 0, aborted_record_decode(blob_bytes(r->body))};
+}
+
 enum { FILLED_LAST = 1, FILLED_APART = 2, FILLED_FOLLOWS = 4 };
 
 struct blob *filled_record_encode(const struct filled_record *f)

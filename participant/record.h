@@ -51,5 +51,7 @@ bool filled_head_read(struct reader *r, struct filled_head *head);
 
 struct blob *aborted_record_encode(assent_status reason);
 assent_status aborted_record_decode(struct bytes body);
+/* Of COMMITTED or ABORTED. */
+struct outcome outcome_of_record(const struct record *r);
 
 #endif

@@ -46,6 +46,10 @@ struct resource {
     /* Every key that a claim which holds its locks writes. */
     void (*written)(void *arg, const struct claim *claim,
                     void (*each)(void *each_arg, struct bytes key), void *each_arg);
+    /* Every lock of such a claim, for people; of a range its first key. May be NULL. */
+    void (*locked)(void *arg, const struct claim *claim,
+                   void (*each)(void *each_arg, struct bytes key, bool range, bool writes),
+                   void *each_arg);
     /* Whether the key is one of those that the read asks for. */
     bool (*covers)(void *arg, const struct claim *read, struct bytes key);
     /* Whether another participant writes some of its keys, too. */

@@ -811,6 +811,36 @@ static void failover_unpack(struct unpack *u, struct msg *m)
     c->prefixes = unpack_blob_or_nil(u, 2 * PLACEMENTS_MAX, "prefixes");
 }
 
+static void doubt_ask_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 2);
+    pack_uint(p, m->doubt_ask.request);
+    pack_blob(p, m->doubt_ask.body, MAP_BYTES_MAX);
+}
+
+static void doubt_ask_unpack(struct unpack *u, struct msg *m)
+{
+    m->doubt_ask.request = u64_unpack(u, "request");
+    m->doubt_ask.body = unpack_blob_or_nil(u, MAP_BYTES_MAX, "body");
+}
+
+static void doubts_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 4);
+    pack_uint(p, m->doubts.request);
+    pack_uint(p, m->doubts.status);
+    text_pack(p, m->doubts.detail, DETAIL_BYTES_MAX, false);
+    pack_blob(p, m->doubts.body, MAP_BYTES_MAX);
+}
+
+static void doubts_unpack(struct unpack *u, struct msg *m)
+{
+    m->doubts.request = u64_unpack(u, "request");
+    m->doubts.status = status_unpack(u, "status");
+    m->doubts.detail = text_unpack(u, DETAIL_BYTES_MAX, false, "detail");
+    m->doubts.body = unpack_blob_or_nil(u, MAP_BYTES_MAX, "body");
+}
+
 /* X(TYPE, functions) */
 #define BODIES(X)                                                                                  \
     X(COMMIT, commit)                                                                              \
@@ -855,7 +885,11 @@ static void failover_unpack(struct unpack *u, struct msg *m)
     X(MERGED, merged)                                                                              \
     X(FEED_OLD, watch)                                                                             \
     X(FOLLOWED, followed)                                                                          \
-    X(FAILOVER, failover)
+    X(FAILOVER, failover)                                                                          \
+    X(DOUBT_ASK, doubt_ask)                                                                        \
+    X(DOUBTS, doubts)                                                                              \
+    X(FORCE, doubt_ask)                                                                            \
+    X(RESCUE, doubt_ask)
 
 static void body_pack(struct pack *p, const struct msg *m)
 {

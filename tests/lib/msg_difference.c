@@ -230,6 +230,18 @@ static const char *map_difference(const struct msg *a, const struct msg *b)
         SAME_BLOB(map_ordered.detail);
         SAME_BLOB(map_ordered.history);
         break;
+    case MSG_DOUBT_ASK:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+        SAME(doubt_ask.request);
+        SAME_BLOB(doubt_ask.body);
+        break;
+    case MSG_DOUBTS:
+        SAME(doubts.request);
+        SAME(doubts.status);
+        SAME_BLOB(doubts.detail);
+        SAME_BLOB(doubts.body);
+        break;
     case MSG_FAILOVER:
         SAME(failover.request);
         SAME(failover.map);

@@ -235,6 +235,14 @@ static void fill_maps(struct prng *p, struct msg *m)
         m->map_ordered = (struct msg_map_ordered){number(p), status(p), number32(p),
                                                   text_or_null(p), blob_or_null(p)};
         break;
+    case MSG_DOUBT_ASK:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+        m->doubt_ask = (struct msg_doubt_ask){number(p), blob_or_null(p)};
+        break;
+    case MSG_DOUBTS:
+        m->doubts = (struct msg_doubts){number(p), status(p), text_or_null(p), blob_or_null(p)};
+        break;
     case MSG_FAILOVER:
         m->failover = (struct msg_failover){number(p), number32(p),     number32(p),
                                             number(p), blob_or_null(p), blob_or_null(p)};
