@@ -26,6 +26,7 @@
 #include "daemon/disk_probe.h"
 #include "daemon/driver.h"
 #include "daemon/figures.h"
+#include "daemon/reload.h"
 #include "daemon/signals.h"
 #include "daemon/understands.h"
 #include "cluster/keys.h"
@@ -33,6 +34,7 @@
 #include "storage/storage.h"
 #include "system/log_queue.h"
 #include "system/process.h"
+#include "system/supervisor.h"
 #include "system/test_clock.h"
 #include "network/admission.h"
 #include "network/transport.h"
@@ -64,6 +66,7 @@ struct daemon {
     struct signals signals;
     struct figures figures;
     struct disk_probe disk;
+    struct reload reload;
     uint64_t stop_at_us;
     bool closing;
     uint64_t started_us;
@@ -412,6 +415,12 @@ static void on_signal(void *arg, int signum)
     uv_timer_start(&d->stopping, on_stop_check, 0, 20);
 }
 
+static void on_reload(void *arg)
+{
+    struct daemon *d = arg;
+    reload_begin(&d->reload, &d->loop);
+}
+
 static void on_wake(void *arg)
 {
     uv_async_send(&((struct daemon *)arg)->stored);
@@ -564,7 +573,9 @@ static void init_handles(struct daemon *d)
     uv_timer_init(&d->loop, &d->stopping);
     uv_timer_init(&d->loop, &d->crash);
     d->stored.data = d->deadline.data = d->beat.data = d->stopping.data = d;
-    signals_open(&d->signals, &d->loop, on_signal, d);
+    d->reload = (struct reload){
+        .path = d->args.cluster_file, .in_force = &d->cluster, .transport = &d->transport};
+    signals_open(&d->signals, &d->loop, on_signal, on_reload, d);
     uv_timer_start(&d->beat, on_beat, BEAT_MS, BEAT_MS);
 }
 
@@ -624,6 +635,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
         disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
         driver_start(&d->driver);
         dial_peers(d);
+        supervisor_ready();
     } else {
         d->closing = true;
         transport_close(d->transport, 0, on_transport_closed, d);
@@ -633,6 +645,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
     uv_close((uv_handle_t *)&d->stored, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);
     uv_loop_close(&d->loop);
+    reload_free(&d->reload);
     return rc;
 }
 

@@ -11,7 +11,7 @@ static void on_stop(uv_signal_t *handle, int signum)
     s->stop(s->arg, signum);
 }
 
-/* Other daemons read their files again, or open their logs again. There is nothing to open here:
+/* Other daemons open their logs again. There is nothing to open here:
  * the log is stderr. */
 static void on_meaningless(uv_signal_t *handle, int signum)
 {
@@ -24,14 +24,15 @@ static void on_meaningless(uv_signal_t *handle, int signum)
 /* The end of the terminal is the end of what was started there, unless by nohup. */
 static void on_hangup(uv_signal_t *handle, int signum)
 {
-    if (process_terminal_gone())
+    struct signals *s = handle->data;
+    if (!process_is_nohup() && process_terminal_gone())
         on_stop(handle, signum);
     else
-        on_meaningless(handle, signum);
+        s->reload(s->arg);
 }
 
 void signals_open(struct signals *s, uv_loop_t *loop, void (*stop)(void *arg, int signum),
-                  void *arg)
+                  void (*reload)(void *arg), void *arg)
 {
     static const struct {
         int signum;
@@ -41,11 +42,11 @@ void signals_open(struct signals *s, uv_loop_t *loop, void (*stop)(void *arg, in
         {SIGUSR1, on_meaningless}, {SIGUSR2, on_meaningless},
     };
     s->stop = stop;
+    s->reload = reload;
     s->arg = arg;
     for (int i = 0; i < SIGNALS; i++) {
         uv_signal_init(loop, &s->handle[i]);
         s->handle[i].data = s;
-        if (meaning[i].signum != SIGHUP || !process_is_nohup())
-            uv_signal_start(&s->handle[i], meaning[i].taken, meaning[i].signum);
+        uv_signal_start(&s->handle[i], meaning[i].taken, meaning[i].signum);
     }
 }

@@ -5,6 +5,7 @@
 #include "gateway/server.h"
 #include "system/log.h"
 #include "system/process.h"
+#include "system/supervisor.h"
 
 static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 #define SIGNALS (sizeof signal_numbers / sizeof *signal_numbers)
@@ -78,6 +79,7 @@ static int start(struct gateway *g)
         uv_signal_start(&signals[i], on_signal, signal_numbers[i]);
     }
     LOG(LOGGER_INFO, "gateway.listening", "listening", LOG_TEXT("url", said));
+    supervisor_ready();
     return EXIT_SUCCESS;
 }
 

@@ -671,6 +671,19 @@ void transport_change(struct transport *t, const struct cluster *cluster)
             dial_change(t->dial[i]);
 }
 
+void transport_file(struct transport *t, const struct cluster *file)
+{
+    t->config.file = file;
+    for (node_id id = 1; id <= NODES_MAX; id++) { /* no dialer keeps a host of the former one */
+        const struct cluster_node *node = cluster_node(t->config.cluster, id);
+        uint16_t port = 0;
+        if (t->dial[id] == NULL)
+            continue;
+        const char *host = node == NULL ? "" : reach(t, node, &port);
+        dialer_turn(&t->dial[id]->dialer, host, port);
+    }
+}
+
 /* ---- listening ---- */
 
 /* Strangers who idle must not keep out whoever would authenticate: one of them is closed. */

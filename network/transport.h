@@ -76,6 +76,8 @@ int transport_listen(struct transport *t, const char *host, uint16_t port, uint1
  * `down` is called before this returns; who has another address is dialled there, once it is not
  * connected. Dialling new nodes is the owner's. */
 void transport_change(struct transport *t, const struct cluster *cluster);
+/* In place of the config's `file`, which is not needed any more. Borrowed. */
+void transport_file(struct transport *t, const struct cluster *file);
 /* Keeps a connection to a node from now on: dials unless the node has dialled us. Calling it again
  * does nothing; so does a node that the cluster file does not have. */
 void transport_dial(struct transport *t, node_id node);

@@ -14,7 +14,7 @@
 #include "common/limits.h"
 #include "wire/text.h"
 
-enum form { FORM_UNKNOWN, FORM_TEXT, FORM_JSON };
+enum form { FORM_UNKNOWN, FORM_TEXT, FORM_JSON, FORM_JOURNAL };
 
 static _Atomic enum logger_level least = LOGGER_INFO;
 static _Atomic enum form form = FORM_UNKNOWN;
@@ -29,6 +29,8 @@ static enum form form_find(void)
         return FORM_TEXT;
     if (wish != NULL && strcmp(wish, "json") == 0)
         return FORM_JSON;
+    if (wish != NULL && strcmp(wish, "journal") == 0)
+        return FORM_JOURNAL;
     return isatty(STDERR_FILENO) ? FORM_TEXT : FORM_JSON;
 }
 
@@ -149,8 +151,13 @@ static void line_json(struct writer *w, enum logger_level level, const char *eve
 static void line_text(struct writer *w, enum logger_level level, const char *event,
                       const char *message, const struct logger_field *f)
 {
-    put_time(w, FORM_TEXT);
-    put(w, " ");
+    static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"}; /* sd-daemon(3) */
+    if (form == FORM_JOURNAL) {
+        put(w, priorities[level]);
+    } else {
+        put_time(w, FORM_TEXT);
+        put(w, " ");
+    }
     if (*self != '\0') {
         put(w, self);
         put(w, " ");

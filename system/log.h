@@ -1,5 +1,6 @@
 /* The daemons' own log lines (not the durable log, that is log_store): to stderr, for people when
  * it is a terminal (or ASSENT_LOG=text), one JSON object a line otherwise (or ASSENT_LOG=json).
+ * ASSENT_LOG=journal is text with the priority in place of the time, for systemd.
  *
  *     LOG(LOGGER_INFO, "daemon.signal", "stopping on a signal", LOG_NUMBER("signal", signum));
  *     LOG(LOGGER_WARN, "peer.refused", why, LOG_TEXT("address", address));

@@ -43,7 +43,8 @@ ok 'the last one, too' eventually grep -aq daemon.stopped "$WORK/read"
 start dc1-p
 ok 'a node starts' eventually logged dc1-p daemon.listening
 for signal in HUP USR1 USR2 PIPE XFSZ TTOU; do kill -$signal "${pid[dc1-p]}"; done
-for number in 1 10 12; do
+ok 'SIGHUP has the cluster file read' eventually logged dc1-p daemon.reloaded
+for number in 10 12; do
     ok "signal $number is logged" eventually logged dc1-p "daemon.signal_ignored.*\"signal\":$number\b"
 done
 ok 'and the node goes on' serves dc1-p
