@@ -58,7 +58,8 @@ extern const struct command command_init, command_up, command_status, command_ge
     command_del, command_add, command_scan, command_txn, command_outcome, command_load,
     command_bench, command_watch, command_shell, command_map, command_init_node,
     command_init_client, command_apply, command_backup, command_backup_list, command_backup_verify,
-    command_restore, command_feed, command_conflicts, command_failover, command_leftovers;
+    command_restore, command_feed, command_conflicts, command_failover, command_leftovers,
+    command_names;
 
 /* ---- common (common.c) ---- */
 
@@ -70,6 +71,14 @@ __attribute__((format(printf, 2, 3))) int command_fail(int code, const char *for
  */
 int command_fail_status(const struct command_call *call, assent_status status, const char *why);
 int command_exit_of(assent_status status);
+/* Only the packages' command knows the machine's cluster: one that is built for tests and trials
+ * must not come upon it. */
+#ifdef ASSENT_PACKAGED
+#define COMMAND_CLUSTER_SYSTEM "/etc/assent/cluster.yaml"
+#define COMMAND_CLUSTER_FILES  "./cluster.yaml or " COMMAND_CLUSTER_SYSTEM
+#else
+#define COMMAND_CLUSTER_FILES "./cluster.yaml"
+#endif
 /* The cluster file to use, or NULL after saying that there is none. */
 const char *command_cluster_file(const struct command_call *call);
 /* 0, or an exit status after saying why. */

@@ -83,11 +83,14 @@ const char *command_cluster_file(const struct command_call *call)
         return environment("ASSENT_CLUSTER");
     if (access("cluster.yaml", F_OK) == 0)
         return "cluster.yaml";
-    command_fail(
-        EX_CONFIG,
-        "%s: no cluster file: no --cluster, no ASSENT_CLUSTER, no ./cluster.yaml: name one, "
-        "or make a cluster with 'assent init'",
-        call->command->name);
+#ifdef COMMAND_CLUSTER_SYSTEM
+    if (access(COMMAND_CLUSTER_SYSTEM, F_OK) == 0)
+        return COMMAND_CLUSTER_SYSTEM;
+#endif
+    command_fail(EX_CONFIG,
+                 "%s: no cluster file: no --cluster, no ASSENT_CLUSTER, no " COMMAND_CLUSTER_FILES
+                 ": name one, or make a cluster with 'assent init'",
+                 call->command->name);
     return NULL;
 }
 

@@ -24,9 +24,11 @@ enum {
     OPTION_PARTICIPANTS,
     OPTION_BASE_PORT,
     OPTION_NAME,
+    OPTION_STATE_DIR,
 };
 
-#define CLIENT_NAME "app"
+#define CLIENT_NAME  "app"
+#define SERVICES_DIR "/var/lib/assent"
 
 struct init_call {
     const char *datacenters;
@@ -36,7 +38,8 @@ struct init_call {
     int64_t base_port;
 
     const char *dir;
-    struct cluster plan; /* filled by hand: nothing of it is cluster_free()'s */
+    const char *state_dir; /* NULL: the nodes' directories are in dir */
+    struct cluster plan;   /* filled by hand: nothing of it is cluster_free()'s */
     bool made_dir;
     int made_nodes; /* so many node directories, in the order of the plan */
     bool made_client_key, made_cluster_file;
@@ -53,6 +56,8 @@ static const struct argp_option options[] = {
     {"participants-per-dc", OPTION_PARTICIPANTS, "N", 0, "(default: 1)", 0},
     {"base-port", OPTION_BASE_PORT, "PORT", 0, "The nodes' ports start here (default: 7100)", 0},
     {"name", OPTION_NAME, "NAME", 0, "Of the cluster (default: local)", 0},
+    {"state-dir", OPTION_STATE_DIR, "DIR", 0,
+     "Make the nodes' directories in this one, which exists: " SERVICES_DIR " for systemd", 0},
     {0},
 };
 
@@ -70,6 +75,9 @@ static int option(struct command_call *call, int key, char *arg)
                               &own->participants_per_dc);
     case OPTION_BASE_PORT:
         return command_number("--base-port", arg, 1, 65535, &own->base_port);
+    case OPTION_STATE_DIR:
+        own->state_dir = arg;
+        return *arg != '\0' ? 0 : command_fail(EX_USAGE, "--state-dir: name a directory");
     default:
         own->name = arg;
         return 0;
@@ -247,7 +255,8 @@ static struct path path_of(const struct init_call *own, const struct cluster_nod
                            const char *file)
 {
     struct path p;
-    int n = snprintf(p.text, sizeof p.text, "%s/%s%s%s", own->dir, node == NULL ? "" : node->name,
+    const char *dir = node != NULL && own->state_dir != NULL ? own->state_dir : own->dir;
+    int n = snprintf(p.text, sizeof p.text, "%s/%s%s%s", dir, node == NULL ? "" : node->name,
                      node == NULL || *file == '\0' ? "" : "/", file);
     if (n < 0 || (size_t)n >= sizeof p.text)
         p.text[0] = '\0'; /* which nothing can be made at; run() has checked the length */
@@ -360,6 +369,23 @@ static void unmake(const struct init_call *own)
 
 /* ---- the subcommand ---- */
 
+static void print_start(const struct init_call *own)
+{
+    if (own->state_dir == NULL) {
+        printf("  assent up %s    # starts it; Ctrl-C stops it\nand in another terminal:\n",
+               own->dir);
+        return;
+    }
+    for (int i = 0; i < own->plan.nodes; i++) {
+        const char *name = own->plan.node[i].name, *role = role_name(own->plan.node[i].role);
+        if (strcmp(own->state_dir, SERVICES_DIR) == 0)
+            printf("  systemctl enable --now assent-%s@%s\n", role, name);
+        else
+            printf("  assent-%s --cluster %s/cluster.yaml --node %s --data %s/%s &\n", role,
+                   own->dir, name, own->state_dir, name);
+    }
+}
+
 static void print_next(const struct command_call *call, const struct init_call *own)
 {
     const struct cluster *p = &own->plan;
@@ -378,12 +404,12 @@ static void print_next(const struct command_call *call, const struct init_call *
         printf("; transactions wait for the coordinator when it is down\n");
     else
         printf("; survives the loss of any %d of the coordinators\n", f);
-    printf("\nNext:\n  assent up %s    # starts it; Ctrl-C stops it\n"
-           "and in another terminal:\n"
-           "  export ASSENT_CLUSTER=%s/cluster.yaml\n"
+    printf("\nNext:\n");
+    print_start(own);
+    printf("  export ASSENT_CLUSTER=%s/cluster.yaml\n"
            "  assent put hello world\n"
            "  assent get hello\n",
-           own->dir, own->dir);
+           own->dir);
     printf("\nKeys that begin with \"%s/\" live in %s only (and so for each datacenter); all "
            "others in "
            "every datacenter.\n",

@@ -288,7 +288,7 @@ static int make_client(const struct command_call *call, struct entry_call *own)
 
 static const struct argp_option options[] = {
     {"cluster", 'c', "FILE", 0,
-     "The new cluster file (default: $ASSENT_CLUSTER, else ./cluster.yaml)", 0},
+     "The new cluster file (default: $ASSENT_CLUSTER, else " COMMAND_CLUSTER_FILES ")", 0},
     {0},
 };
 

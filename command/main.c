@@ -19,7 +19,7 @@ static const struct command *const commands[] = {
     &command_txn,         &command_outcome,       &command_load,        &command_backup,
     &command_backup_list, &command_backup_verify, &command_restore,     &command_bench,
     &command_watch,       &command_feed,          &command_conflicts,   &command_shell,
-    &command_failover,    &command_leftovers,
+    &command_failover,    &command_leftovers,     &command_names,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])
@@ -28,8 +28,8 @@ enum { OPTION_CLIENT = 0x1000, OPTION_KEY, OPTION_DC, OPTION_TIMEOUT };
 
 static const struct argp_option cluster_options[] = {
     {NULL, 0, NULL, 0, "Which cluster, and as whom:", 10},
-    {"cluster", 'c', "FILE", 0, "The cluster file (default: $ASSENT_CLUSTER, else ./cluster.yaml)",
-     0},
+    {"cluster", 'c', "FILE", 0,
+     "The cluster file (default: $ASSENT_CLUSTER, else " COMMAND_CLUSTER_FILES ")", 0},
     {"client", OPTION_CLIENT, "NAME", 0,
      "Who this is, in the cluster file (default: $ASSENT_CLIENT, else the only client there)", 0},
     {"key-file", OPTION_KEY, "FILE", 0,
