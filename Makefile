@@ -1,5 +1,5 @@
 # Assent. `make help` lists the targets; README.md begins with those that matter.
-VERSION   := 0.1.0
+VERSION   := 0.2.0
 SOVERSION := 0
 prefix    ?= /usr/local
 bindir    ?= $(prefix)/bin
@@ -114,7 +114,7 @@ can-build:
 $(BUILD)/%.o: %.c | can-build
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	$(Q)$(CC) $(CFLAGS) -c $< -o $@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -c $< -o $@
 
 $(BUILD)/chaos/report_page.o: chaos/report_page.html chaos/techniques_page.html
 
@@ -370,17 +370,7 @@ format: ## format all sources in place, and wrap the pages
 	  LC_ALL=C awk -f tests/tidy/wrap.awk $$page > $$page.new && \
 	  if cmp -s $$page $$page.new; then rm $$page.new; else echo "wrapped $$page"; mv $$page.new $$page; fi; done
 
-install: all ## install programs, library, headers and pkg-config file (DESTDIR, prefix)
-	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir)/assent
-	install -m 755 $(PROGRAMS) $(DESTDIR)$(bindir)
-	install -m 755 $(LIB) $(DESTDIR)$(libdir)
-	ln -sf libassent.so.$(VERSION) $(DESTDIR)$(libdir)/libassent.so.$(SOVERSION)
-	ln -sf libassent.so.$(SOVERSION) $(DESTDIR)$(libdir)/libassent.so
-	install -m 644 $(wildcard include/assent/*.h) $(DESTDIR)$(includedir)/assent
-	install -d $(DESTDIR)$(datadir)/assent/scenarios
-	install -m 644 $(wildcard chaos/scenarios/*) $(DESTDIR)$(datadir)/assent/scenarios
-	sed -e 's|@prefix@|$(prefix)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; s|@version@|$(VERSION)|' \
-	  client/assent.pc.in > $(DESTDIR)$(libdir)/pkgconfig/assent.pc
+include packaging/packaging.mk
 
 include gateway/gateway.mk
 

@@ -1,0 +1,73 @@
+# Installing, releases and Debian packages (docs/install.md).
+mandir  ?= $(datadir)/man
+docdir  ?= $(datadir)/doc/assent
+unitdir ?= $(prefix)/lib/systemd/system
+zshdir  ?= $(datadir)/zsh/site-functions
+bashdir ?= $(datadir)/bash-completion/completions
+
+TEST_PACKAGES += git python3 zsh mandoc systemd
+DEB_PACKAGES  := build-essential debhelper $(SINK_PACKAGES)
+RELEASE       := assent-$(VERSION)
+RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
+
+# Those that `make` alone does not build are installed if they have been built.
+INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb)))
+UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
+DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples
+FILL      = sed 's|@prefix@|$(prefix)|; s|@bindir@|$(bindir)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; \
+              s|@datadir@|$(datadir)|; s|@version@|$(VERSION)|; s|@programs@|$(notdir $(INSTALLED))|'
+PUT       = install -D -m 644 /dev/stdin
+
+.PHONY: install-library install-docs install-completion install-units dist deb test-deb
+
+# A new version has a new heading there.
+$(patsubst %.c,$(BUILD)/%.o,$(shell grep -l ASSENT_VERSION */*.c)): CHANGELOG.md
+
+install: all $(INSTALLED) install-library install-docs install-completion install-units ## install programs, library, headers, manual, completion and systemd units (DESTDIR, prefix)
+	install -D -m 755 -t $(DESTDIR)$(bindir) $(INSTALLED)
+	install -D -m 644 -t $(DESTDIR)$(datadir)/assent/scenarios chaos/scenarios/*
+
+install-library: $(LIB)
+	install -D -m 755 -t $(DESTDIR)$(libdir) $(LIB)
+	ln -sf libassent.so.$(VERSION) $(DESTDIR)$(libdir)/libassent.so.$(SOVERSION)
+	ln -sf libassent.so.$(SOVERSION) $(DESTDIR)$(libdir)/libassent.so
+	install -D -m 644 -t $(DESTDIR)$(includedir)/assent include/assent/*.h
+	$(Q)$(FILL) client/assent.pc.in | $(PUT) $(DESTDIR)$(libdir)/pkgconfig/assent.pc
+
+install-docs: all $(INSTALLED)
+	packaging/man-pages $(DESTDIR)$(mandir)/man1 $(VERSION) '$(RELEASE_DATE)' $(docdir) $(INSTALLED)
+	install -d $(DESTDIR)$(docdir)
+	umask 022 && tar -c --mode=a+rX,go-w $(DOCS) | tar -x --no-same-owner -C $(DESTDIR)$(docdir)
+
+install-completion: all
+	install -D -m 755 -t $(DESTDIR)$(datadir)/assent packaging/completion/candidates
+	$(Q)$(FILL) packaging/completion/zsh | $(PUT) $(DESTDIR)$(zshdir)/_assent
+	$(Q)$(FILL) packaging/completion/bash | $(PUT) $(DESTDIR)$(bashdir)/assent
+	$(Q)set -e; for name in $(filter-out assent,$(notdir $(INSTALLED))); do ln -sf assent $(DESTDIR)$(bashdir)/$$name; done
+
+# A unit is its own file and what all have in common; its user is made by a file of its program's name.
+install-units: all
+	$(Q)set -e; for unit in $(notdir $(UNITS)); do \
+	  $(FILL) packaging/systemd/$$unit packaging/systemd/common | $(PUT) $(DESTDIR)$(unitdir)/$$unit; \
+	  sed -n 's/^User=\(.*\)/u \1 - Assent/p' packaging/systemd/$$unit | \
+	    $(PUT) $(DESTDIR)$(prefix)/lib/sysusers.d/$${unit%%[@.]*}.conf; \
+	done
+
+dist: ## the last commit as build/assent-VERSION.tar.gz, with its SHA-256
+	@git diff --quiet HEAD || { echo 'make: a release is made of a commit: commit your changes first' >&2; exit 1; }
+	@mkdir -p build
+	git -c tar.umask=022 archive --prefix=$(RELEASE)/ -o build/$(RELEASE).tar.gz HEAD
+	cd build && sha256sum $(RELEASE).tar.gz >$(RELEASE).tar.gz.sha256
+
+# In a copy of the tree: with Debian's flags, and dpkg-buildpackage writes beside the tree that it builds.
+deb: ## Debian packages, in build/deb
+	@$(call install-missing,$(PACKAGES) $(DEB_PACKAGES))
+	@rm -rf build/deb && mkdir -p build/deb/$(RELEASE)
+	@cp -a $(filter-out build demo-cluster chaos-%,$(wildcard *)) build/deb/$(RELEASE)
+	cd build/deb/$(RELEASE) && env -u MAKEFLAGS -u MAKELEVEL -u CFLAGS dpkg-buildpackage --build=binary --no-sign --jobs=$(JOBS)
+	@rm -rf build/deb/$(RELEASE)
+	@ls build/deb/*.deb
+
+test-deb: deb ## lintian, and the packages on a fresh Debian with systemd, in a container; as root
+	@$(call install-missing,lintian debootstrap systemd-container chromium procps)
+	bash tests/packages/test_debian.sh build/deb
