@@ -59,6 +59,11 @@ assent_status list_new(struct blob *results, assent_list **out)
     return ASSENT_OK;
 }
 
+uint32_t list_asked_by(const assent_list *list, size_t index)
+{
+    return list->results.result[index].op;
+}
+
 bool list_pair(assent_list *list)
 {
     size_t n = list->n / 2;

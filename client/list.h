@@ -15,6 +15,9 @@ assent_entry entry_of(const struct result *result);
  * and no list, when it is damaged. NULL results give an empty list. */
 assent_status list_new(struct blob *results, assent_list **out);
 
+/* Of a decoded list: which of the participant's operations gave this entry. */
+uint32_t list_asked_by(const assent_list *list, size_t index);
+
 /* Of a feed with old values: every second result is what the entry before it had been. False: they
  * are no such pairs. */
 bool list_pair(assent_list *list);

@@ -31,5 +31,6 @@ struct exchange {
 void exchange_suspend(struct exchange *x);
 /* Does nothing unless it is suspended. */
 void exchange_resume(struct exchange *x);
+void exchange_drop_unsent(struct exchange *x);
 
 #endif

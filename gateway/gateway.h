@@ -7,11 +7,20 @@
 
 #include "gateway/options.h"
 
+#define GATEWAY_CODES 600
+
+struct gateway_counts {
+    uint64_t answers[GATEWAY_CODES]; /* by HTTP status, since the start */
+    uint32_t watchers;
+    size_t unsent_bytes; /* of all streams */
+};
+
 struct gateway {
     struct options options;
     uv_loop_t *loop;
     assent *db;    /* of assent_open_uv; NULL once it is closed */
     bool stopping; /* no new request reaches a handler */
+    struct gateway_counts counts;
     struct access *access;
     struct server *server;
     struct sweeper *sweeper;

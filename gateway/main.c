@@ -3,6 +3,9 @@
 
 #include "gateway/access.h"
 #include "gateway/server.h"
+#include "gateway/sweeper.h"
+#include "gateway/tls.h"
+#include "gateway/watchers.h"
 #include "system/log.h"
 #include "system/process.h"
 #include "system/supervisor.h"
@@ -14,30 +17,40 @@ static uv_signal_t signals[SIGNALS];
 /* What works beside the handlers. */
 static void start_parts(struct gateway *g)
 {
-    (void)g;
+    g->sweeper = sweeper_start(g);
+    g->watchers = watchers_start(g);
 }
 
 /* Every request has been answered. Calls of libassent that are still under way end after this. */
 static void stop_parts(struct gateway *g)
 {
+    sweeper_stop(g->sweeper);
+    watchers_free(g->watchers);
     assent_close_uv(g->db, NULL, NULL);
     g->db = NULL;
+}
+
+/* Tokens and certificate. What cannot be read stays as it was. */
+static bool load_secrets(struct gateway *g, char *why, size_t why_size)
+{
+    const struct options *o = &g->options;
+    if (o->token_file != NULL) {
+        struct access *access = access_load(o->token_file, why, why_size);
+        if (access == NULL)
+            return false;
+        free(g->access);
+        g->access = access;
+    }
+    return o->tls_cert_file == NULL || tls_load(o->tls_cert_file, o->tls_key_file, why, why_size);
 }
 
 static void reload(struct gateway *g)
 {
     char why[512];
-    if (g->options.token_file == NULL)
-        return;
-    struct access *access = access_load(g->options.token_file, why, sizeof why);
-    if (access == NULL) {
-        LOG(LOGGER_ERROR, "gateway.not_reloaded", "the tokens stay as they were",
-            LOG_TEXT("why", why));
-        return;
-    }
-    free(g->access);
-    g->access = access;
-    LOG(LOGGER_INFO, "gateway.reloaded", "the tokens were read again");
+    if (load_secrets(g, why, sizeof why))
+        LOG(LOGGER_INFO, "gateway.reloaded", "tokens and certificate were read again");
+    else
+        LOG(LOGGER_ERROR, "gateway.not_reloaded", why);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -51,6 +64,7 @@ static void on_signal(uv_signal_t *handle, int number)
     for (size_t i = 0; i < SIGNALS; i++) /* a second signal ends the process at once */
         uv_close((uv_handle_t *)&signals[i], NULL);
     g->stopping = true;
+    watchers_end(g->watchers);
     server_stop(g->server, stop_parts);
 }
 
@@ -63,8 +77,7 @@ static int fail(const char *why)
 static int start(struct gateway *g)
 {
     char said[LISTENER_TEXT];
-    const char *tokens = g->options.token_file;
-    if (tokens != NULL && (g->access = access_load(tokens, said, sizeof said)) == NULL)
+    if (!load_secrets(g, said, sizeof said))
         return fail(said);
     if (assent_open_uv(&g->db, g->loop, &g->options.client) != ASSENT_OK)
         return fail(assent_error());
@@ -97,5 +110,6 @@ int main(int argc, char **argv)
     uv_run(g.loop, UV_RUN_DEFAULT);
     uv_loop_close(g.loop);
     free(g.access);
+    tls_free();
     return rc;
 }

@@ -3,8 +3,9 @@
 #include "gateway/exchange.h"
 #include "gateway/json_text.h"
 
-#define STREAM_BLOCK_BYTES   1024u
-#define STREAM_BACKLOG_BYTES (64u << 10)
+#define STREAM_BLOCK_BYTES    1024u
+#define STREAM_BACKLOG_BYTES  (64u << 10)
+#define STREAMS_BACKLOG_BYTES (256u << 20)
 
 const char *request_header(const struct request *r, const char *name)
 {
@@ -35,6 +36,7 @@ static void respond(struct request *r, unsigned code, const char *content_type,
         MHD_add_response_header(response, name, value);
         at += strlen(name) + strlen(value) + 2;
     }
+    r->gateway->counts.answers[code]++;
     x->code = code;
     x->response = response;
     exchange_resume(x);
@@ -63,6 +65,13 @@ void request_refuse(struct request *r, const struct refusal *no)
     request_answer_json(r, no->code, refusal_json(no));
 }
 
+void exchange_drop_unsent(struct exchange *x)
+{
+    x->request.gateway->counts.unsent_bytes -= x->unsent.len;
+    writer_free(&x->unsent);
+    x->sent = 0;
+}
+
 static ssize_t stream_read(void *arg, uint64_t offset, char *out, size_t room)
 {
     struct exchange *x = arg;
@@ -77,8 +86,7 @@ static ssize_t stream_read(void *arg, uint64_t offset, char *out, size_t room)
     memcpy(out, x->unsent.data + x->sent, len);
     x->sent += len;
     if (len == left) {
-        writer_free(&x->unsent);
-        x->sent = 0;
+        exchange_drop_unsent(x);
         x->stream.drained(x->stream.arg);
     }
     return (ssize_t)len;
@@ -97,12 +105,14 @@ void request_write(struct request *r, struct bytes bytes)
 {
     struct exchange *x = (struct exchange *)r;
     writer_raw(&x->unsent, bytes.data, bytes.len);
+    r->gateway->counts.unsent_bytes += bytes.len;
     exchange_resume(x);
 }
 
 bool request_backlogged(const struct request *r)
 {
-    return ((const struct exchange *)r)->unsent.len > STREAM_BACKLOG_BYTES;
+    return ((const struct exchange *)r)->unsent.len > STREAM_BACKLOG_BYTES ||
+           r->gateway->counts.unsent_bytes > STREAMS_BACKLOG_BYTES;
 }
 
 void request_end(struct request *r)

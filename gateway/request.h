@@ -39,7 +39,7 @@ struct request_stream {
 void request_stream(struct request *r, const char *content_type, struct request_stream stream);
 /* Copies the bytes. */
 void request_write(struct request *r, struct bytes bytes);
-/* Whether its reader is so far behind that no more should be written until drained(). */
+/* Whether so much waits for its reader, or for all together, that no more should be written. */
 bool request_backlogged(const struct request *r);
 /* Ends the stream after what was written. */
 void request_end(struct request *r);

@@ -1,11 +1,37 @@
 #include "gateway/routes.h"
 
+#include "gateway/keys.h"
+#include "gateway/once.h"
+#include "gateway/watchers.h"
+
+extern const char routes_openapi[];
+__asm__(".pushsection .rodata\n"
+        "routes_openapi:\n"
+        ".incbin \"gateway/openapi.json\"\n"
+        ".byte 0\n"
+        ".popsection\n");
+
+static void openapi_get(struct request *r)
+{
+    request_answer(r, 200, "application/json", bytes_of_text(routes_openapi));
+}
+
 static void version_get(struct request *r)
 {
     request_answer_json(r, 200, json_pack("{s:s}", "version", ASSENT_VERSION));
 }
 
 static const struct route routes[] = {
+    {"PUT", "/v1/txn/{id}", "timeout", once_commit, false},
+    {"POST", "/v1/txn/{id}", "timeout", once_commit, false},
+    {"GET", "/v1/txn/{id}", "timeout", once_outcome, false},
+    {"DELETE", "/v1/txn/{id}", "timeout", once_cancel, false},
+    {"POST", "/v1/txn", "timeout", once_choose, false},
+    {"GET", "/v1/keys/{key}", "raw " KEYS_LEVEL_PARAMETERS, keys_get_path, false},
+    {"GET", "/v1/keys", "key prefix start end limit descending raw " KEYS_LEVEL_PARAMETERS,
+     keys_get, false},
+    {"GET", "/v1/watch", "key prefix start end since", watchers_add, false},
+    {"GET", "/v1/openapi.json", "", openapi_get, false},
     {"GET", "/v1/version", "", version_get, false},
 };
 

@@ -1,4 +1,4 @@
-/* Which handler answers which request. gateway/openapi.json describes those under /v1/. */
+/* Which handler answers which request. gateway/openapi.json describes those for applications. */
 #ifndef GATEWAY_ROUTES_H
 #define GATEWAY_ROUTES_H
 

@@ -10,16 +10,15 @@
 #include "gateway/access.h"
 #include "gateway/exchange.h"
 #include "gateway/routes.h"
-#include "system/file.h"
+#include "gateway/tls.h"
 #include "system/log.h"
 #include "system/process.h"
 
-#define HEAD_BYTES_MAX   (32u << 10)  /* has room for two keys with every byte escaped */
-#define BODIES_BYTES_MAX (256u << 20) /* of all requests together */
-#define DROPPED_BYTES_MAX                                                                          \
-    (64u << 20)                /* of a refused body, read so that its sender gets to the answer */
-#define CONNECTIONS_SPARE 64u  /* taken beyond the limit, to be told of it */
-#define DESCRIPTORS_OTHER 512u /* for the cluster's nodes, and files */
+#define HEAD_BYTES_MAX    (32u << 10)  /* has room for two keys with every byte escaped */
+#define BODIES_BYTES_MAX  (256u << 20) /* of all requests together */
+#define DROPPED_BYTES_MAX (64u << 20)  /* read of a refused body, so its sender sees why */
+#define CONNECTIONS_SPARE 64u          /* taken beyond the limit, to be told of it */
+#define DESCRIPTORS_OTHER 512u         /* for the cluster's nodes, and files */
 #define TICK_MS           250u
 
 /* libmicrohttpd's own time-out begins anew with every byte, so it never ends a slow sender. */
@@ -40,7 +39,6 @@ struct server {
     TAILQ_HEAD(, caller) awaited; /* by due_ms */
     uint32_t connections, connections_max, suspended;
     size_t bodies_bytes;
-    struct writer tls_cert, tls_key;
     void (*stopped)(struct gateway *g);
 };
 
@@ -242,7 +240,7 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **co
         MHD_destroy_response(x->response);
     drop_body(s, x);
     writer_free(&x->headers);
-    writer_free(&x->unsent);
+    exchange_drop_unsent(x);
     free(x);
     *context = NULL;
     caller_await(s, caller_of(connection));
@@ -260,29 +258,19 @@ char *server_password(const struct request *r)
 
 /* ---- on the loop ---- */
 
-static void server_free(struct server *s)
-{
-    writer_free(&s->tls_cert);
-    writer_free(&s->tls_key);
-    free(s);
-}
-
 static void on_closed(uv_handle_t *handle)
 {
     struct server *s = handle->data;
     if (--s->handles == 0)
-        server_free(s);
+        free(s);
 }
 
 static void finish(struct server *s)
 {
-    const char *path = listener_path(s->gateway->options.listen);
     s->handles = 3;
     uv_close((uv_handle_t *)&s->poll, on_closed);
     uv_close((uv_handle_t *)&s->work, on_closed);
     uv_close((uv_handle_t *)&s->tick, on_closed);
-    if (path != NULL)
-        unlink(path);
     MHD_stop_daemon(s->daemon);
     s->stopped(s->gateway);
 }
@@ -337,13 +325,6 @@ void exchange_resume(struct exchange *x)
     uv_idle_start(&s->work, on_work);
 }
 
-static bool read_pem(const char *path, const char *what, struct writer *out, char *why)
-{
-    bool read = path == NULL || file_read(path, 1u << 20, what, out, why, LISTENER_TEXT);
-    writer_u8(out, 0);
-    return read;
-}
-
 static uint32_t connections_possible(uint32_t wanted)
 {
     const uint32_t other = CONNECTIONS_SPARE + DESCRIPTORS_OTHER;
@@ -371,8 +352,7 @@ static struct MHD_Daemon *start_daemon(struct server *s, int fd)
         {MHD_OPTION_CONNECTION_TIMEOUT, o->client_timeout_ms / 1000 + 1, NULL},
         {MHD_OPTION_STRICT_FOR_CLIENT, 1, NULL},
         {MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1, NULL},
-        {tls ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0, s->tls_cert.data},
-        {MHD_OPTION_HTTPS_MEM_KEY, 0, s->tls_key.data},
+        {tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, 0, (void *)tls_retrieve},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, versions},
         {MHD_OPTION_END, 0, NULL},
     };
@@ -387,20 +367,14 @@ struct server *server_start(struct gateway *g, char said[LISTENER_TEXT])
 {
     const struct options *o = &g->options;
     struct server *s = xcalloc(1, sizeof *s);
-    int fd = -1;
     s->gateway = g;
     s->connections_max = connections_possible(o->connections_max);
     TAILQ_INIT(&s->awaited);
-    if (read_pem(o->tls_cert_file, "the certificate", &s->tls_cert, said) &&
-        read_pem(o->tls_key_file, "the certificate's key", &s->tls_key, said))
-        fd = listener_open(g, said);
+    int fd = listener_open(g, said);
     if (fd >= 0 && (s->daemon = start_daemon(s, fd)) == NULL)
-        snprintf(said, LISTENER_TEXT, "cannot serve: %s",
-                 o->tls_cert_file == NULL ? strerror(errno)
-                                          : "--tls-cert and --tls-key must be a certificate and "
-                                            "its key, in PEM, without a passphrase");
+        snprintf(said, LISTENER_TEXT, "cannot serve: %s", strerror(errno));
     if (s->daemon == NULL) {
-        server_free(s);
+        free(s);
         return NULL;
     }
     uv_poll_init(g->loop, &s->poll,
@@ -415,6 +389,10 @@ struct server *server_start(struct gateway *g, char said[LISTENER_TEXT])
 
 void server_stop(struct server *s, void (*stopped)(struct gateway *g))
 {
+    const char *path = listener_path(s->gateway->options.listen);
+    if (path != NULL)
+        unlink(path);
+    close(MHD_quiesce_daemon(s->daemon));
     s->stopped = stopped;
     uv_idle_start(&s->work, on_work);
 }

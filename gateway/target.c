@@ -129,3 +129,35 @@ bool target_time(const struct target *t, const char *name, uint32_t most_ms, uin
     return refuse_invalid(no, "%s: '%.64s' is no time from 1ms to %us, such as 500ms or 10s", name,
                           text, most_ms / 1000);
 }
+
+static void encode(struct bytes text, struct writer *out)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        char piece[4];
+        uint8_t c = text.data[i];
+        bool plain = isalnum(c) || (c != 0 && strchr("-._~/", c) != NULL);
+        writer_raw(out, piece, (size_t)snprintf(piece, sizeof piece, plain ? "%c" : "%%%02X", c));
+    }
+}
+
+static void encode_parameter(const struct target *t, int i, bool first, struct writer *out)
+{
+    writer_u8(out, first ? '?' : '&');
+    encode(bytes_of_text(t->parameter[i].name), out);
+    writer_u8(out, '=');
+    encode(t->parameter[i].value, out);
+}
+
+char *target_url(const struct target *t, const struct target *from, const char *kept)
+{
+    struct writer url = {0};
+    int written = 0;
+    encode(t->path, &url);
+    for (int i = 0; i < t->parameters; i++)
+        encode_parameter(t, i, written++ == 0, &url);
+    for (int i = 0; i < from->parameters; i++)
+        if (word_among(from->parameter[i].name, kept))
+            encode_parameter(from, i, written++ == 0, &url);
+    writer_u8(&url, 0);
+    return (char *)url.data;
+}

@@ -37,6 +37,9 @@ bool target_number(const struct target *t, const char *name, uint64_t most, uint
 bool target_time(const struct target *t, const char *name, uint32_t most_ms, uint32_t *ms,
                  struct refusal *no);
 
+/* The target as text, for free(), with those parameters of `from` that `kept` names. */
+char *target_url(const struct target *t, const struct target *from, const char *kept);
+
 /* Whether `word` is one of `words`, which spaces separate. */
 bool word_among(const char *word, const char *words);
 

@@ -1,0 +1,14 @@
+/* The handler of /v1/watch: commits as server-sent events. */
+#ifndef GATEWAY_WATCHERS_H
+#define GATEWAY_WATCHERS_H
+
+#include "gateway/request.h"
+
+struct watchers *watchers_start(struct gateway *g);
+void watchers_add(struct request *r);
+/* Ends all streams, so that the server can stop. */
+void watchers_end(struct watchers *all);
+/* When it has stopped. */
+void watchers_free(struct watchers *all);
+
+#endif

@@ -1,0 +1,101 @@
+"""Browsers, tokens, TLS, sockets and grants."""
+
+import signal
+import subprocess
+
+from harness import DEADLINE, WORK, Case, Gateway, eventually, fresh, put
+
+
+def curl(*arguments: str) -> str:
+    """The HTTP status; 000 without an answer."""
+    command = ["curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE).stdout
+
+
+def certificate(name: str) -> tuple[str, str]:
+    cert, key = f"{WORK}/{name}.crt", f"{WORK}/{name}.pem"
+    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext".split()
+    subprocess.run([*command, "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key], check=True, capture_output=True)
+    return cert, key
+
+
+def reload(gateway: Gateway, event: str) -> None:
+    gateway.process.send_signal(signal.SIGHUP)
+    eventually(lambda: event in gateway.log.read_text())
+
+
+class Access(Case):
+    def does_not_start(self, status: int, said: str, *options: str) -> None:
+        ended = subprocess.run([*Gateway.command, *options], capture_output=True, text=True, timeout=DEADLINE)
+        self.assertEqual(ended.returncode, status, ended.stderr)
+        self.assertIn(said, ended.stderr)
+
+    def test_pages_of_other_sites_are_kept_out(self) -> None:
+        key = fresh()
+        request = "POST", f"/v1/txn/{key}", [put(key, "")]
+        for origin in "https://other.example", "null", "http://127.0.0.1":
+            self.fails(self.one.call(*request, Origin=origin), 403, "ORIGIN")
+        for host in "other.example:7080", "localhost.example", "127.0.0.1.example":
+            self.fails(self.one.call(*request, Host=host, Origin=f"http://{host}"), 403, "HOST")
+        self.assertIsNone(self.one.value(key))
+        self.assertEqual(self.one.call(*request, Origin=self.one.url).code, 200)
+        friendly = self.gateway("--allow-origin=https://app.example")
+        for method, code in ("OPTIONS", 204), ("GET", 200):
+            answer = friendly.call(method, f"/v1/keys/{key}", Origin="https://app.example")
+            self.assertEqual((answer.code, answer.headers["Access-Control-Allow-Origin"]), (code, "https://app.example"))
+
+    def test_tokens_are_needed_and_read_again_on_sighup(self) -> None:
+        file, old, new = WORK / "tokens", fresh(), fresh()
+        file.write_bytes(f"# saved on Windows\r\n\r\n {old} \r\n".encode("utf-16"))
+        gateway = self.gateway(f"--tokens={file}", "--client-timeout=3s")
+        url = gateway.url + "/v1/version"
+        self.fails(gateway.txn([put("k", "")]), 401, "no token")
+        self.assertEqual([curl(url, "--oauth2-bearer", t) for t in (old, old[:-1], new)], ["200", "401", "401"])
+        self.assertEqual([curl(url, "-u", f"me:{t}") for t in (old, "", new)], ["200", "401", "401"])
+        watch = gateway.watch("key=dc1/quiet", Authorization=f"Bearer {old}")
+        file.write_text("short\n")
+        self.does_not_start(78, "tokens:1: a token has at least 16", f"--tokens={file}")
+        reload(gateway, "gateway.not_reloaded")
+        self.assertEqual([curl(url, "--oauth2-bearer", t) for t in (old, "short")], ["200", "401"])
+        file.write_text(new)
+        reload(gateway, "gateway.reloaded")
+        self.assertEqual([curl(url, "--oauth2-bearer", t) for t in (old, new)], ["401", "200"])
+        self.assertEqual(watch.other_than_position()["event"], "refused")
+
+    def test_tls_serves_the_certificate_and_its_successor(self) -> None:
+        cert, key = certificate("served")
+        self.does_not_start(78, "a certificate and its key", f"--tls-cert={cert}", f"--tls-key={certificate('other')[1]}")
+        gateway = self.gateway(f"--tls-cert={cert}", f"--tls-key={key}")
+        request = gateway.url + "/v1/txn", "--cacert", cert, "-L", "--json", '{"ops":[{"op":"get","key":"k"}]}'
+        self.assertEqual(curl(*request), "200")
+        self.assertEqual(curl(f"http://127.0.0.1:{gateway.port}/v1/version"), "000")
+        certificate("served")
+        self.assertEqual(curl(*request), "000")
+        reload(gateway, "gateway.reloaded")
+        self.assertEqual(curl(*request), "200")
+
+    def test_bad_options_do_not_start_it(self) -> None:
+        self.does_not_start(78, "needs --tokens, --tls-cert", f"--listen=0.0.0.0:{self.one.port}")
+        self.does_not_start(78, "in use", f"--listen=127.0.0.1:{self.one.port}")
+        self.does_not_start(78, "HOST:PORT", "--listen=7080")
+        self.does_not_start(78, "no-such-file", f"--cluster={WORK}/no-such-file")
+        self.does_not_start(64, "such as", "--keep-ids=24")
+        self.does_not_start(64, "SCHEME://HOST", "--allow-origin=*")
+
+    def test_a_unix_socket_is_taken_over_only_from_a_dead_gateway(self) -> None:
+        path = WORK / "gateway.sock"
+        self.gateway(f"--listen=unix:{path}").kill()
+        gateway = self.gateway(f"--listen=unix:{path}")
+        self.does_not_start(78, "in use", f"--listen=unix:{path}")
+        self.assertEqual(path.stat().st_mode & 0o777, 0o660)
+        self.assertEqual(curl("--unix-socket", str(path), "http://localhost/v1/version"), "200")
+        gateway.stop()
+        self.assertFalse(path.exists())
+
+    def test_requests_have_the_grants_of_the_client(self) -> None:
+        self.fails(self.gateway("--client=narrow").txn([put("dc1/narrow/k", "")]), 403, "receipts under _txn/")
+        narrow = self.gateway("--client=narrow", "--receipts=dc1/narrow/ids/")
+        narrow.commit(put("dc1/narrow/k", ""))
+        self.fails(narrow.txn([put("dc1/k", "")]), 403, "refused DENIED")
+        self.fails(narrow.call("GET", "/v1/keys/dc1/k"), 403, "refused DENIED")
+        self.fails(narrow.call("GET", "/v1/watch?prefix=dc1/"), 403, "refused DENIED")
