@@ -89,7 +89,7 @@ static bool is_empty(const char *field)
     return false;
 }
 
-/* "7.5", "7,5", "7.5 ms". */
+/* "7.5", "7,5", "7.5 ms", "7.5e+00". */
 static bool read_milliseconds(struct matrix *m, const char *text, uint32_t *out)
 {
     char number[FIELD_BYTES];
@@ -97,15 +97,18 @@ static bool read_milliseconds(struct matrix *m, const char *text, uint32_t *out)
     char mark = text[whole];
     if (mark == '.' || mark == ',')
         part = 1 + strspn(text + whole + 1, "0123456789");
-    const char *unit = text + whole + part;
-    unit += strspn(unit, " ");
-    snprintf(number, sizeof number, "%.*s", (int)(whole + part), text);
+    size_t len = whole + part;
+    if (text[len] == 'e')
+        len += 1 + strspn(text + len + 1, "+-0123456789");
+    const char *unit = text + len + strspn(text + len, " ");
+    snprintf(number, sizeof number, "%.*s", (int)len, text);
     if (part > 0)
         number[whole] = '.';
-    double ms = strtod(number, NULL);
-    if (whole == 0 || (*unit != '\0' && strcmp(unit, "ms") != 0) || ms > 60000)
+    char *rest;
+    double ms = strtod(number, &rest);
+    if (whole == 0 || *rest != '\0' || (*unit != '\0' && strcmp(unit, "ms") != 0) || ms > 60000)
         return refuse(m, "\"%s\" is not a number of milliseconds", text);
-    if (mark == ',' && part == 4 && ms >= 1 && ms * 1000 <= MS_MAX)
+    if (mark == ',' && part == 4 && len == whole + part && ms >= 1 && ms * 1000 <= MS_MAX)
         return refuse(m, "\"%s\" may be %s or %.0f milliseconds: write %.0f or %.2f", text, number,
                       ms * 1000, ms * 1000, ms);
     if (part > 0)

@@ -1,6 +1,7 @@
 /* Secrets are in as few places as can be: the caller's pair, and a buffer here that is wiped. */
 #include "cluster/keys.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -60,10 +61,10 @@ static bool key_file_check(int fd, const char *path, char *why, size_t why_size)
     return true;
 }
 
-/* One line of HEX_BYTES digits; its end may be missing, or that of another system. */
+/* One line of HEX_BYTES digits; white space may follow, as pasting leaves it. */
 static bool key_file_read(int fd, uint8_t secret[NOISE_KEY_BYTES])
 {
-    char text[HEX_BYTES + 3];
+    char text[2 * HEX_BYTES];
     size_t len = 0;
     ssize_t n;
     while (len < sizeof text && (n = read(fd, text + len, sizeof text - len)) != 0) {
@@ -72,11 +73,9 @@ static bool key_file_read(int fd, uint8_t secret[NOISE_KEY_BYTES])
         if (n > 0)
             len += (size_t)n;
     }
-    if (len > HEX_BYTES && text[len - 1] == '\n')
-        len--;
-    if (len > HEX_BYTES && text[len - 1] == '\r')
-        len--;
-    bool whole = len == HEX_BYTES;
+    bool whole = len >= HEX_BYTES && len < sizeof text;
+    for (size_t i = HEX_BYTES; i < len; i++)
+        whole = whole && isspace((unsigned char)text[i]);
     text[HEX_BYTES] = '\0';
     bool good = whole && bytes_from_hex(text, secret, NOISE_KEY_BYTES);
     sodium_memzero(text, sizeof text);

@@ -135,6 +135,17 @@ static void a_key_file_that_others_may_use_is_refused(void **state)
     }
 }
 
+static void white_space_may_follow_the_key(void **state)
+{
+    struct folder *folder = *state;
+    struct noise_keypair pair;
+    char why[512], hex[65];
+    put(folder->file, ALICE_SECRET " \t\r\n\n \n", 71, 0600);
+    assert_int_equal(key_file_load(folder->file, &pair, why, sizeof why), ASSENT_OK);
+    bytes_hex(bytes_of(pair.secret, sizeof pair.secret), hex);
+    assert_string_equal(hex, ALICE_SECRET);
+}
+
 static void what_is_no_key_file_is_refused(void **state)
 {
     struct folder *folder = *state;
@@ -143,7 +154,7 @@ static void what_is_no_key_file_is_refused(void **state)
         size_t len;
     } texts[] = {{"", 0},
                  {"\n", 1},
-                 {ALICE_SECRET "\n\n", 66},
+                 {ALICE_SECRET "\n\n0", 67},
                  {ZEROS "\n", 65},
                  {ALICE_SECRET "0\n", 66},
                  {ALICE_SECRET "0", 65},
@@ -178,6 +189,7 @@ int main(void)
                                         folder_remove),
         cmocka_unit_test_setup_teardown(a_key_file_that_others_may_use_is_refused, folder_make,
                                         folder_remove),
+        cmocka_unit_test_setup_teardown(white_space_may_follow_the_key, folder_make, folder_remove),
         cmocka_unit_test_setup_teardown(what_is_no_key_file_is_refused, folder_make, folder_remove),
     };
     return cmocka_run_group_tests_name("keys", tests, NULL, NULL);

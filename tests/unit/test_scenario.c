@@ -389,6 +389,7 @@ static void a_matrix_may_be_saved_as_people_and_spreadsheets_do(void **state)
         "\xef\xbb\xbf,ams,fra,lhr\r\nams,,7.5,6\r\nfra,8,,13\r\nlhr,6,13.4,\r\n",
         ",ams,fra,lhr\rams,,7.5,6\rfra,8,,13\rlhr,6,13.4,\r",
         ";ams;fra;lhr\nams;;7,5;6\nfra;8;;13\nlhr;6;13,4;\n",
+        ",ams,fra,lhr\nams,,7.500e+00,6\nfra,80e-1,,1.3E1\nlhr,6,13.4,\n",
         "sep=;\n;ams;fra;lhr\nams;;7,5;6\nfra;8;;13\nlhr;6;13,4;\n",
         "\tams\tfra\tlhr\nams\t\t7,5\t6\nfra\t8\t\t13\nlhr\t6\t13,4\t\n",
         "Round trips,,,\n,,,\nfrom / to,Ams,FRA,lhr (ms)\n,ms,ms,ms\nAms,-,7.5 "
@@ -453,6 +454,7 @@ static void every_mistake_in_a_matrix_is_told_with_its_line(void **state)
         {",ams,fra,lhr\n#\nams,,1,x\n", 3, "\"x\" is not a number of milliseconds"},
         {",ams,fra,lhr\nams,,-1,1\n", 2, "\"-1\" is not a number"},
         {",ams,fra,lhr\nams,,1.2.3,1\n", 2, "is not a number"},
+        {",ams,fra,lhr\nams,,1e+,1\n", 2, "is not a number"},
         {",ams,fra,lhr\nams,,1e9,1\n", 2, "is not a number"},
         {",ams,fra,lhr\nams,,,1\n", 2, "there is no round trip from ams to fra"},
         {",ams,fra,ams\n", 1, "\"ams\" is there twice"},
