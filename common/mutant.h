@@ -124,6 +124,7 @@
     X(WATCH_LEAVES_OUT_LATE, "a watch is not told of a commit with an older timestamp than others")\
     X(FEED_LEAVES_OUT, "a feed is told of several changes of a key only the last"           )      \
     X(FEED_UNSORTED, "a feed is told of commits in the order in which they were applied")          \
+    X(FEED_TELLS_PREPARED, "a feed is told of writes that are prepared, and may yet abort")        \
     X(HALF_APPLIED, "a half of a transaction's writes gets into the tables")                       \
     X(PREPARED_NOT_IN_TABLES, "the log is trimmed of a prepared record that is nowhere else")      \
     X(PREPARED_STAYS_IN_TABLES, "a decided transaction is prepared again after a restart")         \

@@ -135,3 +135,15 @@ assent_status kv_feed_read(const struct kv_view *view, struct kv_commits *commit
     kv_say(say, "reading from the database failed: %s", kv_tables_error(view->tables));
     return ASSENT_STORAGE;
 }
+
+void kv_feed_plant_pending(const struct kv_pending *pending, const struct ops *ops, hlc_ts ts,
+                           struct kv_reads *reads)
+{
+    for (struct kv_txn *t = kv_pending_first(pending); t != NULL; t = kv_pending_next(t))
+        for (uint32_t i = 0; i < t->ops.n; i++) {
+            const struct op *op = &t->ops.op[i];
+            const struct kv_cell cell = {op->key, op->value, true, {.ts = ts, .txid = t->txid}};
+            if (op->value.len > 0 && is_asked(ops, op->key))
+                kv_reads_put(reads, 0, &cell);
+        }
+}

@@ -4,6 +4,7 @@
 #define PARTICIPANT_KV_FEED_H
 
 #include "participant/kv_commits.h"
+#include "participant/kv_pending.h"
 #include "participant/kv_reads.h"
 
 /* Changes of what the operations read, as point->feed says; their versions are the commits', of
@@ -13,5 +14,8 @@ assent_status kv_feed_read(const struct kv_view *view, struct kv_commits *commit
                            const struct ops *ops, const struct read_point *point,
                            struct kv_reads *reads, struct read_reached *reached,
                            struct kv_say *say);
+/* The planted bug FEED_TELLS_PREPARED: adds what is pending to an answer that ends at `ts`. */
+void kv_feed_plant_pending(const struct kv_pending *pending, const struct ops *ops, hlc_ts ts,
+                           struct kv_reads *reads);
 
 #endif

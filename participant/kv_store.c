@@ -673,6 +673,8 @@ void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_po
     if (point->merge.on && out->status == ASSENT_OK) {
         out->status = kv_merge_read(&kv->merge, &kv->overlay, &ops, &point->merge, &out->results,
                                     &out->reached, &say);
+        if (MUTANT(FEED_TELLS_PREPARED) && point->feed && point->at > point->since)
+            kv_feed_plant_pending(&kv->pending, &ops, point->at, &reads);
         out->detail = out->status == ASSENT_OK ? NULL : kv_said(&say);
         ops_free(&ops);
         return;
