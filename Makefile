@@ -144,12 +144,13 @@ sinks: $(BUILD)/assent-kafka $(BUILD)/assent-redis ## build assent-kafka and ass
 deps-sinks: ## install what `make sinks` needs
 	@$(call install-missing,$(SINK_PACKAGES))
 
-$(BUILD)/assent-kafka: $(BUILD)/sinks/kafka.o $(COMMAND_PARTS) $(ARCHIVE)
+$(BUILD)/assent-kafka: $(addprefix $(BUILD)/sinks/,kafka.o kafka_topics.o lag.o) $(COMMAND_PARTS) $(ARCHIVE)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) $$(pkg-config --libs $(COMMAND_PKGS) rdkafka) -o $@
 REDIS_PARTS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard sinks/redis_*.c))
+-include $(wildcard $(BUILD)/sinks/*.d)
 $(BUILD)/sinks/redis_scripts.o: $(wildcard sinks/*.lua)
-$(BUILD)/assent-redis: $(BUILD)/sinks/redis.o $(REDIS_PARTS) $(COMMAND_PARTS) $(ARCHIVE)
+$(BUILD)/assent-redis: $(BUILD)/sinks/redis.o $(BUILD)/sinks/lag.o $(REDIS_PARTS) $(COMMAND_PARTS) $(ARCHIVE)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) $$(pkg-config --libs $(COMMAND_PKGS) hiredis) -o $@
 $(BUILD)/tests/sinks/redis_%: $(BUILD)/tests/sinks/redis_%.o $(REDIS_PARTS) $(ARCHIVE)

@@ -31,7 +31,8 @@ struct bookmark {
     assent_ts position;
     uint64_t began_us; /* to write it */
     bool is_new;
-    bool lost;          /* another one has taken over */
+    bool lost;          /* the right: as a rule another one has taken over */
+    int refused_rc;     /* not 0: it is lost as the cluster has refused to write, which was said */
     struct blob **gone; /* to be removed: so many now, the others when the position is past them */
     size_t gone_now, gone_n, gone_room;
 };
@@ -184,6 +185,7 @@ static bool bookmark_renew(struct bookmark *k)
             value_read(k->value, &position, &feed, &is_new);
         if (feed != k->feed || !goes_on(status)) {
             k->lost = true;
+            k->refused_rc = goes_on(status) ? 0 : bookmark_fail(k, status);
             return false;
         }
         nanosleep(&(struct timespec){0, LOOK_NS}, NULL);
@@ -219,6 +221,23 @@ void bookmark_removes(struct bookmark *k, struct bytes key)
         k->gone = xrealloc(k->gone, k->gone_room * sizeof(struct blob *));
     }
     k->gone[k->gone_n++] = blob_new(key);
+}
+
+void bookmark_goes_back(struct bookmark *k)
+{
+    while (k->gone_n > k->gone_now)
+        blob_unref(k->gone[--k->gone_n]);
+}
+
+int bookmark_say_lost(const struct bookmark *k)
+{
+    const char *name = k->call->command->name;
+    if (k->refused_rc != 0)
+        return command_fail(
+            k->refused_rc,
+            "%s: cannot write the position at %s, or remove the events that were published", name,
+            k->key);
+    return command_fail(EXIT_ABORTED, "%s: another one has taken the position at %s", name, k->key);
 }
 
 void bookmark_close(struct bookmark *k)

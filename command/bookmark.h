@@ -24,6 +24,10 @@ bool bookmark_holds(struct bookmark *k);
 bool bookmark_reached(struct bookmark *k, assent_ts position);
 /* This key is to be removed when the position has passed it: together with writing that. */
 void bookmark_removes(struct bookmark *k, struct bytes key);
+/* What came after the position was not published after all: its keys stay. */
+void bookmark_goes_back(struct bookmark *k);
+/* Says why it has the right no more; the exit status. */
+int bookmark_say_lost(const struct bookmark *k);
 /* Gives up the right, if it has it. NULL is fine. */
 void bookmark_close(struct bookmark *k);
 

@@ -12,13 +12,18 @@ enum {
     OPTION_POSITIONS,
     OPTION_KEEP,
     OPTION_REPAIR,
-    OPTION_OLD
+    OPTION_OLD,
+    OPTION_FROM,
+    OPTION_TO,
+    OPTION_EXACT
 };
 
 struct feed_call {
     const struct command_call *call;
     int64_t since, until, count; /* 0: none */
     int64_t shown;
+    struct bytes from, to;
+    bool exact;
     bool positions;
     bool old; /* they are printed */
     bool repair;
@@ -34,6 +39,9 @@ static const struct argp_option options[] = {
      0},
     {"until", OPTION_UNTIL, "TIMESTAMP", 0, "End when all that was committed up to it is printed",
      0},
+    {"from", OPTION_FROM, "KEY", 0, "The first key (default: the first with the prefix)", 0},
+    {"to", OPTION_TO, "KEY", 0, "The key to stop before", 0},
+    {"exact", OPTION_EXACT, NULL, 0, "The words are keys, and no prefixes", 0},
     {"count", OPTION_COUNT, "N", 0, "End after the transaction with the Nth change", 0},
     {"positions", OPTION_POSITIONS, NULL, 0,
      "Also print how far it is: all up to that timestamp was printed, for --since", 0},
@@ -58,6 +66,15 @@ static int option(struct command_call *call, int key, char *arg)
         return command_number("--until", arg, 1, INT64_MAX, &own->until);
     case OPTION_COUNT:
         return command_number("--count", arg, 1, INT64_MAX, &own->count);
+    case OPTION_FROM:
+        own->from = bytes_of_text(arg);
+        return 0;
+    case OPTION_TO:
+        own->to = bytes_of_text(arg);
+        return 0;
+    case OPTION_EXACT:
+        own->exact = true;
+        return 0;
     case OPTION_OLD:
         own->old = true;
         return 0;
@@ -146,8 +163,6 @@ static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
         return;
     assent_event_info event;
     bool is_event = assent_event_read(e, &event);
-    if (is_event && !e->found)
-        return;
     json_t *json = begin_change(e, n, of, is_event);
     is_event ? add_event(json, &event) : add_change(json, e);
     if (own->old && !is_event && of > 0)
@@ -186,6 +201,12 @@ static bool gap(void *arg, assent_ts from, assent_ts to)
         const char *prefix = own->call->words == 0 ? "" : own->call->word[i];
         json_t *json = json_pack("{s:s,s:s}", "ts", ts_text(to, ts), "gap", ts_text(from, since));
         json_object_set_new(json, "prefix", command_json_bytes(bytes_of_text(prefix)));
+        if (own->from.len > 0)
+            json_object_set_new(json, "from", command_json_bytes(own->from));
+        if (own->to.len > 0)
+            json_object_set_new(json, "to", command_json_bytes(own->to));
+        if (own->exact)
+            json_object_set_new(json, "exact", json_true());
         command_json_print(json);
     }
     return true;
@@ -194,10 +215,15 @@ static bool gap(void *arg, assent_ts from, assent_ts to)
 static int run(struct command_call *call)
 {
     struct feed_call *own = call->own;
+    if (own->exact && (call->words == 0 || own->from.len > 0 || own->to.len > 0))
+        return command_fail(EX_USAGE, "feed: --exact takes keys, and neither --from nor --to");
     bool repairs = (own->repair || own->keep != NULL) && own->until == 0;
     struct follow_config config = {.call = call,
                                    .prefix = call->word,
                                    .prefixes = call->words,
+                                   .exact = own->exact,
+                                   .from = own->from,
+                                   .to = own->to,
                                    .since = (assent_ts)own->since,
                                    .pulse_ms = 1000,
                                    .arg = own,
@@ -211,8 +237,7 @@ static int run(struct command_call *call)
     if (rc == 0)
         rc = follow(&config);
     if (own->lost)
-        rc =
-            command_fail(EXIT_ABORTED, "feed: another one has taken the position at %s", own->keep);
+        rc = bookmark_say_lost(own->bookmark);
     bookmark_close(own->bookmark);
     return rc;
 }

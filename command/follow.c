@@ -15,10 +15,12 @@
 #include "command/survey.h"
 #include "command/walk.h"
 
-#define WAIT_MS  10000u  /* for a change */
-#define STUCK_MS 3000u   /* then it says whom it waits for */
-#define AGAIN_MS 5u      /* after an answer that did not help */
-#define AHEAD    100000u /* changes of a part that wait for the others */
+#define WAIT_MS  10000u /* for a change */
+#define STUCK_MS 3000u  /* then it says whom it waits for */
+#define AGAIN_MS 5u     /* after an answer that did not help */
+
+/* Of the changes of a part that wait for the others; one answer more may come. */
+#define AHEAD_BYTES (4u << 20)
 
 struct change {
     assent_ts ts;
@@ -40,6 +42,7 @@ struct part {
     uv_timer_t again;
     struct change *change; /* that were not given yet, in order */
     size_t n, at, room;
+    size_t bytes; /* that they take */
 };
 
 /* Parts that are over. */
@@ -115,6 +118,13 @@ static int change_compare(const struct change *a, const struct change *b)
     return memcmp(&a->txid, &b->txid, sizeof a->txid);
 }
 
+static size_t change_bytes(const struct change *c)
+{
+    size_t entry = sizeof *c->entry + c->entry->key_len;
+    return sizeof *c + entry + c->entry->value_len +
+           (c->old == NULL ? 0 : entry + c->old->value_len);
+}
+
 /* The next changes of a part that are of the same transaction as this one. */
 static uint32_t part_same(const struct part *p, const struct change *c)
 {
@@ -134,13 +144,12 @@ static void give_transaction(struct follow *f, const struct change c)
         struct part *p = &f->part[i];
         for (uint32_t left = part_same(p, &c); left > 0; left--) {
             const struct change *next = &p->change[p->at++];
+            p->bytes -= change_bytes(next);
             if (config->old != NULL)
                 config->old(config->arg, next->old);
             config->change(config->arg, next->entry, ++n, of);
             assent_list_free(next->list);
         }
-        if (p->at == p->n)
-            p->at = p->n = 0;
     }
 }
 
@@ -171,21 +180,46 @@ static void give(struct follow *f)
 
 /* ---- taking ---- */
 
+/* For n more. A part that is always ahead is never empty: what was given makes room. */
+static void part_make_room(struct part *p, size_t n)
+{
+    if (p->n + n <= p->room)
+        return;
+    p->n -= p->at;
+    if (p->at > 0)
+        memmove(p->change, p->change + p->at, p->n * sizeof *p->change);
+    p->at = 0;
+    p->room = 2 * (p->n + n);
+    p->change = xrealloc(p->change, p->room * sizeof *p->change);
+}
+
+/* Never the one that the others wait for: a transaction is taken whole, however large. */
+static bool part_is_full(const struct part *p)
+{
+    return p->bytes >= AHEAD_BYTES && p->position > p->f->position;
+}
+
+static bool removes_event(const assent_entry *e)
+{
+    assent_event_info event;
+    return !e->found && assent_event_read(e, &event);
+}
+
 /* Of an answer of `feed`, which goes on within a timestamp, or of `look`, which does not. */
 static void part_take(struct part *p, assent_list *list, assent_ts position, bool look)
 {
-    size_t n = assent_list_size(list), before = p->n;
-    if (p->n + n > p->room) {
-        p->room = 2 * (p->n + n);
-        p->change = xrealloc(p->change, p->room * sizeof *p->change);
-    }
+    size_t n = assent_list_size(list);
+    part_make_room(p, n);
+    size_t before = p->n;
     for (size_t i = 0; i < n; i++) {
         const assent_entry *e = assent_list_entry(list, i);
-        if (e->version.ts > p->position && !(look && e->version.ts > position))
-            p->change[p->n++] = (struct change){.ts = e->version.ts,
-                                                .txid = e->version.txid,
-                                                .entry = e,
-                                                .old = assent_list_old(list, i)};
+        if (e->version.ts <= p->position || (look && e->version.ts > position) || removes_event(e))
+            continue;
+        p->change[p->n] = (struct change){.ts = e->version.ts,
+                                          .txid = e->version.txid,
+                                          .entry = e,
+                                          .old = assent_list_old(list, i)};
+        p->bytes += change_bytes(&p->change[p->n++]);
     }
     if (p->n > before) {
         p->change[p->n - 1].list = list;
@@ -209,7 +243,7 @@ static void hurry(struct follow *f)
 static void part_again(uv_timer_t *again)
 {
     struct part *p = again->data;
-    if (p->n - p->at >= AHEAD)
+    if (part_is_full(p))
         uv_timer_start(&p->again, part_again, AGAIN_MS, 0);
     else if (!p->asked)
         part_ask(p);
@@ -224,7 +258,7 @@ static void part_next(struct part *p, bool helped)
     give(f);
     if (f->ending)
         return;
-    if (helped && !p->asked && p->n - p->at < AHEAD)
+    if (helped && !p->asked && !part_is_full(p))
         part_ask(p);
     else
         uv_timer_start(&p->again, part_again, AGAIN_MS, 0);
@@ -270,7 +304,10 @@ static void part_looked(assent_status status, assent_list *list, const char *why
     p->look = NULL;
     if (part_failed(p, status, list, why))
         return;
-    part_take(p, list, position, true);
+    if (p->within) /* `feed` has brought a part of that timestamp meanwhile */
+        assent_list_free(list);
+    else
+        part_take(p, list, position, true);
     part_next(p, p->position > before);
 }
 
@@ -355,23 +392,30 @@ static assent_status part_add(void *arg, struct bytes key, struct bytes end, uin
     return ASSENT_OK;
 }
 
-static void parts_add(struct follow *f, struct bytes prefix)
+/* Whether another prefix has all that this one has. */
+static bool has_twice(const struct follow_config *config, int i)
 {
-    struct command_walk walk = {.db = f->db, .read = part_add, .arg = f};
-    command_walk_range(&walk, prefix, bytes_of(NULL, 0), bytes_of(NULL, 0));
-    command_walk(&walk);
-    command_walk_free(&walk);
-}
-
-bool follow_has_twice(const struct follow_config *config, int i)
-{
-    const struct bytes prefix = bytes_of_text(config->prefix[i]);
     for (int k = 0; k < config->prefixes; k++) {
+        const struct bytes prefix = bytes_of_text(config->prefix[i]);
         const struct bytes other = bytes_of_text(config->prefix[k]);
-        if (k != i && bytes_has_prefix(prefix, other) && (k < i || !bytes_equal(prefix, other)))
+        if (bytes_equal(prefix, other) ? k < i : !config->exact && bytes_has_prefix(prefix, other))
             return true;
     }
     return false;
+}
+
+int follow_ranges(const struct follow_config *config)
+{
+    return config->prefixes == 0 ? 1 : config->prefixes;
+}
+
+bool follow_range(const struct follow_config *config, int i, struct command_walk *walk)
+{
+    const struct bytes prefix = bytes_of_text(config->prefixes == 0 ? "" : config->prefix[i]);
+    const struct bytes next_key = bytes_of(prefix.data, prefix.len + 1); /* with the text's zero */
+    command_walk_range(walk, prefix, config->from, config->exact ? next_key : config->to);
+    return !has_twice(config, i) &&
+           command_range_has(writer_view(&walk->key), writer_view(&walk->end));
 }
 
 static int by_key(const void *a, const void *b)
@@ -384,11 +428,19 @@ static int by_key(const void *a, const void *b)
 static void parts_begin(struct follow *f)
 {
     const struct follow_config *config = f->config;
-    if (config->prefixes == 0)
-        parts_add(f, bytes_of(NULL, 0));
-    for (int i = 0; i < config->prefixes; i++)
-        if (!follow_has_twice(config, i))
-            parts_add(f, bytes_of_text(config->prefix[i]));
+    for (int i = 0; i < follow_ranges(config); i++) {
+        struct command_walk walk = {.db = f->db, .read = part_add, .arg = f};
+        if (follow_range(config, i, &walk))
+            command_walk(&walk);
+        command_walk_free(&walk);
+    }
+    if (f->parts == 0) {
+        follow_end(f, command_fail(EX_USAGE,
+                                   "%s: there can be no such keys: the range is empty, or no "
+                                   "placement of the cluster file has it",
+                                   config->call->command->name));
+        return;
+    }
     qsort(f->part, f->parts, sizeof *f->part, by_key); /* a transaction's changes in one order */
     for (size_t i = 0; i < f->parts; i++) {
         uv_timer_init(&f->loop, &f->part[i].again);

@@ -4,6 +4,7 @@
 #define COMMAND_FOLLOW_H
 
 #include "command/command.h"
+#include "command/walk.h"
 
 /* After a gap everything that is there is read once, at one snapshot, and told as changes of which
  * `of` is 0: n counts them, and their timestamps are the snapshot's. Then it goes on from there. */
@@ -11,6 +12,8 @@ struct follow_config {
     const struct command_call *call; /* says which cluster, and as whom; failures are told for it */
     char **prefix;                   /* of the keys */
     int prefixes;                    /* 0: all keys */
+    bool exact;                      /* each prefix stands for that one key */
+    struct bytes from, to;           /* only keys of [from, to); empty: no bound */
     assent_ts since;                 /* what was committed after it; 0: from now on */
     bool anew;                       /* as after a gap, whatever `since` is */
     bool events;                     /* first those that are stored, as they come after a gap */
@@ -18,7 +21,8 @@ struct follow_config {
     void *arg;
     /* Unless NULL, comes before each change: what its key had before that transaction. */
     void (*old)(void *arg, const assent_entry *entry);
-    /* Change n of as many as the transaction has among these keys; its version is the commit's. */
+    /* Change n of as many as the transaction has among these keys; its version is the commit's.
+     * That an event is removed is no change. */
     void (*change)(void *arg, const assent_entry *entry, uint32_t n, uint32_t of);
     /* All that was committed up to there has been given. False: that was enough. While all is read
      * after a gap it comes with the position before that. */
@@ -31,7 +35,9 @@ struct follow_config {
 
 /* Until it is enough, or fails: an exit status, after saying why. */
 int follow(const struct follow_config *config);
-/* Whether another prefix has all that this one has. */
-bool follow_has_twice(const struct follow_config *config, int prefix);
+/* The keys are so many ranges, of which no two overlap. */
+int follow_ranges(const struct follow_config *config);
+/* Has a new walk read range i. False: it has no keys. The walk is to be freed either way. */
+bool follow_range(const struct follow_config *config, int i, struct command_walk *walk);
 
 #endif

@@ -43,24 +43,15 @@ static void show(void *arg, const assent_entry *entry)
     s->config->change(s->config->arg, &change, ++s->n, 0);
 }
 
-static assent_status survey_prefix(struct surveying *s, struct bytes prefix)
-{
-    struct command_walk walk = {.db = s->db, .read = read_some, .show = show, .arg = s};
-    command_walk_range(&walk, prefix, bytes_of(NULL, 0), bytes_of(NULL, 0));
-    assent_status status = command_walk(&walk);
-    command_walk_free(&walk);
-    return status;
-}
-
 static assent_status survey_all(struct surveying *s)
 {
-    const struct follow_config *config = s->config;
     assent_status status = ASSENT_OK;
-    if (config->prefixes == 0)
-        status = survey_prefix(s, bytes_of(NULL, 0));
-    for (int i = 0; i < config->prefixes && status == ASSENT_OK; i++)
-        if (!follow_has_twice(config, i))
-            status = survey_prefix(s, bytes_of_text(config->prefix[i]));
+    for (int i = 0; i < follow_ranges(s->config) && status == ASSENT_OK; i++) {
+        struct command_walk walk = {.db = s->db, .read = read_some, .show = show, .arg = s};
+        if (follow_range(s->config, i, &walk))
+            status = command_walk(&walk);
+        command_walk_free(&walk);
+    }
     return status;
 }
 

@@ -14,17 +14,23 @@
 
 #include "command/bookmark.h"
 #include "command/follow.h"
+#include "sinks/kafka_topics.h"
+#include "sinks/lag.h"
 
-#define FLUSH_US   500000u /* how long messages may wait for their position */
-#define FLUSH_MS   60000   /* then it is tried by a new producer */
-#define HOLD_MS    1000    /* meanwhile it says as often that it lives */
+#define FLUSH_US   500000u  /* how long messages may wait for their position */
+#define FLUSH_MS   60000    /* then it is tried by a new producer */
+#define HOLD_MS    1000     /* meanwhile it says as often that it lives */
+#define SLOW_US    3000000u /* without a flush: it says how far behind it is */
+#define ASK_MS     3000     /* for the partitions of a topic */
 #define AGAIN_NS   500000000
 #define HEADER_MAX 64
 #define BATCH_SIZE 1000000 /* librdkafka's own default */
 
 struct sink {
     struct command_call call;
-    const char *brokers, *topic, *keep, *source;
+    const char *brokers, *keep, *source;
+    struct topics topics;
+    struct lag lag;
     char **setting; /* "name=value" for librdkafka */
     int settings;
     assent_ts since, until;
@@ -40,17 +46,9 @@ struct sink {
     rd_kafka_resp_err_t refused; /* what no repetition mends */
     bool again;                  /* something was not taken: by a new producer */
     bool lost;                   /* another one has the position */
-    int rc;
 };
 
 static const struct command command_kafka = {.name = "kafka"};
-
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
 
 /* ---- the producer ---- */
 
@@ -96,7 +94,7 @@ static void failed(rd_kafka_t *rk, int error, const char *reason, void *arg)
         rd_kafka_fatal_error(rk, why, sizeof why);
         fprintf(stderr, "assent: kafka: goes on with a new producer: %s\n", why);
         s->again = true;
-    } else {
+    } else if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) { /* comes with each try */
         fprintf(stderr, "assent: kafka: %s\n", reason);
     }
 }
@@ -145,7 +143,7 @@ static int producer_open(struct sink *s)
     rd_kafka_conf_set_error_cb(conf, failed);
     rd_kafka_conf_set_opaque(conf, s);
     s->again = false;
-    s->flushed_us = now_us();
+    s->flushed_us = lag_now_us();
     s->rk = good ? rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why) : NULL;
     if (s->rk != NULL)
         return 0;
@@ -171,10 +169,18 @@ static bool holds(struct sink *s)
     return !s->lost;
 }
 
+/* Kafka has not taken something yet: whether to wait on. */
+static bool waits(struct sink *s)
+{
+    if (lag_now_us() - s->flushed_us >= SLOW_US && rd_kafka_outq_len(s->rk) > 0)
+        lag_behind(&s->lag, s->since, "");
+    return !s->again && holds(s);
+}
+
 /* Waits until all that was sent has been taken. */
 static bool flushed(struct sink *s)
 {
-    for (int ms = 0; ms < FLUSH_MS && !s->again && holds(s); ms += HOLD_MS)
+    for (int ms = 0; ms < FLUSH_MS && waits(s); ms += HOLD_MS)
         if (rd_kafka_flush(s->rk, HOLD_MS) == RD_KAFKA_RESP_ERR_NO_ERROR)
             return !s->again;
     return false;
@@ -182,28 +188,16 @@ static bool flushed(struct sink *s)
 
 /* ---- messages ---- */
 
-/* A topic's name has letters, digits, dots, dashes and underlines. */
-static void topic_name(char *out, size_t size, const char *topic, size_t len)
-{
-    size_t n = len < size - 1 ? len : size - 1;
-    for (size_t i = 0; i < n; i++)
-        out[i] = strchr("._-", topic[i]) != NULL || (topic[i] >= '0' && topic[i] <= '9') ||
-                         (topic[i] >= 'a' && topic[i] <= 'z') ||
-                         (topic[i] >= 'A' && topic[i] <= 'Z')
-                     ? topic[i]
-                     : '.';
-    out[n] = '\0';
-}
-
 /* CloudEvents in binary mode: the value as it is, what it is in headers. What repairs a gap is of
- * no transaction: its id is of the snapshot. */
+ * no transaction: its id is of the snapshot. Messages that tell of the gap are counted apart. */
 static rd_kafka_headers_t *headers(const struct sink *s, const assent_entry *e, struct bytes type,
                                    uint32_t n, uint32_t of)
 {
     char id[HEADER_MAX + 16], txid[ASSENT_TXID_TEXT], when[COMMAND_TIME_TEXT], ts[HEADER_MAX];
     rd_kafka_headers_t *h = rd_kafka_headers_new(8);
     snprintf(ts, sizeof ts, "%llu", (unsigned long long)e->version.ts);
-    snprintf(id, sizeof id, "%s-%u", of == 0 ? ts : assent_txid_text(&e->version.txid, txid), n);
+    snprintf(id, sizeof id, "%s-%s%u", of == 0 ? ts : assent_txid_text(&e->version.txid, txid),
+             e->key == NULL ? "gap" : "", n);
     rd_kafka_header_add(h, "ce_specversion", -1, "1.0", -1);
     rd_kafka_header_add(h, "ce_id", -1, id, -1);
     rd_kafka_header_add(h, "ce_source", -1, s->source, -1);
@@ -224,13 +218,14 @@ static void old(void *arg, const assent_entry *e)
 static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
 {
     struct sink *s = arg;
-    char topic[250];
+    char event_topic[TOPIC_NAME_TEXT];
     assent_event_info event;
     bool is_event = assent_event_read(e, &event);
     struct bytes key = bytes_of(e->key, e->key_len);
-    if (s->again || s->lost || (is_event && !e->found) ||
+    const char *topic = is_event ? event_topic : topics_find(&s->topics, key);
+    if (s->again || s->lost || topic == NULL ||
         (s->keep != NULL && bytes_equal(key, bytes_of_text(s->keep))) ||
-        (s->until != 0 && e->version.ts > s->until) || (!is_event && s->topic == NULL))
+        (s->until != 0 && e->version.ts > s->until))
         return;
     if (!holds(s))
         return;
@@ -240,9 +235,7 @@ static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
         type = bytes_of(event.type, event.type_len);
         key = bytes_of(event.key, event.key_len);
         value = bytes_of(event.payload, event.payload_len);
-        topic_name(topic, sizeof topic, event.topic, event.topic_len);
-    } else {
-        topic_name(topic, sizeof topic, s->topic, strlen(s->topic));
+        topic_name(bytes_of(event.topic, event.topic_len), event_topic);
     }
     rd_kafka_headers_t *h = headers(s, e, type, n, of);
     if (s->old && !is_event && of > 0 && s->before->found)
@@ -255,14 +248,16 @@ static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
              RD_KAFKA_V_VALUE((void *)(uintptr_t)payload, e->found ? value.len : 0),
              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_END)) ==
             RD_KAFKA_RESP_ERR__QUEUE_FULL &&
-        !s->again && holds(s))
+        waits(s))
         rd_kafka_poll(s->rk, 100);
     if (error != RD_KAFKA_RESP_ERR_NO_ERROR) {
         rd_kafka_headers_destroy(h);
         s->again = true;
         if (!mends(error) && s->refused == RD_KAFKA_RESP_ERR_NO_ERROR) {
             s->refused = error;
-            command_fail(EX_DATAERR, "kafka: topic %s: %s", topic, rd_kafka_err2str(error));
+            command_fail(EX_DATAERR, "kafka: topic %s: key %.*s: %s", topic,
+                         (int)(key.len < 200 ? key.len : 200), (const char *)key.data,
+                         rd_kafka_err2str(error));
         }
         return;
     }
@@ -270,13 +265,13 @@ static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
         bookmark_removes(s->bookmark, bytes_of(e->key, e->key_len));
 }
 
-/* 0: it could not be asked. */
+/* 0: no broker answers, or none has the topic. */
 static int partitions(struct sink *s, const char *topic)
 {
     const struct rd_kafka_metadata *known;
     rd_kafka_topic_t *handle = rd_kafka_topic_new(s->rk, topic, NULL);
     int n = 0;
-    if (rd_kafka_metadata(s->rk, 0, handle, &known, FLUSH_MS) == RD_KAFKA_RESP_ERR_NO_ERROR) {
+    if (rd_kafka_metadata(s->rk, 0, handle, &known, ASK_MS) == RD_KAFKA_RESP_ERR_NO_ERROR) {
         n = known->topics[0].partition_cnt;
         rd_kafka_metadata_destroy(known);
     }
@@ -284,34 +279,54 @@ static int partitions(struct sink *s, const char *topic)
     return n;
 }
 
-/* One message for each partition, as a consumer may read only some: what has this prefix and does
- * not come again is gone. */
-static void clear(struct sink *s, const char *prefix, assent_ts to)
+/* What a topic had with this prefix before the snapshot, and does not come again, is gone. */
+struct clearing {
+    const char *topic;
+    struct bytes prefix;
+    assent_entry snapshot;
+    uint32_t sent;
+};
+
+static void clear_partition(struct sink *s, struct clearing *c, int partition)
 {
-    char topic[250];
-    const assent_entry at = {.version = {.ts = to}};
-    topic_name(topic, sizeof topic, s->topic, strlen(s->topic));
-    int n = partitions(s, topic);
-    s->again = n == 0;
-    for (int i = 0; i < n && !s->again; i++) {
-        rd_kafka_headers_t *h = headers(s, &at, bytes_of_text("assent.gap"), 0, 0);
-        s->again = rd_kafka_producev(s->rk, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(i),
-                                     RD_KAFKA_V_KEY(prefix, strlen(prefix)), RD_KAFKA_V_HEADERS(h),
-                                     RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-                                     RD_KAFKA_V_END) != RD_KAFKA_RESP_ERR_NO_ERROR;
-        if (s->again)
-            rd_kafka_headers_destroy(h);
-    }
+    rd_kafka_headers_t *h = headers(s, &c->snapshot, bytes_of_text("assent.gap"), ++c->sent, 0);
+    if (rd_kafka_producev(s->rk, RD_KAFKA_V_TOPIC(c->topic), RD_KAFKA_V_PARTITION(partition),
+                          RD_KAFKA_V_KEY(c->prefix.data, c->prefix.len), RD_KAFKA_V_HEADERS(h),
+                          RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                          RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR_NO_ERROR)
+        return;
+    rd_kafka_headers_destroy(h);
+    s->again = true;
 }
 
+/* One message for each partition, as a consumer may read only some. The first one waits for a
+ * broker, and finds out whether there is the topic, as any message does. */
+static void clear(struct sink *s, struct clearing *c)
+{
+    if (s->again || !holds(s))
+        return;
+    clear_partition(s, c, 0);
+    int n = flushed(s) ? partitions(s, c->topic) : 0;
+    s->again = s->again || n == 0;
+    for (int i = 1; i < n && !s->again; i++)
+        clear_partition(s, c, i);
+}
+
+/* To each topic, for those of its keys that are followed. */
 static bool gap(void *arg, assent_ts from, assent_ts to)
 {
     struct sink *s = arg;
+    struct clearing c = {.snapshot = {.version = {.ts = to}}};
     (void)from;
-    if (s->topic != NULL && s->prefixes == 0)
-        clear(s, "", to);
-    for (int i = 0; s->topic != NULL && i < s->prefixes && !s->again; i++)
-        clear(s, s->prefix[i], to);
+    for (size_t t = 0; t < s->topics.n; t++)
+        for (int i = 0; i < s->prefixes || i == 0; i++) {
+            const struct bytes own = s->topics.topic[t].prefix;
+            const struct bytes followed = bytes_of_text(s->prefixes == 0 ? "" : s->prefix[i]);
+            c.topic = s->topics.topic[t].name;
+            c.prefix = own.len > followed.len ? own : followed;
+            if (bytes_has_prefix(own, followed) || bytes_has_prefix(followed, own))
+                clear(s, &c);
+        }
     return true;
 }
 
@@ -323,14 +338,16 @@ static bool reached(void *arg, assent_ts position)
     rd_kafka_poll(s->rk, 0);
     if (s->again || s->lost)
         return false;
-    if (!last && now_us() - s->flushed_us < FLUSH_US)
+    if (!last && lag_now_us() - s->flushed_us < FLUSH_US)
         return true;
     if (!flushed(s)) {
         s->again = true;
         return false;
     }
     s->since = last ? s->until : position;
-    s->flushed_us = now_us();
+    s->flushed_us = lag_now_us();
+    if (!last)
+        lag_reached(&s->lag, s->since);
     s->lost = s->bookmark != NULL && !bookmark_reached(s->bookmark, s->since);
     return !s->lost && !last;
 }
@@ -343,6 +360,7 @@ static const char usage[] =
     "\n"
     "  --brokers=LIST     The first ones to ask\n"
     "  --topic=NAME       For changes of keys; without it only events are sent, each to its topic\n"
+    "  --topic=PREFIX=NAME  For those with this prefix; of several the longest decides\n"
     "  --keep=KEY         Keep the position under this key, and go on from there\n"
     "  --since=TIMESTAMP  What was committed after it (default: from now on)\n"
     "  --until=TIMESTAMP  End when all up to it has been sent\n"
@@ -394,13 +412,14 @@ static int timestamp(const char *name, assent_ts *out)
 
 static int take_option(struct sink *s, int option)
 {
+    const char *wrong;
     switch (option) {
     case BROKERS:
         s->brokers = optarg;
         return 0;
     case TOPIC:
-        s->topic = optarg;
-        return 0;
+        wrong = topics_add(&s->topics, optarg);
+        return wrong == NULL ? 0 : command_fail(EX_USAGE, "kafka: --topic %s: %s", optarg, wrong);
     case KEEP:
         s->keep = optarg;
         return 0;
@@ -455,6 +474,7 @@ static int run(struct sink *s)
     int rc = s->keep == NULL ? 0 : bookmark_open(&s->call, s->keep, &s->since, &s->bookmark);
     if (rc == 0 && s->since == 0)
         rc = begin_now(s);
+    snprintf(s->lag.who, sizeof s->lag.who, "kafka: %s", s->brokers);
     bool again = rc == 0;
     while (again) {
         const struct follow_config config = {.call = &s->call,
@@ -472,13 +492,15 @@ static int run(struct sink *s)
         rc = producer_open(s);
         if (rc == 0)
             rc = follow(&config);
-        again = rc == 0 && s->again && s->refused == RD_KAFKA_RESP_ERR_NO_ERROR;
+        again = rc == 0 && s->again && !s->lost && s->refused == RD_KAFKA_RESP_ERR_NO_ERROR;
         producer_close(s);
+        if (s->bookmark != NULL)
+            bookmark_goes_back(s->bookmark);
         if (again)
             nanosleep(&(struct timespec){0, AGAIN_NS}, NULL);
     }
     if (s->lost)
-        rc = command_fail(EXIT_ABORTED, "kafka: another one has taken the position at %s", s->keep);
+        rc = bookmark_say_lost(s->bookmark);
     bookmark_close(s->bookmark);
     return s->refused != RD_KAFKA_RESP_ERR_NO_ERROR ? EX_DATAERR : rc;
 }
@@ -499,5 +521,6 @@ int main(int argc, char **argv)
     if (rc == 0)
         rc = run(&s);
     free(s.setting);
+    free(s.topics.topic);
     return rc;
 }

@@ -5,22 +5,20 @@
  * or on the way there ends that; it begins again when Redis answers, from the position that is
  * there then. So nothing is kept here while Redis is away. */
 #include <getopt.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <time.h>
 
 #include "cluster/cluster.h"
 #include "command/bookmark.h"
 #include "command/follow.h"
+#include "sinks/lag.h"
 #include "sinks/redis_cache.h"
 #include "sinks/redis_scripts.h"
 
 #define AGAIN_NS   500000000
 #define PULSE_MS   250
-#define IDLE_US    1000000u  /* how often a position is written if nothing changes */
-#define SAY_US     60000000u /* how often it says that it is behind */
-#define BEHIND_MS  10000u    /* what is not worth a word */
-#define BATCH_SIZE 100000u   /* Redis answers nobody else while it takes one */
+#define IDLE_US    1000000u /* how often a position is written if nothing changes */
+#define BATCH_SIZE 100000u  /* Redis answers nobody else while it takes one */
 
 struct sink {
     struct command_call call;
@@ -35,50 +33,12 @@ struct sink {
     assent_ts position; /* that Redis has; 0: not known */
     assent_ts tried;    /* the latest that it may have from here */
     assent_ts last;     /* of the changes that were given */
-    uint64_t written_us, said_us;
-    char said[256];
+    uint64_t written_us;
+    struct lag lag;
     bool lost; /* another one has the right */
 };
 
 static const struct command command_redis = {.name = "redis"};
-
-static uint64_t clock_us(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
-/* ---- what it says ---- */
-
-static uint64_t behind_ms(const struct sink *s)
-{
-    uint64_t now_ms = clock_us(CLOCK_REALTIME) / 1000, at_ms = s->position >> 16;
-    return s->position == 0 || at_ms > now_ms ? 0 : now_ms - at_ms;
-}
-
-/* Now and then, and when there is another reason; "": it is slow. */
-static void say_behind(struct sink *s, const char *why)
-{
-    uint64_t now_us = clock_us(CLOCK_MONOTONIC);
-    if (s->said_us != 0 && now_us - s->said_us < SAY_US && strcmp(s->said, why) == 0)
-        return;
-    s->said_us = now_us;
-    snprintf(s->said, sizeof s->said, "%s", why);
-    fprintf(stderr, "assent: redis: %s:%d is %" PRIu64 " s behind%s%s\n", s->config.address.host,
-            s->config.address.port, behind_ms(s) / 1000, *why == '\0' ? "" : ": ", why);
-}
-
-static void say_progress(struct sink *s)
-{
-    if (behind_ms(s) >= BEHIND_MS) {
-        say_behind(s, "");
-    } else if (s->said_us != 0) {
-        fprintf(stderr, "assent: redis: %s:%d is up to date\n", s->config.address.host,
-                s->config.address.port);
-        s->said_us = 0;
-    }
-}
 
 /* ---- following ---- */
 
@@ -92,8 +52,8 @@ static void put(struct sink *s, assent_ts position)
     if (s->status != CACHE_OK)
         return;
     s->position = position;
-    s->written_us = clock_us(CLOCK_MONOTONIC);
-    say_progress(s);
+    s->written_us = lag_now_us();
+    lag_reached(&s->lag, position);
 }
 
 static void change(void *arg, const assent_entry *e, uint32_t n, uint32_t of)
@@ -114,8 +74,7 @@ static bool reached(void *arg, assent_ts position)
 {
     struct sink *s = arg;
     bool idle = cache_waiting(s->cache) == 0;
-    if (s->status == CACHE_OK && !s->lost &&
-        (!idle || clock_us(CLOCK_MONOTONIC) - s->written_us >= IDLE_US))
+    if (s->status == CACHE_OK && !s->lost && (!idle || lag_now_us() - s->written_us >= IDLE_US))
         put(s, position);
     if (s->status == CACHE_OK && !s->lost && s->bookmark != NULL)
         s->lost = !bookmark_reached(s->bookmark, s->position);
@@ -162,6 +121,8 @@ static int run_once(struct sink *s)
 static int run(struct sink *s)
 {
     assent_ts position = 0;
+    snprintf(s->lag.who, sizeof s->lag.who, "redis: %s:%d", s->config.address.host,
+             s->config.address.port);
     int rc = s->keep == NULL ? 0 : bookmark_open(&s->call, s->keep, &position, &s->bookmark);
     while (rc == 0 && !s->lost) {
         rc = run_once(s);
@@ -169,12 +130,12 @@ static int run(struct sink *s)
             rc = command_fail(EX_CONFIG, "redis: %s", cache_why(s->cache));
         if (rc != 0 || s->status != CACHE_AWAY)
             continue;
-        say_behind(s, cache_why(s->cache));
+        lag_behind(&s->lag, s->position, cache_why(s->cache));
         nanosleep(&(struct timespec){0, AGAIN_NS}, NULL);
         s->lost = s->bookmark != NULL && !bookmark_holds(s->bookmark);
     }
     if (s->lost)
-        rc = command_fail(EXIT_ABORTED, "redis: another one has taken the right at %s", s->keep);
+        rc = bookmark_say_lost(s->bookmark);
     bookmark_close(s->bookmark);
     return rc;
 }

@@ -157,7 +157,8 @@ static enum cache_status look(struct cache *c, assent_ts *position)
     snprintf(c->position, sizeof c->position, "%s", text);
     if (of->type == REDIS_REPLY_STRING && strcmp(of->str, c->config.of) != 0) {
         snprintf(c->why, sizeof c->why,
-                 "the cache %s is of other keys: take another --prefix, or delete the name %s in "
+                 "the cache %s is of other keys, or another cluster: take another --prefix, or "
+                 "delete the name %s in "
                  "Redis, and the cache begins anew",
                  c->config.prefix, c->config.prefix);
         status = CACHE_WRONG;

@@ -7,6 +7,10 @@
 . "$(dirname "$0")/lib.sh"
 
 cluster_make feed
+# One who may keep a position, but not remove events.
+grants='[{prefix: "dc3/", rights: [read]}, {prefix: "feeds/", rights: [read, write]}]'
+sed -i "/^clients:/a\\  - {name: reader, keys: [new], grants: $grants}" "$cluster/cluster.yaml"
+ok 'a second client gets a key' "$ASSENT" client init reader
 start_all
 report $? 'a cluster of six nodes connects'
 
@@ -45,6 +49,10 @@ is 'a prefix has its part of them' "$(feed dc1/ --since "$since" --count 3 | bri
     '1/1 dc1/a=1 1/1 dc1/a=2 1/1 dc1/a'
 is 'two prefixes are one feed' "$(feed dc2/ dc1/a --since "$since" --count 5 | brief)" \
     '1/1 dc1/a=1 1/2 dc1/a=2 2/2 dc2/c=2 1/1 dc1/a 1/1 dc2/n=5'
+is 'a range, over several placements' "$(feed --from dc1/a --to dc2/n --since "$since" --until "$(run put x x | stamp)" | brief)" \
+    '1/1 dc1/a=1 1/2 dc1/a=2 2/2 dc2/c=2 1/1 dc1/a'
+is 'single keys' "$(feed --exact dc2/ dc2/n last last --since "$since" --count 2 | brief)" '1/1 dc2/n=5 1/1 last=last'
+fails 'where there can be no keys it does not wait' 64 'range is empty' feed dc1/ --from dc2/
 is 'it ends after the transaction with the last that is wanted' \
     "$(feed --since "$since" --count 2 | brief)" '1/1 dc1/a=1 1/3 all/b=2 2/3 dc1/a=2 3/3 dc2/c=2'
 is 'and what was there before' \
@@ -102,10 +110,16 @@ ok 'and then removed' eventually nothing_left
 is 'which no feed tells' "$(grep -c 'orders.*deleted' "$WORK/kept.2")" 0
 is 'others are told of it all the same' \
     "$(feed dc2/ --since "$since" --until "$(run put dc1/now x | stamp)" | grep -c '"topic":"dc2/orders"')" 1
+is 'and its removal is not counted among the changes of a transaction' \
+    "$(feed --since "$since" --until "$(run put dc1/now x | stamp)" | jq -r 'select(.key == "feeds/dc2") | .of' | sort -u)" 1
 kill "${keeper[2]}"
 
 # Committed when nobody had ever followed: the first feed that keeps a position begins with them.
 run txn event dc3/early 1 created first , put dc3/plain x >/dev/null
+# shellcheck disable=SC2046
+run txn $(printf 'event dc3/early 2 step %s , ' {1..8}) put dc3/plain x >/dev/null
+fails 'who may not remove events is told that' 1 'cannot write the position at feeds/reader, or remove' \
+    timeout "$DEADLINE" "$ASSENT" feed --client reader dc3/ --keep feeds/reader
 keep_dc3() {
     "$ASSENT" feed --client app dc3/ --keep feeds/dc3 >"$WORK/early" 2>/dev/null &
     early=$!
@@ -121,6 +135,8 @@ keep_dc3
 ok 'an event from before the first feed is published' eventually tells '"key":"1"'
 is 'and nothing else from then' "$(grep -c plain "$WORK/early")" 0
 ok 'then it is removed' eventually none_waits
+is 'such events come in the order in which they were made' \
+    "$(jq -r 'select(.key == "2") | .payload' "$WORK/early" | paste -sd' ')" "$(echo {1..8})"
 kill "$early"
 wait "$early"
 keep_dc3
@@ -192,5 +208,27 @@ jq -r .ts "$WORK/fed" >"$WORK/order"
 ok 'all is in the order of the commits' sort -n -c "$WORK/order"
 is 'all transactions are whole' \
     "$(jq -r 'select(.key | test("/w")) | "\(.txid) \(.of)"' "$WORK/fed" | sort | uniq -c | awk '$1 != 3 || $3 != 3')" ''
+
+# ---- while a participant is away ----
+
+head -c 1000000 /dev/zero | tr '\0' x >"$WORK/large"
+since=$end
+for i in {1..24}; do end=$(run put "dc1/large$i" --file "$WORK/large" --timeout 1m | stamp); done
+kill9 dc2-p
+"$ASSENT" feed --client app dc1/large dc2/none --since "$since" --until "$end" >"$WORK/held" 2>"$WORK/held.err" &
+held=$!
+children+=("$held")
+ok 'it says whom it waits for' eventually grep -q 'waits for the participants of keys from dc2/' "$WORK/held.err"
+ok 'and fetches only so much from the others' test "$(awk '/^rchar/ { print $2 }' "/proc/$held/io")" -lt 16000000
+start dc2-p
+all_came() {
+    [ "$(wc -l <"$WORK/held")" = 24 ]
+}
+ok 'which all comes when that one is back' eventually all_came
+
+# shellcheck disable=SC2046
+run txn $(printf 'del dc1/large%s , ' {1..7}) del dc1/large8 --timeout 1m >/dev/null
+is 'a transaction that is more than that comes whole' \
+    "$(feed dc1/large --since "$end" --count 1 --old | jq -r '"\(.of) \(.old | length)"' | uniq -c | xargs)" '8 8 1000000'
 
 finish

@@ -106,6 +106,9 @@ is 'with it all that there is is told' \
     "$(feed dc1/c dc1/d --since "$since" --repair --count 1 2>/dev/null |
         jq -c '[.prefix, .key, .value, .repaired, .n]' | paste -sd' ')" \
     '["dc1/c",null,null,null,null] ["dc1/d",null,null,null,null] [null,"dc1/changed","new",true,null]'
+is 'of a range only what is in it' \
+    "$(feed --from dc1/c --to dc1/d --since "$since" --repair --count 1 2>/dev/null |
+        jq -c '[.from, .to, .key]' | paste -sd' ')" '["dc1/c","dc1/d",null] [null,null,"dc1/changed"]'
 start_feed
 goes_on() {
     put dc1/after x
@@ -124,7 +127,10 @@ ok 'an event from the gap is published' told feed '"payload":"in the gap"'
 if [ -n "$has_kafka" ]; then
     start_kafka
     ok 'Kafka is told what there is' eventually told topic 'dc1/changed=new'
-    is 'after a word to each partition' "$(grep -c '^dc1/ id=[0-9]*-0 type=assent.gap' "$WORK/topic")" 4
+    all_told() {
+        [ "$(grep '^dc1/ id=[0-9]*-gap[1-4] type=assent.gap' "$WORK/topic" | grep -o 'gap[1-4]' | sort -u | wc -l)" = 4 ]
+    }
+    ok 'after a word to each partition, each with an id of its own' eventually all_told
 fi
 if [ -n "$has_redis" ]; then
     start_redis --refresh

@@ -32,7 +32,7 @@ kafka() {
     "$BUILD/assent-kafka" --client app --brokers "$brokers" --topic changes "$@"
 }
 has() {
-    grep -q -- "$1" "$WORK/topic"
+    LC_ALL=C grep -aq -- "$1" "$WORK/topic"
 }
 
 since=$(put dc1/start x)
@@ -42,6 +42,18 @@ ok 'a change has arrived' eventually has '^dc1/a=1 id=[-0-9a-f]*-[12] type=assen
 ok 'and an event' eventually has '^7=as it is id=[-0-9a-f]*-[12] type=created$'
 ok 'it ends there again' kafka --since "$end" --until "$(put dc1/a 2)" --old
 ok 'what was there before is told if wanted' eventually has '^dc1/a=2 .* old=1$'
+
+since=$(put dc1/start x)
+put dc1/t/in 1 >/dev/null
+put dc1/t/in/deeper 2 >/dev/null
+put dc1/t/nowhere 3 >/dev/null
+printf 'a\377b' >"$WORK/bytes"
+end=$(put dc1/t/inbytes --file "$WORK/bytes")
+ok 'prefixes have topics of their own' timeout "$DEADLINE" "$BUILD/assent-kafka" --client app --brokers "$brokers" \
+    --topic dc1/t/in/=other --topic dc1/t/in=changes --since "$since" --until "$end"
+ok 'a key is in that of its prefix' eventually has '^dc1/t/in=1 '
+ok 'a value that is no text is as it was' eventually has "^dc1/t/inbytes=$(cat "$WORK/bytes") "
+fails 'one prefix has one topic' 64 'have a topic already' kafka --topic other --since "$since" --until "$end"
 
 "$BUILD/assent-kafka" --client app --brokers "$brokers" --topic changes --keep feeds/kafka 2>"$WORK/kafka.err" &
 children+=("$!")
@@ -60,6 +72,17 @@ ok 'all goes on after an error that ends the producer' eventually has '^dc1/row=
 like 'which it says' "$(cat "$WORK/kafka.err")" 'new producer'
 is 'nothing is missing, and each value comes first after the one before' \
     "$(sed -n 's/^dc1\/row=\([0-9]*\) .*/\1/p' "$WORK/topic" | awk '!seen[$1]++' | paste -sd' ')" "$(seq -s' ' 40)"
+is 'the longest prefix decides, and a key without a topic is not sent' "$(grep -ac 'deeper\|nowhere' "$WORK/topic")" 0
+echo down >"$WORK/faults"
+is_behind() {
+    put dc1/meanwhile x >/dev/null
+    grep 's behind\|up to date' "$WORK/kafka.err" | tail -n 1 | grep -qE 'is [0-9]+ s behind'
+}
+ok 'without a broker it says how far behind it is' eventually is_behind
+put dc1/last x >/dev/null
+echo up >"$WORK/faults"
+ok 'and sends all when one is back' eventually has '^dc1/last=x '
+ok 'which it says, too' eventually grep -q 'is up to date' "$WORK/kafka.err"
 large=$(head -c 20000 /dev/zero | tr '\0' x)
 before=$(put dc1/before x)
 put dc1/large "$large" >/dev/null

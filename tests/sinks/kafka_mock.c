@@ -1,7 +1,7 @@
 /* librdkafka's mock cluster, for tests/integration/test_kafka.sh: prints where it listens, then
  * every message of a topic as it comes, "KEY=VALUE id=... type=...", and " old=..." where it has
  * that. Each word on standard input is the error of the next request to produce: a number, or
- * "fatal", which ends an idempotent producer. */
+ * "fatal", which ends an idempotent producer. "down" stops all brokers, "up" starts them. */
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 #include <poll.h>
@@ -12,6 +12,7 @@
 
 #define PRODUCE    0
 #define PARTITIONS 4
+#define BROKERS    3
 
 static const char *header(const rd_kafka_headers_t *h, const char *name, size_t *len)
 {
@@ -50,13 +51,29 @@ static rd_kafka_t *consumer(const char *brokers, const char *topic)
     return rk;
 }
 
+static void strike(rd_kafka_mock_cluster_t *mock, const char *word)
+{
+    if (strcmp(word, "down") == 0)
+        for (int id = 1; id <= BROKERS; id++)
+            rd_kafka_mock_broker_set_down(mock, id);
+    else if (strcmp(word, "up") == 0)
+        for (int id = 1; id <= BROKERS; id++)
+            rd_kafka_mock_broker_set_up(mock, id);
+    else if (strcmp(word, "fatal") == 0)
+        rd_kafka_mock_push_request_errors(mock, PRODUCE, 1,
+                                          RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    else
+        rd_kafka_mock_push_request_errors(mock, PRODUCE, 1, atoi(word));
+}
+
 int main(int argc, char **argv)
 {
     char why[256], word[64];
+    setbuf(stdin, NULL); /* poll() does not see what is in a buffer */
     rd_kafka_t *host = rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), why, sizeof why);
-    rd_kafka_mock_cluster_t *mock = rd_kafka_mock_cluster_new(host, 3);
+    rd_kafka_mock_cluster_t *mock = rd_kafka_mock_cluster_new(host, BROKERS);
     const char *topic = argc > 1 ? argv[1] : "changes";
-    rd_kafka_mock_topic_create(mock, topic, PARTITIONS, 3);
+    rd_kafka_mock_topic_create(mock, topic, PARTITIONS, BROKERS);
     printf("brokers %s\n", rd_kafka_mock_cluster_bootstraps(mock));
     fflush(stdout);
     rd_kafka_t *rk = consumer(rd_kafka_mock_cluster_bootstraps(mock), topic);
@@ -69,10 +86,8 @@ int main(int argc, char **argv)
         struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
         if (poll(&in, 1, 0) <= 0)
             continue;
-        if (scanf("%63s", word) != 1)
+        if (scanf("%63s%*c", word) != 1)
             return 0;
-        int error = strcmp(word, "fatal") == 0 ? RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
-                                               : atoi(word);
-        rd_kafka_mock_push_request_errors(mock, PRODUCE, 1, error);
+        strike(mock, word);
     }
 }
