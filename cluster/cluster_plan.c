@@ -17,6 +17,7 @@ struct plan {
     struct map *made;
     char *why;
     size_t why_size;
+    bool rescue;
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct plan *p, const char *format, ...)
@@ -80,12 +81,12 @@ static bool keeps_its_place(struct plan *p, const struct cluster_node *was,
  * it may have had a part in, so they are asked one by one. */
 static bool replace(struct plan *p, const struct cluster_node *is, int *replaced)
 {
-    if (p->now->coordinators == 1)
+    if (p->now->coordinators == 1 && !p->rescue)
         return refuse(p,
                       "%s is the only coordinator, and what it has decided is lost with it: it "
                       "cannot be replaced",
                       is->name);
-    if ((*replaced)++ > 0)
+    if ((*replaced)++ > 0 && !p->rescue)
         return refuse(
             p, "%s is not the only coordinator with another key: replace one after the other",
             is->name);
@@ -342,7 +343,7 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
 {
     if (map->placements != now->placements)
         abort(); /* it is the map of another file */
-    struct plan p = {now, next, map, map_new(next->placements), why, why_size};
+    struct plan p = {now, next, map, map_new(next->placements), why, why_size, false};
     bool good = identity_stays(&p) && nodes_are_themselves(&p) && coordinators_change(&p) &&
                 somebody_is_admin(&p);
     for (int i = 0; i < next->placements && good; i++)
@@ -356,4 +357,76 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
     p.made->ceiling = map->ceiling;
     memcpy(p.made->closed_at, map->closed_at, sizeof map->closed_at);
     return p.made;
+}
+
+/* ---- a rescue ---- */
+
+static bool only_coordinators_change(struct plan *p)
+{
+    bool same = p->now->nodes == p->next->nodes && p->map->placements == p->next->placements &&
+                p->now->placement_hash == p->next->placement_hash;
+    for (int i = 0; same && i < p->now->nodes; i++)
+        same = p->now->node[i].id == p->next->node[i].id;
+    for (int i = 0; same && i < p->now->placements; i++) {
+        const struct placement *was = &p->now->placement[i], *is = &p->next->placement[i];
+        same = was->merge == is->merge && was->least == is->least &&
+               was->followers == is->followers &&
+               memcmp(was->follower, is->follower, (size_t)is->followers * sizeof(node_id)) == 0;
+    }
+    return same ||
+           refuse(p, "its nodes or prefixes are not those of the file in force: replace the "
+                     "coordinators first, and apply other changes afterwards");
+}
+
+/* Gives those that are replaced the number and time of the map; one that stays is its driver. */
+static bool majority_is_replaced(struct plan *p)
+{
+    struct map *m = p->made;
+    int replaced = 0;
+    m->driver = p->next->coordinator[0];
+    for (int i = 0; i < p->next->coordinators; i++) {
+        node_id id = p->next->coordinator[i];
+        if (cluster_share_key(cluster_node(p->now, id), cluster_node(p->next, id))) {
+            m->driver = id;
+        } else {
+            map_bear(m, id, m->number, m->made_ms);
+            replaced++;
+        }
+    }
+    return replaced > p->now->coordinators / 2 ||
+           refuse(p,
+                  "it replaces %d of %d coordinators, which is no majority: in a copy of the "
+                  "cluster file write keys: [\"" CLUSTER_KEY_LOST "ITS KEY\", new] for each lost "
+                  "one; fewer are replaced by 'assent apply'",
+                  replaced, p->now->coordinators);
+}
+
+struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map,
+                                const struct cluster *next, uint64_t made_ms, char *why,
+                                size_t why_size)
+{
+    struct map *m = map_new(map->placements);
+    struct plan p = {now, next, map, m, why, why_size, true};
+    m->number = m->described = (map_era(map->number) + 1) * MAP_ERA;
+    m->made_ms = made_ms;
+    bool good =
+        now->lease_ms != 0 ||
+        refuse(&p, "the cluster has no 'lease': write 'lease: 1200ms' under 'times' of both "
+                   "files, and start all nodes anew");
+    if (!good || !identity_stays(&p) || !only_coordinators_change(&p) ||
+        !nodes_are_themselves(&p) || !coordinators_change(&p) || !majority_is_replaced(&p) ||
+        !somebody_is_admin(&p)) {
+        map_free(m);
+        return NULL;
+    }
+    m->cause = MAP_ORDERED;
+    m->ceiling = map->ceiling;
+    uint8_t quorum = (uint8_t)(now->coordinators / 2 + 1);
+    bool larger_before = map->set.quorum > quorum && made_ms < map->set.ms + now->retention_ms;
+    m->set = (struct map_set){m->number, made_ms, larger_before ? map->set.quorum : quorum};
+    memcpy(m->placement, map->placement, (size_t)map->placements * sizeof *m->placement);
+    memcpy(m->closed_at, map->closed_at, sizeof map->closed_at);
+    for (int i = 0; i < now->nodes; i++)
+        m->closed_at[now->node[i].id] = m->number;
+    return m;
 }

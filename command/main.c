@@ -19,7 +19,9 @@ static const struct command *const commands[] = {
     &command_txn,         &command_outcome,       &command_load,        &command_backup,
     &command_backup_list, &command_backup_verify, &command_restore,     &command_bench,
     &command_watch,       &command_feed,          &command_conflicts,   &command_shell,
-    &command_failover,    &command_leftovers,     &command_names,
+    &command_failover,    &command_leftovers,     &command_indoubt,     &command_resolve,
+    &command_force,       &command_rescue,        &command_doctor,      &command_debug,
+    &command_names,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])

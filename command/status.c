@@ -3,6 +3,7 @@
 #include "command/command.h"
 #include "client/handle.h"
 #include "command/status_away.h"
+#include "command/status_doubt.h"
 #include "command/status_followers.h"
 #include "command/status_kept.h"
 #include "command/status_masters.h"
@@ -127,6 +128,7 @@ static void show(const struct command_call *call, const struct view *view, const
     for (const struct wait *w = waits; w->text[0] != '\0'; w++)
         printf("WARNING: %s\n", w->text);
     free(waits);
+    status_doubt_print(nodes, n);
     print_clocks(nodes, n);
 }
 

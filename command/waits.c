@@ -100,6 +100,7 @@ static void find_majority(struct seen *s)
         put(w, "%s%s", between, view_node_name(s->view, c->coordinator[i]));
         between = " or ";
     }
+    put(w, ". If that can never be, see 'assent help rescue'");
 }
 
 /* 'a/', 'b/' and 7 more */

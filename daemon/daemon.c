@@ -222,6 +222,7 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
                   "\nversion " ASSENT_VERSION "\nstorage_queued %u\nbytes_in %" PRIu64
                   "\nbytes_out %" PRIu64 "\nconnections_refused %" PRIu64 "\n",
                   storage_queued(d->storage), net->bytes_in, net->bytes_out, net->refused);
+    writer_format(text, "clients_max %u\n", d->room.clients);
     disk_probe_say(&d->disk, now_us(), text);
     for (int i = 0; i < d->cluster->nodes; i++) {
         const struct peer *peer = transport_peer(d->transport, d->cluster->node[i].id);

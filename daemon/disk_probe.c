@@ -1,12 +1,21 @@
 #include "daemon/disk_probe.h"
 
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "daemon/daemon.h"
 
 static assent_status run(struct storage_job *job, struct log_store *store)
 {
     struct disk_probe *p = (struct disk_probe *)job;
+    char path[PATH_MAX];
+    struct stat key;
     (void)store;
-    return statvfs(p->dir, &p->found) == 0 ? ASSENT_OK : ASSENT_SYSTEM;
+    snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, p->dir);
+    p->found_key_mode = stat(path, &key) == 0 ? key.st_mode & 0777 : 0;
+    return statfs(p->dir, &p->found) == 0 ? ASSENT_OK : ASSENT_SYSTEM;
 }
 
 static void done(struct storage_job *job)
@@ -15,8 +24,10 @@ static void done(struct storage_job *job)
     p->asked_us = 0;
     if (job->status != ASSENT_OK)
         return;
-    p->bytes = (uint64_t)p->found.f_blocks * p->found.f_frsize;
-    p->free_bytes = (uint64_t)p->found.f_bavail * p->found.f_frsize;
+    p->file_system = (uint32_t)p->found.f_type;
+    p->key_mode = p->found_key_mode;
+    p->bytes = (uint64_t)p->found.f_blocks * (uint64_t)p->found.f_frsize;
+    p->free_bytes = (uint64_t)p->found.f_bavail * (uint64_t)p->found.f_frsize;
 }
 
 void disk_probe_ask(struct disk_probe *p, struct storage *storage, const char *dir, uint64_t now_us)
@@ -35,6 +46,8 @@ void disk_probe_say(const struct disk_probe *p, uint64_t now_us, struct writer *
     writer_format(text, "storage_stalled_ms %" PRIu64 "\n",
                   p->asked_us == 0 ? 0 : (now_us - p->asked_us) / 1000);
     if (p->bytes > 0)
-        writer_format(text, "disk_bytes %" PRIu64 "\ndisk_free_bytes %" PRIu64 "\n", p->bytes,
-                      p->free_bytes);
+        writer_format(text,
+                      "disk_bytes %" PRIu64 "\ndisk_free_bytes %" PRIu64
+                      "\nfile_system %u\nkey_mode %u\n",
+                      p->bytes, p->free_bytes, p->file_system, p->key_mode);
 }

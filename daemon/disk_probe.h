@@ -3,7 +3,7 @@
 #ifndef DAEMON_DISK_PROBE_H
 #define DAEMON_DISK_PROBE_H
 
-#include <sys/statvfs.h>
+#include <sys/vfs.h>
 
 #include "storage/storage.h"
 
@@ -11,7 +11,10 @@
 struct disk_probe {
     struct storage_job job; /* first */
     const char *dir;
-    struct statvfs found;       /* the job's */
+    struct statfs found;        /* the job's */
+    uint32_t found_key_mode;    /* likewise */
+    uint32_t file_system;       /* its magic number */
+    uint32_t key_mode;          /* of the node's key file; 0: it is gone */
     uint64_t asked_us;          /* 0: no job is under way */
     uint64_t bytes, free_bytes; /* bytes 0: not known */
 };

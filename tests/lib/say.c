@@ -169,6 +169,9 @@ static void say_fields(struct writer *out, const struct say_names *names, const 
         say(out, " %s", assent_status_name(m->result.status));
         say_detail(out, names, m->result.detail);
         break;
+    case MSG_DOUBTS:
+        say(out, " %s", assent_status_name(m->doubts.status));
+        break;
     case MSG_READ_RESULT:
         say_read_result(out, &m->read_result);
         break;

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/doubt.h"
+#include "common/map.h"
 #include "coordinator/core.h"
 #include "coordinator/record.h"
 #include "participant/core.h"
@@ -302,6 +304,8 @@ static void trace_record(struct world *w, const struct record *r)
 
 static void send(struct world *w, int from, struct addr to, struct msg *m)
 {
+    if (index_of(to.node) == from) /* no node has a connection to itself */
+        return;
     struct packet *p = xcalloc(1, sizeof *p);
     p->from = from;
     p->to = index_of(to.node);
@@ -524,8 +528,16 @@ static void peers_event(struct world *w, int of, enum event_kind kind)
     }
 }
 
+static bool is_admin(void *arg, const struct client_name *client)
+{
+    (void)arg;
+    (void)client;
+    return true;
+}
+
 static void participant_boot(struct world *w, struct node *n)
 {
+    static const struct participant_files files = {.admin = is_admin};
     struct resource resource = {.arg = n,
                                 .claim = fake_claim,
                                 .claim_read = fake_claim_read,
@@ -544,6 +556,7 @@ static void participant_boot(struct world *w, struct node *n)
                                         .retention_ms = w->retention_ms,
                                         .clock_ahead_ms = 5000,
                                         .txid_skew_ms = w->retention_ms / 4,
+                                        .files = &files,
                                         .seed = n->id};
     hlc_ts ceiling = 0, floor = 0;
     uint64_t newest = 0;
@@ -561,7 +574,8 @@ static void participant_boot(struct world *w, struct node *n)
             floor = r->ts;
         if (r->kind >= RECORD_PREPARED && txid_ms(&r->txid) > newest)
             newest = txid_ms(&r->txid);
-        if (r->kind == RECORD_PREPARED && disk_find(n, &r->txid) == NULL)
+        if (r->kind == RECORD_FORCED || r->kind == RECORD_MAP_CHOSEN ||
+            (r->kind == RECORD_PREPARED && disk_find(n, &r->txid) == NULL))
             participant_restore(n->participant, r);
     }
     participant_restored(n->participant, ceiling, floor, newest);
@@ -794,6 +808,49 @@ static void command_outcome(struct world *w, char *word[WORDS])
     TAILQ_INSERT_TAIL(&w->packets, p, link);
 }
 
+/* Commits are at the time of the txid, which no vote is below. */
+static struct outcome outcome_named(const char *word, const struct tx_head *head)
+{
+    if (strcmp(word, "commit") == 0)
+        return (struct outcome){OUTCOME_COMMITTED, hlc_from_ms(txid_ms(&head->txid)), ASSENT_OK};
+    return (struct outcome){OUTCOME_ABORTED, 0,
+                            strcmp(word, "abort") == 0 ? ASSENT_RECOVERED : ASSENT_EXPIRED};
+}
+
+/* force t1 p1 commit: the operator's order arrives. */
+static void command_force(struct world *w, char *word[WORDS])
+{
+    const struct tx_head *head = head_of(w, word[1], 0, 0);
+    const struct outcome outcome = outcome_named(word[3], head);
+    struct packet p = {.from = -1, .to = node_index(word[2]), .msg = msg_new(MSG_FORCE, NULL)};
+    p.msg->doubt_ask.body = force_encode(&head->txid, &outcome);
+    deliver(w, &p);
+    msg_unref(p.msg);
+}
+
+/* decide t1 p1 commit: a DECIDE of c1 arrives, whatever that one thinks. */
+static void command_decide(struct world *w, char *word[WORDS])
+{
+    const struct tx_head *head = head_of(w, word[1], 0, 0);
+    struct packet p = {.to = node_index(word[2]), .msg = msg_new(MSG_DECIDE, head)};
+    p.msg->decide.outcome = outcome_named(word[3], head);
+    deliver(w, &p);
+    msg_unref(p.msg);
+}
+
+/* rescued p1: a map with the number of a rescue arrives. */
+static void command_rescued(struct world *w, char *word[WORDS])
+{
+    struct packet p = {.to = node_index(word[1]), .msg = msg_new(MSG_MAP_CHOSEN, NULL)};
+    struct map *map = map_new(0);
+    map->number = MAP_ERA;
+    map->driver = id_of(0);
+    p.msg->map.body = map_encode(map, false);
+    deliver(w, &p);
+    msg_unref(p.msg);
+    map_free(map);
+}
+
 /* deliver, drop, hold or copy FROM TO: the oldest packet on that link. What is held, or a copy,
  * comes back with release. */
 static void command_packet(struct world *w, char *word[WORDS])
@@ -906,8 +963,13 @@ static void command_states(struct world *w)
         struct fake_claim *c;
         if (n->coordinator != NULL)
             coordinator_each(n->coordinator, coordinator_state, &line);
-        if (n->participant != NULL)
+        struct participant_stats stats = {0};
+        if (n->participant != NULL) {
             participant_each(n->participant, participant_state, &line);
+            participant_stats(n->participant, w->now_us, &stats);
+        }
+        if (stats.forced + stats.mixed > 0)
+            say(w->trace, "  %s forced %u, mixed %u\n", name, stats.forced, stats.mixed);
         TAILQ_FOREACH (c, &n->claims, link)
             say(w->trace, "  %s lock %s%s\n", name, c->key, c->held ? "" : " (waiting)");
     }
@@ -973,6 +1035,12 @@ void world_command(struct world *w, const char *line, struct writer *trace)
         command_read(w, word);
     else if (strcmp(word[0], "watch") == 0)
         command_watch(w, word);
+    else if (strcmp(word[0], "force") == 0)
+        command_force(w, word);
+    else if (strcmp(word[0], "decide") == 0)
+        command_decide(w, word);
+    else if (strcmp(word[0], "rescued") == 0)
+        command_rescued(w, word);
     else if (strcmp(word[0], "clock") == 0)
         command_clock(w, word);
     else if (strcmp(word[0], "again") == 0)

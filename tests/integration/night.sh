@@ -1,0 +1,77 @@
+# What the tests of docs/operations.md, "A bad night", share. Sourced after lib.sh; the cluster is $WORK/local.
+PATH=$WORK/bin:$BUILD:$PATH
+# On a busy machine nodes get more time to answer than the page's commands give them.
+mkdir "$WORK/bin"
+cat >"$WORK/bin/assent" <<END
+#!/bin/sh
+case \$1 in indoubt | resolve | force | rescue | doctor | debug | status | map) set -- "\$@" --timeout 30s ;; esac
+exec "$ASSENT" "\$@"
+END
+chmod +x "$WORK/bin/assent"
+export ASSENT_CLIENT=app
+cd "$WORK" || exit 1
+
+# page TEXT: the commands of that section which begin so; one that fails if there are none
+page() {
+    awk '/^## / { on = $0 == "## A bad night" } /^```/ { shown = !shown }
+        on && !shown && /^    / { printf "%s%s", substr($0, 5), /\|$/ ? "" : "\n" }' "$ROOT/docs/operations.md" |
+        grep "^$1" || echo 'exit 99'
+}
+
+step() {
+    bash -eo pipefail -c "$(page "$1")"
+}
+
+# says REGEX COMMAND...
+says() {
+    grep -qE -- "$1" <<<"$("${@:2}" 2>&1)"
+}
+
+# in_doubt N: so many are listed; the youngest in $id
+in_doubt() {
+    local all
+    all=$(assent indoubt -o json) || return 1
+    id=$(jq -r '.transactions[-1].txid' <<<"$all")
+    export id
+    [ "$(jq '.transactions | length' <<<"$all")" = "$1" ]
+}
+
+commits() {
+    txn "$@"
+    [ "$answer" = committed ]
+}
+
+has() {
+    [ "$(value_of "$1" "${3-}")" = "$2" ]
+}
+
+one_is_dead() {
+    local node
+    for node; do dead "$node" && return; done
+}
+
+# lose_deciding "COORDINATORS" OPERATIONS...: these, all that run, commit it and are lost before they say so
+lose_deciding() {
+    local lost node client
+    read -ra lost <<<"$1"
+    for node in "${lost[@]}"; do kill9 "$node"; done
+    for node in "${lost[@]}"; do start "$node" ASSENT_CRASH_AT=before-send:DECIDE; done
+    connected
+    assent txn --timeout 60s "${@:2}" >/dev/null 2>&1 &
+    client=$!
+    children+=("$client")
+    eventually one_is_dead "${lost[@]}"
+    for node in "${lost[@]}"; do kill9 "$node"; done
+    kill -9 $client 2>/dev/null
+    wait $client 2>/dev/null
+}
+
+# mark_lost NODE...: in local/next.yaml; their directories go to $WORK/lost
+mark_lost() {
+    local node
+    mkdir -p lost
+    for node; do
+        sed -i "/name: \"$node\"/,/      - \"/s/      - \"\(.*\)/      - \"lost:\1\n      - new/" local/next.yaml
+        mv "local/$node" lost/
+    done
+}
