@@ -11,4 +11,19 @@ $(BUILD)/assent-gateway: $(GATEWAY_OBJECTS) $(COMMAND_PARTS) $(ARCHIVE)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) $^ $(MALLOC_$(VARIANT)) $(LDLIBS) $$(pkg-config --libs $(COMMAND_PKGS) libmicrohttpd gnutls) -o $@
 
+$(BUILD)/bench/gateway_load: $(BUILD)/bench/gateway_load.o $(ARCHIVE)
+	@echo "  LINK  $@"
+	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) -o $@
+
+.PHONY: bench-gateway
+bench-gateway: all $(BUILD)/bench/gateway_load ## transfers over HTTP beside libassent, and many watchers; SECONDS=3 ROUNDS=3 WATCHERS=10000
+	@bench/gateway $(BUILD) $(if $(SECONDS),--seconds $(SECONDS)) $(if $(ROUNDS),--rounds $(ROUNDS)) \
+	  $(if $(WATCHERS),--watchers $(WATCHERS))
+
+$(BUILD)/tests/fuzz/fuzz_gateway: $(patsubst %,$(BUILD)/%.o,tests/fuzz/fuzz_gateway command/range command/show \
+    $(addprefix gateway/,json_text member plan receipt refusal render span target)) $(ARCHIVE)
+	@echo "  LINK  $@"
+	$(Q)$(CC) $(LDFLAGS) -fsanitize=fuzzer $^ $(LDLIBS) -o $@
+	@mkdir -p $(BUILD)/found/gateway && split -l 1 tests/fuzz/seeds_gateway.txt $(BUILD)/found/gateway/seed
+
 -include $(GATEWAY_OBJECTS:.o=.d)

@@ -1,0 +1,61 @@
+/* libFuzzer target: what the gateway parses. A body or URL is taken, or refused in a way that can
+ * be sent; a URL that is written again decodes to the same. */
+#include <assert.h>
+
+#include "gateway/plan.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_refusal(const struct refusal *no)
+{
+    json_t *json = refusal_json(no);
+    assert(json != NULL && no->code >= 400 && no->code < 500);
+    json_decref(json);
+}
+
+static void fuzz_body(struct bytes body)
+{
+    struct plan plan = {0};
+    struct refusal no = {0};
+    if (!plan_parse(body, bytes_of_text("_txn/"), &plan, &no))
+        check_refusal(&no);
+    plan_free(&plan);
+}
+
+static void check_written_again(const struct target *t)
+{
+    struct target back;
+    struct refusal no;
+    char *url = target_url(t, t, "");
+    bool parsed = target_parse(url, &back, &no);
+    assert(parsed && bytes_equal(t->path, back.path) && t->parameters == back.parameters);
+    for (int i = 0; i < t->parameters; i++)
+        assert(bytes_equal(t->parameter[i].value, target_get(&back, t->parameter[i].name)));
+    free(url);
+}
+
+static void fuzz_url(char *url)
+{
+    struct target target;
+    struct span span = {0};
+    struct refusal no = {0};
+    bool parsed = target_parse(url, &target, &no);
+    if (parsed)
+        check_written_again(&target);
+    if (!parsed || !span_of_target(&target, &span, &no))
+        check_refusal(&no);
+    else if (span_has(&span, target.path))
+        assert(bytes_has_prefix(target.path, bytes_of(span.start.data, span.stem)));
+    span_free(&span);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *url = strndup((const char *)data, size);
+    struct receipt receipt;
+    fuzz_body(bytes_of(data, size));
+    fuzz_url(url);
+    receipt_parse(bytes_of(data, size), &receipt);
+    free(url);
+    return 0;
+}
