@@ -88,8 +88,7 @@ static void add_next(struct reading *g, const assent_entry *last, json_t *range)
                       {"end", writer_view(&g->span.end)},
                       {"timestamp", bytes_of_text(number_text(g->options.snapshot, snapshot))}},
     };
-    char *url =
-        target_url(&next, &g->request->target, "limit descending level bound session at timeout");
+    char *url = target_url(&next, &g->request->target, "limit descending level bound session at");
     json_object_set_new(range, "next", json_string(url));
     free(url);
 }

@@ -343,6 +343,7 @@ void once_choose(struct request *r)
     }
     snprintf(path, sizeof path, "/v1/txn/%s", txid_text(&uuid, id));
     const struct target there = {.path = bytes_of_text(path)};
+
     char *location = target_url(&there, &r->target, "timeout");
     request_set_header(r, "Location", location);
     free(location);

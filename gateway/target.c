@@ -48,8 +48,10 @@ bool target_parse(char *text, struct target *out, struct refusal *no)
 
 bool target_add(struct target *t, const char *name, struct bytes value, struct refusal *no)
 {
-    if (target_get(t, name).data != NULL)
-        return refuse_invalid(no, "'%.64s' is given twice", name);
+    const struct bytes before = target_get(t, name);
+    if (before.data != NULL)
+        return bytes_equal(before, value) ||
+               refuse_invalid(no, "'%.64s' is given twice, with different values", name);
     if (t->parameters == TARGET_PARAMETERS_MAX)
         return refuse_invalid(no, "more than %d parameters", TARGET_PARAMETERS_MAX);
     t->parameter[t->parameters].name = name;

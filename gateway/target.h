@@ -20,7 +20,7 @@ struct target {
 
 /* Decodes `text` in place. */
 bool target_parse(char *text, struct target *out, struct refusal *no);
-/* One more parameter; refused if it is there already. */
+/* One more parameter; refused if it is there with another value. */
 bool target_add(struct target *t, const char *name, struct bytes value, struct refusal *no);
 /* Refuses parameters that are not among `names`, which spaces separate. */
 bool target_only(const struct target *t, const char *names, struct refusal *no);

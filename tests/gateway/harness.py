@@ -43,6 +43,13 @@ def add(key: str, by: Any, **more: Any) -> dict[str, Any]:
     return {"op": "add", "key": key, "by": by, **more}
 
 
+def certificate(name: str) -> tuple[str, str]:
+    cert, key = f"{WORK}/{name}.crt", f"{WORK}/{name}.pem"
+    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext".split()
+    subprocess.run([*command, "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key], check=True, capture_output=True)
+    return cert, key
+
+
 def resolved(node: dict[str, Any]) -> Any:
     if "$ref" not in node:
         return node

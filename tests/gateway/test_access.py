@@ -3,20 +3,13 @@
 import signal
 import subprocess
 
-from harness import DEADLINE, WORK, Case, Gateway, eventually, fresh, put
+from harness import DEADLINE, WORK, Case, Gateway, certificate, eventually, fresh, put
 
 
 def curl(*arguments: str) -> str:
     """The HTTP status; 000 without an answer."""
     command = ["curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", *arguments]
     return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE).stdout
-
-
-def certificate(name: str) -> tuple[str, str]:
-    cert, key = f"{WORK}/{name}.crt", f"{WORK}/{name}.pem"
-    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext".split()
-    subprocess.run([*command, "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key], check=True, capture_output=True)
-    return cert, key
 
 
 def reload(gateway: Gateway, event: str) -> None:

@@ -46,7 +46,7 @@ class Keys(Case):
             self.one.commit(*(put(f"{prefix}&{i}", str(i)) for i in range(7)))
             url = f"/v1/keys?prefix={prefix}&limit=3&level=snapshot&descending={str(descending).lower()}"
             while url:
-                page = self.one.call("GET", url).body
+                page = self.one.call("GET", url, Assent_Level="snapshot").body
                 self.assertLessEqual(len(page["entries"]), 3)
                 values += [entry["value"] for entry in page["entries"]]
                 self.one.commit(put(f"{prefix}&3", "later"))

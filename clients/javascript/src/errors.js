@@ -1,0 +1,22 @@
+/** @typedef {{reason: string, message: string, id?: string, txid?: string}} Failure */
+
+export class AssentError extends Error {
+  /** @param {Failure} failure */
+  constructor(failure) {
+    super(`${failure.reason}: ${failure.message}`);
+    this.name = new.target.name;
+    /** A name for programs, such as CHECK_FAILED. */
+    this.reason = failure.reason;
+    this.id = failure.id;
+    this.txid = failure.txid;
+  }
+}
+
+/** The transaction did not commit, and never will under this id. */
+export class Aborted extends AssentError {}
+
+/** The call did nothing, and must be changed. */
+export class Refused extends AssentError {}
+
+/** No answer in time. A transaction may have committed: commit it again under `id`, or cancel that. */
+export class Unknown extends AssentError {}

@@ -1,0 +1,119 @@
+// A client of assent-gateway: atomic transactions across datacenters.
+import { Aborted } from "./errors.js";
+import { Transaction } from "./transaction.js";
+import { Transport, attempts, withQuery } from "./transport.js";
+import { changeOf, commitOf, entryOf } from "./values.js";
+
+export { Aborted, AssentError, Refused, Unknown } from "./errors.js";
+export { Entry, text } from "./values.js";
+export { Transaction };
+
+/** @typedef {import("./values.js").Commit} Commit */
+/** @typedef {import("./values.js").Data} Data */
+/** @typedef {import("./values.js").Keys} Keys */
+/** @typedef {import("./values.js").Update} Update */
+/**
+ * @typedef {object} ReadOptions
+ * @property {"strong" | "snapshot" | "session" | "bounded" | "eventual"} [level] strong, unless the others imply one
+ * @property {string} [bound] a time such as "500ms"
+ * @property {string} [session] of a Commit
+ * @property {string} [timestamp] of a Commit or a snapshot
+ * @property {string} [at] a participant or a datacenter
+ */
+
+/** Calls go from gateway to gateway until one answers. */
+export class Client {
+  #transport;
+  #idPrefix;
+
+  /**
+   * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
+   * the client chooses, and so places their receipts.
+   * @param {string | string[]} [url] @param {{token?: string, timeoutMs?: number, idPrefix?: string}} [options]
+   */
+  constructor(url = "http://127.0.0.1:7080", options = {}) {
+    const { token, timeoutMs = 30_000, idPrefix = "" } = options;
+    this.#transport = new Transport([url].flat(), token, timeoutMs);
+    this.#idPrefix = idPrefix;
+  }
+
+  txn() {
+    return new Transaction(this.#transport, this.#idPrefix);
+  }
+
+  /**
+   * Commits what build() makes of a new transaction; again, until the timeout, if what it read has changed.
+   * @template T
+   * @param {(txn: Transaction) => T | Promise<T>} build @returns {Promise<T>}
+   */
+  async run(build) {
+    let last;
+    for await (const _ of attempts(this.#transport.timeoutMs)) {
+      const txn = this.txn();
+      const result = await build(txn);
+      try {
+        if (!txn.empty) await txn.commit();
+        return result;
+      } catch (error) {
+        last = error;
+        if (!(error instanceof Aborted && error.reason === "CHANGED")) break;
+      }
+    }
+    throw last;
+  }
+
+  /**
+   * Rejects with Aborted if it was. Null: the id has no outcome, and may still commit.
+   * @param {string} id
+   */
+  async outcome(id) {
+    const answer = await this.#transport.callId("GET", id);
+    return answer.status === "committed" ? commitOf(answer) : null;
+  }
+
+  /**
+   * The commit if there was one; else null, and there will be none.
+   * @param {string} id
+   */
+  async cancel(id) {
+    try {
+      return commitOf(await this.#transport.callId("DELETE", id));
+    } catch (error) {
+      if (error instanceof Aborted) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * Null if the key is absent.
+   * @param {Data} key @param {ReadOptions} [options]
+   */
+  async get(key, options) {
+    return entryOf(await this.#transport.call("GET", withQuery("/v1/keys", { key, ...options })));
+  }
+
+  /**
+   * All of a range, fetched page by page. Only at level snapshot are the pages of one moment.
+   * @param {Keys & ReadOptions & {descending?: boolean}} options
+   * @returns {AsyncGenerator<import("./values.js").Entry, void, undefined>}
+   */
+  async *scan(options) {
+    for await (const page of this.#transport.pages(options)) yield* page.entries.map(entryOf);
+  }
+
+  /**
+   * Every commit after the timestamp `since`, or after this resolves, once and in order, across reconnects.
+   * It ends when the loop over it is left, or by the signal.
+   * @param {Keys & {key?: Data, since?: string, signal?: AbortSignal}} options
+   * @returns {Promise<AsyncGenerator<Update, void, undefined>>}
+   */
+  async watch(options) {
+    const events = this.#transport.events(options);
+    await events.next(); // the position
+    return (async function* () {
+      for await (const { timestamp, changes } of events) {
+        if (changes) yield { timestamp, changes: changes.map(changeOf) };
+      }
+    })();
+  }
+}

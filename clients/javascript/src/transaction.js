@@ -1,0 +1,151 @@
+import { commitOf, encode, entryOf, hex } from "./values.js";
+
+/** @typedef {import("./values.js").Data} Data */
+/** @typedef {import("./values.js").Keys} Keys */
+
+/** The time comes first so that receipts are stored side by side. Node 18 has no global crypto. */
+function newId() {
+  const random = new Uint8Array(12);
+  const filled = globalThis.crypto?.getRandomValues(random) ?? random.map(() => Math.random() * 256);
+  return Date.now().toString(16).padStart(12, "0") + hex(filled);
+}
+
+/** @param {string} op @param {object} members */
+function operation(op, members) {
+  return { op, ...Object.fromEntries(Object.entries(members).map(([name, value]) => [name, encode(value)])) };
+}
+
+/** Operations that happen as a whole or not at all. From Client.txn(). */
+export class Transaction {
+  #transport;
+  /** @type {object[]} */ #ops = [];
+  /** @type {object[]} */ #seen = [];
+  /** @type {Set<string>} in hex, which sorts as keys do */ #written = new Set();
+  /** @type {Promise<unknown>} reads go one after another, as the first fixes the snapshot */
+  #reading = Promise.resolve();
+
+  /** @param {import("./transport.js").Transport} transport @param {string} idPrefix */
+  constructor(transport, idPrefix) {
+    this.#transport = transport;
+    this.id = idPrefix + newId();
+    /** @type {string | undefined} the timestamp at which get() and scan() read */
+    this.snapshot = undefined;
+  }
+
+  /** @param {string} op @param {object} members */
+  #op(op, members) {
+    this.#ops.push(operation(op, members));
+    return this;
+  }
+
+  /** @param {string} op @param {Data} key @param {object} members */
+  #write(op, key, members) {
+    this.#written.add(hex(key));
+    return this.#op(op, { key, ...members });
+  }
+
+  /** @param {Data} key @param {Data} value */
+  put(key, value) {
+    return this.#write("put", key, { value });
+  }
+
+  /** @param {Data} key */
+  delete(key) {
+    return this.#write("delete", key, {});
+  }
+
+  /**
+   * Adds to a 64-bit integer, 0 if absent; aborts beyond a bound. `returns` puts the sum into the results.
+   * @param {Data} key @param {number | bigint} by
+   * @param {{min?: number | bigint, max?: number | bigint, returns?: boolean}} [options]
+   */
+  add(key, by, options) {
+    return this.#write("add", key, { by, ...options });
+  }
+
+  /**
+   * Aborts unless the one condition that is given holds.
+   * @param {Data} key
+   * @param {{exists?: boolean, value?: Data, version?: string, atLeast?: number | bigint}} condition
+   */
+  check(key, { atLeast, ...others }) {
+    return this.#op("check", { key, at_least: atLeast, ...others });
+  }
+
+  /**
+   * Puts what the key had before this transaction into the commit's results.
+   * @param {Data} key
+   */
+  read(key) {
+    return this.#op("get", { key });
+  }
+
+  /**
+   * The same for a range.
+   * @param {Keys & {limit?: number}} keys
+   */
+  readRange(keys) {
+    return this.#op("scan", keys);
+  }
+
+  /**
+   * Publishes an event if the transaction commits.
+   * @param {string} topic @param {Data} key @param {string} type @param {Data} payload
+   */
+  event(topic, key, type, payload) {
+    return this.#op("event", { topic, key, type, payload });
+  }
+
+  /** @param {boolean} written @param {object} keys */
+  #look(written, keys) {
+    if (written) throw new Error("the transaction has written a key that it now reads: read before writing");
+    const read = this.#reading.then(async () => {
+      const pages = [];
+      const parameters = { ...keys, level: "snapshot", timestamp: this.snapshot };
+      for await (const page of this.#transport.pages(parameters)) pages.push(page);
+      this.snapshot = pages[0].timestamp;
+      this.#seen.push(operation("unchanged", { ...keys, since: this.snapshot }));
+      return pages;
+    });
+    this.#reading = read.catch(() => {});
+    return read;
+  }
+
+  /**
+   * Reads now, at the snapshot; the commit aborts with CHANGED if the key was written since.
+   * Rejects a key that this transaction has written.
+   * @param {Data} key
+   */
+  async get(key) {
+    const [answer] = await this.#look(this.#written.has(hex(key)), { key });
+    return entryOf(answer);
+  }
+
+  /**
+   * As get(), of a whole range.
+   * @param {Keys} keys @returns {Promise<import("./values.js").Entry[]>}
+   */
+  async scan(keys) {
+    const [stem, low, high] = [keys.prefix, keys.start, keys.end].map((bound) => hex(bound ?? ""));
+    const written = [...this.#written].some((key) => key.startsWith(stem) && low <= key && (!high || key < high));
+    return (await this.#look(written, keys)).flatMap((page) => page.entries.map(entryOf));
+  }
+
+  /** Whether there is nothing to commit. */
+  get empty() {
+    return this.#ops.length + this.#seen.length === 0;
+  }
+
+  /**
+   * Commits at most once for the id. Rejects with Aborted, Refused or Unknown.
+   * @param {string} [id]
+   */
+  async commit(id = this.id) {
+    if (typeof id !== "string") throw new TypeError("an id is a string");
+    this.id = id;
+    const body = JSON.stringify({ ops: [...this.#ops, ...this.#seen] });
+    const commit = commitOf(await this.#transport.callId("PUT", id, body));
+    commit.results.splice(this.#ops.length);
+    return commit;
+  }
+}

@@ -1,0 +1,174 @@
+// Requests to gateways, repeated until one of them answers.
+import { Aborted, Refused, Unknown } from "./errors.js";
+import { encode, hex } from "./values.js";
+
+const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
+
+/**
+ * Yields the milliseconds that are left, with growing random pauses in between.
+ * @param {number} ms
+ */
+export async function* attempts(ms) {
+  const end = performance.now() + ms;
+  for (let pause = 10; ms > 0; pause = Math.min(2 * pause, 1000)) {
+    yield ms;
+    await new Promise((resolve) => setTimeout(resolve, Math.random() * pause));
+    ms = end - performance.now();
+  }
+}
+
+/** @param {string} path @param {object} parameters */
+export function withQuery(path, parameters) {
+  /** @param {unknown} v */
+  const escape = (v) => (v instanceof Uint8Array ? hex(v).replace(/../g, "%$&") : encodeURIComponent(`${encode(v)}`));
+  const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null);
+  return `${path}?${given.map(([name, value]) => `${name}=${escape(value)}`).join("&")}`;
+}
+
+/**
+ * Also of what a proxy says.
+ * @param {Response} response
+ */
+async function failureOf(response) {
+  return { reason: "HTTP", message: `status ${response.status}`, ...(await response.json().catch(() => ({}))) };
+}
+
+/** @param {string} url @param {any} error */
+function brokenBy(url, error) {
+  return { reason: "CONNECTION", message: `${url}: ${error.cause?.message || error.message}` };
+}
+
+/** @param {number} status */
+function isPassing(status) {
+  return status >= 500 || status === 408 || status === 429;
+}
+
+/**
+ * @template T
+ * @param {number} ms @param {AbortController} request is aborted after that time @param {Promise<T>} promise
+ */
+function within(ms, request, promise) {
+  const timer = setTimeout(() => request.abort(new Error("no answer in time")), ms);
+  return promise.finally(() => clearTimeout(timer));
+}
+
+export class Transport {
+  /** @param {string[]} urls @param {string | undefined} token @param {number} timeoutMs */
+  constructor(urls, token, timeoutMs) {
+    if (urls.length === 0 || !urls.every((url) => /^https?:\/\//.test(url)) || !(timeoutMs > 0)) {
+      throw new TypeError("a client needs URLs that begin with http:// or https://, and a timeout above 0");
+    }
+    this.urls = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
+    this.url = this.urls[0];
+    this.timeoutMs = timeoutMs;
+    /** @type {Record<string, string>} */
+    this.headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token.trim()}` }) };
+  }
+
+  /** @param {string} url */
+  #passOver(url) {
+    this.url = this.urls[(this.urls.indexOf(url) + 1) % this.urls.length];
+  }
+
+  /**
+   * A broken connection counts as 503.
+   * @param {string} url @param {string} path @param {RequestInit} init @param {number} ms
+   */
+  #exchange(url, path, init, ms) {
+    const request = new AbortController();
+    const headers = { ...this.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
+    const answer = fetch(url + path, { ...init, headers, signal: request.signal })
+      .then(async (r) => ({ status: r.status, json: await (r.ok ? r.json() : failureOf(r)) }))
+      .catch((error) => ({ status: 503, json: brokenBy(url, error) }));
+    return within(ms + 1000, request, answer); // the gateway's own time-out names the cause
+  }
+
+  /**
+   * The answer, also that a key or an outcome was not found.
+   * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
+   */
+  async call(method, path, body, id) {
+    let failure;
+    for await (const left of attempts(this.timeoutMs)) {
+      const url = this.url;
+      const repeated = failure !== undefined;
+      const ms = Math.min(left, this.timeoutMs / 3, 299_000);
+      const { status, json } = await this.#exchange(url, path, { method, body }, ms);
+      if (status === 200 || "found" in json || json.reason === "NOT_FOUND") return json;
+      if (json.status === "aborted") throw new Aborted(json);
+      failure = json;
+      if (isPassing(status)) this.#passOver(url);
+      else if (repeated && method !== "GET" && status !== 422) break; // an earlier copy may have committed
+      else throw new Refused(json);
+    }
+    throw new Unknown({ ...failure, id });
+  }
+
+  /** @param {string} method @param {string} id @param {string} [body] */
+  callId(method, id, body) {
+    return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id);
+  }
+
+  /** @param {object} parameters */
+  async *pages(parameters) {
+    for (let path = withQuery("/v1/keys", parameters); path; ) {
+      const page = await this.call("GET", path);
+      yield page;
+      path = page.next;
+    }
+  }
+
+  /**
+   * The data of server-sent events, until the connection ends.
+   * @param {string} url @param {AbortController} request
+   */
+  async *#stream(url, request) {
+    const response = await within(SILENCE_MS, request, fetch(url, { headers: this.headers, signal: request.signal }));
+    if (!response.ok || response.body === null) {
+      throw new (isPassing(response.status) ? Unknown : Refused)(await failureOf(response));
+    }
+    const reader = response.body.getReader();
+    const decoder = new TextDecoder();
+    for (let begun = ""; ; ) {
+      const { done, value } = await within(SILENCE_MS, request, reader.read());
+      if (done) return;
+      const lines = decoder.decode(value, { stream: true }).split("\n");
+      lines[0] = begun + lines[0];
+      begun = lines.pop() ?? "";
+      for (const line of lines) if (line.startsWith("data: ")) yield JSON.parse(line.slice(6));
+    }
+  }
+
+  /**
+   * Goes on from stream to stream, until there was none for the timeout.
+   * @param {{since?: string, signal?: AbortSignal}} options and the keys
+   */
+  async *events({ since, signal, ...keys }) {
+    let failure = { reason: "CONNECTION", message: "the stream ended" };
+    for (let tries = attempts(this.timeoutMs); !(await tries.next()).done; ) {
+      if (signal?.aborted) return;
+      const url = this.url;
+      const path = withQuery("/v1/watch", { ...keys, since });
+      const request = new AbortController();
+      const abort = () => request.abort();
+      signal?.addEventListener("abort", abort);
+      try {
+        for await (const event of this.#stream(url + path, request)) {
+          if ("reason" in event) throw new Refused(event);
+          since = event.timestamp;
+          tries = attempts(this.timeoutMs);
+          yield event;
+        }
+      } catch (error) {
+        if (signal?.aborted) return;
+        if (error instanceof Refused) throw error;
+        failure = brokenBy(url, error);
+      } finally {
+        signal?.removeEventListener("abort", abort);
+        abort();
+      }
+      this.#passOver(url);
+    }
+    throw new Unknown(failure);
+  }
+}

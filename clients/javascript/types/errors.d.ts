@@ -1,0 +1,24 @@
+/** @typedef {{reason: string, message: string, id?: string, txid?: string}} Failure */
+export class AssentError extends Error {
+    /** @param {Failure} failure */
+    constructor(failure: Failure);
+    /** A name for programs, such as CHECK_FAILED. */
+    reason: string;
+    id: string | undefined;
+    txid: string | undefined;
+}
+/** The transaction did not commit, and never will under this id. */
+export class Aborted extends AssentError {
+}
+/** The call did nothing, and must be changed. */
+export class Refused extends AssentError {
+}
+/** No answer in time. A transaction may have committed: commit it again under `id`, or cancel that. */
+export class Unknown extends AssentError {
+}
+export type Failure = {
+    reason: string;
+    message: string;
+    id?: string;
+    txid?: string;
+};

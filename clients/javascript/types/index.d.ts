@@ -1,0 +1,97 @@
+export { Transaction };
+/** @typedef {import("./values.js").Commit} Commit */
+/** @typedef {import("./values.js").Data} Data */
+/** @typedef {import("./values.js").Keys} Keys */
+/** @typedef {import("./values.js").Update} Update */
+/**
+ * @typedef {object} ReadOptions
+ * @property {"strong" | "snapshot" | "session" | "bounded" | "eventual"} [level] strong, unless the others imply one
+ * @property {string} [bound] a time such as "500ms"
+ * @property {string} [session] of a Commit
+ * @property {string} [timestamp] of a Commit or a snapshot
+ * @property {string} [at] a participant or a datacenter
+ */
+/** Calls go from gateway to gateway until one answers. */
+export class Client {
+    /**
+     * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
+     * the client chooses, and so places their receipts.
+     * @param {string | string[]} [url] @param {{token?: string, timeoutMs?: number, idPrefix?: string}} [options]
+     */
+    constructor(url?: string | string[] | undefined, options?: {
+        token?: string | undefined;
+        timeoutMs?: number | undefined;
+        idPrefix?: string | undefined;
+    } | undefined);
+    txn(): Transaction;
+    /**
+     * Commits what build() makes of a new transaction; again, until the timeout, if what it read has changed.
+     * @template T
+     * @param {(txn: Transaction) => T | Promise<T>} build @returns {Promise<T>}
+     */
+    run<T>(build: (txn: Transaction) => T | Promise<T>): Promise<T>;
+    /**
+     * Rejects with Aborted if it was. Null: the id has no outcome, and may still commit.
+     * @param {string} id
+     */
+    outcome(id: string): Promise<import("./values.js").Commit | null>;
+    /**
+     * The commit if there was one; else null, and there will be none.
+     * @param {string} id
+     */
+    cancel(id: string): Promise<import("./values.js").Commit | null>;
+    /**
+     * Null if the key is absent.
+     * @param {Data} key @param {ReadOptions} [options]
+     */
+    get(key: Data, options?: ReadOptions | undefined): Promise<import("./values.js").Entry | null>;
+    /**
+     * All of a range, fetched page by page. Only at level snapshot are the pages of one moment.
+     * @param {Keys & ReadOptions & {descending?: boolean}} options
+     * @returns {AsyncGenerator<import("./values.js").Entry, void, undefined>}
+     */
+    scan(options: Keys & ReadOptions & {
+        descending?: boolean;
+    }): AsyncGenerator<import("./values.js").Entry, void, undefined>;
+    /**
+     * Every commit after the timestamp `since`, or after this resolves, once and in order, across reconnects.
+     * It ends when the loop over it is left, or by the signal.
+     * @param {Keys & {key?: Data, since?: string, signal?: AbortSignal}} options
+     * @returns {Promise<AsyncGenerator<Update, void, undefined>>}
+     */
+    watch(options: Keys & {
+        key?: Data;
+        since?: string;
+        signal?: AbortSignal;
+    }): Promise<AsyncGenerator<Update, void, undefined>>;
+    #private;
+}
+export type Commit = import("./values.js").Commit;
+export type Data = import("./values.js").Data;
+export type Keys = import("./values.js").Keys;
+export type Update = import("./values.js").Update;
+export type ReadOptions = {
+    /**
+     * strong, unless the others imply one
+     */
+    level?: "snapshot" | "strong" | "session" | "bounded" | "eventual" | undefined;
+    /**
+     * a time such as "500ms"
+     */
+    bound?: string | undefined;
+    /**
+     * of a Commit
+     */
+    session?: string | undefined;
+    /**
+     * of a Commit or a snapshot
+     */
+    timestamp?: string | undefined;
+    /**
+     * a participant or a datacenter
+     */
+    at?: string | undefined;
+};
+import { Transaction } from "./transaction.js";
+export { Aborted, AssentError, Refused, Unknown } from "./errors.js";
+export { Entry, text } from "./values.js";

@@ -1,0 +1,71 @@
+/** Operations that happen as a whole or not at all. From Client.txn(). */
+export class Transaction {
+    /** @param {import("./transport.js").Transport} transport @param {string} idPrefix */
+    constructor(transport: import("./transport.js").Transport, idPrefix: string);
+    id: string;
+    /** @type {string | undefined} the timestamp at which get() and scan() read */
+    snapshot: string | undefined;
+    /** @param {Data} key @param {Data} value */
+    put(key: Data, value: Data): Transaction;
+    /** @param {Data} key */
+    delete(key: Data): Transaction;
+    /**
+     * Adds to a 64-bit integer, 0 if absent; aborts beyond a bound. `returns` puts the sum into the results.
+     * @param {Data} key @param {number | bigint} by
+     * @param {{min?: number | bigint, max?: number | bigint, returns?: boolean}} [options]
+     */
+    add(key: Data, by: number | bigint, options?: {
+        min?: number | bigint | undefined;
+        max?: number | bigint | undefined;
+        returns?: boolean | undefined;
+    } | undefined): Transaction;
+    /**
+     * Aborts unless the one condition that is given holds.
+     * @param {Data} key
+     * @param {{exists?: boolean, value?: Data, version?: string, atLeast?: number | bigint}} condition
+     */
+    check(key: Data, { atLeast, ...others }: {
+        exists?: boolean;
+        value?: Data;
+        version?: string;
+        atLeast?: number | bigint;
+    }): Transaction;
+    /**
+     * Puts what the key had before this transaction into the commit's results.
+     * @param {Data} key
+     */
+    read(key: Data): Transaction;
+    /**
+     * The same for a range.
+     * @param {Keys & {limit?: number}} keys
+     */
+    readRange(keys: Keys & {
+        limit?: number;
+    }): Transaction;
+    /**
+     * Publishes an event if the transaction commits.
+     * @param {string} topic @param {Data} key @param {string} type @param {Data} payload
+     */
+    event(topic: string, key: Data, type: string, payload: Data): Transaction;
+    /**
+     * Reads now, at the snapshot; the commit aborts with CHANGED if the key was written since.
+     * Rejects a key that this transaction has written.
+     * @param {Data} key
+     */
+    get(key: Data): Promise<import("./values.js").Entry | null>;
+    /**
+     * As get(), of a whole range.
+     * @param {Keys} keys @returns {Promise<import("./values.js").Entry[]>}
+     */
+    scan(keys: Keys): Promise<import("./values.js").Entry[]>;
+    /** Whether there is nothing to commit. */
+    get empty(): boolean;
+    /**
+     * Commits at most once for the id. Rejects with Aborted, Refused or Unknown.
+     * @param {string} [id]
+     */
+    commit(id?: string | undefined): Promise<import("./values.js").Commit>;
+    #private;
+}
+export type Data = import("./values.js").Data;
+export type Keys = import("./values.js").Keys;

@@ -1,0 +1,34 @@
+/**
+ * Yields the milliseconds that are left, with growing random pauses in between.
+ * @param {number} ms
+ */
+export function attempts(ms: number): AsyncGenerator<number, void, unknown>;
+/** @param {string} path @param {object} parameters */
+export function withQuery(path: string, parameters: object): string;
+export class Transport {
+    /** @param {string[]} urls @param {string | undefined} token @param {number} timeoutMs */
+    constructor(urls: string[], token: string | undefined, timeoutMs: number);
+    urls: string[];
+    url: string;
+    timeoutMs: number;
+    /** @type {Record<string, string>} */
+    headers: Record<string, string>;
+    /**
+     * The answer, also that a key or an outcome was not found.
+     * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
+     */
+    call(method: string, path: string, body?: string | undefined, id?: string | undefined): Promise<any>;
+    /** @param {string} method @param {string} id @param {string} [body] */
+    callId(method: string, id: string, body?: string | undefined): Promise<any>;
+    /** @param {object} parameters */
+    pages(parameters: object): AsyncGenerator<any, void, unknown>;
+    /**
+     * Goes on from stream to stream, until there was none for the timeout.
+     * @param {{since?: string, signal?: AbortSignal}} options and the keys
+     */
+    events({ since, signal, ...keys }: {
+        since?: string;
+        signal?: AbortSignal;
+    }): AsyncGenerator<any, void, unknown>;
+    #private;
+}

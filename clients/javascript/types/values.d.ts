@@ -1,0 +1,85 @@
+/**
+ * Bytes as UTF-8; throws a TypeError if they are not.
+ * @param {Uint8Array} bytes
+ */
+export function text(bytes: Uint8Array): string;
+/** @param {Data} data */
+export function hex(data: Data): string;
+/** @param {unknown} value @returns {unknown} */
+export function encode(value: unknown): unknown;
+/** @param {any} json */
+export function entryOf(json: any): Entry | null;
+/** @param {any} json @returns {Commit} */
+export function commitOf({ status, results, ...commit }: any): Commit;
+/** @param {any} json @returns {Change | Event} */
+export function changeOf({ txid, key, value, topic, type, payload }: any): Change | Event;
+/** A key that exists. */
+export class Entry {
+    /** @param {{key: string | {hex: string}, value: string | {hex: string}, version?: string}} json */
+    constructor(json: {
+        key: string | {
+            hex: string;
+        };
+        value: string | {
+            hex: string;
+        };
+        version?: string;
+    });
+    key: Uint8Array;
+    value: Uint8Array;
+    /** The result of an add has none. */
+    version: string | undefined;
+    /** The value as UTF-8. */
+    get text(): string;
+}
+/**
+ * A key or a value. Text is stored as UTF-8.
+ */
+export type Data = string | Uint8Array;
+/**
+ * A prefix, or from start up to but not including end.
+ */
+export type Keys = {
+    prefix?: Data;
+    start?: Data;
+    end?: Data;
+};
+export type Range = {
+    entries: Entry[];
+    truncated: boolean;
+};
+/**
+ * Null for writes, checks and absent keys.
+ */
+export type Result = Entry | Range | {
+    lost: string;
+} | null;
+export type Commit = {
+    id: string;
+    txid: string;
+    timestamp: string;
+    session: string;
+    results: Result[];
+};
+/**
+ * A deleted key has null.
+ */
+export type Change = {
+    txid: string;
+    key: Uint8Array;
+    value: Uint8Array | null;
+};
+export type Event = {
+    txid: string;
+    topic: Uint8Array;
+    key: Uint8Array;
+    type: Uint8Array;
+    payload: Uint8Array;
+};
+/**
+ * What was committed at one timestamp.
+ */
+export type Update = {
+    timestamp: string;
+    changes: (Change | Event)[];
+};

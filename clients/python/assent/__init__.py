@@ -1,0 +1,15 @@
+"""A client of assent-gateway: atomic transactions across datacenters.
+
+    db = assent.Client("http://localhost:7080")
+    db.txn().add("dc1/alice", -30, min=0).add("dc2/bob", 30).commit(id="order-17")
+"""
+
+from .client import Client, Level
+from .errors import Aborted, Error, Refused, Unknown
+from .transaction import Transaction
+from .values import Change, Commit, Data, Entry, Event, Lost, Range, Result, Update
+
+__all__ = [
+    "Aborted", "Change", "Client", "Commit", "Data", "Entry", "Error", "Event", "Level", "Lost", "Range",
+    "Refused", "Result", "Transaction", "Unknown", "Update",
+]

@@ -1,0 +1,90 @@
+"""The client: reads, watches, and where transactions begin."""
+
+from __future__ import annotations
+
+import ssl
+from typing import Callable, Generator, Iterator, Literal, Sequence, TypeVar
+
+from .errors import Aborted
+from .transaction import Transaction
+from .transport import Transport, attempts
+from .values import Commit, Data, Entry, Update, change_of, commit_of, entry_of
+
+Level = Literal["strong", "snapshot", "session", "bounded", "eventual"]
+T = TypeVar("T")
+
+
+class Client:
+    """For any number of threads. Calls go from gateway to gateway until one answers.
+
+    url: http://HOST:PORT, https://HOST:PORT or unix:PATH, or several of them.
+    timeout: seconds until a call raises Unknown; one attempt gets a third of it.
+    id_prefix: begins the ids that the client chooses, and so places their receipts.
+    """
+
+    def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
+                 timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "") -> None:
+        self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
+        self._id_prefix = id_prefix
+
+    def close(self) -> None:
+        """Closes the connections that are kept for later calls."""
+        self._transport.close()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def txn(self) -> Transaction:
+        return Transaction(self._transport, self._id_prefix)
+
+    def run(self, build: Callable[[Transaction], T]) -> T:
+        """Commits what build() makes of a new transaction; again, until the timeout, if what it read has changed."""
+        for _ in attempts(self._transport.timeout):
+            txn = self.txn()
+            result = build(txn)
+            try:
+                if not txn.empty:
+                    txn.commit()
+                return result
+            except Aborted as error:
+                last = error
+                if error.reason != "CHANGED":
+                    break
+        raise last
+
+    def outcome(self, id: str) -> Commit | None:
+        """Raises Aborted if it was. None: the id has no outcome, and may still commit."""
+        answer = self._transport.call_id("GET", id)
+        return commit_of(answer) if answer["status"] == "committed" else None
+
+    def cancel(self, id: str) -> Commit | None:
+        """The commit if there was one; else None, and there will be none."""
+        try:
+            return commit_of(self._transport.call_id("DELETE", id))
+        except Aborted:
+            return None
+
+    def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
+            timestamp: int | None = None, at: str | None = None) -> Entry | None:
+        """Strong by default. `bound` is a time such as "500ms"; `session` and `timestamp` come from a Commit."""
+        [answer] = self._transport.pages(key=key, level=level, bound=bound, session=session, timestamp=timestamp, at=at)
+        return entry_of(answer) if answer["found"] else None
+
+    def scan(self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None,
+             descending: bool = False, level: Level | None = None, bound: str | None = None,
+             session: str | None = None, timestamp: int | None = None, at: str | None = None) -> Iterator[Entry]:
+        """All of a range, fetched page by page. Only at level snapshot are the pages of one moment."""
+        for page in self._transport.pages(prefix=prefix, start=start, end=end, descending=str(descending).lower(),
+                                          level=level, bound=bound, session=session, timestamp=timestamp, at=at):
+            yield from map(entry_of, page["entries"])
+
+    def watch(self, prefix: Data | None = None, *, key: Data | None = None, start: Data | None = None,
+              end: Data | None = None, since: int | None = None) -> Generator[Update, None, None]:
+        """Every commit after the timestamp `since`, or after this call, once and in order, across reconnects."""
+        events = self._transport.events(since, prefix=prefix, key=key, start=start, end=end)
+        next(events)  # the position: the watch begins here, not when it is first iterated
+        return (Update(int(event["timestamp"]), [change_of(change) for change in event["changes"]])
+                for event in events if "changes" in event)

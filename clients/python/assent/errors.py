@@ -1,0 +1,29 @@
+"""The three ways in which a call fails."""
+
+from typing import Any, Mapping
+
+
+class Error(Exception):
+    """`reason` is a name for programs, such as CHECK_FAILED. The others are None where there are none."""
+
+    def __init__(self, failure: Mapping[str, Any]) -> None:
+        super().__init__(failure)
+        self.reason: str = failure["reason"]
+        self.message: str = failure["message"]
+        self.id: str | None = failure.get("id")
+        self.txid: str | None = failure.get("txid")
+
+    def __str__(self) -> str:
+        return f"{self.reason}: {self.message}" + (f" (id {self.id})" if self.id else "")
+
+
+class Aborted(Error):
+    """The transaction did not commit, and never will under this id."""
+
+
+class Refused(Error):
+    """The call did nothing, and must be changed."""
+
+
+class Unknown(Error):
+    """No answer in time. A transaction may have committed: commit it again under `id`, or cancel that."""

@@ -1,0 +1,100 @@
+"""Building and committing a transaction."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import time
+from typing import Any
+
+from .transport import Transport, given
+from .values import Commit, Data, Entry, Json, as_bytes, commit_of, encode, entry_of
+
+
+class Transaction:
+    """Operations that happen as a whole or not at all. From Client.txn(); for one thread at a time.
+
+    A range is a prefix, or the keys from `start` up to but not including `end`.
+    """
+
+    def __init__(self, transport: Transport, id_prefix: str) -> None:
+        # The time comes first so that receipts are stored side by side.
+        self.id = f"{id_prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
+        self.snapshot: int | None = None  # the timestamp at which get() and scan() read
+        self._transport = transport
+        self._ops: list[Json] = []
+        self._seen: list[Json] = []
+        self._written: set[bytes] = set()
+
+    def _op(self, op: str, **members: Any) -> Transaction:
+        self._ops.append(given(op=op, **members))
+        return self
+
+    def _write(self, op: str, key: Data, **members: Any) -> Transaction:
+        self._written.add(as_bytes(key))
+        return self._op(op, key=key, **members)
+
+    def put(self, key: Data, value: Data) -> Transaction:
+        return self._write("put", key, value=value)
+
+    def delete(self, key: Data) -> Transaction:
+        return self._write("delete", key)
+
+    def add(self, key: Data, by: int, *, min: int | None = None, max: int | None = None,
+            returns: bool | None = None) -> Transaction:
+        """Adds to a 64-bit integer, 0 if absent; aborts beyond a bound. `returns` puts the sum into the results."""
+        return self._write("add", key, by=by, min=min, max=max, returns=returns)
+
+    def check(self, key: Data, *, exists: bool | None = None, value: Data | None = None,
+              version: str | None = None, at_least: int | None = None) -> Transaction:
+        """Aborts unless the one condition that is given holds."""
+        return self._op("check", key=key, exists=exists, value=value, version=version, at_least=at_least)
+
+    def read(self, key: Data) -> Transaction:
+        """Puts what the key had before this transaction into the commit's results."""
+        return self._op("get", key=key)
+
+    def read_range(self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None,
+                   limit: int | None = None) -> Transaction:
+        """The same for a range."""
+        return self._op("scan", prefix=prefix, start=start, end=end, limit=limit)
+
+    def event(self, topic: str, key: Data, type: str, payload: Data) -> Transaction:
+        """Publishes an event if the transaction commits."""
+        return self._op("event", topic=topic, key=key, type=type, payload=payload)
+
+    def _look(self, written: bool, **keys: Data | None) -> list[Json]:
+        if written:
+            raise ValueError("the transaction has written a key that it now reads: read before writing")
+        pages = list(self._transport.pages(level="snapshot", timestamp=self.snapshot, **keys))
+        self.snapshot = int(pages[0]["timestamp"])
+        self._seen.append(given(op="unchanged", since=str(self.snapshot), **keys))
+        return pages
+
+    def get(self, key: Data) -> Entry | None:
+        """Reads now, at the snapshot; the commit aborts with CHANGED if the key was written since.
+
+        Raises ValueError for a key that this transaction has written.
+        """
+        [answer] = self._look(as_bytes(key) in self._written, key=key)
+        return entry_of(answer) if answer["found"] else None
+
+    def scan(self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None) -> list[Entry]:
+        """As get(), of a whole range."""
+        stem, low, high = (as_bytes(bound or b"") for bound in (prefix, start, end))
+        written = any(key.startswith(stem) and low <= key and (not high or key < high) for key in self._written)
+        pages = self._look(written, prefix=prefix, start=start, end=end)
+        return [entry_of(entry) for page in pages for entry in page["entries"]]
+
+    @property
+    def empty(self) -> bool:
+        """Whether there is nothing to commit."""
+        return not self._ops and not self._seen
+
+    def commit(self, id: str | None = None) -> Commit:
+        """Commits at most once for the id, by default self.id. Raises Aborted, Refused or Unknown."""
+        self.id = self.id if id is None else id
+        body = json.dumps({"ops": self._ops + self._seen}, default=encode, ensure_ascii=False).encode()
+        commit = commit_of(self._transport.call_id("PUT", self.id, body))
+        del commit.results[len(self._ops):]
+        return commit

@@ -1,0 +1,183 @@
+"""Requests to gateways, repeated until one of them answers."""
+
+import json
+import os
+import random
+import selectors
+import socket
+import ssl
+import time
+from collections import defaultdict
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from typing import Any, Generator, Iterator, Sequence
+from urllib.parse import quote, urlencode, urlsplit
+
+from .errors import Aborted, Refused, Unknown
+from .values import Json
+
+SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
+
+
+class UnixConnection(HTTPConnection):
+    def __init__(self, path: str) -> None:
+        super().__init__("localhost")
+        self.path = path
+
+    def connect(self) -> None:
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self.path)
+
+
+def has_ended(idle: socket.socket) -> bool:
+    """Gateways close connections that are not used."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(idle, selectors.EVENT_READ)
+        return bool(selector.select(0))
+
+
+def given(**members: Any) -> Json:
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def with_query(path: str, **parameters: Any) -> str:
+    return f"{path}?{urlencode(given(**parameters))}"
+
+
+def attempts(seconds: float) -> Iterator[float]:
+    """Yields the seconds that are left, with growing random pauses in between."""
+    end, pause = time.monotonic() + seconds, 0.01
+    while seconds > 0:
+        yield seconds
+        time.sleep(random.uniform(0, pause))
+        seconds, pause = end - time.monotonic(), min(2 * pause, 1.0)
+
+
+def failure_of(status: int, body: bytes) -> Json:
+    """Also of what a proxy says."""
+    try:
+        return {"reason": "HTTP", "message": f"status {status}", **json.loads(body)}
+    except (ValueError, TypeError):
+        return {"reason": "HTTP", "message": f"status {status}: {body[:200]!r}"}
+
+
+def is_passing(status: int) -> bool:
+    return status >= 500 or status in (408, 429)
+
+
+class Transport:
+    def __init__(self, urls: Sequence[str], token: str | None, timeout: float, tls: ssl.SSLContext | None) -> None:
+        if not urls or timeout <= 0:
+            raise ValueError("a client needs a URL, and a timeout above 0")
+        self.urls, self.url = list(dict.fromkeys(urls)), urls[0]
+        self.timeout, self.tls = timeout, tls
+        self.headers = given(Authorization=token and f"Bearer {token.strip()}") | {"Content-Type": "application/json"}
+        # By process, too: a forked child must not read its parent's answers.
+        self.idle: defaultdict[tuple[int, str], list[HTTPConnection]] = defaultdict(list)
+        for url in urls:
+            self.idle[os.getpid(), url].append(self.connection(url))
+
+    def connection(self, url: str) -> HTTPConnection:
+        parts = urlsplit(url)
+        if parts.scheme == "unix":
+            return UnixConnection(url.removeprefix("unix:"))
+        if parts.scheme not in ("http", "https") or parts.path not in ("", "/"):
+            raise ValueError(f"{url!r} is none of http://HOST:PORT, https://HOST:PORT and unix:PATH")
+        if parts.scheme == "https":
+            return HTTPSConnection(parts.netloc, context=self.tls)
+        return HTTPConnection(parts.netloc)
+
+    def close(self) -> None:
+        for connections in self.idle.values():
+            while connections:
+                connections.pop().close()
+
+    def pass_over(self, url: str) -> None:
+        self.url = self.urls[(self.urls.index(url) + 1) % len(self.urls)]
+
+    def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float) -> tuple[int, bytes]:
+        idle = self.idle[os.getpid(), url]
+        try:
+            connection = idle.pop()
+        except IndexError:
+            connection = self.connection(url)
+        connection.timeout = seconds + 1  # the gateway's own time-out names the cause
+        try:
+            if connection.sock is not None and has_ended(connection.sock):
+                connection.close()
+            if connection.sock is not None:
+                connection.sock.settimeout(connection.timeout)
+            connection.request(method, path, body, {**self.headers, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"})
+            response = connection.getresponse()
+            answer = response.status, response.read()
+        except BaseException:
+            connection.close()
+            raise
+        idle.append(connection)
+        return answer
+
+    def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None) -> Json:
+        """The answer, also that a key or an outcome was not found."""
+        failure: Json = {}
+        for left in attempts(self.timeout):
+            url, repeated = self.url, bool(failure)
+            try:
+                status, text = self.exchange(url, method, path, body, min(left, self.timeout / 3, 299))
+                if status == 200:
+                    return dict(json.loads(text))
+            except (OSError, HTTPException) as error:
+                failure = {"reason": "CONNECTION", "message": f"{url}: {error}"}
+                self.pass_over(url)
+                continue
+            failure = failure_of(status, text)
+            if "found" in failure or failure["reason"] == "NOT_FOUND":
+                return failure
+            if failure.get("status") == "aborted":
+                raise Aborted(failure)
+            if is_passing(status):
+                self.pass_over(url)
+            elif repeated and method != "GET" and status != 422:
+                break  # this copy did nothing, but an earlier one may have committed
+            else:
+                raise Refused(failure)
+        raise Unknown({**failure, "id": id})
+
+    def call_id(self, method: str, id: str, body: bytes | None = None) -> Json:
+        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id)
+
+    def pages(self, **parameters: Any) -> Iterator[Json]:
+        path: str | None = with_query("/v1/keys", **parameters)
+        while path is not None:
+            page = self.call("GET", path)
+            yield page
+            path = page.get("next")
+
+    def stream(self, url: str, path: str) -> Iterator[Json]:
+        """The data of server-sent events, until the connection ends."""
+        with closing(self.connection(url)) as connection:
+            connection.timeout = SILENCE_SECONDS
+            connection.request("GET", path, headers=self.headers)
+            with connection.getresponse() as response:
+                if response.status != 200:
+                    failure = failure_of(response.status, response.read())
+                    raise Unknown(failure) if is_passing(response.status) else Refused(failure)
+                for line in response:
+                    if line.startswith(b"data: ") and line.endswith(b"\n"):
+                        yield json.loads(line[6:])
+
+    def events(self, since: int | None, **keys: Any) -> Generator[Json, None, None]:
+        """Goes on from stream to stream, until there was none for the timeout."""
+        tries, why = attempts(self.timeout), "the stream ended"
+        while next(tries, None) is not None:
+            url = self.url
+            try:
+                for event in self.stream(url, with_query("/v1/watch", since=since, **keys)):
+                    if "reason" in event:
+                        raise Refused(event)
+                    since, tries = int(event["timestamp"]), attempts(self.timeout)
+                    yield event
+            except (OSError, HTTPException, Unknown) as error:
+                why = f"{url}: {error}"
+            self.pass_over(url)
+        raise Unknown({"reason": "CONNECTION", "message": why})

@@ -1,0 +1,116 @@
+"""What calls take and give, and its form in JSON."""
+
+from dataclasses import dataclass
+from typing import Any
+
+Data = str | bytes
+"""A key or a value. Text is stored as UTF-8."""
+
+Json = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key that exists. The result of an add has no version."""
+
+    key: bytes
+    value: bytes
+    version: str | None
+
+    @property
+    def text(self) -> str:
+        """The value as UTF-8."""
+        return self.value.decode()
+
+
+@dataclass(frozen=True)
+class Range:
+    entries: list[Entry]
+    truncated: bool
+
+
+@dataclass(frozen=True)
+class Lost:
+    """The transaction is committed, but this result cannot be had again."""
+
+    why: str
+
+
+Result = Entry | Range | Lost | None
+
+
+@dataclass(frozen=True)
+class Commit:
+    """If any operation reads, `results` has an element for each: None for writes, checks and absent keys."""
+
+    id: str
+    txid: str
+    timestamp: int
+    session: str
+    results: list[Result]
+
+
+@dataclass(frozen=True)
+class Change:
+    """`value` is None if the key was deleted."""
+
+    txid: str
+    key: bytes
+    value: bytes | None
+
+
+@dataclass(frozen=True)
+class Event:
+    txid: str
+    topic: bytes
+    key: bytes
+    type: bytes
+    payload: bytes
+
+
+@dataclass(frozen=True)
+class Update:
+    """What was committed at one timestamp, from which another watch may continue."""
+
+    timestamp: int
+    changes: list[Change | Event]
+
+
+def as_bytes(data: Data) -> bytes:
+    return data.encode() if isinstance(data, str) else data
+
+
+def encode(value: object) -> Json:
+    """For json.dumps()."""
+    if isinstance(value, (bytes, bytearray)):
+        return {"hex": value.hex()}
+    raise TypeError(f"cannot send a {type(value).__name__}: convert it to str or bytes")
+
+
+def decode(data: str | Json) -> bytes:
+    return data.encode() if isinstance(data, str) else bytes.fromhex(data["hex"])
+
+
+def entry_of(json: Json) -> Entry:
+    return Entry(decode(json["key"]), decode(json["value"]), json.get("version"))
+
+
+def result_of(json: Json | None) -> Result:
+    if json is None:
+        return None
+    if "lost" in json:
+        return Lost(json["lost"])
+    if "entries" in json:
+        return Range([entry_of(entry) for entry in json["entries"]], json["truncated"])
+    return entry_of(json) if json["found"] else None
+
+
+def commit_of(json: Json) -> Commit:
+    results = [result_of(result) for result in json.get("results", [])]
+    return Commit(json["id"], json["txid"], int(json["timestamp"]), json["session"], results)
+
+
+def change_of(json: Json) -> Change | Event:
+    if "topic" in json:
+        return Event(json["txid"], *(decode(json[name]) for name in ("topic", "key", "type", "payload")))
+    return Change(json["txid"], decode(json["key"]), decode(json["value"]) if "value" in json else None)
