@@ -353,7 +353,7 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/lib/random_msg.o $
 
 # What was found stays in build/fuzz/found, and is where the next run begins.
 fuzz: FUZZ = $(or $(TEST),codec)
-fuzz: ## random bytes into a parser: TEST=codec, backup, channel, cluster, doubt, gateway, map, scenario or tables; SECONDS=60
+fuzz: ## random bytes into a parser: TEST=codec, backup, census, channel, cluster, doubt, gateway, map, scenario or tables; SECONDS=60
 	@command -v clang-14 >/dev/null || { echo 'make: clang is missing. Install it with: make deps-dev' >&2; exit 1; }
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=fuzz CC=clang-14 WARN= \
 	  build/fuzz/tests/fuzz/fuzz_$(FUZZ) build/fuzz/tests/fuzz/seeds_codec
@@ -376,6 +376,7 @@ include packaging/packaging.mk
 include gateway/gateway.mk
 include tests/planted/planted.mk
 include clients/clients.mk
+include gateway/monitor.mk
 
 clean: ## remove everything that was built
 	rm -rf build

@@ -263,6 +263,11 @@ static void call_step(struct engine *e, struct call *call, const struct call_eve
     }
 }
 
+const struct roster *engine_roster(const struct engine *e)
+{
+    return &e->roster;
+}
+
 uint64_t engine_time_us(const struct engine *e)
 {
     return clock_now_us() - atomic_load(&e->away_us);

@@ -83,6 +83,8 @@ struct engine_config {
 
 /* The cluster by the newest map that was heard of. Lives until engine_free(). Any thread. */
 const struct view *engine_view(const struct engine *e);
+/* Who is connected. On the loop's thread. */
+const struct roster *engine_roster(const struct engine *e);
 /* Starts to connect to all coordinators. */
 struct engine *engine_new(uv_loop_t *loop, const struct engine_config *config);
 /* Ends all calls, then everything else; closed() comes last. What may be called on any thread works

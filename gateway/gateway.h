@@ -22,6 +22,7 @@ struct gateway {
     bool stopping; /* no new request reaches a handler */
     struct gateway_counts counts;
     struct access *access;
+    struct monitor *monitor;
     struct server *server;
     struct sweeper *sweeper;
     struct watchers *watchers;

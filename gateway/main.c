@@ -2,6 +2,7 @@
 #include <sysexits.h>
 
 #include "gateway/access.h"
+#include "gateway/monitor.h"
 #include "gateway/server.h"
 #include "gateway/sweeper.h"
 #include "gateway/tls.h"
@@ -17,6 +18,7 @@ static uv_signal_t signals[SIGNALS];
 /* What works beside the handlers. */
 static void start_parts(struct gateway *g)
 {
+    g->monitor = monitor_new(g);
     g->sweeper = sweeper_start(g);
     g->watchers = watchers_start(g);
 }
@@ -24,6 +26,7 @@ static void start_parts(struct gateway *g)
 /* Every request has been answered. Calls of libassent that are still under way end after this. */
 static void stop_parts(struct gateway *g)
 {
+    monitor_free(g->monitor);
     sweeper_stop(g->sweeper);
     watchers_free(g->watchers);
     assent_close_uv(g->db, NULL, NULL);

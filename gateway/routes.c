@@ -1,7 +1,10 @@
 #include "gateway/routes.h"
 
+#include "gateway/health.h"
 #include "gateway/keys.h"
+#include "gateway/monitor.h"
 #include "gateway/once.h"
+#include "gateway/page.h"
 #include "gateway/watchers.h"
 
 extern const char routes_openapi[];
@@ -33,6 +36,12 @@ static const struct route routes[] = {
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, false},
     {"GET", "/v1/openapi.json", "", openapi_get, false},
     {"GET", "/v1/version", "", version_get, false},
+    {"GET", "/metrics", "", monitor_metrics_get, false},
+    {"GET", "/livez", "", health_live_get, true},
+    {"GET", "/readyz", "", health_ready_get, true},
+    {"GET", "/", "", page_get, false},
+    {"GET", "/overview.json", "", monitor_overview_get, false},
+    {"GET", "/page/{file}", "", page_get, false},
 };
 
 static bool matches(const struct route *route, struct bytes path, struct bytes *rest)
