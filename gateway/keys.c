@@ -1,5 +1,6 @@
 #include "gateway/keys.h"
 
+#include "client/handle.h"
 #include "command/command.h"
 #include "common/number.h"
 #include "gateway/render.h"
@@ -47,7 +48,7 @@ static bool parse_options(const struct request *r, assent_read_options *o, struc
     const char *token = NULL;
     if (!parse_level(t, &o->level, no) || !target_text(t, "at", &o->where, no) ||
         !target_text(t, "session", &token, no) ||
-        !target_number(t, "timestamp", INT64_MAX, &o->snapshot, no) ||
+        !target_timestamp(t, "timestamp", &o->snapshot, no) ||
         !target_time(t, "bound", 3600 * 1000, &o->stale_ms, no) ||
         !target_time(t, "timeout", REQUEST_TIMEOUT_MS_MAX, &o->timeout_ms, no))
         return false;
@@ -138,7 +139,8 @@ void keys_get(struct request *r)
     struct reading *g = xcalloc(1, sizeof *g);
     struct refusal no;
     g->request = r;
-    if (!parse_keys(&r->target, g, &no) || !parse_options(r, &g->options, &no)) {
+    if (!parse_keys(&r->target, g, &no) || !parse_options(r, &g->options, &no) ||
+        !span_check_placed(&g->span, handle_view(r->gateway->db)->cluster, &no)) {
         request_refuse(r, &no);
         reading_free(g);
         return;

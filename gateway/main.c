@@ -54,6 +54,7 @@ static void reload(struct gateway *g)
         LOG(LOGGER_INFO, "gateway.reloaded", "tokens and certificate were read again");
     else
         LOG(LOGGER_ERROR, "gateway.not_reloaded", why);
+    watchers_check_tokens(g->watchers);
 }
 
 static void on_signal(uv_signal_t *handle, int number)

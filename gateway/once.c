@@ -15,6 +15,8 @@
  *      +-- go_on: from now on attempts write the abort; or the same after a pause; or give up */
 #include "gateway/once.h"
 
+#include <inttypes.h>
+
 #include "client/clock.h"
 #include "client/handle.h"
 #include "client/retry.h"
@@ -86,6 +88,25 @@ static void give_up(struct once *o, assent_status status, const char *why)
     answer(o, no.code, json);
 }
 
+/* Callers may choose UUIDs of version 7, so a txid that is taken for an id cannot be refused. */
+static const char *txid_warning(const struct once *o)
+{
+    struct txid txid;
+    return txid_parse((const char *)o->request->rest.data, &txid)
+               ? ". If this is a txid, nothing is said of its transaction: ask 'assent outcome "
+                 "TXID'"
+               : "";
+}
+
+static void answer_no_outcome(struct once *o)
+{
+    answer(o, 404,
+           json_pack("{s:s, s:s, s:s+}", "status", "unknown", "reason", "NOT_FOUND", "message",
+                     "this id has no outcome: it was never sent, is still on its way, or is no "
+                     "longer kept. Send it again, or cancel it with DELETE",
+                     txid_warning(o)));
+}
+
 static void refuse_receipts(struct once *o, assent_status status, const char *why)
 {
     struct refusal no;
@@ -138,7 +159,9 @@ static void replay(struct once *o, const assent_entry *entry)
     } else if (o->plan.steps > 0 && strcmp(first, RECEIPT_NONE) != 0 &&
                strcmp(first, o->plan.fingerprint) != 0) {
         refuse(&no, 422, "ID_REUSED",
-               "this id belongs to a transaction with other operations: choose a new id");
+               "a transaction with another body has %s under this id: choose a new id only if this "
+               "is meant to be a second one",
+               receipt_committed(&o->receipt) ? "committed" : "aborted");
         answer_refusal(o, &no);
     } else {
         request_set_header(o->request, "Assent-Replayed", "true");
@@ -182,10 +205,7 @@ static void go_on(struct once *o)
     const assent_status status = o->failed.status;
     uint64_t wait_us;
     if (status == ASSENT_OK) { /* it was only a question */
-        answer(o, 404,
-               json_pack("{s:s, s:s, s:s}", "status", "unknown", "reason", "NOT_FOUND", "message",
-                         "this id has no outcome: it was never sent, is still on its way, or is no "
-                         "longer kept. Send the transaction again, or cancel the id with DELETE"));
+        answer_no_outcome(o);
     } else if (is_verdict(status) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
         assent_txid_text(&o->failed.txid, o->receipt.txid);
@@ -326,22 +346,24 @@ void once_cancel(struct request *r)
     struct once *o = once_new(r);
     if (o == NULL)
         return;
-    set_abort(&o->receipt, ASSENT_ROLLED_BACK, "the id was cancelled before it had an outcome");
+    char why[256];
+    snprintf(why, sizeof why, "the id was cancelled before it had an outcome%s", txid_warning(o));
+    set_abort(&o->receipt, ASSENT_ROLLED_BACK, why);
     attempt(o);
 }
 
 void once_choose(struct request *r)
 {
-    const struct txid uuid =
-        txid_make(clock_wall_ms(), (uint16_t)(random_bits() % 4096), random_bits());
-    char id[TXID_TEXT_BYTES], path[64];
+    char id[48], path[64];
     if (request_header(r, "Idempotency-Key") != NULL) { /* a new id would defeat it */
         struct refusal no;
         refuse_invalid(&no, "send the Idempotency-Key as the id: PUT /v1/txn/KEY");
         request_refuse(r, &no);
         return;
     }
-    snprintf(path, sizeof path, "/v1/txn/%s", txid_text(&uuid, id));
+    /* The time comes first so that receipts are stored side by side. */
+    snprintf(id, sizeof id, "%012" PRIx64 "%016" PRIx64, clock_wall_ms(), random_bits());
+    snprintf(path, sizeof path, "/v1/txn/%s", id);
     const struct target there = {.path = bytes_of_text(path)};
 
     char *location = target_url(&there, &r->target, "timeout");

@@ -67,7 +67,7 @@ static bool parse_unchanged(json_t *op, struct step *s, struct refusal *no)
     if (!json_is_string(json_object_get(op, "since")) ||
         !member_integer(op, "since", &s->number, no) || s->number < 1)
         return refuse_invalid(no, "\"since\" must be the timestamp of a snapshot, as a string");
-    return member_span(op, &s->span, no);
+    return timestamp_check("since", (uint64_t)s->number, no) && member_span(op, &s->span, no);
 }
 
 static bool parse_event(json_t *op, struct step *s, struct refusal *no)

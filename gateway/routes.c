@@ -71,8 +71,9 @@ const struct route *routes_find(struct request *r, const char *method, struct re
                r->target.path.data);
     } else {
         request_set_header(r, "Allow", allowed);
-        refuse(no, 405, "METHOD", "%.200s takes %s, not %.16s", r->target.path.data, allowed,
-               method);
+        refuse(no, 405, "METHOD",
+               "%.200s takes %s, not %.16s; all writes are transactions: PUT /v1/txn/ID",
+               r->target.path.data, allowed, method);
     }
     return NULL;
 }

@@ -120,6 +120,20 @@ bool target_number(const struct target *t, const char *name, uint64_t most, uint
     return true;
 }
 
+bool timestamp_check(const char *name, uint64_t ts, struct refusal *no)
+{
+    return ts < UINT64_C(1000000000) || ts >= UINT64_C(10000000000000000) ||
+           refuse_invalid(no,
+                          "%s: this looks like a Unix time; give the timestamp of an answer, or "
+                          "milliseconds times 65536",
+                          name);
+}
+
+bool target_timestamp(const struct target *t, const char *name, uint64_t *ts, struct refusal *no)
+{
+    return target_number(t, name, INT64_MAX, ts, no) && timestamp_check(name, *ts, no);
+}
+
 bool target_time(const struct target *t, const char *name, uint32_t most_ms, uint32_t *ms,
                  struct refusal *no)
 {

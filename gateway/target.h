@@ -33,6 +33,7 @@ bool target_flag(const struct target *t, const char *name, bool *out, struct ref
 /* From 1 to `most`. */
 bool target_number(const struct target *t, const char *name, uint64_t most, uint64_t *out,
                    struct refusal *no);
+bool target_timestamp(const struct target *t, const char *name, uint64_t *ts, struct refusal *no);
 /* "500ms", "10s": from 1 ms to most_ms. */
 bool target_time(const struct target *t, const char *name, uint32_t most_ms, uint32_t *ms,
                  struct refusal *no);
@@ -40,6 +41,8 @@ bool target_time(const struct target *t, const char *name, uint32_t most_ms, uin
 /* The target as text, for free(), with those parameters of `from` that `kept` names. */
 char *target_url(const struct target *t, const struct target *from, const char *kept);
 
+/* Refuses Unix seconds, milliseconds and microseconds, which would pass for times around 1970. */
+bool timestamp_check(const char *name, uint64_t ts, struct refusal *no);
 /* Whether `word` is one of `words`, which spaces separate. */
 bool word_among(const char *word, const char *words);
 

@@ -268,10 +268,7 @@ static void look_after(struct watcher *w)
                       "too many watchers of these keys wait for the cluster");
         fail(w, &no);
     } else if (w->streaming && (quiet_ms >= BEAT_MS || quiet_ms >= o->client_timeout_ms)) {
-        if (access_check_token(w->request, &no))
-            say_position(w);
-        else
-            fail(w, &no);
+        say_position(w);
     }
 }
 
@@ -297,7 +294,7 @@ static bool parse_position(struct watcher *w, struct refusal *no)
 {
     const char *last = request_header(w->request, "Last-Event-ID");
     int64_t ts;
-    if (!target_number(&w->request->target, "since", INT64_MAX, &w->subscriber.position, no))
+    if (!target_timestamp(&w->request->target, "since", &w->subscriber.position, no))
         return false;
     if (last == NULL || *last == '\0')
         return true;
@@ -311,18 +308,19 @@ static bool parse_position(struct watcher *w, struct refusal *no)
 void watchers_add(struct request *r)
 {
     struct gateway *g = r->gateway;
+    const struct cluster *cluster = handle_view(g->db)->cluster;
     struct watcher *w = xmalloc(sizeof *w);
     struct refusal no;
     *w = (struct watcher){.all = g->watchers, .request = r, .quiet_ms = uv_now(g->loop)};
     LIST_INSERT_HEAD(&w->all->list, w, link);
     g->counts.watchers++;
-    if (!span_of_target(&r->target, &w->subscriber.keys, &no) || !parse_position(w, &no)) {
+    if (!span_of_target(&r->target, &w->subscriber.keys, &no) || !parse_position(w, &no) ||
+        !span_check_placed(&w->subscriber.keys, cluster, &no)) {
         fail(w, &no);
         return;
     }
-    const struct cluster *cluster = handle_view(g->db)->cluster;
     const struct placement *p = cluster_place(cluster, writer_view(&w->subscriber.keys.start));
-    w->lane = &w->all->lane[p == NULL ? 0 : (p - cluster->placement) % LANES];
+    w->lane = &w->all->lane[(p - cluster->placement) % LANES];
     enqueue(w);
 }
 
@@ -338,6 +336,18 @@ struct watchers *watchers_start(struct gateway *g)
     all->tick.data = all->turn.data = all;
     uv_timer_start(&all->tick, on_tick, TICK_MS, TICK_MS);
     return all;
+}
+
+static void check_token(struct watcher *w)
+{
+    struct refusal no;
+    if (!access_check_token(w->request, &no))
+        fail(w, &no);
+}
+
+void watchers_check_tokens(struct watchers *all)
+{
+    visit_all(all, check_token);
 }
 
 static void end(struct watcher *w)

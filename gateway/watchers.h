@@ -6,6 +6,8 @@
 
 struct watchers *watchers_start(struct gateway *g);
 void watchers_add(struct request *r);
+/* Ends the streams whose token is not valid any more. */
+void watchers_check_tokens(struct watchers *all);
 /* Ends all streams, so that the server can stop. */
 void watchers_end(struct watchers *all);
 /* When it has stopped. */

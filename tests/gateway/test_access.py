@@ -40,7 +40,7 @@ class Access(Case):
     def test_tokens_are_needed_and_read_again_on_sighup(self) -> None:
         file, old, new = WORK / "tokens", fresh(), fresh()
         file.write_bytes(f"# saved on Windows\r\n\r\n {old} \r\n".encode("utf-16"))
-        gateway = self.gateway(f"--tokens={file}", "--client-timeout=3s")
+        gateway = self.gateway(f"--tokens={file}")
         url = gateway.url + "/v1/version"
         self.fails(gateway.txn([put("k", "")]), 401, "no token")
         self.assertEqual([curl(url, "--oauth2-bearer", t) for t in (old, old[:-1], new)], ["200", "401", "401"])

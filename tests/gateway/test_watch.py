@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Case, add, eventually, fresh, put
+from harness import Case, Watch, add, eventually, fresh, put
 
 
 class Watching(Case):
@@ -59,7 +59,14 @@ class Watching(Case):
             except ConnectionError:  # this machine took longer than the time-out
                 return 0
 
-        watch = gateway.watch("key=dc1/quiet")
+        def watching() -> Watch | None:
+            try:
+                response = gateway.send("GET", "/v1/watch?key=dc1/quiet").getresponse()
+                return Watch(response) if response.status == 200 else None
+            except ConnectionError:
+                return None
+
+        watch = eventually(watching)
         self.assertEqual(eventually(version), 503)
         watch.response.close()
         eventually(lambda: version() == 200)
