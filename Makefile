@@ -57,7 +57,7 @@ OBJECTS := $(SOURCES:%.c=$(BUILD)/%.o)
 ARCHIVE := $(BUILD)/assent.a
 LIB     := $(BUILD)/libassent.so.$(VERSION)
 LIB_OBJECTS := $(filter $(addprefix $(BUILD)/,common/% wire/% network/% client/% cluster/cluster.o \
-               cluster/cluster_build.o cluster/cluster_schema.o cluster/cluster_text.o cluster/keys.o \
+               cluster/cluster_build.o cluster/cluster_schema.o cluster/cluster_text.o cluster/keys.o cluster/database_url.o \
                system/encoding.o system/file.o system/log.o system/process.o),$(OBJECTS))
 PROGRAMS := $(BUILD)/assent-coordinator $(BUILD)/assent-participant $(BUILD)/assent \
             $(BUILD)/assent-chaos
@@ -318,13 +318,14 @@ demo: ## three datacenters on this machine: one killed in mid-commit, one replac
 	@rm -rf demo-cluster
 	$(BUILD)/assent-chaos demo --dir demo-cluster $(if $(KEEP),--keep)
 
-chaos: ## five minutes of every fault on real processes: the mix, then a datacenter lost; SEED=n
+chaos: ## eight minutes of every fault on real processes: the mix, a datacenter lost, databases; SEED=n
 	@$(MAKE) --no-print-directory deps
 	@$(SAY_BUILD)
 	@$(MAKE) --no-print-directory $(PARALLEL) all
 	@rm -rf chaos-runs/mix chaos-runs/lost-leader && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run mix --dir chaos-runs/mix $(if $(SEED),--seed $(SEED))
 	$(BUILD)/assent-chaos run lost-leader --dir chaos-runs/lost-leader $(if $(SEED),--seed $(SEED))
+	@$(MAKE) --no-print-directory chaos-databases
 
 techniques: all ## ways to keep data in several datacenters, side by side, as one of them is lost; DATACENTERS=a,b,c RTT=FILE
 	@rm -rf chaos-runs/techniques && mkdir -p chaos-runs
@@ -353,7 +354,7 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/lib/random_msg.o $
 
 # What was found stays in build/fuzz/found, and is where the next run begins.
 fuzz: FUZZ = $(or $(TEST),codec)
-fuzz: ## random bytes into a parser: TEST=codec, backup, census, channel, cluster, doubt, gateway, map, scenario or tables; SECONDS=60
+fuzz: ## random bytes into a parser: TEST=codec, backup, census, channel, cluster, doubt, gateway, map, scenario, sql or tables; SECONDS=60
 	@command -v clang-14 >/dev/null || { echo 'make: clang is missing. Install it with: make deps-dev' >&2; exit 1; }
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=fuzz CC=clang-14 WARN= \
 	  build/fuzz/tests/fuzz/fuzz_$(FUZZ) build/fuzz/tests/fuzz/seeds_codec
@@ -377,6 +378,8 @@ include gateway/gateway.mk
 include tests/planted/planted.mk
 include clients/clients.mk
 include gateway/monitor.mk
+
+include database/database.mk
 
 clean: ## remove everything that was built
 	rm -rf build

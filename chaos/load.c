@@ -25,6 +25,7 @@ static const struct load_work *const works[LOAD_KINDS] = {
     [LOAD_READWRITE] = &load_readwrite,
     [LOAD_TICKETS] = &load_tickets,
     [LOAD_LOCAL] = &load_local,
+    [LOAD_SQL] = &load_sql,
 };
 
 const struct load_work *load_work_of(enum load_kind kind)

@@ -19,7 +19,7 @@ const struct load_check *load_backup_check(const struct load_work *work)
     static const struct load_check accounts = {"backup", says, load_check_accounts, PLANT_ACCOUNTS},
                                    lists = {"backup", says, check_lists,
                                             (enum plant_kind)(PLANT_LEVEL + LEVELS_SNAPSHOT)};
-    if (work->history == WORKLOAD_BANK)
+    if (work->history == WORKLOAD_BANK && work != &load_sql)
         return &accounts;
     return work->history == WORKLOAD_LIST ? &lists : NULL;
 }

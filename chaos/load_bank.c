@@ -7,7 +7,6 @@
 
 #include "chaos/check_bank.h"
 
-#define MONEY             100
 #define AMOUNT_MAX        40
 #define BEGIN_ACCOUNTS    500 /* in one transaction */
 #define KEYS_ONE_BY_ONE   500 /* more accounts are always read as ranges */
@@ -22,7 +21,7 @@ static bool bank_begin(const struct load *l, assent_txn *t, uint32_t *next)
     for (; *next < (uint32_t)l->keys && *next < end; ++*next) {
         struct load_key key = load_key_at(l, (int)*next, "account", *next);
         load_check_number(t, &key, HISTORY_NIL);
-        load_put_number(t, &key, MONEY);
+        load_put_number(t, &key, LOAD_MONEY);
     }
     return any;
 }
@@ -162,7 +161,7 @@ static int64_t *initial_of(const struct load *l)
 {
     int64_t *initial = xcalloc((size_t)l->keys, sizeof *initial);
     for (int i = 0; i < l->keys; i++)
-        initial[i] = MONEY;
+        initial[i] = LOAD_MONEY;
     return initial;
 }
 
@@ -184,8 +183,8 @@ static enum verdict check_money(const struct load *l, struct finding *out)
     return v;
 }
 
-/* Clients of `local` read no snapshots, so theirs are those behind the first. */
-static const struct load_check bank_checks[] = {
+/* Clients of `local` and `sql` read no snapshots, so theirs are those behind the first. */
+const struct load_check load_bank_checks[] = {
     {"snapshot", "accounts read at one timestamp are a consistent cut", load_check_accounts,
      PLANT_ACCOUNTS},
     {"money", "money is neither made nor lost", check_money, PLANT_READ},
@@ -199,11 +198,11 @@ const struct load_work load_bank = {.history = WORKLOAD_BANK,
                                     .step = bank_step,
                                     .finals = bank_finals,
                                     .final = bank_final,
-                                    .checks = bank_checks};
+                                    .checks = load_bank_checks};
 
 const struct load_work load_local = {.history = WORKLOAD_BANK,
                                      .begin = bank_begin,
                                      .step = local_step,
                                      .finals = bank_finals,
                                      .final = bank_final,
-                                     .checks = bank_checks + 1};
+                                     .checks = load_bank_checks + 1};

@@ -133,21 +133,6 @@ static int spawn(char *const argv[], char *const env[], const char *log, pid_t *
 
 /* ---- programs ---- */
 
-bool process_sibling(const char *program, char *out, size_t out_size)
-{
-    char self[4096];
-    ssize_t n = readlink("/proc/self/exe", self, sizeof self - 1);
-    if (n <= 0)
-        return false;
-    self[n] = '\0';
-    char *slash = strrchr(self, '/');
-    if (slash == NULL)
-        return false;
-    *slash = '\0';
-    int length = snprintf(out, out_size, "%s/%s", self, program);
-    return length > 0 && (size_t)length < out_size && access(out, X_OK) == 0;
-}
-
 int process_run(char *const argv[])
 {
     pid_t pid;

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "cluster/cluster.h"
+#include "system/process.h"
 
 struct process {
     char name[NAME_BYTES_MAX + 1];
@@ -22,8 +23,6 @@ struct process {
     int status;            /* as waitpid() gives it, of its last end */
 };
 
-/* Path of a program that lies beside this one; false if it is not there. */
-bool process_sibling(const char *program, char *out, size_t out_size);
 /* Runs a program to its end, what it prints aside; its exit status, or -1. */
 int process_run(char *const argv[]);
 /* Starts a program with `p` empty but for its name; what it prints is appended to `log`. False with

@@ -13,6 +13,8 @@ struct run_args {
     uint32_t duration_ms; /* 0: the scenario's */
     int clients;          /* 0: the scenario's */
     bool dry;             /* print the scenario, start nothing */
+    int databases;
+    char *database[SCENARIO_DATACENTERS_MAX];
     struct run_options options;
 };
 

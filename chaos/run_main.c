@@ -18,9 +18,9 @@
 #include "cluster/cluster.h"
 
 #define WHY_BYTES 512
-#define SHIPPED   "calm, mix, long, lost-leader, multihoming, outage, crowd"
+#define SHIPPED   "calm, mix, long, lost-leader, multihoming, outage, crowd, databases"
 
-enum { OPTION_PLANT = 0x100, OPTION_RTT, OPTION_DRY };
+enum { OPTION_PLANT = 0x100, OPTION_RTT, OPTION_DRY, OPTION_DATABASE };
 
 static const struct argp_option options[] = {
     {"seed", 's', "NUMBER", 0,
@@ -35,6 +35,8 @@ static const struct argp_option options[] = {
      0},
     {"dry-run", OPTION_DRY, NULL, 0,
      "Print the scenario as it is read, with all that it leaves out, and start nothing", 0},
+    {"database", OPTION_DATABASE, "URL", 0,
+     "For the workload sql, which overwrites its table assent_chaos; may be repeated", 0},
     {"keep", 'k', NULL, 0, "Leave the cluster up afterwards, until Ctrl-C", 0},
     {"quiet", 'q', NULL, 0, "No progress, only the end", 0},
     {"plant", OPTION_PLANT, "CHECK", 0,
@@ -82,6 +84,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'q':
         a->options.quiet = true;
+        return 0;
+    case OPTION_DATABASE:
+        if (a->databases == SCENARIO_DATACENTERS_MAX)
+            argp_error(state, "--database: at most %d", SCENARIO_DATACENTERS_MAX);
+        else
+            a->database[a->databases++] = arg;
         return 0;
     case OPTION_DRY:
         a->dry = true;
@@ -192,6 +200,23 @@ static bool check_plant(const struct run_args *a, const struct scenario *s)
     return false;
 }
 
+static bool take_databases(const struct run_args *a, struct scenario *s)
+{
+    bool needed = false;
+    for (int i = 0; i < s->loads; i++)
+        needed |= s->load[i].kind == LOAD_SQL;
+    s->databases = a->databases;
+    memcpy(s->database, a->database, sizeof s->database);
+    if (needed && (s->beside >> BESIDE_FEED & 1) != 0)
+        fprintf(stderr, "assent-chaos: the feed has nothing of databases: write 'beside: []' with "
+                        "the workload sql\n");
+    else if (needed != (a->databases > 0) && !a->dry)
+        fprintf(stderr, "assent-chaos: the workload sql and --database need each other\n");
+    else
+        return true;
+    return false;
+}
+
 int run_args_scenario(struct run_args *a, struct scenario *out)
 {
     char path[PATH_MAX * 2], why[WHY_BYTES];
@@ -206,6 +231,8 @@ int run_args_scenario(struct run_args *a, struct scenario *out)
         fprintf(stderr, "assent-chaos: %s\n", why);
         return EX_USAGE;
     }
+    if (!take_databases(a, out))
+        return EX_USAGE;
     if (a->has_seed)
         out->seed = a->seed;
     else if (out->seed == 0)
@@ -239,6 +266,8 @@ void run_args_command(const struct run_args *a, const char *command, const struc
         snprintf(plant, sizeof plant, " --plant %.40s", a->options.plant);
     snprintf(out, out_size, "assent-chaos %s %s --seed %llu --duration %ums%s%s%s", command,
              a->file, (unsigned long long)s->seed, s->duration_ms, clients, rtt, plant);
+    for (int i = 0; i < a->databases; i++)
+        snprintf(out + strlen(out), out_size - strlen(out), " --database '%s'", a->database[i]);
 }
 
 static void write_reports(const struct result *r)

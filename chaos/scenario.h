@@ -28,6 +28,7 @@
     X(INTERACTIVE, "interactive") /* lists: read, decide, write, commit */                         \
     X(READWRITE, "readwrite")     /* lists read by the transactions that append to others */       \
     X(TICKETS, "tickets")         /* adds that return what they made */                            \
+    X(SQL, "sql")                 /* a bank over databases and keys */                             \
     X(LOCAL, "local") /* transfers within one datacenter: the floor of what a commit costs */
 
 enum load_kind {
@@ -88,6 +89,8 @@ struct scenario {
     uint32_t jitter_us;
     int coordinators; /* 1, 3 or 5; the i-th in datacenter i modulo datacenters */
     int participants; /* in each datacenter */
+    int databases; /* participants with one, on top; the i-th in datacenter i modulo datacenters */
+    char *database[SCENARIO_DATACENTERS_MAX]; /* URLs, of the command line */
     uint32_t spares; /* mask of datacenters that may get a node later, not by a fault: the demo's */
     enum keeping keeping; /* of "all/": technique.h has others than KEEPING_ALL */
     uint32_t retention_ms, in_doubt_ms, txid_skew_ms; /* of the cluster file */

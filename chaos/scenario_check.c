@@ -80,7 +80,7 @@ bool scenario_nodes_sound(const struct scenario *s, struct complaint *c)
                         "%d participants in each datacenter: there must be at least 1",
                         s->participants);
     if (s->participants > SITE_NODES_MAX ||
-        s->coordinators + s->datacenters * s->participants > SITE_NODES_MAX)
+        s->coordinators + s->datacenters * s->participants + s->databases > SITE_NODES_MAX)
         return complain(c, KEY_PARTICIPANTS, -1,
                         "%d coordinators and %d participants in each of %d datacenters: a run has "
                         "at most %d nodes",
@@ -137,7 +137,9 @@ static int count_bits(uint32_t mask)
 /* Transfers need two accounts: somewhere, or in each datacenter. */
 static int least_keys(const struct scenario_load *l)
 {
-    return l->kind == LOAD_BANK ? 2 : l->kind == LOAD_LOCAL ? 2 * count_bits(l->in) : 1;
+    return l->kind == LOAD_BANK || l->kind == LOAD_SQL ? 2
+           : l->kind == LOAD_LOCAL                     ? 2 * count_bits(l->in)
+                                                       : 1;
 }
 
 static bool check_load(const struct scenario *s, int i, struct complaint *c)
@@ -402,8 +404,8 @@ bool scenario_sound(const struct scenario *s, struct complaint *c)
         if (!check_fault(s, i, c))
             return false;
     }
-    if (scenario_changes(s) &&
-        s->coordinators + s->datacenters * s->participants > SITE_NODES_MAX - PLAN_NEWCOMERS_MAX)
+    if (scenario_changes(s) && s->coordinators + s->datacenters * s->participants + s->databases >
+                                   SITE_NODES_MAX - PLAN_NEWCOMERS_MAX)
         return complain(c, KEY_PARTICIPANTS, -1,
                         "faults that change the cluster need room for %d nodes more, and a run has "
                         "at most %d: have fewer participants",

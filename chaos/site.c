@@ -93,7 +93,7 @@ static bool init_cluster(struct site *s)
     const struct scenario *c = s->scenario;
     char program[4096], names[SCENARIO_DATACENTERS_MAX * (NAME_BYTES_MAX + 1) + 1] = "";
     char coordinators[16], participants[16], port[16], dir[4096];
-    int nodes = c->coordinators + c->datacenters * c->participants;
+    int nodes = c->coordinators + c->datacenters * c->participants + c->databases;
     size_t len = 0;
     if (!process_sibling("assent", program, sizeof program)) {
         fprintf(stderr, "assent-chaos: assent is not beside this program; run make\n");
@@ -106,10 +106,16 @@ static bool init_cluster(struct site *s)
     snprintf(participants, sizeof participants, "%d", c->participants);
     snprintf(port, sizeof port, "%d", free_ports(nodes + PLAN_NEWCOMERS_MAX, &s->port_guard));
     snprintf(dir, sizeof dir, "%s", s->dir);
-    char *argv[] = {
+    enum { WORDS = 11 };
+    char option[] = "--database";
+    char *argv[WORDS + 2 * SCENARIO_DATACENTERS_MAX + 1] = {
         program,      (char[]){"init"},           dir,          (char[]){"--datacenters"},
         names,        (char[]){"--coordinators"}, coordinators, (char[]){"--participants-per-dc"},
         participants, (char[]){"--base-port"},    port,         NULL};
+    for (int i = 0; i < c->databases; i++) {
+        argv[WORDS + 2 * i] = option;
+        argv[WORDS + 2 * i + 1] = c->database[i];
+    }
     return process_run(argv) == 0;
 }
 
@@ -118,7 +124,7 @@ static node_id keeper(const struct cluster *c, const struct scenario *s, int dc)
 {
     node_id found = 0;
     for (int i = 0; i < c->nodes; i++)
-        if (c->node[i].role == ROLE_PARTICIPANT && c->node[i].datacenter == dc &&
+        if (cluster_holds_keys(&c->node[i]) && c->node[i].datacenter == dc &&
             (found == 0 || scenario_changes(s)))
             found = c->node[i].id;
     return found;
@@ -133,7 +139,7 @@ static void add_placements(struct cluster *c, const struct scenario *s, char (*t
     int n = 0;
     for (int i = 0; i < c->nodes; i++) {
         snprintf(text[i], sizeof text[i], "p/%s/", c->node[i].name);
-        if (c->node[i].role == ROLE_PARTICIPANT)
+        if (cluster_holds_keys(&c->node[i]))
             c->placement[c->placements++] = (struct placement){
                 .prefix = bytes_of_text(text[i]), .replicas = 1, .replica = {c->node[i].id}};
     }
@@ -163,7 +169,7 @@ static void add_newcomer(const struct site *s, struct cluster *c, int datacenter
     struct cluster_node *node = &c->node[c->nodes++];
     int number = 1;
     for (int i = 0; i < c->nodes - 1; i++)
-        number += c->node[i].role == ROLE_PARTICIPANT && c->node[i].datacenter == datacenter;
+        number += cluster_holds_keys(&c->node[i]) && c->node[i].datacenter == datacenter;
     *node = (struct cluster_node){.id = last.id + 1,
                                   .role = ROLE_PARTICIPANT,
                                   .datacenter = datacenter,

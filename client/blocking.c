@@ -419,6 +419,19 @@ assent_status handle_conflicts(assent *db, struct bytes key, struct bytes end, u
     return read_blocking(db, &(assent_read_options){.level = ASSENT_EVENTUAL}, &op, false, out);
 }
 
+assent_status handle_mended(assent *db, const char *participant, const assent_txid *txid)
+{
+    assent_list *list = NULL;
+    const assent_read_options options = {.level = ASSENT_EVENTUAL, .where = participant};
+    const struct sql_key key = sql_key_of(participant);
+    const struct op op = {.kind = OP_MENDED,
+                          .key = bytes_of_text(key.text),
+                          .value = bytes_of(txid->bytes, TXID_BYTES)};
+    assent_status status = read_blocking(db, &options, &op, false, &list);
+    assent_list_free(list);
+    return status;
+}
+
 assent_status handle_left(assent *db, const char *participant, uint64_t after, uint32_t limit,
                           uint32_t timeout_ms, assent_list **out)
 {

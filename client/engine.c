@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/explain.h"
+#include "client/finishing.h"
 #include "client/place.h"
 #include "cluster/keys.h"
 #include "common/clocks.h"
@@ -603,6 +604,11 @@ void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
     full.head.set_hash = e->set_hash;
     full.seed = prng_u64(&e->prng);
     pursuit_init(&c->pursuit, &full);
+    c->unfinished = full.databases;
+    c->undone = 0;
+    for (int i = 0; full.databases >> i != 0; i++) /* the handshake goes on beside the commit */
+        if ((full.databases >> i & 1) != 0 && !e->roster.node[full.participants->id[i]].up)
+            engine_dial(e, full.participants->id[i]);
     HASH_FIND(hh, e->topics, &full.head.txid, sizeof full.head.txid, topic);
     if (topic == NULL) {
         topic = xcalloc(1, sizeof *topic);
@@ -708,7 +714,11 @@ static void engine_turn(uv_idle_t *turn)
     TAILQ_CONCAT(&finished, &e->finished, link);
     while ((call = TAILQ_FIRST(&finished)) != NULL) {
         TAILQ_REMOVE(&finished, call, link);
-        call->finished(call);
+        if (call->kind == CALL_PURSUIT && call->status == ASSENT_OK && !e->closing &&
+            ((struct pursuit_call *)call)->unfinished != 0)
+            finishing_start(e, (struct pursuit_call *)call);
+        else
+            call->finished(call);
     }
     if (e->closing && !e->transport_closing && TAILQ_EMPTY(&e->active)) {
         e->transport_closing = true;

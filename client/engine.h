@@ -48,6 +48,10 @@ struct pursuit_call {
     struct call call;
     struct pursuit pursuit;
     LIST_ENTRY(pursuit_call) same; /* of the same txid */
+    /* Masks of the participants: databases that are not known to have committed, and those that
+     * never will. */
+    uint64_t unfinished, undone;
+    int questions; /* about that, without an answer yet */
 };
 
 struct read_call {

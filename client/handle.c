@@ -10,6 +10,7 @@
 #include "client/list.h"
 #include "client/masters.h"
 #include "client/place.h"
+#include "client/sql.h"
 #include "client/room.h"
 #include "cluster/keys.h"
 #include "system/process.h"
@@ -209,6 +210,7 @@ static void send_as_sealed(assent_txn *t, struct pursuit_config *config)
     config->head.epoch = t->view->map->number;
     config->placement_hash = t->view->cluster->placement_hash;
     config->priority_ms = t->priority_ms;
+    config->databases = t->no_wait ? 0 : t->databases;
 }
 
 assent_status handle_commit(assent_txn *t, uint32_t timeout_ms, struct pursuit_config *config)
@@ -283,6 +285,7 @@ void handle_committed(assent_txn *t, struct pursuit_call *c, uint64_t began_us,
     token_raise(&t->db->heard, s->commit_ts);
     if (s->status == ASSENT_OK)
         txn_take_results(t, s->results);
+    sql_committed(t, c);
     pursuit_free(s);
 }
 

@@ -75,6 +75,10 @@ assent_status handle_failover(assent *db, const struct handle_failover *f, uint3
 assent_status handle_left(assent *db, const char *participant, uint64_t after, uint32_t limit,
                           uint32_t timeout_ms, assent_list **out);
 
+/* Has a participant forget that its database differs from this transaction's outcome.
+ * ASSENT_NOT_FOUND: it knows of no such thing. Blocks for the handle's time. */
+assent_status handle_mended(assent *db, const char *participant, const assent_txid *txid);
+
 /* The last changes of the cluster (common/map_history.h), as a coordinator tells them. *history is
  * the caller's to free, and NULL if there are none. Blocks as above. */
 assent_status handle_history(assent *db, uint32_t timeout_ms, struct blob **history);

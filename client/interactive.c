@@ -68,8 +68,10 @@ void interactive_commit(assent_txn *t, uint64_t began_us, assent_commit_info *in
 static const struct op *seen_at_culprit(const assent_txn *t)
 {
     for (uint32_t i = 0; i < t->n; i++) {
+        if (!t->op[i].seen)
+            continue;
         const struct map_placement *p = view_replicas(t->view, t->op[i].placement);
-        for (int k = 0; t->op[i].seen && k < p->replicas; k++) {
+        for (int k = 0; k < p->replicas; k++) {
             if (p->replica[k].node == t->culprit)
                 return &t->op[i].op;
         }

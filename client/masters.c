@@ -99,7 +99,8 @@ bool masters_avoid(assent_txn *t, assent_status status)
     atomic_store(&t->db->away_us[t->culprit], clock_now_us() + AWAY_US);
     for (uint32_t i = 0; i < t->n; i++) {
         const struct placement *p = t->op[i].placement;
-        goes |= p->merge && holds(t, p, t->culprit) && masters_choose(t, p) != t->culprit;
+        goes |=
+            p != NULL && p->merge && holds(t, p, t->culprit) && masters_choose(t, p) != t->culprit;
     }
     return goes;
 }

@@ -35,7 +35,8 @@ static assent_status place_at(const struct view *v, const char *where, struct re
 {
     const struct cluster_node *node = where == NULL ? NULL : participant_named(v->cluster, where);
     if (node == NULL)
-        return error_set(ASSENT_INVALID, "what is kept apart is asked of a participant, by name");
+        return error_set(ASSENT_INVALID, "\"%.32s\" is no participant of the cluster file",
+                         where == NULL ? "" : where);
     config->replicas = 1;
     config->not_full = 0;
     config->replica[0] = node->id;
@@ -46,7 +47,7 @@ static assent_status place_at(const struct view *v, const char *where, struct re
 assent_status place_read(const struct view *v, const struct op *op, const char *where,
                          struct read_config *config)
 {
-    if (op->kind == OP_READ_LEFT)
+    if (op->kind == OP_READ_LEFT || op_is_for_database(op->kind))
         return place_at(v, where, config);
     const struct placement *placement;
     const struct cluster *c = v->cluster;

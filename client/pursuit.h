@@ -35,6 +35,7 @@ struct pursuit_config {
     uint64_t placement_hash;
     const struct participants *participants; /* borrowed, as ops, until the pursuit is done */
     struct blob *const *ops;
+    uint64_t databases; /* mask of the participants that are waited for (client/finishing.h) */
 };
 
 enum call_event_kind {

@@ -45,6 +45,9 @@ void assent_txn_free(assent_txn *t)
         if (t->results[i] != NULL)
             assent_list_free(t->results[i]);
     }
+    for (uint32_t i = 0; i < t->statements; i++)
+        free(t->rows[i].values);
+    free(t->rows);
     free(t->savepoint);
     free(t);
 }
@@ -189,19 +192,19 @@ static struct bytes copy_to(uint8_t **at, struct bytes from)
     return copy;
 }
 
-static void txn_keep(assent_txn *t, const struct op *op, size_t size,
-                     const struct placement *placement, bool seen)
+/* With copies of its bytes. */
+static void txn_keep(assent_txn *t, const struct txn_op *op)
 {
     if (t->n == t->cap) {
         t->cap = t->cap == 0 ? 8 : 2 * t->cap;
         t->op = xrealloc(t->op, t->cap * sizeof *t->op);
     }
     struct txn_op *kept = &t->op[t->n++];
-    *kept = (struct txn_op){.op = *op, .size = size, .placement = placement, .seen = seen};
-    uint8_t *at = kept->data = xmalloc(op->key.len + op->end.len + op->value.len);
-    kept->op.key = copy_to(&at, op->key);
-    kept->op.end = copy_to(&at, op->end);
-    kept->op.value = copy_to(&at, op->value);
+    *kept = *op;
+    uint8_t *at = kept->data = xmalloc(op->op.key.len + op->op.end.len + op->op.value.len);
+    kept->op.key = copy_to(&at, op->op.key);
+    kept->op.end = copy_to(&at, op->op.end);
+    kept->op.value = copy_to(&at, op->op.value);
 }
 
 assent_status txn_check_open(const assent_txn *t)
@@ -215,11 +218,15 @@ assent_status txn_check_open(const assent_txn *t)
 }
 
 /* Where an operation goes: how many nodes, and which. */
-static int nodes_of(assent_txn *t, const struct op *op, size_t size, const struct placement *p,
-                    node_id *node)
+static int nodes_of(assent_txn *t, const struct txn_op *op, node_id *node)
 {
-    if (!op_is_write(op->kind)) {
-        node[0] = replica_for_read(t, p, size);
+    const struct placement *p = op->placement;
+    if (p == NULL) {
+        node[0] = op->database;
+        return op->database != 0;
+    }
+    if (!op_is_write(op->op.kind)) {
+        node[0] = replica_for_read(t, p, op->size);
         return 1;
     }
     if (p->merge) {
@@ -250,10 +257,11 @@ static bool place_op_anew(assent_txn *t, uint32_t index)
 {
     node_id node[REPLICAS_MAX];
     struct txn_op *op = &t->op[index];
-    if (txn_check_range(t->view->cluster, op->op.key, op_is_range(op->op.kind) ? &op->op.end : NULL,
+    if (!op_is_for_database(op->op.kind) &&
+        txn_check_range(t->view->cluster, op->op.key, op_is_range(op->op.kind) ? &op->op.end : NULL,
                         &op->placement) != ASSENT_OK)
         return false;
-    int nodes = nodes_of(t, &op->op, op->size, op->placement, node);
+    int nodes = nodes_of(t, op, node);
     if (nodes_have_room(t, node, nodes, op->size) != ASSENT_OK)
         return false;
     place(t, index, node, nodes);
@@ -279,37 +287,45 @@ bool txn_place_anew(assent_txn *t, const struct view *view)
     return placed == t->n;
 }
 
-static assent_status add_op(assent_txn *t, const struct op *op, bool seen)
+/* Of an operation whose place is known. */
+static assent_status add_placed(assent_txn *t, struct txn_op *op)
 {
-    const struct placement *placement;
-    assent_status status = txn_check_open(t);
-    if (status != ASSENT_OK)
-        return status;
-    status = txn_check_range(t->view->cluster, op->key, op_is_range(op->kind) ? &op->end : NULL,
-                             &placement);
-    if (status != ASSENT_OK)
-        return status;
-    status = masters_check_op(placement, op);
-    if (status != ASSENT_OK)
-        return status;
-    if (op->value.len > VALUE_BYTES_MAX)
-        return error_set(ASSENT_TOO_LARGE, "a value of %zu bytes: at most %u fit", op->value.len,
+    const struct bytes value = op->op.value;
+    if (value.len > VALUE_BYTES_MAX)
+        return error_set(ASSENT_TOO_LARGE, "a value of %zu bytes: at most %u fit", value.len,
                          VALUE_BYTES_MAX);
-    if (op->value.len > 0 && op->value.data == NULL)
+    if (value.len > 0 && value.data == NULL)
         return error_set(ASSENT_INVALID, "the value is NULL but its length is not 0");
 
-    size_t size = OP_OVERHEAD + op->key.len + op->end.len + op->value.len;
-    status = error_if_no_memory(size);
+    op->size = OP_OVERHEAD + op->op.key.len + op->op.end.len + value.len;
+    assent_status status = error_if_no_memory(op->size);
     if (status != ASSENT_OK)
         return status;
     node_id node[REPLICAS_MAX];
-    int nodes = nodes_of(t, op, size, placement, node);
-    status = nodes_have_room(t, node, nodes, size);
+    int nodes = nodes_of(t, op, node);
+    status = nodes_have_room(t, node, nodes, op->size);
     if (status != ASSENT_OK)
         return status;
-    txn_keep(t, op, size, placement, seen);
+    txn_keep(t, op);
     place(t, t->n - 1, node, nodes);
     return ASSENT_OK;
+}
+
+static assent_status add_op(assent_txn *t, const struct op *op, bool seen)
+{
+    struct txn_op placed = {.op = *op, .seen = seen};
+    assent_status status = txn_check_open(t);
+    if (status == ASSENT_OK)
+        status = txn_check_range(t->view->cluster, op->key, op_is_range(op->kind) ? &op->end : NULL,
+                                 &placed.placement);
+    if (status == ASSENT_OK)
+        status = masters_check_op(placed.placement, op);
+    return status == ASSENT_OK ? add_placed(t, &placed) : status;
+}
+
+assent_status txn_add_database(assent_txn *t, node_id node, const struct op *op)
+{
+    return add_placed(t, &(struct txn_op){.op = *op, .database = node});
 }
 
 static assent_status txn_add(assent_txn *t, const struct op *op)
@@ -419,6 +435,42 @@ assent_status assent_add(assent_txn *t, const void *key, size_t key_len, int64_t
 
 /* ---- sealing ---- */
 
+static bool is_database(const assent_txn *t, const struct txn_part *part)
+{
+    return t->op[part->op[0]].placement == NULL;
+}
+
+/* Each goes to all databases that run statements: all of them, or none. */
+static assent_status place_guards(assent_txn *t)
+{
+    node_id node[PARTICIPANTS_MAX];
+    int nodes = 0;
+    size_t guards = 0, size = 0;
+    for (uint32_t i = 0; i < t->n; i++) {
+        if (t->op[i].op.kind != OP_GUARD)
+            continue;
+        guards++;
+        size += t->op[i].size;
+    }
+    if (guards == 0)
+        return ASSENT_OK;
+    for (int i = 0; i < t->parts; i++) {
+        if (t->op[t->part[i].op[0]].op.kind != OP_SQL)
+            continue;
+        if (t->part[i].n + guards > OPS_MAX)
+            return error_set(ASSENT_TOO_LARGE,
+                             "more than %u statements and guards for one database", OPS_MAX);
+        node[nodes++] = t->part[i].node;
+    }
+    if (nodes == 0)
+        return error_set(ASSENT_INVALID, "guards are for statements, and the transaction has none");
+    assent_status status = nodes_have_room(t, node, nodes, size);
+    for (uint32_t i = 0; i < t->n && status == ASSENT_OK; i++)
+        if (t->op[i].op.kind == OP_GUARD)
+            place(t, i, node, nodes);
+    return status;
+}
+
 /* Another participant of the transaction that holds the operation's keys and has room, or NULL. */
 static struct txn_part *part_instead(assent_txn *t, const struct txn_part *part, uint32_t index)
 {
@@ -445,7 +497,7 @@ static bool part_leave_out(assent_txn *t, int i)
 {
     struct txn_part *part = &t->part[i];
     uint32_t kept = 0;
-    if (part->writes)
+    if (part->writes || is_database(t, part))
         return false;
     for (uint32_t k = 0; k < part->n; k++) {
         if (part_instead(t, part, part->op[k]) == NULL)
@@ -503,11 +555,11 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
     for (uint32_t k = 0; k < part->n; k++) {
         const struct txn_op *kept = &t->op[part->op[k]];
         op[k] = kept->op;
-        op[k].merge.node = kept->placement->merge ? part->node : 0;
+        op[k].merge.node = kept->placement != NULL && kept->placement->merge ? part->node : 0;
         if (op[k].returns_value)
             op[k].returns_value = replica_for_value(t, kept->placement) == part->node;
-        part->reads |=
-            op[k].kind == OP_READ_KEY || op[k].kind == OP_READ_RANGE || op[k].returns_value;
+        part->reads |= op[k].kind == OP_READ_KEY || op[k].kind == OP_READ_RANGE ||
+                       op[k].kind == OP_SQL || op[k].returns_value;
     }
     struct blob *blob = ops_encode(op, part->n);
     free(op);
@@ -520,12 +572,17 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
         return ASSENT_OK;
     if (t->n == 0)
         return error_set(ASSENT_INVALID, "the transaction is empty: add an operation first");
+    assent_status status = place_guards(t);
+    if (status != ASSENT_OK)
+        return status;
+    t->databases = 0;
     txn_merge(t);
     qsort(t->part, (size_t)t->parts, sizeof t->part[0], compare_parts);
     for (int i = 0; i < t->parts; i++) {
         struct txn_part *part = &t->part[i];
         qsort(part->op, part->n, sizeof part->op[0], compare_indices);
         t->participants.id[i] = part->node;
+        t->databases |= (uint64_t)is_database(t, part) << i;
         t->encoded[i] = part_encode(t, part);
         if (t->encoded[i] == NULL) {
             /* the sizes that were checked are upper bounds */
@@ -535,7 +592,9 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
         }
     }
     t->participants.n = (uint16_t)t->parts;
-    t->txid = txid_make(wall_ms, t->parts == 1 ? t->part[0].node : 0, random);
+    /* a database and its participant's log are two disks: that takes two phases */
+    bool alone = t->parts == 1 && t->databases == 0;
+    t->txid = txid_make(wall_ms, alone ? t->part[0].node : 0, random);
     if (t->priority_ms == 0)
         t->priority_ms = wall_ms;
     t->sealed = true;
@@ -576,11 +635,17 @@ void txn_take_results(assent_txn *t, struct blob *results[PARTICIPANTS_MAX])
     }
 }
 
+/* The results of a database are rows. */
+static size_t entries_of(const assent_txn *t, int part)
+{
+    return (t->databases >> part & 1) != 0 ? 0 : assent_list_size(t->results[part]);
+}
+
 size_t assent_txn_entries(const assent_txn *t)
 {
     size_t n = 0;
     for (int i = 0; t != NULL && i < PARTICIPANTS_MAX; i++)
-        n += assent_list_size(t->results[i]);
+        n += entries_of(t, i);
     return n;
 }
 
@@ -606,11 +671,11 @@ assent_status assent_txn_entry(const assent_txn *t, size_t index, assent_entry *
     if (assent_txn_read_status(t) != ASSENT_OK)
         return t->results_status;
     for (int i = 0; i < PARTICIPANTS_MAX; i++) {
-        if (index < assent_list_size(t->results[i])) {
+        if (index < entries_of(t, i)) {
             *out = *assent_list_entry(t->results[i], index);
             return ASSENT_OK;
         }
-        index -= assent_list_size(t->results[i]);
+        index -= entries_of(t, i);
     }
     return error_set(ASSENT_NOT_FOUND, "the transaction's reads gave %zu entries only",
                      assent_txn_entries(t));

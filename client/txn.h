@@ -10,7 +10,7 @@
 #ifndef CLIENT_TXN_H
 #define CLIENT_TXN_H
 
-#include <assent/assent.h>
+#include <assent/sql.h>
 
 #include "client/view.h"
 #include "common/ops.h"
@@ -19,8 +19,9 @@ struct txn_op {
     struct op op; /* its bytes are in data */
     uint8_t *data;
     size_t size;                       /* at most so many bytes when encoded */
-    const struct placement *placement; /* of the view's cluster */
-    bool seen; /* the check that what was read did not change: no savepoint takes it back */
+    const struct placement *placement; /* of the view's cluster; NULL: it is for databases */
+    node_id database; /* then which; 0: a guard, which the seal gives to all that run statements */
+    bool seen;        /* the check that what was read did not change: no savepoint takes it back */
 };
 
 /* One participant's share: indices into the transaction's operations, ascending. */
@@ -37,6 +38,12 @@ struct txn_part {
 struct savepoint {
     char name[SAVEPOINT_NAME_BYTES_MAX + 1];
     uint32_t n;
+};
+
+/* What a statement gave. */
+struct txn_rows {
+    assent_rows rows;
+    assent_value *values; /* owned: the rows point into it */
 };
 
 struct assent_txn {
@@ -71,12 +78,23 @@ struct assent_txn {
     assent_status results_status;
     node_id culprit; /* the participant that refused it; 0: none */
     assent_list *results[PARTICIPANTS_MAX];
+
+    /* with databases (client/sql.c); masks are over the participants */
+    bool no_wait;
+    bool committed;
+    uint64_t databases;          /* since the seal */
+    uint64_t unfinished, undone; /* as in struct pursuit_call */
+    char sqlstate[6];
+    uint32_t statements;
+    struct txn_rows *rows; /* of each */
 };
 
 /* The view is borrowed. */
 assent_txn *txn_new(struct assent *db, const struct view *view);
 /* Adds the check that nothing of [key, end) was written after the snapshot. */
 assent_status txn_see(assent_txn *t, struct bytes key, struct bytes end);
+/* Adds an operation for the database of that node, or with 0 a guard, to an open transaction. */
+assent_status txn_add_database(assent_txn *t, node_id node, const struct op *op);
 /* ASSENT_SEALED, or ASSENT_INVALID for NULL: whether operations may be added at all. */
 assent_status txn_check_open(const assent_txn *t);
 /* Chooses the id and encodes the operations, once; ASSENT_INVALID for an empty transaction.

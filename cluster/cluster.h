@@ -3,6 +3,7 @@
 #define CLUSTER_CLUSTER_H
 
 #include "common/protocol.h"
+#include "common/sql.h"
 #include "wire/channel.h"
 
 struct map; /* common/map.h */
@@ -14,6 +15,14 @@ struct cluster_route {
     uint16_t port;
 };
 
+/* What a participant commits in place of keys (docs/databases.md). */
+struct cluster_database {
+    enum sql_dialect dialect; /* SQL_NONE: it has none */
+    const char *url;          /* lives as long as the cluster */
+    uint32_t connections;
+    uint32_t branch_timeout_ms;
+};
+
 struct cluster_node {
     node_id id;
     char name[NAME_BYTES_MAX + 1];
@@ -23,6 +32,7 @@ struct cluster_node {
     uint16_t port;
     int routes;
     struct cluster_route *route;
+    struct cluster_database database;
     uint8_t key[2][NOISE_KEY_BYTES]; /* one or, during a rotation, two valid public keys */
     int keys;
     /* Of a coordinator: the first key that one with this id ever had, part of what the set of
@@ -33,6 +43,11 @@ struct cluster_node {
     bool added;     /* a coordinator that was not there when the cluster began */
     bool lacks_key; /* cluster_parse_keyless() */
 };
+
+static inline bool cluster_holds_keys(const struct cluster_node *node)
+{
+    return node->role == ROLE_PARTICIPANT && node->database.dialect == SQL_NONE;
+}
 
 enum grant_right { GRANT_READ = 1, GRANT_WRITE = 2 };
 

@@ -15,6 +15,7 @@
 #define uthash_malloc(size) xmalloc(size) /* its own way is exit() */
 #include <uthash.h>
 
+#include "cluster/database_url.h"
 #include "cluster/cluster_schema.h"
 #include "wire/hash.h"
 #include "wire/text.h"
@@ -414,6 +415,27 @@ static bool build_datacenters(struct build *b)
     return true;
 }
 
+static bool build_database(struct build *b, const struct cluster_document_node *from,
+                           struct cluster_node *node)
+{
+    uint64_t connections = SQL_CONNECTIONS_DEFAULT;
+    if (from->database == NULL)
+        return (from->connections == NULL && from->branch_timeout == NULL) ||
+               refuse(b, "connections and branch-timeout are for a node with a database");
+    if (node->role != ROLE_PARTICIPANT)
+        return refuse(b, "only a participant can have a database");
+    const char *why = database_url_refusal(from->database);
+    if (why != NULL)
+        return refuse(b, "its database %s", why);
+    if (from->connections != NULL &&
+        (!number_parse(from->connections, SQL_CONNECTIONS_MAX, &connections) || connections == 0))
+        return refuse(b, "connections \"%.20s\" is not a number from 1 to %u", from->connections,
+                      SQL_CONNECTIONS_MAX);
+    node->database = (struct cluster_database){sql_dialect_of(from->database), from->database,
+                                               (uint32_t)connections, SQL_BRANCH_MS_DEFAULT};
+    return build_time(b, "branch-timeout", from->branch_timeout, &node->database.branch_timeout_ms);
+}
+
 static bool build_node(struct build *b, const struct cluster_document_node *from,
                        struct cluster_node *node)
 {
@@ -448,7 +470,7 @@ static bool build_node(struct build *b, const struct cluster_document_node *from
         return false;
     if (!node->replaced)
         memcpy(node->set_key, node->key[0], NOISE_KEY_BYTES);
-    return true;
+    return build_database(b, from, node);
 }
 
 static int node_order(const void *a, const void *b)
@@ -608,6 +630,9 @@ static bool build_replicas(struct build *b, const struct cluster_strings *names,
         if (node == NULL || node->role != ROLE_PARTICIPANT)
             return refuse(b, "\"%.40s\" is not %s: name participants of the list of nodes", name,
                           node == NULL ? "a node" : "a participant");
+        if (node->database.dialect != SQL_NONE)
+            return refuse(b, "\"%s\" has a database, and holds no keys: name another participant",
+                          name);
         if (names_node(p->replica, p->replicas, node->id) ||
             names_node(p->follower, p->followers, node->id))
             return refuse(b, "it names participant \"%s\" twice", name);

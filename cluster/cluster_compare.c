@@ -143,6 +143,19 @@ static bool has_route(const struct cluster_node *node, const char *from)
     return has;
 }
 
+static void compare_database(struct compare *c, const struct cluster_database *was,
+                             const struct cluster_node *node)
+{
+    const struct cluster_database *is = &node->database;
+    if (was->dialect == SQL_NONE || is->dialect == SQL_NONE)
+        return;
+    if (strcmp(was->url, is->url) != 0)
+        say(c, false, "%s finds its database at %.120s, from its next start", node->name, is->url);
+    if (was->connections != is->connections || was->branch_timeout_ms != is->branch_timeout_ms)
+        say(c, false, "%s has %u connections and a branch-timeout of %s, from its next start",
+            node->name, is->connections, cluster_word_time(is->branch_timeout_ms).text);
+}
+
 static void compare_node(struct compare *c, const struct cluster_node *was,
                          const struct cluster_node *is)
 {
@@ -155,6 +168,7 @@ static void compare_node(struct compare *c, const struct cluster_node *was,
             is->port, was->host, was->port);
     else if (was->port != is->port)
         say(c, false, "%s %s at port %u instead of %u", role, is->name, is->port, was->port);
+    compare_database(c, &was->database, is);
     for (int i = 0; i < is->routes; i++)
         compare_reach(c, was, is, is->route[i].from);
     for (int i = 0; i < was->routes; i++)

@@ -154,6 +154,10 @@ static bool nodes_are_themselves(struct plan *p)
         if (was != NULL && (was->role != is->role || strcmp(was->name, is->name) != 0))
             return refuse(p, "id %u belongs to %s %s: give %s a new one", (unsigned)is->id,
                           role_name(was->role), was->name, is->name);
+        if (was != NULL && was->database.dialect != is->database.dialect)
+            return refuse(p,
+                          "%s cannot get a database, lose it or change its kind: add another node",
+                          is->name);
         if (was != NULL && is->role != ROLE_COORDINATOR && !cluster_share_key(was, is))
             return refuse(p,
                           "%s has another key, so it is another node: add that one under a new id "

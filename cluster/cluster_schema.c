@@ -71,6 +71,9 @@ static const cyaml_schema_field_t node_fields[] = {
     TEXT("address", 0, struct cluster_document_node, address),
     ENTRIES("elsewhere", CYAML_FLAG_OPTIONAL, struct cluster_document_node, route, routes,
             &route_value, DATACENTERS_MAX + NODES_MAX),
+    TEXT("database", CYAML_FLAG_OPTIONAL, struct cluster_document_node, database),
+    TEXT("connections", CYAML_FLAG_OPTIONAL, struct cluster_document_node, connections),
+    TEXT("branch-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, branch_timeout),
     KEYS(struct cluster_document_node),
     CYAML_FIELD_END,
 };

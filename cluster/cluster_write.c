@@ -133,6 +133,17 @@ static void print_routes(struct writer *out, const struct cluster_node *node)
     }
 }
 
+static void print_database(struct writer *out, const struct cluster_database *database)
+{
+    if (database->dialect == SQL_NONE)
+        return;
+    print(out, "    database: \"");
+    writer_raw(out, database->url, strlen(database->url));
+    print(out, "\"\n    connections: %u\n", database->connections);
+    if (database->dialect == SQL_POSTGRESQL || database->branch_timeout_ms != SQL_BRANCH_MS_DEFAULT)
+        print(out, "    branch-timeout: %s\n", cluster_word_time(database->branch_timeout_ms).text);
+}
+
 static void print_nodes(struct writer *out, const struct cluster *c)
 {
     print(out,
@@ -144,6 +155,7 @@ static void print_nodes(struct writer *out, const struct cluster *c)
         print(out, "    datacenter: \"%s\"\n    ", c->datacenter[node->datacenter]);
         print_address(out, node->host, node->port);
         print_routes(out, node);
+        print_database(out, &node->database);
         print_keys(out, node->replaced ? node->set_key : NULL, node->added, node->key, node->keys,
                    node->lacks_key);
     }

@@ -37,6 +37,8 @@ enum {
     OPTION_VALUE_SIZE,
     OPTION_READ,
     OPTION_ADD,
+    OPTION_SQL,
+    OPTION_NO_WAIT,
 };
 
 enum bench_phase { BENCH_WARMING, BENCH_RUNNING, BENCH_DRAINING };
@@ -85,6 +87,10 @@ static const struct argp_option options[] = {
     {"value-size", OPTION_VALUE_SIZE, "BYTES", 0, "(default: 100)", 0},
     {"read", OPTION_READ, "PERCENT", 0, "So many of the transactions only read (default: 0)", 0},
     {"add", OPTION_ADD, NULL, 0, "Add 1 to integers instead of putting values", 0},
+    {"sql", OPTION_SQL, "STATEMENT", 0,
+     "Run this in databases instead; its parameter is a number from 1 to --keys", 0},
+    {"no-wait", OPTION_NO_WAIT, NULL, 0,
+     "Go on when it is decided, before the databases have committed", 0},
     {0},
 };
 
@@ -120,6 +126,12 @@ static int option(struct command_call *call, int key, char *arg)
         return command_number("--value-size", arg, 1, VALUE_BYTES_MAX, &c->value_size);
     case OPTION_READ:
         return command_number("--read", arg, 0, 100, &c->read_percent);
+    case OPTION_SQL:
+        c->sql = arg;
+        return 0;
+    case OPTION_NO_WAIT:
+        c->no_wait = true;
+        return 0;
     default:
         c->adds = true;
         return 0;
@@ -137,13 +149,15 @@ static const struct placement *own_placement(const struct cluster *cluster, node
     return NULL;
 }
 
-/* The `round`th participant of the datacenter that has keys of its own, or NULL. */
-static const struct cluster_node *nth_of_dc(const struct cluster *cluster, int dc, int round)
+/* The `round`th participant of the datacenter that has keys of its own, or a database; or NULL. */
+static const struct cluster_node *nth_of_dc(const struct cluster *cluster, int dc, int round,
+                                            bool database)
 {
     for (int i = 0; i < cluster->nodes; i++) {
         const struct cluster_node *node = &cluster->node[i];
-        if (node->role == ROLE_PARTICIPANT && node->datacenter == dc &&
-            own_placement(cluster, node->id) != NULL && round-- == 0)
+        bool fits = database ? node->database.dialect != SQL_NONE
+                             : own_placement(cluster, node->id) != NULL;
+        if (fits && node->datacenter == dc && round-- == 0)
             return node;
     }
     return NULL;
@@ -165,21 +179,21 @@ static int choose_participants(struct bench_call *b)
         more = false;
         for (int i = 0; i < cluster->datacenters && b->result.parts < wanted; i++) {
             const struct cluster_node *node =
-                nth_of_dc(cluster, (first + i) % cluster->datacenters, round);
-            const struct placement *own = node == NULL ? NULL : own_placement(cluster, node->id);
-            if (own == NULL)
+                nth_of_dc(cluster, (first + i) % cluster->datacenters, round, c->sql != NULL);
+            if (node == NULL)
                 continue;
+            const struct placement *own = own_placement(cluster, node->id);
             more = true;
-            b->result.part[b->result.parts++] =
-                (struct bench_part){.name = node->name, .prefix = own->prefix};
+            b->result.part[b->result.parts++] = (struct bench_part){
+                .name = node->name, .prefix = own == NULL ? bytes_of_text("") : own->prefix};
         }
     }
     if (b->result.parts == 0 || (asked && b->result.parts < wanted))
         return command_fail(EX_USAGE,
-                            "%s: %d have a prefix of their own in the cluster file, not "
+                            "%s: %d have %s in the cluster file, not "
                             "%d: ask for fewer, or place more",
                             c->among != 0 ? "--among" : "--participants", b->result.parts,
-                            (int)wanted);
+                            c->sql != NULL ? "a database" : "a prefix of their own", (int)wanted);
     if (asked && c->participants > wanted)
         return command_fail(EX_USAGE, "--among: %d are fewer than the %d of one transaction",
                             (int)wanted, (int)c->participants);
@@ -224,6 +238,20 @@ static void shuffle(struct bench_call *b)
         b->order[i] = b->order[j];
         b->order[j] = at;
     }
+}
+
+static assent_status build_sql(struct bench_call *b, assent_txn *t)
+{
+    assent_status status = b->config.no_wait ? assent_txn_no_wait(t) : ASSENT_OK;
+    shuffle(b);
+    for (int i = 0; status == ASSENT_OK && i < b->config.participants; i++) {
+        char number[24];
+        int len = snprintf(number, sizeof number, "%" PRIu64, 1 + zipf_next(&b->zipf, &b->prng));
+        status =
+            assent_sql(t, b->result.part[b->order[i]].name, b->config.sql,
+                       &(assent_value){ASSENT_NUMBER, number, (size_t)len}, 1, ASSENT_ANY_ROWS);
+    }
+    return status;
 }
 
 static assent_status build(struct bench_call *b, assent_txn *t)
@@ -354,7 +382,7 @@ static void client_next(struct bench_client *c)
 {
     struct bench_call *b = c->bench;
     assent_txn *t = assent_txn_new(b->db);
-    assent_status status = build(b, t);
+    assent_status status = b->config.sql != NULL ? build_sql(b, t) : build(b, t);
     if (status == ASSENT_OK)
         status = assent_commit_uv(t, 0, on_commit, c);
     b->busy += status == ASSENT_OK;

@@ -11,6 +11,8 @@ struct bench_config {
     int64_t clients, participants, among, seconds, keys, value_size, read_percent;
     double zipf;
     bool adds;
+    const char *sql; /* NULL: keys */
+    bool no_wait;
 };
 
 #define BENCH_STATUSES 64

@@ -48,7 +48,10 @@ static void show_json(const struct bench_config *config, const struct bench_resu
     json_object_set_new(json, "participants_each", json_integer(config->participants));
     json_object_set_new(json, "value_size", json_integer(config->value_size));
     json_object_set_new(json, "read_percent", json_integer(config->read_percent));
-    json_object_set_new(json, "operation", json_string(config->adds ? "add" : "put"));
+    json_object_set_new(json, "operation",
+                        json_string(config->sql != NULL ? "sql"
+                                    : config->adds      ? "add"
+                                                        : "put"));
     json_object_set_new(json, "committed", json_integer((json_int_t)h->n));
     json_object_set_new(json, "committed_per_s", json_real((double)h->n / r->seconds));
     for (int i = 1; i < BENCH_STATUSES; i++)
@@ -109,8 +112,12 @@ static void show_table(const struct bench_config *config, const struct bench_res
     const char *separator = ": ";
     printf("load           %" PRId64 " clients for %.1f s, %s at %" PRId64
            " of %d participant%s, %" PRId64 " keys each, zipf %g, %" PRId64 " %% only read\n",
-           config->clients, r->seconds, config->adds ? "adds" : "puts", config->participants,
-           r->parts, r->parts == 1 ? "" : "s", config->keys, config->zipf, config->read_percent);
+           config->clients, r->seconds,
+           config->sql != NULL ? "statements"
+           : config->adds      ? "adds"
+                               : "puts",
+           config->participants, r->parts, r->parts == 1 ? "" : "s", config->keys, config->zipf,
+           config->read_percent);
     printf("committed      %" PRIu64 " (%.1f/s)\n", h->n, (double)h->n / r->seconds);
     printf("not committed  %" PRIu64, failed(r));
     for (int i = 1; i < BENCH_STATUSES; i++) {

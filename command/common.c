@@ -10,6 +10,7 @@
 
 #include "client/clock.h"
 #include "client/retry.h"
+#include "client/sql.h"
 #include "client/txn.h"
 #include "command/interrupt.h"
 #include "wire/random.h"
@@ -159,7 +160,7 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
             priority_ms = (*t)->priority_ms; /* of the first attempt */
         }
         /* Who asks for the first time learns the present map by it: that is no conflict. */
-        bool again = !once || status == ASSENT_MAP_CHANGED;
+        bool again = (!once && !sql_has_branch(*t)) || status == ASSENT_MAP_CHANGED;
         if (!built || !again || !retry_next(&retry, status, clock_now_us(), &wait_us))
             break;
         sleep_us(wait_us);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster_write.h"
+#include "cluster/database_url.h"
 #include "command/node_files.h"
 #include "daemon/daemon.h"
 #include "wire/random.h"
@@ -25,6 +26,7 @@ enum {
     OPTION_BASE_PORT,
     OPTION_NAME,
     OPTION_STATE_DIR,
+    OPTION_DATABASE,
 };
 
 #define CLIENT_NAME  "app"
@@ -36,6 +38,8 @@ struct init_call {
     int64_t coordinators; /* 0: the default */
     int64_t participants_per_dc;
     int64_t base_port;
+    int databases;
+    const char *database[PARTICIPANTS_MAX]; /* "[NAME=]URL" */
 
     const char *dir;
     const char *state_dir; /* NULL: the nodes' directories are in dir */
@@ -58,6 +62,10 @@ static const struct argp_option options[] = {
     {"name", OPTION_NAME, "NAME", 0, "Of the cluster (default: local)", 0},
     {"state-dir", OPTION_STATE_DIR, "DIR", 0,
      "Make the nodes' directories in this one, which exists: " SERVICES_DIR " for systemd", 0},
+    {"database", OPTION_DATABASE, "[NAME=]URL", 0,
+     "One more participant, for postgresql://... or mariadb://...; may be repeated, for one "
+     "datacenter after the other (default names: db1, db2, ...)",
+     0},
     {0},
 };
 
@@ -78,6 +86,12 @@ static int option(struct command_call *call, int key, char *arg)
     case OPTION_STATE_DIR:
         own->state_dir = arg;
         return *arg != '\0' ? 0 : command_fail(EX_USAGE, "--state-dir: name a directory");
+    case OPTION_DATABASE:
+        if (own->databases == PARTICIPANTS_MAX)
+            return command_fail(EX_USAGE, "--database: at most %d; add others to the cluster file",
+                                PARTICIPANTS_MAX);
+        own->database[own->databases++] = arg;
+        return 0;
     default:
         own->name = arg;
         return 0;
@@ -139,6 +153,30 @@ static void plan_node(struct init_call *own, enum role role, int dc, int number,
     plan->nodes++;
 }
 
+static int plan_databases(struct init_call *own)
+{
+    for (int i = 0; i < own->databases; i++) {
+        const char *given = own->database[i];
+        size_t name_len = strcspn(given, "=:");
+        const char *url = given[name_len] == '=' ? given + name_len + 1 : given;
+        const char *why = database_url_refusal(url);
+        if (why != NULL)
+            return command_fail(EX_USAGE, "--database: it %s", why);
+        if (name_len > NAME_BYTES_MAX)
+            return command_fail(EX_USAGE, "--database: a name has at most %d characters",
+                                NAME_BYTES_MAX);
+        struct cluster_node *node = &own->plan.node[own->plan.nodes];
+        plan_node(own, ROLE_PARTICIPANT, i % own->plan.datacenters, 0, false);
+        if (url == given)
+            NAME_COPY(node->name, "db%d", i + 1);
+        else
+            NAME_COPY(node->name, "%.*s", (int)name_len, given);
+        node->database = (struct cluster_database){sql_dialect_of(url), url,
+                                                   SQL_CONNECTIONS_DEFAULT, SQL_BRANCH_MS_DEFAULT};
+    }
+    return 0;
+}
+
 static int plan_nodes(struct init_call *own)
 {
     int dcs = own->plan.datacenters, coordinators = (int)own->coordinators;
@@ -148,20 +186,21 @@ static int plan_nodes(struct init_call *own)
     if (coordinators % 2 == 0)
         return command_fail(EX_USAGE, "--coordinators: %d is even: give 1, or an odd number",
                             coordinators);
-    if (coordinators + dcs * per_dc > NODES_MAX)
+    int nodes = coordinators + dcs * per_dc + own->databases;
+    if (nodes > NODES_MAX)
         return command_fail(EX_USAGE, "init: %d nodes are too many: a cluster has at most %d",
-                            coordinators + dcs * per_dc, NODES_MAX);
-    if (own->base_port + coordinators + dcs * per_dc > 65536)
+                            nodes, NODES_MAX);
+    if (own->base_port + nodes > 65536)
         return command_fail(EX_USAGE, "--base-port: %d nodes from port %d pass 65535: start lower",
-                            coordinators + dcs * per_dc, (int)own->base_port);
-    own->plan.node = xcalloc((size_t)(coordinators + dcs * per_dc), sizeof *own->plan.node);
+                            nodes, (int)own->base_port);
+    own->plan.node = xcalloc((size_t)nodes, sizeof *own->plan.node);
     for (int i = 0; i < coordinators; i++)
         plan_node(own, ROLE_COORDINATOR, i % dcs, i / dcs + 1, i % dcs + dcs < coordinators);
     own->plan.coordinators = coordinators;
     for (int dc = 0; dc < dcs; dc++)
         for (int i = 0; i < per_dc; i++)
             plan_node(own, ROLE_PARTICIPANT, dc, i + 1, per_dc > 1);
-    return 0;
+    return plan_databases(own);
 }
 
 /* Takes over nothing; the prefix is copied. */
@@ -177,7 +216,8 @@ static struct placement *plan_placement(struct init_call *own, const char *prefi
 static void plan_placements(struct init_call *own)
 {
     struct cluster *plan = &own->plan;
-    int participants = plan->nodes - plan->coordinators, per_dc = (int)own->participants_per_dc;
+    int participants = plan->nodes - plan->coordinators - own->databases;
+    int per_dc = (int)own->participants_per_dc;
     char prefix[NAME_BYTES_MAX + 16];
     plan->placement = xcalloc((size_t)participants + 1, sizeof *plan->placement);
     struct placement *all = plan_placement(own, "");

@@ -87,7 +87,7 @@ static int run(struct command_call *call)
     const struct cluster *c = handle_view(db)->cluster;
     own->all = json_array();
     for (int i = 0; i < c->nodes; i++) {
-        if (c->node[i].role != ROLE_PARTICIPANT)
+        if (!cluster_holds_keys(&c->node[i]))
             continue;
         assent_status status = ask(call, db, c->node[i].name);
         if (status != ASSENT_OK)

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/sql.h"
+
 /* What an operation takes: its words after the name, `optional` more of them at most. */
 static const struct grammar {
     const char *name;
@@ -21,6 +23,11 @@ static const struct grammar {
     {"put", COMMAND_PUT, 2, 0, "put KEY VALUE"},
     {"del", COMMAND_DEL, 1, 0, "del KEY"},
     {"event", COMMAND_EVENT, 4, 0, "event TOPIC KEY TYPE PAYLOAD"},
+    {"sql", COMMAND_SQL, 2, COMMAND_PARAMETERS_MAX,
+     "sql DATABASE 'STATEMENT' [PARAMETER]... [rows=N]"},
+    {"guard", COMMAND_GUARD, 1, 0, "guard NAME"},
+    {"branch", COMMAND_BRANCH, 1, 0, "branch NAME"},
+    {"nowait", COMMAND_NO_WAIT, 0, 0, "nowait"},
     {"add", COMMAND_ADD, 2, 3, "add KEY N ['>=LOWER'] ['<=UPPER'] [return]"},
 };
 
@@ -63,6 +70,79 @@ static bool bound(const struct blob *word, assent_bounds *bounds, char *why, siz
     return false;
 }
 
+/* The caller frees it. */
+static char *text_of(struct bytes b)
+{
+    struct writer w = {0};
+    writer_raw(&w, b.data, b.len);
+    writer_u8(&w, 0);
+    return (char *)w.data;
+}
+
+static bool take_prefix(struct bytes *word, const char *prefix)
+{
+    if (!bytes_has_prefix(*word, bytes_of_text(prefix)))
+        return false;
+    *word = bytes_of(word->data + strlen(prefix), word->len - strlen(prefix));
+    return true;
+}
+
+/* Not "12e3", and no more digits than a DECIMAL has: such a word is more often an id. */
+static bool is_plain_number(struct bytes word)
+{
+    return word.len <= 38 && sql_is_number(word) && memchr(word.data, 'e', word.len) == NULL &&
+           memchr(word.data, 'E', word.len) == NULL;
+}
+
+/* "null", a number, "hex:00ff", "text:null", or any other text. False: bad hex. */
+static bool write_parameter(struct writer *out, struct bytes word)
+{
+    if (take_prefix(&word, "hex:")) {
+        char *hex = text_of(word);
+        uint8_t *data = xmalloc(word.len / 2 + 1);
+        bool good = bytes_from_hex(hex, data, word.len / 2);
+        if (good)
+            sql_value_write(out, ASSENT_BYTES, bytes_of(data, word.len / 2));
+        free(data);
+        free(hex);
+        return good;
+    }
+    bool null =
+        bytes_equal(word, bytes_of_text("null")) || bytes_equal(word, bytes_of_text("NULL"));
+    assent_type type = null ? ASSENT_NULL : is_plain_number(word) ? ASSENT_NUMBER : ASSENT_TEXT;
+    take_prefix(&word, "text:");
+    sql_value_write(out, type, word);
+    return true;
+}
+
+static bool fill_sql(struct command_op *op, const struct command_words *w, char *why,
+                     size_t why_size)
+{
+    int words = w->n;
+    int64_t rows = ASSENT_ANY_ROWS;
+    struct bytes text = blob_bytes(w->word[2]), last = blob_bytes(w->word[words - 1]);
+    const char *fault = NULL;
+    if (words > 3 && (take_prefix(&last, "rows=") || take_prefix(&last, "expect_rows="))) {
+        words--;
+        if (!command_words_integer(last, &rows) || rows < 0)
+            fault = "rows= takes a whole number, 0 or more";
+    }
+    if (text.len > 0 && memchr(text.data, 0, text.len) != NULL)
+        fault = "the statement has a zero byte";
+    struct writer statement = {0};
+    sql_statement_write(&statement, text, rows, NULL, 0);
+    for (int i = 3; i < words; i++)
+        if (!write_parameter(&statement, blob_bytes(w->word[i])))
+            fault = "hex: takes two digits for each byte; for text write text:hex:";
+    if (statement.len > VALUE_BYTES_MAX)
+        fault = "a statement with its parameters has at most 1 MiB";
+    op->value = blob_new(writer_view(&statement));
+    writer_free(&statement);
+    if (fault != NULL)
+        snprintf(why, why_size, "sql: %s", fault);
+    return fault == NULL;
+}
+
 static bool fill(struct command_op *op, const struct command_words *w, char *why, size_t why_size)
 {
     int64_t limit = 0;
@@ -94,6 +174,11 @@ static bool fill(struct command_op *op, const struct command_words *w, char *why
         op->type = blob_ref(w->word[3]);
         op->value = blob_ref(w->word[4]);
         return true;
+    case COMMAND_SQL:
+        return fill_sql(op, w, why, why_size);
+    case COMMAND_GUARD:
+    case COMMAND_BRANCH:
+    case COMMAND_NO_WAIT:
     case COMMAND_EXISTS:
     case COMMAND_ABSENT:
     case COMMAND_GET:
@@ -119,7 +204,7 @@ bool command_op_read(const struct command_words *w, struct command_op *out, char
         snprintf(
             why, why_size,
             "'%.*s' is no operation: use exists, absent, value, atleast, get, range, put, del, "
-            "event or add",
+            "event, sql, guard, branch, nowait or add",
             command_words_shown(w->word[0]), (const char *)w->word[0]->data);
         return false;
     }
@@ -128,11 +213,20 @@ bool command_op_read(const struct command_words *w, struct command_op *out, char
                  w->n - 1 < g->words ? "too few" : "too many", g->usage);
         return false;
     }
-    *out = (struct command_op){.kind = g->kind, .key = blob_ref(w->word[1])};
+    *out = (struct command_op){.kind = g->kind, .key = w->n > 1 ? blob_ref(w->word[1]) : NULL};
     if (fill(out, w, why, why_size))
         return true;
     command_op_free(out);
     return false;
+}
+
+struct command_op command_op_copy(const struct command_op *op)
+{
+    blob_ref(op->key);
+    blob_ref(op->value);
+    blob_ref(op->about);
+    blob_ref(op->type);
+    return *op;
 }
 
 void command_op_free(struct command_op *op)
@@ -147,15 +241,31 @@ void command_op_free(struct command_op *op)
 static assent_status add_event(assent_txn *t, const struct command_op *op)
 {
     struct bytes about = blob_bytes(op->about), payload = blob_bytes(op->value);
-    struct writer topic = {0}, type = {0};
-    writer_raw(&topic, op->key->data, op->key->len);
-    writer_u8(&topic, 0);
-    writer_raw(&type, op->type->data, op->type->len);
-    writer_u8(&type, 0);
-    assent_status status = assent_event(t, (const char *)topic.data, about.data, about.len,
-                                        (const char *)type.data, payload.data, payload.len);
-    writer_free(&topic);
-    writer_free(&type);
+    char *topic = text_of(blob_bytes(op->key)), *type = text_of(blob_bytes(op->type));
+    assent_status status =
+        assent_event(t, topic, about.data, about.len, type, payload.data, payload.len);
+    free(topic);
+    free(type);
+    return status;
+}
+
+static assent_status add_sql(assent_txn *t, const struct command_op *op)
+{
+    struct sql_statement s;
+    sql_statement_read(blob_bytes(op->value), &s); /* fill_sql() wrote it */
+    char *database = text_of(blob_bytes(op->key)), *text = text_of(s.text);
+    assent_status status = assent_sql(t, database, text, s.parameter, s.parameters, s.expect_rows);
+    free(s.parameter);
+    free(database);
+    free(text);
+    return status;
+}
+
+static assent_status add_branch(assent_txn *t, const struct command_op *op)
+{
+    char *name = text_of(blob_bytes(op->key));
+    assent_status status = assent_branch_add(t, name);
+    free(name);
     return status;
 }
 
@@ -181,6 +291,14 @@ assent_status command_op_add(assent_txn *t, const struct command_op *op)
         return assent_del(t, key.data, key.len);
     case COMMAND_EVENT:
         return add_event(t, op);
+    case COMMAND_SQL:
+        return add_sql(t, op);
+    case COMMAND_GUARD:
+        return assent_guard(t, key.data, key.len);
+    case COMMAND_BRANCH:
+        return add_branch(t, op);
+    case COMMAND_NO_WAIT:
+        return assent_txn_no_wait(t);
     case COMMAND_ADD:
         return assent_add(t, key.data, key.len, op->number, &op->bounds);
     }

@@ -4,6 +4,7 @@
  *     get KEY             range FROM TO [LIMIT]   (an empty TO: no end)
  *     put KEY VALUE       del KEY
  *     event TOPIC KEY TYPE PAYLOAD
+ *     sql DATABASE STATEMENT [PARAMETER]... [rows=N]      guard NAME    branch NAME    nowait
  *     add KEY N [>=LOWER] [<=UPPER] [return]      (min=LOWER and max=UPPER say the same)
  *
  * In text (command/words.h) operations end at the end of a line too. */
@@ -25,6 +26,10 @@ enum command_op_kind {
     COMMAND_DEL,
     COMMAND_ADD,
     COMMAND_EVENT,
+    COMMAND_SQL, /* key: the database; value: as sql_statement_write() has it */
+    COMMAND_GUARD,
+    COMMAND_BRANCH,
+    COMMAND_NO_WAIT,
 };
 
 struct command_op {
@@ -47,6 +52,8 @@ struct command_ops {
  * (at least 256 bytes). */
 bool command_op_read(const struct command_words *w, struct command_op *out, char *why,
                      size_t why_size);
+/* With references of its own. */
+struct command_op command_op_copy(const struct command_op *op);
 void command_op_free(struct command_op *op);
 assent_status command_op_add(assent_txn *t, const struct command_op *op);
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command/sql.h"
 #include "command/walk.h"
 #include "client/list.h"
 #include "client/txn.h"
@@ -198,6 +199,7 @@ static void show_committed(struct shell *s, const assent_commit_info *info, cons
     for (size_t i = 0; i < assent_txn_entries(t); i++)
         if (assent_txn_entry(t, i, &entry) == ASSENT_OK)
             command_print_entry(&entry);
+    command_sql_print(t);
     if (assent_txn_read_status(t) != ASSENT_OK)
         printf("what it read was lost on the way: read again\n");
 }
@@ -229,6 +231,8 @@ static int commit(struct shell *s, struct shell_call *call, bool in_txn)
     s->last = SHELL_LAST_COMMIT;
     s->last_status = call->status;
     s->last_commit = call->info;
+    if (s->json != NULL)
+        command_sql_json(s->json, in_txn ? s->txn : call->txn);
     if (call->status == ASSENT_OK) {
         assent_session_saw(s->session, call->info.commit_ts);
         show_committed(s, &call->info, in_txn ? s->txn : call->txn);
@@ -245,11 +249,7 @@ static int run_op(struct shell *s, const struct shell_line *line)
 {
     if (s->txn == NULL) {
         struct shell_call *call = shell_call_new(s, SHELL_CALL_COMMIT);
-        call->op = line->op;
-        if (call->op.key != NULL)
-            blob_ref(call->op.key);
-        if (call->op.value != NULL)
-            blob_ref(call->op.value);
+        call->op = command_op_copy(&line->op);
         return commit(s, call, false);
     }
     assent_status status = command_op_add(s->txn, &line->op);

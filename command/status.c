@@ -3,6 +3,7 @@
 #include "command/command.h"
 #include "client/handle.h"
 #include "command/status_away.h"
+#include "command/status_databases.h"
 #include "command/status_doubt.h"
 #include "command/status_followers.h"
 #include "command/status_kept.h"
@@ -124,6 +125,7 @@ static void show(const struct command_call *call, const struct view *view, const
     status_followers_print(nodes, n);
     status_kept_print(nodes, n);
     status_masters_print(view, nodes, n);
+    status_databases_print(nodes, n);
     struct wait *waits = waits_find(view, nodes, n);
     for (const struct wait *w = waits; w->text[0] != '\0'; w++)
         printf("WARNING: %s\n", w->text);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command/ops.h"
+#include "command/sql.h"
 #include "system/encoding.h"
 #include "common/limits.h"
 
@@ -83,6 +84,7 @@ static void print_table(assent_status status, const assent_commit_info *info, co
         if (assent_txn_entry(t, i, &entry) == ASSENT_OK)
             command_print_entry(&entry);
     }
+    command_sql_print(t);
 }
 
 static void print_json(assent_status status, const assent_commit_info *info, const assent_txn *t)
@@ -98,6 +100,7 @@ static void print_json(assent_status status, const assent_commit_info *info, con
         json_array_append_new(entries, shown);
     }
     json_object_set_new(json, "entries", entries);
+    command_sql_json(json, t);
     command_json_print(json);
 }
 
@@ -191,6 +194,15 @@ const struct command command_txn = {
               "      which `assent feed` publishes if it commits\n"
               "  add KEY N ['>=LOWER'] ['<=UPPER'] [return]\n"
               "      aborts rather than pass a bound; quote it, or write min=LOWER, max=UPPER\n"
+              "  sql DATABASE 'STATEMENT' [PARAMETER]... [rows=N]\n"
+              "      a parameter is null, a number, hex:00ff or text (text:7 is text, too)\n"
+              "      aborts unless N rows match\n"
+              "  guard NAME\n"
+              "      a lock at the databases of the statements\n"
+              "  branch NAME\n"
+              "      what you have prepared in PostgreSQL: see 'assent help branch'\n"
+              "  nowait\n"
+              "      ends when it is decided, before the databases have committed\n"
               "\n"
               "In a file (or in one quoted argument) words may be quoted, with \\xNN for any byte, "
               "and `#` "

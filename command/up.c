@@ -21,6 +21,7 @@
 #include <uv.h>
 
 #include "cluster/cluster.h"
+#include "system/process.h"
 #include "storage/store_file.h"
 
 #define STOP_WAIT_MS   10000u
@@ -190,17 +191,8 @@ static void on_exit_of(uv_process_t *process, int64_t status, int signum)
 static void program_of(enum role role, char out[PATH_BYTES])
 {
     const char *name = role == ROLE_COORDINATOR ? "assent-coordinator" : "assent-participant";
-    char self[PATH_BYTES - 64];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
-    self[len < 0 ? 0 : len] = '\0';
-    char *slash = strrchr(self, '/');
-    if (slash != NULL) {
-        *slash = '\0';
-        snprintf(out, PATH_BYTES, "%s/%s", self, name);
-        if (access(out, X_OK) == 0)
-            return;
-    }
-    snprintf(out, PATH_BYTES, "%s", name);
+    if (!process_sibling(name, out, PATH_BYTES))
+        snprintf(out, PATH_BYTES, "%s", name);
 }
 
 /* The pipe that both outputs of the node go to; *child is the node's end. */

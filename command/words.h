@@ -6,8 +6,9 @@
 
 #include "common/bytes.h"
 
-/* the longest command or operation, its name included, and one too many */
-#define COMMAND_WORDS_MAX 7
+/* the longest operation, which is `sql`, and one too many */
+#define COMMAND_PARAMETERS_MAX 256
+#define COMMAND_WORDS_MAX      (3 + COMMAND_PARAMETERS_MAX + 1)
 
 struct command_words {
     int n;

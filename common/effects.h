@@ -92,7 +92,10 @@ struct effect {
     struct record record; /* body owned */
     struct ballot ballot; /* of an ACCEPT or PROMISE record */
     struct blob *ops;     /* owned; EFFECT_PREPARE and EFFECT_READ */
-    uint64_t token;
+    union {
+        uint64_t token;       /* EFFECT_READ */
+        uint64_t deadline_us; /* EFFECT_PREPARE: a later vote is of no use */
+    };
     struct read_point point;   /* EFFECT_READ */
     char *why;                 /* owned; EFFECT_HALT */
     TAILQ_HEAD(, effect) then; /* EFFECT_SENDs */

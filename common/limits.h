@@ -46,6 +46,15 @@
 /* the text in STATUS_RESULT */
 #define STATUS_TEXT_BYTES_MAX 65536u
 
+/* databases */
+#define SQL_PARAMETERS_MAX      65535u /* of a statement: what both servers take */
+#define SQL_URL_BYTES_MAX       1024u
+#define SQL_CONNECTIONS_DEFAULT 64u /* of one participant, that run statements */
+#define SQL_CONNECTIONS_MAX     1000u
+#define SQL_PARTS_MAX           4096u  /* transactions under way at one database */
+#define SQL_DIVERGED_MAX        1024u  /* remembered of those that somebody else has finished */
+#define SQL_BRANCH_MS_DEFAULT   30000u /* until a branch that no commit names is rolled back */
+
 /* one frame: the largest message is COMMIT, or RESULT with the results of a few large scans */
 #define FRAME_BYTES_MAX (16u * 1024u * 1024u)
 /* the map, or what goes between coordinators to decide one: 50,000 closed transactions fit */

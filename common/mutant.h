@@ -153,14 +153,26 @@
     X(SEEN_NOT_CHECKED, "what a transaction has read may have changed when it commits")            \
     X(SEEN_IN_PART, "of a range that a transaction has read only the first key is checked")        \
     X(LOOKS_ANYWHERE, "the reads of a transaction are of different snapshots")
+
+/* Those of database/, which tests/database/sim.c must find. */
+#define DATABASE_MUTANT_MAP(X)                                                                     \
+    X(SQL_MAYBE_IS_PREPARED, "a connection that is lost while preparing counts as a yes")          \
+    X(SQL_TOLD_BEFORE_DURABLE, "the database is told a decision that is not durable")              \
+    X(SQL_SETTLED_BEFORE_TOLD, "guards end before the database has committed")                     \
+    X(SQL_GONE_IS_DONE, "what is not prepared any more counts as finished as decided")             \
+    X(SQL_JOURNAL_SWEPT_EARLY, "the journal loses the row of a part that is not finished")         \
+    X(SQL_CLIENT_HURRIES, "a client is told that the database has committed before it has")        \
+    X(SQL_JUDGED_IS_ADOPTED, "a branch is voted for while its rollback is under way")              \
+    X(SQL_FORGOTTEN_IS_ABORT, "what a restore brings back from long ago is rolled back")           \
+    X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
 /* clang-format on */
 
 #ifdef ASSENT_MUTANTS
 enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
-    MUTANT_MAP(MUTANT_ENUM)
+    MUTANT_MAP(MUTANT_ENUM) MUTANTS,
+    DATABASE_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
-        MUTANTS
 };
 
 extern enum mutant mutant_active;

@@ -24,7 +24,13 @@
     X(PUT, 20)            /* value */                                                              \
     X(DELETE, 21)                                                                                  \
     X(ADD, 22)   /* number, bounds; an absent key counts as 0 */                                   \
-    X(MERGE, 23) /* a put, delete or plain add, where several masters write (struct merge_stamp) */
+    X(MERGE, 23) /* a put, delete or plain add of one of several masters (merge_stamp) */          \
+    /* for a participant with a database (common/sql.h) */                                         \
+    X(SQL, 30)      /* value: a statement */                                                       \
+    X(BRANCH, 31)   /* value: the id of what the program has prepared */                           \
+    X(GUARD, 32)    /* key: a lock */                                                              \
+    X(FINISHED, 33) /* a read that waits until the database has committed; value: txid */          \
+    X(MENDED, 34)   /* a read that ends a warning; value: txid */
 
 enum op_kind {
 #define OP_ENUM(name, number) OP_##name = (number),
@@ -135,6 +141,11 @@ struct read_reached {
 static inline bool op_is_write(enum op_kind kind)
 {
     return kind == OP_PUT || kind == OP_DELETE || kind == OP_ADD;
+}
+
+static inline bool op_is_for_database(enum op_kind kind)
+{
+    return kind >= OP_SQL && kind <= OP_MENDED;
 }
 
 static inline bool op_is_range(enum op_kind kind)

@@ -27,6 +27,7 @@
     X(APPLIED, 23)   /* one participant, one phase: operations applied; ts = commit_ts */          \
     X(FILLED, 24)    /* a piece of a prefix, copied from another participant, as of ts */          \
     X(REACHED, 25)   /* how far all prefixes are that this participant follows */                  \
+    X(DATABASE, 26)  /* decisions that its database is being told; where that one differs */       \
     X(FORCED, 28)    /* an outcome that was forced, or is contradicted; kept for good */
 
 enum record_kind {

@@ -41,6 +41,9 @@ _Noreturn void crashpoint_die(void)
 
 void crashpoint(const char *step, const char *name)
 {
-    if (crashpoint_reached(step, name))
+    if (!crashpoint_reached(step, name))
+        return;
+    if (getenv("ASSENT_CRASH_PAUSES") == NULL)
         crashpoint_die();
+    raise(SIGSTOP);
 }

@@ -24,6 +24,7 @@
 #include "daemon/crashpoint.h"
 #include "daemon/daemon_args.h"
 #include "daemon/disk_probe.h"
+#include "daemon/database.h"
 #include "daemon/driver.h"
 #include "daemon/figures.h"
 #include "daemon/reload.h"
@@ -441,8 +442,11 @@ static void storage_broken(void *arg, const char *why)
 static void on_stored(uv_async_t *async)
 {
     struct daemon *d = async->data;
-    if (d->transport != NULL && !d->closing)
-        storage_poll(d->storage);
+    if (d->transport == NULL || d->closing)
+        return;
+    storage_poll(d->storage);
+    if (d->role->database != NULL)
+        driver_step(&d->driver, &(struct event){.kind = EVENT_TICK});
 }
 
 static int fail(const struct daemon *d, int code, const char *what, const char *why)
@@ -505,8 +509,9 @@ static int store_exit_status(const struct daemon *d, assent_status status)
 static int find_room(struct daemon *d)
 {
     uint32_t others = (uint32_t)d->cluster->nodes - 1;
-    uint32_t wanted = admission_descriptors(others), given = process_descriptors(wanted);
-    if (admission_room(given, others, &d->room.clients, &d->room.handshakes))
+    uint32_t own = d->role->database == NULL ? 0 : d->role->database->descriptors(d->self);
+    uint32_t wanted = admission_descriptors(others) + own, given = process_descriptors(wanted);
+    if (given > own && admission_room(given - own, others, &d->room.clients, &d->room.handshakes))
         return 0;
     char why[WHY_BYTES];
     snprintf(why, sizeof why,
@@ -618,6 +623,8 @@ static int open_network(struct daemon *d, const struct noise_keypair *keys)
 static void close_store(struct daemon *d)
 {
     signal(SIGHUP, SIG_IGN); /* but this one: its handler went with the loop's handles */
+    if (d->role->database != NULL)
+        d->role->database->disconnect();
     if (d->storage != NULL)
         storage_stop(d->storage);
     else
@@ -634,6 +641,8 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
         d->storage = storage_new(d->start.store, &host);
         storage_start(d->storage);
         disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
+        if (d->role->database != NULL)
+            d->role->database->connect(d->self, on_wake, d);
         driver_start(&d->driver);
         dial_peers(d);
         supervisor_ready();
@@ -675,10 +684,14 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
     if (mistake != NULL)
         return fail(&d, EX_USAGE, "environment", mistake);
     int rc = open_config(&d, &keys);
+    if (rc == 0)
+        rc = database_choose_program(role, d.self, argv);
     if (rc == 0 && !d.args.check_config)
         rc = find_room(&d);
     if (rc == 0)
         rc = open_node(&d, &keys);
+    if (rc == 0)
+        rc = database_check(role, d.self, d.args.check_config);
     if (rc == 0 && d.args.check_config)
         printf("%s: %s, cluster %s, epoch %u: everything needed to start is there\n", role->program,
                d.self->name, d.cluster->name, d.cluster->epoch);

@@ -33,11 +33,24 @@ struct node_verdict {
     "under "                                                                                       \
     "'times'. Without it the cluster could read what was overwritten"
 
+/* A server outside of the node, for which the role has threads of its own. */
+struct node_database {
+    enum sql_dialect dialect;
+    /* --check-config: appends a line for each thing that the server lacks. */
+    void (*check)(const struct cluster_node *self, struct writer *problems);
+    /* Open files that it needs at most. */
+    uint32_t (*descriptors)(const struct cluster_node *self);
+    /* Before start(). Until disconnect() has returned any thread may call wake() for an EVENT_TICK. */
+    void (*connect)(const struct cluster_node *self, void (*wake)(void *arg), void *arg);
+    void (*disconnect)(void);
+};
+
 struct node_role {
     enum role role;
     const char *program; /* "assent-coordinator" */
     const char *summary; /* one line for --help */
     void *arg;
+    const struct node_database *database; /* NULL: none */
 
     /* before the storage thread starts */
     struct store_role (*store_role)(void *arg);

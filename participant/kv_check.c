@@ -305,7 +305,13 @@ static assent_status check_op(struct kv_checker *c, struct touch_tree *touched, 
     case OP_READ_CHANGED: /* refused before (kv_resource.c) */
     case OP_MERGE:        /* is one of the writes here */
     case OP_READ_LEFT:
+    case OP_FINISHED:
+    case OP_MENDED:
         break;
+    case OP_SQL: /* the database has prepared it */
+    case OP_BRANCH:
+    case OP_GUARD:
+        return ASSENT_OK;
     case OP_PUT:
     case OP_DELETE:
     case OP_ADD:

@@ -252,12 +252,26 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
     return status;
 }
 
+/* One grant is for all of a database; what the operations say is judged in database/. */
+static assent_status ask_database(struct asking *a)
+{
+    const char *key = a->resource->policy.database_key;
+    if (key != NULL && a->participants != NULL)
+        return ask_right(a, &(struct op){.kind = OP_SQL, .key = bytes_of_text(key)}, true);
+    kv_say(&a->say, "this participant has no database");
+    return ASSENT_MALFORMED;
+}
+
 static assent_status ask_ops(struct asking *a, const struct ops *ops)
 {
     assent_status status = ASSENT_OK;
     struct subject s;
     for (uint32_t i = 0; i < ops->n && status == ASSENT_OK; i++) {
         const struct op *op = &ops->op[i];
+        if (op_is_for_database(op->kind)) {
+            status = ask_database(a);
+            continue;
+        }
         bool reads = op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE;
         bool told = op->kind == OP_READ_CHANGED || op->kind == OP_READ_CONFLICTS ||
                     op->kind == OP_READ_LEFT;
@@ -501,7 +515,8 @@ static bool kv_placed(void *arg, struct claim *claim, const struct participants 
     char why[DETAIL_BYTES_MAX];
     assent_status status = ops_decode(claim->ops, &ops, why, sizeof why);
     for (uint32_t i = 0; i < ops.n && status == ASSENT_OK; i++)
-        status = ask_replicas(&a, &ops.op[i]);
+        if (!op_is_for_database(ops.op[i].kind))
+            status = ask_replicas(&a, &ops.op[i]);
     ops_free(&ops);
     claim->shared = a.shared;
     claim->begins = a.begins;

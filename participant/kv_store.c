@@ -229,7 +229,7 @@ static struct record note_of(const struct record *record)
 static bool is_note(enum record_kind kind)
 {
     return kind == RECORD_FILLED || kind == RECORD_REACHED || kind == RECORD_MAP_CHOSEN ||
-           kind == RECORD_LEASED || kind == RECORD_FORCED;
+           kind == RECORD_LEASED || kind == RECORD_FORCED || kind == RECORD_DATABASE;
 }
 
 static void say_broken(const struct record *record)

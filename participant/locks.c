@@ -531,7 +531,7 @@ static struct lock_want want_of_op(const struct op *op)
         want.end = op->end;
     } else if (op->kind == OP_ADD && !op->returns_value) {
         want.mode = LOCK_ESCROW;
-    } else if (op_is_write(op->kind)) {
+    } else if (op_is_write(op->kind) || op->kind == OP_GUARD) {
         want.mode = LOCK_EXCLUSIVE;
     }
     return want;

@@ -21,6 +21,8 @@ struct participant_node {
     struct kv_store *kv;
     struct participant *core;
     bool leased; /* so it was before this start */
+    struct sql_key database_key;
+    struct participant_database database;
 };
 
 struct participant_node *participant_node_new(void)
@@ -39,6 +41,12 @@ void participant_node_free(struct participant_node *n)
     kv_store_free(n->kv);
     cluster_files_free(&n->files);
     free(n);
+}
+
+void participant_node_with_database(struct participant_node *n,
+                                    struct participant_database database)
+{
+    n->database = database;
 }
 
 static struct store_role store_role(void *arg)
@@ -238,6 +246,8 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self->id;
     config.near_coordinator = near_coordinator(cluster, n);
+    n->database_key = sql_key_of(start->self->name);
+    policy.database_key = n->database.restore == NULL ? NULL : n->database_key.text;
     n->resource = kv_resource_new(&policy);
     struct resource resource = kv_resource_ops(n->resource);
     struct map *first = cluster_map(cluster);
@@ -258,13 +268,21 @@ struct restoring {
     bool damaged;
 };
 
+static bool restore_record(struct participant_node *n, const struct record *record)
+{
+    if (n->database.restore == NULL)
+        return participant_restore(n->core, record);
+    return n->database.restore(n->database.arg, record) &&
+           (record->kind == RECORD_DATABASE || participant_restore(n->core, record));
+}
+
 static void restore(void *arg, const struct record *prepared)
 {
     struct restoring *r = arg;
     struct prepared_record p;
     r->in_doubt++;
     if (!prepared_record_decode(blob_bytes(prepared->body), &p) ||
-        !participant_restore(r->node->core, prepared)) {
+        !restore_record(r->node, prepared)) {
         r->damaged = true;
         return;
     }
@@ -276,7 +294,7 @@ static bool restore_note(void *arg, const struct record *record)
 {
     struct participant_node *n = arg;
     n->leased |= record->kind == RECORD_LEASED || record->kind == RECORD_MAP_CHOSEN;
-    return participant_restore(n->core, record);
+    return restore_record(n, record);
 }
 
 static assent_status node_open(void *arg, const struct node_start *start, uint32_t *in_doubt,
@@ -474,20 +492,6 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
 
 /* ---- the storage thread ---- */
 
-/* Puts what the transaction read into its prepared record, so that its vote is the same after a
- * restart. */
-static void add_results(struct record *record, struct blob *results)
-{
-    struct prepared_record p;
-    if (results == NULL || record->kind != RECORD_PREPARED ||
-        !prepared_record_decode(blob_bytes(record->body), &p))
-        return;
-    p.results = blob_bytes(results);
-    struct blob *body = prepared_record_encode(&p);
-    blob_unref(record->body);
-    record->body = body;
-}
-
 static void check(void *arg, struct sqlite3 *db, struct record *record, struct blob *ops,
                   struct node_verdict *out)
 {
@@ -497,7 +501,7 @@ static void check(void *arg, struct sqlite3 *db, struct record *record, struct b
     *out = (struct node_verdict){
         .status = verdict.status, .detail = verdict.detail, .results = verdict.results};
     if (verdict.status == ASSENT_OK)
-        add_results(record, verdict.results);
+        prepared_record_add_results(record, verdict.results);
 }
 
 static void durable(void *arg, const struct record *record)

@@ -8,6 +8,17 @@ struct participant_node;
 
 struct participant_node *participant_node_new(void);
 void participant_node_free(struct participant_node *n);
+
+/* Who stands between this node and a database (database/liaison.h). */
+struct participant_database {
+    void *arg;
+    /* Is shown each note and PREPARED record that a start finds. False: damaged. */
+    bool (*restore)(void *arg, const struct record *record);
+};
+
+/* Before it is opened. */
+void participant_node_with_database(struct participant_node *n,
+                                    struct participant_database database);
 /* Borrows n. */
 struct node_role participant_node_role(struct participant_node *n);
 

@@ -171,6 +171,13 @@ void prepare_early(struct participant *p)
     }
 }
 
+/* A little before the leader's deadline, so that the client is told what took so long. */
+static uint64_t vote_deadline_us(const struct branch *b)
+{
+    uint64_t left_ms = b->prepare->prepare.time_left_ms;
+    return b->arrived_us + (left_ms - left_ms / 8) * 1000;
+}
+
 void prepare_message(struct participant *p, const struct event *e, struct branch *b)
 {
     struct msg *m = e->msg;
@@ -216,10 +223,8 @@ void prepare_message(struct participant *p, const struct event *e, struct branch
     } else if (got == CLAIM_HELD) {
         prepare_locked(p, b);
     } else {
-        /* a little before the leader's deadline, so that the answer is CONFLICT, not a time-out */
-        uint64_t wait_ms = prepare->time_left_ms - prepare->time_left_ms / 8;
         branch_move(p, b, BRANCH_LOCKING);
-        timer_set(&p->timers, &b->timer, p->now_us + wait_ms * 1000);
+        timer_set(&p->timers, &b->timer, vote_deadline_us(b));
     }
 }
 
@@ -267,8 +272,10 @@ void prepare_locked(struct participant *p, struct branch *b)
     if (b->one_phase)
         p->resource->decided(p->resource->arg, b->claim); /* it waits only for its own record */
     branch_move(p, b, BRANCH_PREPARING);
-    effect_prepare(p->effects, b->one_phase ? RECORD_APPLIED : RECORD_PREPARED, &b->head.txid,
-                   b->prepare_ts, prepared_record_encode(&record), blob_ref(m->ops));
+    struct effect *prepare =
+        effect_prepare(p->effects, b->one_phase ? RECORD_APPLIED : RECORD_PREPARED, &b->head.txid,
+                       b->prepare_ts, prepared_record_encode(&record), blob_ref(m->ops));
+    prepare->deadline_us = vote_deadline_us(b);
     if (MUTANT(VOTES_BEFORE_DURABLE) && !b->one_phase)
         vote_prepared(p, b, false);
 }

@@ -31,6 +31,18 @@ bool prepared_record_decode(struct bytes body, struct prepared_record *out)
     return reader_done(&r) && participants_valid(&out->participants);
 }
 
+void prepared_record_add_results(struct record *record, struct blob *results)
+{
+    struct prepared_record p;
+    if (results == NULL || record->kind != RECORD_PREPARED ||
+        !prepared_record_decode(blob_bytes(record->body), &p))
+        return;
+    p.results = blob_bytes(results);
+    struct blob *body = prepared_record_encode(&p);
+    blob_unref(record->body);
+    record->body = body;
+}
+
 struct blob *aborted_record_encode(assent_status reason)
 {
     uint8_t body[2] = {(uint8_t)reason, (uint8_t)((unsigned)reason >> 8)};

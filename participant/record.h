@@ -19,6 +19,9 @@ struct prepared_record {
 struct blob *prepared_record_encode(const struct prepared_record *p);
 /* False if damaged; on success results and ops point into `body`. */
 bool prepared_record_decode(struct bytes body, struct prepared_record *out);
+/* Puts what the transaction read into its prepared record, so that its vote is the same after a
+ * restart. */
+void prepared_record_add_results(struct record *record, struct blob *results);
 
 /* The body of FILLED: a piece of a prefix, copied from another participant. */
 struct filled_record {

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -74,4 +76,19 @@ uint32_t process_descriptors(uint32_t wanted)
     if (limit.rlim_cur <= taken)
         return 0;
     return limit.rlim_cur - taken < wanted ? (uint32_t)(limit.rlim_cur - taken) : wanted;
+}
+
+bool process_sibling(const char *program, char *out, size_t out_size)
+{
+    char self[4096];
+    ssize_t n = readlink("/proc/self/exe", self, sizeof self - 1);
+    if (n <= 0)
+        return false;
+    self[n] = '\0';
+    char *slash = strrchr(self, '/');
+    if (slash == NULL)
+        return false;
+    *slash = '\0';
+    int length = snprintf(out, out_size, "%s/%s", self, program);
+    return length > 0 && (size_t)length < out_size && access(out, X_OK) == 0;
 }

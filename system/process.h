@@ -3,6 +3,7 @@
 #define SYSTEM_PROCESS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* First of all in main(): opens descriptors 0 to 2 where the parent had closed them. Else the next
@@ -21,5 +22,8 @@ bool process_terminal_gone(void);
 /* How many more files the process may open, `wanted` at most: raises the soft limit as far as it
  * takes, and the hard one allows. */
 uint32_t process_descriptors(uint32_t wanted);
+
+/* Path of a program that lies beside this one; false if it is not there. */
+bool process_sibling(const char *program, char *out, size_t out_size);
 
 #endif

@@ -65,11 +65,16 @@ static uint32_t op_fields(enum op_kind kind)
     case OP_CHECK_ABSENT:
     case OP_READ_KEY:
     case OP_DELETE:
+    case OP_GUARD:
         return 0;
     case OP_CHECK_VALUE:
     case OP_CHECK_VERSION:
     case OP_CHECK_AT_LEAST:
     case OP_PUT:
+    case OP_SQL:
+    case OP_BRANCH:
+    case OP_FINISHED:
+    case OP_MENDED:
         return 1;
     case OP_CHECK_RANGE:
     case OP_READ_CONFLICTS:
@@ -118,9 +123,14 @@ static void op_pack(struct pack *p, const struct op *op)
     case OP_CHECK_ABSENT:
     case OP_READ_KEY:
     case OP_DELETE:
+    case OP_GUARD:
         break;
     case OP_CHECK_VALUE:
     case OP_PUT:
+    case OP_SQL:
+    case OP_BRANCH:
+    case OP_FINISHED:
+    case OP_MENDED:
         pack_bin(p, op->value);
         break;
     case OP_CHECK_VERSION:
@@ -218,9 +228,14 @@ static void op_unpack(struct unpack *list, struct op *op)
     case OP_CHECK_ABSENT:
     case OP_READ_KEY:
     case OP_DELETE:
+    case OP_GUARD:
         break;
     case OP_CHECK_VALUE:
     case OP_PUT:
+    case OP_SQL:
+    case OP_BRANCH:
+    case OP_FINISHED:
+    case OP_MENDED:
         op->value = unpack_bin(&u, 0, VALUE_BYTES_MAX, "value");
         break;
     case OP_CHECK_VERSION:

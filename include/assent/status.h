@@ -43,6 +43,7 @@ extern "C" {
     X(CHANGED,        22, 1, 0, "what the transaction had read was written since")                 \
     X(MAP_CHANGED,    23, 1, 0, "the replicas of a key changed meanwhile")                         \
     X(NO_LEASE,       24, 1, 0, "the replica cannot be sure that it has the newest")               \
+    X(SQL_FAILED,     25, 0, 0, "a database refused its part")                                     \
     /* answers about an outcome */                                                                 \
     X(PENDING,        30, 0, 1, "not decided yet")                                                 \
     X(EXPIRED,        31, 0, 1, "older than the retention time: the outcome is no longer kept")    \

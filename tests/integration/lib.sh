@@ -206,7 +206,7 @@ cluster_make() {
     local name=$1
     shift
     cluster=$WORK/$name
-    base_port=$(free_ports 16)
+    base_port=$(free_ports 32)
     "$ASSENT" init "$cluster" --base-port "$base_port" "$@" >"$WORK/init.out" 2>&1 || {
         echo "Bail out! assent init: $(cat "$WORK/init.out")"
         failed=$((failed + 1))
@@ -225,6 +225,28 @@ cluster_nodes() {
         nodes+=("$node")
         role[$node]=$what
     done < <(sed -nE 's/^    name: "(.*)"/\1/p; s/^    role: (.*)/\1/p' "$cluster/cluster.yaml" | paste - -)
+}
+
+# Every node is reached from the others of dc1 to dc3 over a link of its own, with a round trip of 100 ms.
+cluster_far() {
+    local port addresses links dc address routes other
+    port=$((base_port + 16))
+    addresses=$(awk '$1 == "datacenter:" { dc = $2 } $1 == "address:" { print dc, $2 }' "$cluster/cluster.yaml" | tr -d '"')
+    links=()
+    while read -r dc address; do
+        routes='    elsewhere:'
+        for other in dc1 dc2 dc3; do
+            [ $other != "$dc" ] || continue
+            routes+="\\n      - {from: $other, address: \"127.0.0.1:$port\"}"
+            links+=(--listen $port --to "$address" --delay 50ms)
+            port=$((port + 1))
+        done
+        sed -i "s/^    address: \"$address\"\$/&\\n$routes/" "$cluster/cluster.yaml"
+    done <<<"$addresses"
+    mkfifo "$WORK/hold"
+    "$BUILD/assent-chaos" links "${links[@]}" <"$WORK/hold" >"$WORK/links.out" 2>&1 &
+    children+=("$!")
+    exec 9>"$WORK/hold"
 }
 
 # The address of a node, HOST:PORT.

@@ -14,24 +14,7 @@ cat >>"$cluster/cluster.yaml" <<'YAML'
     merge: last-write
 YAML
 
-# Every node is reached from each other datacenter over a link of its own.
-port=$(free_ports 16)
-addresses=$(awk '$1 == "datacenter:" { dc = $2 } $1 == "address:" { print dc, $2 }' "$cluster/cluster.yaml" | tr -d '"')
-links=()
-while read -r dc address; do
-    routes='    elsewhere:'
-    for other in dc1 dc2 dc3; do
-        [ $other != "$dc" ] || continue
-        routes+="\\n      - {from: $other, address: \"127.0.0.1:$port\"}"
-        links+=(--listen $port --to "$address" --delay 50ms)
-        port=$((port + 1))
-    done
-    sed -i "s/^    address: \"$address\"\$/&\\n$routes/" "$cluster/cluster.yaml"
-done <<<"$addresses"
-mkfifo "$WORK/hold"
-"$BUILD/assent-chaos" links "${links[@]}" <"$WORK/hold" >"$WORK/links.out" 2>&1 &
-children+=("$!")
-exec 9>"$WORK/hold"
+cluster_far
 start_all
 report $? 'a cluster of three datacenters connects over links of 100 ms'
 

@@ -444,7 +444,8 @@ struct op random_op(struct prng *p, uint8_t arena[RANDOM_ARENA_BYTES])
         some_bytes(p, arena + 64 + op.key.len, 1, 2);
         op.end = bytes_of(arena + 64, op.key.len + 1);
     }
-    if (op.kind == OP_PUT || op.kind == OP_CHECK_VALUE)
+    if (op.kind == OP_PUT || op.kind == OP_CHECK_VALUE ||
+        (op_is_for_database(op.kind) && op.kind != OP_GUARD))
         op.value = some_bytes(p, arena + 128, 0, 64);
     if (op.kind == OP_CHECK_AT_LEAST)
         op.number = signed_number(p);

@@ -1,0 +1,25 @@
+# A bank over databases and keys, under every kind of fault. It needs --database; chaos/databases starts two.
+duration: 150s
+calm: 15s
+settle: 60s
+
+datacenters: [virginia, ireland, tokyo]
+rtt-file: regions.csv
+jitter: 1ms
+coordinators: 3
+participants: 2 # the last ones are lost for good and replaced
+
+times:
+  retention: 20s # short, so that a node can be down for longer
+  txid-skew: 5s
+  lease: 1200ms
+
+loads:
+  - {kind: sql, clients: 6, keys: 30, timeout: 8s, dies: true}
+
+mix:
+  kinds: [all]
+  every: 4800ms
+  for: 4s
+
+beside: [] # feeds and backups are of keys

@@ -1,0 +1,104 @@
+# A PostgreSQL and a MariaDB of the test's own, on sockets in $WORK, for tests that have sourced lib.sh. In both a
+# user `app` without special privileges owns a database `bank`, with account(name, balance). In the cluster file
+# they are the participants `ledger` (PostgreSQL, dc1) and `shop` (MariaDB, dc2).
+
+PG_BIN=/usr/lib/postgresql/15/bin
+PATH=$PATH:/usr/sbin
+LEDGER="postgresql://app@/bank?host=$WORK/ledger"
+SHOP="mariadb://app@/bank?socket=$WORK/shop/socket&defaults-file=$WORK/shop.cnf"
+export PGPASSFILE=$WORK/pgpass PGCLIENTENCODING=UTF8
+unset PGPASSWORD PGPORT PGOPTIONS MYSQL_PWD
+declare -A server=()
+as_server=() # PostgreSQL refuses to run as root
+[ "$(id -u)" != 0 ] || as_server=(setpriv --reuid nobody --regid nogroup --clear-groups)
+
+# ledger SQL, shop SQL: as `app`; rows with tabs between their columns. ledger_root, shop_root: as administrator.
+ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$1"; }
+ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$1"; }
+shop() { mariadb --defaults-file="$WORK/shop.cnf" --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u app -BN bank <<<"$1"; }
+shop_root() { mariadb --no-defaults -S "$WORK/shop/socket" -u root -BN <<<"$1"; }
+
+server_answers() { "$1_root" 'SELECT 1' postgres >/dev/null 2>&1; }
+
+# server_start ledger|shop [the server's options]
+server_start() {
+    local name=$1 dir=$WORK/$1
+    shift
+    if [ "$name" = ledger ]; then
+        rm -f "$dir/data/postmaster.pid" "$dir/.s.PGSQL.5432.lock" # of one that was killed
+        "${as_server[@]}" "$PG_BIN/postgres" -D "$dir/data" -k "$dir" -h '' -c shared_buffers=16MB \
+            -c dynamic_shared_memory_type=mmap -c max_prepared_transactions=200 "$@" </dev/null >>"$dir.log" 2>&1 &
+    else
+        "${as_server[@]}" mariadbd --no-defaults --datadir="$dir/data" --socket="$dir/socket" --pid-file="$dir/pid" \
+            --tmpdir="$dir" --skip-networking --innodb-buffer-pool-size=16M --innodb-log-file-size=8M "$@" \
+            </dev/null >>"$dir.log" 2>&1 &
+    fi
+    server[$name]=$!
+    children+=($!)
+    eventually server_answers "$name" || report 1 "$name starts" "$(tail -n 5 "$dir.log")"
+}
+
+is_gone() { ! grep -sq '^State:.*[RSDT] ' "/proc/$1/status"; }
+
+# server_kill ledger|shop: kill -9 of the server and all of its processes.
+server_kill() {
+    local all p
+    kill -STOP "${server[$1]}"
+    all="$(pgrep -P "${server[$1]}") ${server[$1]}"
+    # shellcheck disable=SC2086
+    kill -9 $all 2>/dev/null
+    wait "${server[$1]}" 2>/dev/null
+    for p in $all; do eventually is_gone "$p"; done
+}
+
+servers_make() {
+    chmod 755 "$WORK"
+    mkdir -p "$WORK/ledger" "$WORK/shop"
+    [ "$(id -u)" != 0 ] || chown nobody: "$WORK/ledger" "$WORK/shop"
+    (umask 077 && echo '*:*:*:app:sesame' >"$PGPASSFILE" && printf '[client]\npassword=sesame\n' >"$WORK/shop.cnf")
+    (cd / && "${as_server[@]}" "$PG_BIN/initdb" -D "$WORK/ledger/data" -U root -A trust -E UTF8 --locale=C --no-sync \
+        --wal-segsize=1) >"$WORK/ledger.log" 2>&1
+    sed -i '1i local all app password' "$WORK/ledger/data/pg_hba.conf"
+    (cd / && "${as_server[@]}" mariadb-install-db --no-defaults --datadir="$WORK/shop/data" --tmpdir="$WORK/shop" \
+        --skip-test-db --skip-name-resolve --innodb-log-file-size=8M --auth-root-authentication-method=normal) >"$WORK/shop.log" 2>&1
+    server_start ledger
+    server_start shop
+    ledger_root "CREATE ROLE app LOGIN PASSWORD 'sesame'; CREATE DATABASE bank OWNER app" postgres
+    shop_root "CREATE DATABASE bank CHARACTER SET utf8mb4; GRANT ALL ON bank.* TO app@localhost IDENTIFIED BY 'sesame'"
+    local table="CREATE TABLE account (name varchar(40) PRIMARY KEY, balance bigint NOT NULL CHECK (balance >= 0));
+        INSERT INTO account VALUES ('alice', 1000), ('bob', 1000)"
+    ledger "$table"
+    shop "$table"
+}
+
+# databases_cluster NAME [assent init's options]: as cluster_make, with the two participants.
+databases_cluster() {
+    cluster_make "$@" --database "ledger=$LEDGER" --database "shop=$SHOP"
+}
+
+# kill -9 of all nodes and both servers; then all are started.
+kill_everything() {
+    local each
+    for each in "${nodes[@]}"; do kill9 "$each"; done
+    for each in ledger shop; do server_kill $each; done
+    for each in ledger shop; do server_start $each; done
+    start_all
+}
+
+# The names of what Assent has prepared in both.
+prepared() {
+    { ledger 'SELECT gid FROM pg_prepared_xacts' && shop 'XA RECOVER' || echo 'assent-: no answer'; } 2>&1 | grep -o 'assent-.*'
+}
+
+nothing_prepared() { [ -z "$(prepared)" ]; }
+
+# balance ledger|shop NAME
+balance() { "$1" "SELECT balance FROM account WHERE name = '$2'"; }
+
+# branch_prepare SQL: prepares it in PostgreSQL, as a program would, under the name in $branch.
+branch_prepare() {
+    branch=$("$ASSENT" branch --client app ledger)
+    ledger "BEGIN; $1; PREPARE TRANSACTION '$branch'"
+}
+
+warns() { "$ASSENT" status --client app 2>&1 | grep -E "^WARNING: $1"; }

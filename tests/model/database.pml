@@ -1,0 +1,53 @@
+/* One program's branch in a database, with its participant (docs/protocol.md, "Databases"). The
+ * coordinators are one decision. A command that was sent may be done at any later time, although its
+ * connection is lost; a start of the participant ends those of the one before. */
+mtype = { none, prepared, committed, aborted };
+
+mtype server = prepared;  /* what the database has */
+mtype decision = none;    /* of the coordinators */
+mtype record = none;      /* in the participant's log */
+mtype noted = none;       /* the same: the decision that the database is told */
+bool adopted, judged;     /* in its memory: it is a part; it is a stray to be rolled back */
+bool commit_sent, rollback_sent;
+bool by_hand, reported;
+
+active proctype world()
+{
+end:
+    do
+    /* the participant */
+    :: atomic { !adopted && record == none && server == prepared
+#ifndef JUDGED_IS_ADOPTED
+                && !judged
+#endif
+                -> adopted = true }
+    :: atomic { adopted && record == none -> record = prepared }
+    :: atomic { !adopted && record == none -> judged = true; rollback_sent = true }
+    :: atomic { record == prepared && decision != none -> noted = decision }
+    :: atomic { record == prepared && noted == committed -> commit_sent = true }
+    :: atomic { record == prepared && noted == aborted -> rollback_sent = true }
+    :: atomic { record == prepared && noted != none
+#ifndef SETTLED_BEFORE_TOLD
+                && server != prepared
+#endif
+                -> record = noted;
+#ifndef GONE_IS_DONE
+                reported = server != noted
+#endif
+       }
+    :: atomic { true -> adopted = false; judged = false; /* it dies, and starts */
+#ifndef SESSIONS_SURVIVE
+                commit_sent = false; rollback_sent = false
+#endif
+       }
+    /* the coordinators */
+    :: atomic { decision == none && record == prepared -> decision = committed }
+    :: atomic { decision == none -> decision = aborted }
+    /* the server, and its operator */
+    :: atomic { commit_sent && server == prepared -> server = committed }
+    :: atomic { rollback_sent && server == prepared -> server = aborted }
+    :: atomic { server == prepared -> by_hand = true; if :: server = committed :: server = aborted fi }
+    /* what has settled is in the database, or somebody's hand is reported */
+    :: atomic { record == committed || record == aborted -> assert(server == record || (by_hand && reported)) }
+    od
+}
