@@ -65,7 +65,8 @@ void finish_restored(struct liaison *l)
         outcome.reason = (assent_status)reader_u16(&r);
         outcome.kind = outcome.commit_ts != 0 ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
         const struct part *p = r.bad ? NULL : part_find(l, &txid);
-        if (p == NULL)
+        /* what was forced the core knows by itself, and must not take for the coordinators' word */
+        if (p == NULL || p->state != PART_PREPARED)
             continue;
         struct msg *m = msg_new(MSG_DECIDE, &p->head);
         m->decide = (struct msg_decide){outcome, p->participants};

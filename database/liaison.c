@@ -188,13 +188,18 @@ static void on_effect(struct liaison *l, struct effect *effect)
         TAILQ_INSERT_TAIL(l->effects, effect, link);
 }
 
-static void step_ends(struct liaison *l)
+static void take_effects(struct liaison *l)
 {
     struct effect *effect;
     while ((effect = TAILQ_FIRST(&l->asked)) != NULL) {
         TAILQ_REMOVE(&l->asked, effect, link);
         on_effect(l, effect);
     }
+}
+
+static void step_ends(struct liaison *l)
+{
+    take_effects(l);
     finish_note(l);
     l->effects = NULL;
 }
@@ -207,6 +212,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     l->wall_ms = wall_ms;
     l->effects = effects;
     TAILQ_CONCAT(&l->asked, effects, link);
+    take_effects(l);
     finish_restored(l);
     survey_timer(l);
     step_ends(l);

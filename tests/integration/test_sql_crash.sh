@@ -100,6 +100,20 @@ ok 'it commits while the only coordinator is down' eventually has_bob $((moved +
 start dc1-c
 transfer_ends
 
+# ---- forced, and killed before the database is told ----
+
+restart ledger ASSENT_CRASH_AT=before-database:ROLLBACK
+transfer_until dc1-c before-store:ACCEPT statements
+kill9 dc1-c
+txid=$(ledger "SELECT right(gid, 32)::uuid FROM pg_prepared_xacts")
+is_forced() { "$ASSENT" force "$txid" abort --timeout 1s <<<"$txid" >"$WORK/forced" 2>&1; dead ledger; }
+eventually is_forced || cat "$WORK/forced"
+restart ledger
+ok 'a forced outcome reaches the databases' eventually nothing_prepared
+is 'all of them' "$(places)" "$moved $moved $moved"
+start dc1-c
+transfer_ends
+
 # ---- by hand ----
 
 name_in() { if [ "$1" = ledger ]; then ledger 'SELECT gid FROM pg_prepared_xacts'; else shop 'XA RECOVER' | cut -f 4; fi; }
