@@ -16,7 +16,7 @@ check_config() { (daemon "$1" --check-config); }
 
 fails 'a password in a URL is refused' 64 'has a password.*pgpass' "$ASSENT" init "$WORK/x" --database postgresql://a:b@/d
 fails 'so is another kind of server' 64 'postgresql:// or mariadb://' "$ASSENT" init "$WORK/x" --database sqlite:///d
-sed '/participants:/s/dc1-p/ledger/' "$ASSENT_CLUSTER" >"$WORK/keys.yaml"
+sed '/^placement/,$s/dc1-p/ledger/' "$ASSENT_CLUSTER" >"$WORK/keys.yaml"
 daemon_file=$WORK/keys.yaml fails 'a participant with a database holds no keys' 78 'holds no keys' check_config ledger
 is 'only their own programs need the libraries' \
     "$(ldd "$BUILD"/assent{,-participant,-coordinator} "$BUILD/libassent.so" | grep -cE 'libpq|libmariadb')" 0

@@ -106,7 +106,7 @@ restart ledger ASSENT_CRASH_AT=before-database:ROLLBACK
 transfer_until dc1-c before-store:ACCEPT statements
 kill9 dc1-c
 txid=$(ledger "SELECT right(gid, 32)::uuid FROM pg_prepared_xacts")
-is_forced() { "$ASSENT" force "$txid" abort --timeout 1s <<<"$txid" >"$WORK/forced" 2>&1; dead ledger; }
+is_forced() { "$ASSENT" force "$txid" abort --confirm "$txid" --timeout 3s >"$WORK/forced" 2>&1; dead ledger; }
 eventually is_forced || cat "$WORK/forced"
 restart ledger
 ok 'a forced outcome reaches the databases' eventually nothing_prepared

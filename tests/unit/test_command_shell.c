@@ -254,7 +254,7 @@ static void commands_levels_and_their_kind_are_completed(void **state)
 {
     (void)state;
     assert_completes("sa", "savepoint");
-    assert_completes("s", "scan sql savepoint session");
+    assert_completes("s", "scan savepoint session sql");
     assert_completes("begin; com", "commit");
     assert_completes("level ", "strong snapshot session bounded eventual");
     assert_completes("level s", "strong snapshot session");
