@@ -11,15 +11,15 @@ chmod +x "$WORK/bin/assent"
 export ASSENT_CLIENT=app
 cd "$WORK" || exit 1
 
-# page TEXT: the commands of that section which begin so; one that fails if there are none
-page() {
+# written TEXT: the commands of that section which begin so; one that fails if there are none
+written() {
     awk '/^## / { on = $0 == "## A bad night" } /^```/ { shown = !shown }
         on && !shown && /^    / { printf "%s%s", substr($0, 5), /\|$/ ? "" : "\n" }' "$ROOT/docs/operations.md" |
         grep "^$1" || echo 'exit 99'
 }
 
 step() {
-    bash -eo pipefail -c "$(page "$1")"
+    bash -eo pipefail -c "$(written "$1")"
 }
 
 # says REGEX COMMAND...

@@ -4,6 +4,9 @@
 #
 #     tests/integration/test_rescue.sh BUILD_DIR
 . "$(dirname "$0")/lib.sh"
+. tests/integration/gateway.sh
+. tests/monitoring/lib.sh
+browser_start
 . "$(dirname "$0")/night.sh"
 
 leases=1 cluster_make local
@@ -34,6 +37,9 @@ connected
 ok 'two transactions are in doubt' eventually in_doubt 2
 
 # ---- the alarm
+gateway_start
+page 'the live page is open' open "$gateway_url/"
+page 'and raises the alarm' shows '#alarms' 'The majority of coordinators is lost' 'Transactions are in doubt'
 ok 'status warns' eventually says 'WARNING: dc2-p has had a transaction in doubt' assent status
 fails 'the doctor says what is wrong' 1 'PROBLEM  nodes: 1 of 3 coordinators.*rescue' step 'assent doctor'
 assent get dc1/a --timeout 60s >/dev/null 2>&1 &
@@ -60,7 +66,7 @@ ok 'new coordinators are made' step 'assent node init'
 fails 'no rescue before they run' 69 'no answer from dc2-c' step 'assent rescue'
 for node in dc2-c dc3-c; do
     starts[$node]=$((starts[$node] + 1))
-    bash -c "exec $(page "assent-coordinator .*$node" | tr -d '&')" >"local/$node.${starts[$node]}.log" 2>&1 &
+    bash -c "exec $(written "assent-coordinator .*$node" | tr -d '&')" >"local/$node.${starts[$node]}.log" 2>&1 &
     pid[$node]=$!
     eventually logged $node daemon.listening
 done
@@ -75,7 +81,7 @@ fails 'not to something else' 64 'commit or abort' assent force "$id" rollback
 fails 'not of what is no id' 64 'no transaction id' assent force "${id%?}" abort
 ok 'none of that has changed anything' eventually in_doubt 2
 moved=$id
-like 'one is forced, with its id typed' "$(at_terminal "$(page 'assent force')" 'to do it: ' " $id \n")" \
+like 'one is forced, with its id typed' "$(at_terminal "$(written 'assent force')" 'to do it: ' " $id \n")" \
     'dc1-p: committed by force' 'dc2-p: committed by force'
 ok 'its keys are free' has dc1/a 70
 ok 'the same again does no harm' step 'assent force'
@@ -85,7 +91,7 @@ ok 'nothing is in doubt any more' in_doubt 0
 # ---- rescue
 fails 'no rescue by who is no admin' 1 'admin: true' assent rescue local/next.yaml --confirm local --client guest
 fails 'nor with another name' 1 'nothing was changed' assent rescue local/next.yaml --confirm other
-like 'the cluster is rescued' "$(at_terminal "$(page 'assent rescue')" 'to do it: ' 'local\n')" \
+like 'the cluster is rescued' "$(at_terminal "$(written 'assent rescue')" 'to do it: ' 'local\n')" \
     'dc2-c is replaced' 'dc3-c is replaced' 'done: '
 ok 'that can be repeated' step 'assent rescue'
 ok 'a program with the earlier file commits' eventually commits put dc1/c 1 , put dc3/c 1
@@ -104,6 +110,8 @@ is_well() { # the disk of a test is what it is
 }
 ok 'the doctor is content' eventually is_well
 ok 'all settles' settled
+page 'the alarm is over on the page, whose gateway has run all the time' shows '#alarms' '^(All is well|A disk is nearly full)'
+gateway_stop
 
 ok 'every node stops cleanly' stop_all
 ok 'no transaction has two outcomes on any disk' atomic
