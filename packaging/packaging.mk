@@ -13,7 +13,8 @@ RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 # Those that `make` alone does not build are installed if they have been built.
 INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb)))
 UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
-DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples
+DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples gateway/openapi.json \
+            $(wildcard monitoring tests/*/README.md clients/*/README.md)
 FILL      = sed 's|@prefix@|$(prefix)|; s|@bindir@|$(bindir)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; \
               s|@datadir@|$(datadir)|; s|@version@|$(VERSION)|; s|@programs@|$(notdir $(INSTALLED))|'
 PUT       = install -D -m 644 /dev/stdin
@@ -37,7 +38,7 @@ install-library: $(LIB)
 install-docs: all $(INSTALLED)
 	packaging/man-pages $(DESTDIR)$(mandir)/man1 $(VERSION) '$(RELEASE_DATE)' $(docdir) $(INSTALLED)
 	install -d $(DESTDIR)$(docdir)
-	umask 022 && tar -c --mode=a+rX,go-w $(DOCS) | tar -x --no-same-owner -C $(DESTDIR)$(docdir)
+	umask 022 && tar -c --mode=a+rX,go-w --exclude='*.mk' $(DOCS) | tar -x --no-same-owner -C $(DESTDIR)$(docdir)
 
 install-completion: all
 	install -D -m 755 -t $(DESTDIR)$(datadir)/assent packaging/completion/candidates

@@ -45,6 +45,7 @@ if [ ! -d "$base" ]; then
     mv "$WORK/base" "$base"
 fi
 cp -a "$base" "$WORK/root"
+echo '127.0.0.1 localhost' >"$WORK/root/etc/hosts" # as the installer would
 echo 'APT::Install-Recommends "false"; Binary::apt::APT::Keep-Downloaded-Packages "true"; DPkg::Options { "--force-unsafe-io"; };' \
     >"$WORK/root/etc/apt/apt.conf.d/test"
 tools='man-db bash-completion zsh gcc libc6-dev pkg-config redis-server curl'
@@ -98,6 +99,8 @@ typed Sinks
 ok 'the value reaches Redis' eventually says '^world$' 'redis-cli get assent:hello'
 ok 'all packages go together' inside 'apt-get install -y $(ls ./*.deb | grep -v dbgsym)'
 ok 'each program runs, and has a man page' inside 'for p in /usr/bin/assent*; do $p --help; man -w ${p##*/}; done'
+is 'all links of the manual lead somewhere' "$(cd "$WORK/root/usr/share/doc/assent" && grep -oE '\]\([^)#:]+[)#]' ./*.md docs/*.md |
+    sed -E 's|[^/]*:\]\((.*).|\1|' | xargs ls -dL 2>&1 >/dev/null)" ''
 ok 'assent-chaos finds its scenarios' inside 'assent-chaos run mix --dry-run'
 ok 'an example of the manual builds and commits' says 'moved 5' 'assent put dc1/a 9
     cc -o /tmp/transfer /usr/share/doc/assent/examples/transfer.c $(pkg-config --cflags --libs assent)
