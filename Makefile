@@ -18,7 +18,7 @@ PACKAGES := gcc make pkg-config libuv1-dev libsqlite3-dev libmsgpack-dev libsodi
             libcyaml-dev libyaml-dev libjansson-dev uthash-dev libbsd-dev libcsv-dev libjs-dygraphs \
             libedit-dev libmimalloc-dev libzstd-dev
 SINK_PACKAGES := librdkafka-dev libhiredis-dev
-TEST_PACKAGES := $(SINK_PACKAGES) redis-server libcmocka-dev jq sqlite3 spin procps chromium valgrind gnuplot-nox xz-utils
+TEST_PACKAGES := $(SINK_PACKAGES) redis-server libcmocka-dev jq sqlite3 spin procps chromium valgrind gnuplot-nox xz-utils iproute2
 DEV_PACKAGES  := clang-format clang-14 libclang-rt-14-dev gdb
 PKGS     := libuv sqlite3 msgpack libsodium libcyaml yaml-0.1 jansson libbsd
 # Of the command alone, and of tests.

@@ -18,7 +18,7 @@ $(DATABASE_MAINS:%.c=$(BUILD)/%.o): $(BUILD)/database/%.o: database/%.c | can-bu
 	@pkg-config --exists $(LIBRARY_$*) || { echo 'make: $(LIBRARY_$*) is missing. Install it with: make deps-databases' >&2; exit 1; }
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	$(Q)$(CC) $(CFLAGS) $$(pkg-config --cflags $(LIBRARY_$*) | sed 's/-I/-isystem /g') -c $< -o $@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $$(pkg-config --cflags $(LIBRARY_$*) | sed 's/-I/-isystem /g') -c $< -o $@
 
 $(DATABASE_PROGRAMS): $(BUILD)/assent-%: $(BUILD)/database/%.o $(DATABASE_PARTS) $(ARCHIVE)
 	@echo "  LINK  $@"

@@ -6,7 +6,7 @@ zshdir  ?= $(datadir)/zsh/site-functions
 bashdir ?= $(datadir)/bash-completion/completions
 
 TEST_PACKAGES += git python3 zsh mandoc systemd
-DEB_PACKAGES  := build-essential debhelper $(SINK_PACKAGES)
+DEB_PACKAGES   = build-essential debhelper $(SINK_PACKAGES) $(DATABASE_PACKAGES)
 RELEASE       := assent-$(VERSION)
 RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 

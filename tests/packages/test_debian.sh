@@ -24,12 +24,12 @@ boot() {
     eventually booted
     report $? 'Debian boots' "$(tail "$WORK/console.log")" || finish
 }
-# Types the commands under a heading; what the last one said is in $WORK/ok.out.
+# typed HEADING [SED-SCRIPT]: the commands under it; what the last one said is in $WORK/ok.out.
 typed() {
     local line
     while IFS= read -r line; do
         ok "$line" inside "$line" || { inside 'journalctl -n 30 --no-pager' && finish; }
-    done < <(awk -v want="## $1" '/^#/ { on = $0 == want } on && sub(/^    /, "")' docs/install.md)
+    done < <(awk -v want="## $1" '/^#/ { on = $0 == want } on && /^    [a-z]/ { print substr($0, 5) }' docs/install.md | sed "${2-}")
 }
 says() { # REGEX COMMAND
     inside "$2" 2>&1 | grep -E -- "$1"
@@ -48,7 +48,7 @@ cp -a "$base" "$WORK/root"
 echo '127.0.0.1 localhost' >"$WORK/root/etc/hosts" # as the installer would
 echo 'APT::Install-Recommends "false"; Binary::apt::APT::Keep-Downloaded-Packages "true"; DPkg::Options { "--force-unsafe-io"; };' \
     >"$WORK/root/etc/apt/apt.conf.d/test"
-tools='man-db bash-completion zsh gcc libc6-dev pkg-config redis-server curl'
+tools='man-db bash-completion zsh gcc libc6-dev pkg-config redis-server curl postgresql mariadb-server'
 ok 'what the packages depend on is downloaded' "${nspawn[@]}" --pipe --bind-ro=/etc/hosts \
     sh -c "apt-get update && apt-get install -y --download-only /mnt/*.deb $tools" </dev/null || finish
 boot
@@ -76,6 +76,8 @@ inside "assent put dc1/kept yes >/dev/null; systemctl kill --kill-whom=main -s K
 ok 'a node that is killed comes back' eventually says '^1$' "systemctl show -P NRestarts $unit"
 ok 'with its keys' eventually says '^yes$' 'assent get dc1/kept'
 
+ok 'the doctor finds no problem' eventually inside 'assent doctor'
+
 # ---- the gateway ----
 
 typed 'The gateway'
@@ -97,6 +99,16 @@ fails 'and nobody else' 7 'connect' inside "runuser -u nobody -- $get"
 ok 'tools are installed' inside "apt-get install -y $tools"
 typed Sinks
 ok 'the value reaches Redis' eventually says '^world$' 'redis-cli get assent:hello'
+ok 'PostgreSQL and MariaDB admit the user assent' inside 'pg_conftool set max_prepared_transactions 100
+    systemctl restart postgresql; runuser -u postgres -- sh -c "createuser assent; createdb -O assent bank"
+    runuser -u assent -- psql bank -c "CREATE TABLE t (n int)"
+    mariadb -e "CREATE DATABASE bank; CREATE TABLE bank.t (n int); GRANT ALL ON bank.* TO assent@localhost IDENTIFIED VIA unix_socket"'
+for words in '' 's/postgresql/mariadb/; s/ledger/shop/g; s/id: 7/id: 8/; s/7106/7107/'; do
+    sed -n '/^  - {id: 7/,/}/p' docs/install.md | sed "$words" >"$WORK/root/root/entry"
+    typed 'Changing the cluster' "s|^vi |sed -i '/^nodes:/r /root/entry' |; $words"
+done
+ok 'a transaction commits in both' inside 'assent txn --timeout 1m sql ledger "INSERT INTO t VALUES (1)" , sql shop "INSERT INTO t VALUES (2)"'
+is 'they have its rows' "$(inside 'runuser -u assent -- psql bank -Atc "TABLE t"; mariadb bank -Nse "SELECT n FROM t"' | xargs)" '1 2'
 ok 'all packages go together' inside 'apt-get install -y $(ls ./*.deb | grep -v dbgsym)'
 ok 'each program runs, and has a man page' inside 'for p in /usr/bin/assent*; do $p --help; man -w ${p##*/}; done'
 is 'all links of the manual lead somewhere' "$(cd "$WORK/root/usr/share/doc/assent" && grep -oE '\]\([^)#:]+[)#]' ./*.md docs/*.md |
@@ -112,7 +124,7 @@ is 'so does zsh' "$(inside "zsh -c 'autoload compinit; compinit -D; echo \$_comp
 # ---- upgrade, reboot, purge ----
 
 before=$(processes)
-is 'all services run' "$(wc -l <<<"$before")" 8
+is 'all services run' "$(wc -l <<<"$before")" 10
 ok 'the packages are installed over themselves' inside 'dpkg -i $(ls ./*.deb | grep -v dbgsym)'
 is 'nothing is restarted by that' "$(processes)" "$before"
 kill "$container" && wait "$container"
