@@ -42,17 +42,12 @@ static bool identity_stays(struct plan *p)
                       "epoch is %u in this file and %u in the cluster: write %u, it changes only "
                       "with the coordinators",
                       next->epoch, now->epoch, now->epoch);
-    const char *time = now->lease_ms != next->lease_ms           ? "lease"
-                       : now->retention_ms != next->retention_ms ? "retention"
-                                                                 : NULL;
     if (now->lease_ms != 0 && next->lease_ms == 0)
         return refuse(p, "lease cannot be taken out any more: put 'lease: %s' back under 'times'",
                       cluster_word_time(now->lease_ms).text);
-    if (time != NULL)
-        return refuse(p,
-                      "%s cannot change while the cluster works: leave it as it is, or stop all "
-                      "nodes and start them with the new file",
-                      time);
+    if (now->lease_ms == 0 && next->lease_ms != 0)
+        return refuse(p, "lease cannot be put in by a change: start the nodes anew with this file, "
+                         "one after the other, coordinators first");
     return true;
 }
 
@@ -359,6 +354,10 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
         return NULL;
     }
     p.made->ceiling = map->ceiling;
+    p.made->earlier = map->earlier;
+    if (next->lease_ms != now->lease_ms || next->retention_ms != now->retention_ms)
+        p.made->earlier = (struct map_earlier){map_lease_ms_max(map, now->lease_ms),
+                                               map_retention_ms_min(map, now->retention_ms)};
     memcpy(p.made->closed_at, map->closed_at, sizeof map->closed_at);
     return p.made;
 }

@@ -149,6 +149,8 @@ void map_write(struct writer *w, const struct map *m, bool list)
     writer_u32(w, m->set.at);
     writer_u64(w, m->set.ms);
     writer_u8(w, m->set.quorum);
+    writer_u32(w, m->earlier.lease_ms_max);
+    writer_u32(w, m->earlier.retention_ms_min);
     writer_u8(w, (uint8_t)m->borns);
     for (int i = 0; i < m->borns; i++) {
         writer_u16(w, m->born[i].node);
@@ -207,6 +209,17 @@ static void list_read(struct reader *r, struct map *m)
         if (i > 0 && txid_compare(&m->list[i - 1].head.txid, &l->head.txid) >= 0)
             r->bad = true;
     }
+}
+
+uint32_t map_lease_ms_max(const struct map *m, uint32_t lease_ms)
+{
+    return m->earlier.lease_ms_max > lease_ms ? m->earlier.lease_ms_max : lease_ms;
+}
+
+uint32_t map_retention_ms_min(const struct map *m, uint32_t retention_ms)
+{
+    uint32_t earlier_ms = m->earlier.retention_ms_min;
+    return earlier_ms != 0 && earlier_ms < retention_ms ? earlier_ms : retention_ms;
 }
 
 void map_bear(struct map *m, node_id node, uint32_t at, uint64_t ms)
@@ -279,6 +292,8 @@ struct map *map_read(struct reader *r)
     m->set.at = reader_u32(r);
     m->set.ms = reader_u64(r);
     m->set.quorum = reader_u8(r);
+    m->earlier.lease_ms_max = reader_u32(r);
+    m->earlier.retention_ms_min = reader_u32(r);
     if (m->set.at > number || m->set.quorum > COORDINATORS_MAX)
         r->bad = true;
     borns_read(r, m);

@@ -116,6 +116,12 @@ struct map_set {
     uint8_t quorum;
 };
 
+/* Of the cluster files that were in force before the present one; 0: all had its times. What nodes did
+ * by their times outlasts them: a lease that was granted, a version that was forgotten. */
+struct map_earlier {
+    uint32_t lease_ms_max, retention_ms_min;
+};
+
 struct map {
     uint32_t number;
     hlc_ts ceiling; /* all that is committed under this map or a later one is above it */
@@ -132,6 +138,7 @@ struct map {
     int placements;
     struct map_placement *placement; /* in the order of the cluster file's prefixes */
     struct map_set set;
+    struct map_earlier earlier;
     int borns;
     struct map_born born[COORDINATORS_MAX]; /* the last of each id */
     /* By node, the last map that closed it, or 0. */
@@ -153,6 +160,10 @@ static inline bool map_is_rescue(const struct map *m)
 {
     return m->number % MAP_ERA == 0 && m->set.at == m->number;
 }
+
+/* The longest lease and the shortest retention that the cluster has had, given the present one. */
+uint32_t map_lease_ms_max(const struct map *m, uint32_t lease_ms);
+uint32_t map_retention_ms_min(const struct map *m, uint32_t retention_ms);
 
 /* An empty map for so many placements. */
 struct map *map_new(int placements);

@@ -163,6 +163,8 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
                                                 .coordinator = config->coordinator,
                                                 .participants = config->participants,
                                                 .participant = config->participant,
+                                                .retention_ms = config->retention_ms,
+                                                .lease_ms = config->lease_ms,
                                                 .txid_skew_ms = config->txid_skew_ms,
                                                 .clock_ahead_ms = config->clock_ahead_ms};
     coordinator_members(c, &members);

@@ -68,7 +68,7 @@ struct coordinator_members {
     const node_id *coordinator; /* ascending; copied */
     int participants;
     const node_id *participant; /* copied */
-    uint32_t txid_skew_ms, clock_ahead_ms;
+    uint32_t txid_skew_ms, clock_ahead_ms, retention_ms, lease_ms;
 };
 void coordinator_members(struct coordinator *c, const struct coordinator_members *m);
 

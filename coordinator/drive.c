@@ -605,7 +605,9 @@ static void date_members(const struct coordinator *c, struct map *m)
     if (m->set.at != m->number)
         return;
     m->set.ms = m->made_ms;
-    if (before->quorum > m->set.quorum && m->made_ms < before->ms + c->config.retention_ms)
+    bool kept = m->made_ms < before->ms + c->config.retention_ms ||
+                hlc_to_ms(c->past.watermark) < before->ms; /* the retention was longer */
+    if (before->quorum > m->set.quorum && kept)
         m->set.quorum = before->quorum;
 }
 

@@ -109,7 +109,8 @@ static struct failover_plan plan_of(const struct coordinator *c, const struct wh
 static const char *fault_of(const struct coordinator *c, const struct who *who,
                             const struct failover_plan *plan)
 {
-    uint64_t back_ms = c->config.retention_ms / FAILOVER_BACK_PART;
+    uint64_t back_ms =
+        map_retention_ms_min(c->maps.map, c->config.retention_ms) / FAILOVER_BACK_PART;
     if (plan->n == 0)
         return "nothing is lost: each prefix has a participant that is heard. To switch while all "
                "are there, write it into the cluster file and apply that";

@@ -59,7 +59,8 @@ static void note_leased(struct coordinator *c)
 uint64_t leases_left_us(const struct coordinator *c, const struct node_set *nodes)
 {
     const struct maps *s = &c->maps;
-    uint64_t until_us = s->started_us + c->config.lease_ms * UINT64_C(1000);
+    uint64_t until_us =
+        s->started_us + map_lease_ms_max(s->map, c->config.lease_ms) * UINT64_C(1000);
     if (node_set_empty(nodes))
         return 0;
     if (MUTANT(LEASES_NOT_AWAITED))
@@ -124,7 +125,8 @@ void leases_ask(struct coordinator *c, const struct event *e)
         return;
     }
     m->lease.lease_us = c->config.lease_ms * 1000;
-    s->granted_us[node] = c->now_us + m->lease.lease_us;
+    if (s->granted_us[node] < c->now_us + m->lease.lease_us) /* an earlier one may be longer */
+        s->granted_us[node] = c->now_us + m->lease.lease_us;
     struct effect *persist = cover(c, ask->ceiling);
     m->lease.ceiling = s->ceiling;
     if (persist != NULL)

@@ -63,6 +63,8 @@ void coordinator_members(struct coordinator *c, const struct coordinator_members
         c->is_participant[m->participant[i]] = true;
     c->config.txid_skew_ms = m->txid_skew_ms;
     c->config.clock_ahead_ms = m->clock_ahead_ms;
+    c->config.retention_ms = m->retention_ms;
+    c->config.lease_ms = m->lease_ms;
 }
 
 /* Who asks for an outcome does not say under which map it began: the time of the id does. */
@@ -153,5 +155,6 @@ void members_changed(struct coordinator *c)
         return;
     /* Others may have granted leases of which this one knows nothing. */
     for (node_id node = 1; node <= NODES_MAX; node++)
-        s->granted_us[node] = c->now_us + c->config.lease_ms * UINT64_C(1000);
+        s->granted_us[node] =
+            c->now_us + map_lease_ms_max(s->map, c->config.lease_ms) * UINT64_C(1000);
 }

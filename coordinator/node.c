@@ -96,6 +96,8 @@ static bool describe(void *arg, struct coordinator *core, const struct map *map,
                                                 .coordinator = next->coordinator,
                                                 .participants = participants_of(next, participant),
                                                 .participant = participant,
+                                                .retention_ms = next->retention_ms,
+                                                .lease_ms = next->lease_ms,
                                                 .txid_skew_ms = next->txid_skew_ms,
                                                 .clock_ahead_ms = next->clock_ahead_ms};
     coordinator_members(core, &members);

@@ -14,7 +14,7 @@ struct participant_terms {
     int coordinators;
     const node_id *coordinator; /* ascending */
     node_id near_coordinator;   /* in this datacenter, or 0 */
-    uint32_t in_doubt_timeout_ms, clock_ahead_ms, txid_skew_ms;
+    uint32_t in_doubt_timeout_ms, clock_ahead_ms, txid_skew_ms, retention_ms, lease_ms;
 };
 
 /* The core does not know what is in cluster files. */

@@ -184,6 +184,8 @@ static bool work_by(struct participant *p, struct map *m, char *why, size_t why_
         p->config.in_doubt_timeout_ms = terms.in_doubt_timeout_ms;
         p->config.clock_ahead_ms = terms.clock_ahead_ms;
         p->config.txid_skew_ms = terms.txid_skew_ms;
+        p->config.retention_ms = terms.retention_ms;
+        p->config.lease_ms = terms.lease_ms;
         fill_moved(p, before, from);
     }
     free(from);

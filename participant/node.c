@@ -206,6 +206,8 @@ static bool describe(void *arg, const struct map *map, struct participant_terms 
                                         .near_coordinator = near_coordinator(next, n),
                                         .in_doubt_timeout_ms = next->in_doubt_timeout_ms,
                                         .clock_ahead_ms = next->clock_ahead_ms,
+                                        .retention_ms = next->retention_ms,
+                                        .lease_ms = next->lease_ms,
                                         .txid_skew_ms = next->txid_skew_ms};
     n->cluster = next;
     return true;

@@ -35,6 +35,7 @@ struct spare {
 struct orders {
     struct sim *sim;
     uint64_t every_us;
+    uint32_t retention_ms; /* at the beginning */
     bool faults;
     struct oracle *oracle;
     struct nemesis *nemesis;
@@ -215,6 +216,13 @@ static void change_client(struct draft *d)
     d->file.clients++;
 }
 
+/* The retention stays at least what the run was planned with. */
+static void change_times(struct draft *d, uint32_t retention_ms)
+{
+    d->file.lease_ms = (uint32_t)sim_between(d->sim, LEASE_MS_NEW, 4 * LEASE_MS_NEW);
+    d->file.retention_ms = (uint32_t)sim_between(d->sim, retention_ms, 2 * retention_ms);
+}
+
 static struct blob *draft_end(struct draft *d)
 {
     struct writer text = {0};
@@ -247,8 +255,9 @@ static struct blob *file_with_successor(const struct orders *o, const struct clu
     return draft_end(d);
 }
 
-static struct blob *changed_file(struct sim *sim, const struct cluster *now)
+static struct blob *changed_file(const struct orders *o, const struct cluster *now)
 {
+    struct sim *sim = o->sim;
     struct draft *d = xmalloc(sizeof *d);
     draft_begin(d, sim, now);
     struct placement *p = some_placement(d);
@@ -270,6 +279,7 @@ static struct blob *changed_file(struct sim *sim, const struct cluster *now)
         break;
     case 5:
         change_client(d);
+        change_times(d, o->retention_ms);
         break;
     default:
         change_replicas(d, p);
@@ -297,7 +307,7 @@ static struct blob *file_with_others(struct orders *o, const struct cluster *now
     bool may_grow = !o->spare[0].was_there && cluster_node(now, o->spare[0].entry.id) == NULL;
     bool grows = may_grow && (now->coordinators == 1 || sim_one_in(o->sim, 2));
     if (!grows && now->coordinators == 1)
-        return changed_file(o->sim, now);
+        return changed_file(o, now);
     struct draft *d = xmalloc(sizeof *d);
     draft_begin(d, o->sim, now);
     for (int i = 0; i < 2; i++)
@@ -430,7 +440,7 @@ static void on_order(void *arg)
     struct blob *text = missed ? file_with_successor(all, view->cluster)
                         : all->spares > 0 && sim_one_in(sim, 3)
                             ? file_with_others(all, view->cluster)
-                            : changed_file(sim, view->cluster);
+                            : changed_file(all, view->cluster);
     a->call =
         client_order(&a->client, text, view, sim_between(sim, 500000, 15000000), on_ordered, a);
     if (a->all->faults && sim_one_in(sim, 5))
@@ -472,6 +482,7 @@ struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster
     o->sim = sim;
     o->every_us = config->order_every_us;
     o->faults = config->fault_every_us > 0;
+    o->retention_ms = config->retention_ms;
     o->oracle = oracle;
     o->nemesis = nemesis;
     o->first_ones = (node_id)config->coordinators;

@@ -273,12 +273,6 @@ static const struct {
     {"- p1", "", "epoch: 3", "epoch: 4", "- p1",
      "epoch is 4 in this file and 3 in the cluster: write 3, it changes only with the "
      "coordinators"},
-    {"- p1", "", "lease: 1200ms", "lease: 2s", "- p1",
-     "lease cannot change while the cluster works: leave it as it is, or stop all nodes and start "
-     "them with the new file"},
-    {"- p1", "", "retention: 2h, ", "", "- p1",
-     "retention cannot change while the cluster works: leave it as it is, or stop all nodes and "
-     "start them with the new file"},
     {"- p1", "", ", lease: 1200ms", "", "- p1",
      "lease cannot be taken out any more: put 'lease: 1200ms' back under 'times'"},
     {"- p1", "", "admin: yes", "grants: [{prefix: a/, rights: [read]}]", "- p1",
@@ -808,9 +802,32 @@ static void fewer_coordinators_are_warned_about(void **state)
     cluster_free(three);
 }
 
+static void a_map_remembers_the_longest_lease_and_the_shortest_retention(void **state)
+{
+    (void)state;
+    static const char *const times[] = {"1h, lease: 9s", "3h, lease: 2s", "4h, lease: 1s"};
+    char why[512];
+    struct cluster *now = file("", "", "- p1");
+    struct map *map = cluster_map(now);
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
+        struct cluster *next = file("2h, lease: 1200ms", times[i], "- p1");
+        struct map *made = cluster_plan(now, map, next, why, sizeof why);
+        assert_non_null(made);
+        assert_int_equal(map_lease_ms_max(made, next->lease_ms), 9000);
+        assert_int_equal(map_retention_ms_min(made, next->retention_ms), 3600000);
+        cluster_free(now);
+        map_free(map);
+        now = next;
+        map = made;
+    }
+    cluster_free(now);
+    map_free(map);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_map_remembers_the_longest_lease_and_the_shortest_retention),
         cmocka_unit_test(a_plan_begins_with_what_is_there),
         cmocka_unit_test(followers_are_written_into_a_file),
         cmocka_unit_test(a_cluster_as_it_began_is_as_its_file_says),

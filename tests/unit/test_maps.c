@@ -599,6 +599,31 @@ static void what_one_has_forgotten_is_closed_or_stays_open(void **state)
     map_ask_free(&a);
 }
 
+/* Who is cut off has not heard that leases are shorter. */
+static void a_restart_counts_the_longest_lease_that_there_has_been(void **state)
+{
+    (void)state;
+    struct map_ask a = {.number = 3, .ballot = first, .lost = true};
+    struct map *map = map_of(2);
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    start();
+    map->earlier.lease_ms_max = 30000;
+    m->map.body = map_encode(map, true);
+    map_free(map);
+    receive(2, m);
+    store(RECORD_MAP_CHOSEN);
+    restart();
+    r.passed_ms += 2000;
+    node_set_add(&a.close, P2);
+    m = msg_new(MSG_MAP_ASK, NULL);
+    m->map.body = map_ask_encode(&a);
+    receive(2, m);
+    store(RECORD_MAP_PROMISE);
+    struct map_promise p = promised();
+    assert_int_equal(p.lease_left_us, 28 * SECOND);
+    map_promise_free(&p);
+}
+
 /* ---- fewer coordinators ---- */
 
 /* Map 2, with one coordinator where three were. */
@@ -610,6 +635,8 @@ static void learn_fewer(node_id stays)
                                                 .coordinator = &stays,
                                                 .participants = 2,
                                                 .participant = participant,
+                                                .retention_ms = 3600000,
+                                                .lease_ms = 1200,
                                                 .txid_skew_ms = 300000,
                                                 .clock_ahead_ms = 5000};
     struct map *map = map_of(2);
@@ -702,6 +729,7 @@ int main(void)
         MAP_TEST(what_one_has_forgotten_is_closed_or_stays_open),
         MAP_TEST(a_map_that_closed_everybody_speaks_for_all_before_it),
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
+        MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
     };
