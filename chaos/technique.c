@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "system/progress.h"
@@ -17,6 +19,7 @@
 #define SHOW_US    1000000
 #define WAIT_US    UINT64_C(30000000) /* for writes after the loss */
 #define AFTER_US   UINT64_C(3000000)  /* of load once they go on */
+#define STATE_US   200000             /* between two looks at the followers */
 #define AGAIN_US   200000
 #define LEASE_MS   1200
 
@@ -84,6 +87,27 @@ static bool rescue(struct trial *t)
            command(t, t->spare, "operator.log", (const char *[WORDS_MAX]){"load", rows});
 }
 
+/* The last time that `assent failover` has told; 0: none. */
+static uint64_t told_complete_ms(const struct trial *t)
+{
+    static const char words[] = "complete to ";
+    char line[PATH_BYTES];
+    uint64_t ms = 0;
+    snprintf(line, sizeof line, "%.4000s/operator.log", t->dir);
+    FILE *log = fopen(line, "r");
+    if (log == NULL)
+        return 0;
+    while (fgets(line, sizeof line, log) != NULL) {
+        struct tm tm = {0};
+        const char *at = strstr(line, words);
+        at = at == NULL ? NULL : strptime(at + strlen(words), "%Y-%m-%dT%H:%M:%S.", &tm);
+        if (at != NULL)
+            ms = (uint64_t)timegm(&tm) * 1000 + strtoull(at, NULL, 10);
+    }
+    fclose(log);
+    return ms;
+}
+
 /* The place of the lost one is free when the coordinators have missed it for as long as a lease;
  * and who holds what may change between the question and the answer. */
 static bool fail_over(struct trial *t)
@@ -92,8 +116,11 @@ static bool fail_over(struct trial *t)
     uint64_t end_us = chaos_now_us() + COMMAND_MS * UINT64_C(1000);
     const char *const word[WORDS_MAX] = {"failover", t->scenario.datacenter[1], "all/", "--yes"};
     while (!interrupted && chaos_now_us() < end_us) {
-        if (begin(t, t->site, &p, "operator.log", word) && process_wait(&p, COMMAND_MS))
+        t->failover_us = chaos_now_us();
+        if (begin(t, t->site, &p, "operator.log", word) && process_wait(&p, COMMAND_MS)) {
+            t->complete_ms = told_complete_ms(t);
             return true;
+        }
         chaos_sleep_us(AGAIN_US);
     }
     fprintf(stderr, "\nassent-chaos: assent failover failed: see %s/operator.log\n", t->dir);
@@ -214,6 +241,17 @@ static void show(struct trial *t, const char *what)
     t->shown_at = second;
 }
 
+/* At the replicas of all datacenters but the first. */
+static void look(struct trial *t)
+{
+    for (int i = 0; i < t->site->nodes; i++) {
+        const struct cluster_node *node = &t->site->cluster->node[i];
+        if (node->role == ROLE_PARTICIPANT && node->datacenter != 0)
+            crew_look(t->crew, node->datacenter, node->name);
+    }
+    t->looked_us = chaos_now_us();
+}
+
 static void wait_until(struct trial *t, uint64_t until_us, const char *what)
 {
     uint64_t now_us;
@@ -223,6 +261,8 @@ static void wait_until(struct trial *t, uint64_t until_us, const char *what)
         if (t->lost_us == 0) {
             t->late_us += chaos_now_us() - now_us - sleep_us;
             t->sleeps++;
+            if (t->technique->keeping == KEEPING_FOLLOWERS && now_us > t->looked_us + STATE_US)
+                look(t);
         }
         show(t, what);
     }
@@ -322,6 +362,8 @@ bool technique_run(struct trial *t, const struct technique *technique,
         crew_join(t->heirs);
     t->end_us = chaos_now_us();
     bool all_read = crew_read_all(t->heirs == NULL ? t->crew : t->heirs, 1);
+    if (technique->keeping == KEEPING_MASTERS)
+        look(t);
     if (!terms->quiet && isatty(STDERR_FILENO))
         progress_clear();
     return all_read && !interrupted;

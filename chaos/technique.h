@@ -51,6 +51,9 @@ struct trial {
     struct crew *crew, *heirs; /* heirs: those who begin when the operator is done */
     struct process backup;
     uint64_t begin_us, lost_us, mended_us, end_us;
+    uint64_t looked_us; /* at the followers */
+    /* The failover that was done: when it was begun, and up to when it said that all is there. */
+    uint64_t failover_us, complete_ms;
     /* Of this process's sleeps before the loss: a machine that is too busy wakes it late. */
     uint64_t sleeps, late_us;
     const char *shown; /* the progress */

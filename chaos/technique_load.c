@@ -14,7 +14,6 @@
 #define PAUSE_US    5000 /* between two requests of a client */
 #define BACK_OFF_US 50000
 #define CREWS       2
-#define EXCHANGE_US 3000000 /* until every replica has what the others had been told */
 #define READ_US     UINT64_C(60000000)
 
 struct member {
@@ -160,9 +159,12 @@ static assent_status write_group(struct member *m, int group)
     struct write w = {group, atomic_fetch_add(&m->crew->load->next_value, 1)};
     const struct micro micro = {.kind = MICRO_WRITE, .key = group, .value = w.value};
     struct ticket t = begin(m, REQUEST_WRITE, &micro);
-    assent_status status = assent_run(m->crew->db[m->datacenter], put_all, &w, TIMEOUT_MS, NULL);
-    end(m, &t, (struct request){.kind = REQUEST_WRITE, .group = group, .value = w.value}, status,
-        NULL);
+    assent_commit_info info = {0};
+    assent_status status = assent_run(m->crew->db[m->datacenter], put_all, &w, TIMEOUT_MS, &info);
+    end(m, &t,
+        (struct request){
+            .kind = REQUEST_WRITE, .group = group, .value = w.value, .ts = info.commit_ts},
+        status, NULL);
     return status;
 }
 
@@ -278,6 +280,31 @@ void crew_free(struct crew *c)
     free(c);
 }
 
+void crew_look(struct crew *c, int datacenter, const char *participant)
+{
+    static const char from[] = GROUP, to[] = GROUP "~";
+    const assent_read_options options = {.level = ASSENT_EVENTUAL, .timeout_ms = TIMEOUT_MS};
+    struct technique_load *l = c->load;
+    struct state s = {.datacenter = datacenter};
+    assent_list *list = NULL;
+    if (assent_scan_with(c->db[datacenter], from, strlen(from), to, strlen(to), &options, &list) !=
+        ASSENT_OK)
+        return;
+    for (int i = 0; i < TECHNIQUE_GROUPS; i++)
+        s.value[i] = HISTORY_NIL;
+    for (size_t i = 0; i < assent_list_size(list); i++) {
+        const assent_entry *e = assent_list_entry(list, i);
+        int64_t group = number_in(e->key, e->key_len - 2) % TECHNIQUE_GROUPS;
+        s.value[group] = number_in(e->value, e->value_len);
+        s.ts[group] = e->version.ts;
+    }
+    if (strcmp(assent_list_info(list)->participant, participant) == 0) {
+        l->state = xrealloc(l->state, (l->states + 1) * sizeof *l->state);
+        l->state[l->states++] = s;
+    }
+    assent_list_free(list);
+}
+
 /* ---- what is there in the end ---- */
 
 struct found {
@@ -374,11 +401,31 @@ static bool read_all(struct crew *c, int datacenter)
     return good;
 }
 
+/* Whether the journal has the same entries in all datacenters that are left. */
+static bool journals_agree(struct crew *c, uint32_t lost)
+{
+    struct found f[2] = {0}; /* the first one, and each other one */
+    bool same = true;
+    int n = 0;
+    for (int dc = c->first; dc < c->first + c->datacenters && same; dc++) {
+        if ((lost >> dc & 1) != 0)
+            continue;
+        struct found *here = &f[n++ > 0];
+        same =
+            find_all(c->db[dc], ASSENT_EVENTUAL, here) && here->entries == f->entries &&
+            (f->entries == 0 || memcmp(here->entry, f->entry, f->entries * sizeof *f->entry) == 0);
+    }
+    free(f[0].entry);
+    free(f[1].entry);
+    return same;
+}
+
 bool crew_read_all(struct crew *c, uint32_t lost)
 {
     bool good = true;
-    if (c->load->only_near)
-        chaos_sleep_us(EXCHANGE_US);
+    uint64_t end_us = chaos_now_us() + READ_US;
+    while (c->load->only_near && !journals_agree(c, lost) && chaos_now_us() < end_us)
+        chaos_sleep_us(BACK_OFF_US);
     for (int dc = c->first; dc < c->first + c->datacenters; dc++)
         if ((lost >> dc & 1) == 0)
             good = read_all(c, dc) && good;
@@ -413,6 +460,7 @@ void technique_load_free(struct technique_load *l)
     tape_free(&l->whole);
     history_free(l->journal);
     free(l->request);
+    free(l->state);
     pthread_mutex_destroy(&l->lock);
     free(l);
 }

@@ -40,6 +40,14 @@ struct request {
     bool good;
     int group;
     int64_t value; /* written, or read: HISTORY_NIL if there was none */
+    assent_ts ts;  /* of a write that ended well */
+};
+
+/* All groups, as one read found them at one replica. */
+struct state {
+    int datacenter;
+    int64_t value[TECHNIQUE_GROUPS]; /* HISTORY_NIL: none */
+    assent_ts ts[TECHNIQUE_GROUPS];  /* of that version; 0: none */
 };
 
 struct technique_load {
@@ -55,6 +63,10 @@ struct technique_load {
     struct history *journal;
     struct request *request;
     size_t requests, cap;
+
+    /* Of the main thread alone: of followers before the loss, or of masters in the end. */
+    struct state *state;
+    size_t states;
 };
 
 /* Those who work with one cluster. */
@@ -79,6 +91,8 @@ void crew_free(struct crew *c);
 void technique_load_lost(struct technique_load *l);
 /* When the first write ended well that a client in the datacenter began since then; 0: none has. */
 uint64_t technique_load_writes_us(struct technique_load *l, int datacenter, uint64_t since_us);
+/* Adds a state, if the replica in this datacenter, which has this name, answers. */
+void crew_look(struct crew *c, int datacenter, const char *participant);
 /* After crew_join(): reads everything from every datacenter of the crew that is not in the mask
  * `lost`. False with a line on stderr. */
 bool crew_read_all(struct crew *c, uint32_t lost);

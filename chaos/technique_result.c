@@ -177,6 +177,7 @@ void technique_measure(const struct trial *t, struct technique_result *out)
     judge(&t->load->calm, out->calm);
     judge(&t->load->whole, out->whole);
     check_set(t->load->journal, &out->journal);
+    out->promises = technique_judge_promise(t, &out->promise);
     count_gone(t, out);
     out->mended_us = t->mended_us == 0 ? FAULT_NEVER : t->mended_us - t->lost_us;
     out->writes_on_us = writes_on_us(t);
@@ -231,7 +232,7 @@ json_t *technique_json(const struct technique_result *r)
     for (int i = 0; i < r->steps; i++)
         json_array_append_new(written, json_integer(r->written[i]));
     return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:o, s:o, s:o, "
-                     "s:i, s:o, s:b}",
+                     "s:i, s:o, s:b, s:o}",
                      "id", t->id, "name", t->name, "keeps", t->keeps, "operator", t->by_hand,
                      "write", requests_json(r, REQUEST_WRITE), "read",
                      requests_json(r, REQUEST_READ), "near", requests_json(r, REQUEST_NEAR), "calm",
@@ -240,5 +241,6 @@ json_t *technique_json(const struct technique_result *r)
                      (int)r->gone, "gone_us", report_json_us(r->gone_us), "mended_us",
                      report_json_us(r->mended_us), "writes_on_us", report_json_us(r->writes_on_us),
                      "loss_step", r->loss_step, "written", written, "machine_busy",
-                     r->late_us > TECHNIQUE_LATE_US_MAX);
+                     r->late_us > TECHNIQUE_LATE_US_MAX, "promise",
+                     r->promises ? finding_json(&r->promise) : json_null());
 }

@@ -34,6 +34,9 @@ struct technique_age {
 void technique_measure_age(const struct trial *t, enum request_kind kind,
                            struct technique_age *out);
 
+/* technique_promise.c. False: the technique has no promise of its own. */
+bool technique_judge_promise(const struct trial *t, struct finding *out);
+
 #define TECHNIQUE_STEP_US 250000
 
 struct technique_result {
@@ -44,6 +47,8 @@ struct technique_result {
     struct technique_age age[REQUEST_KINDS]; /* of reads */
     uint32_t late_us; /* by so much this process woke late on average: the machine is busy */
     struct finding calm[TECHNIQUE_CHECKS], whole[TECHNIQUE_CHECKS];
+    bool promises;
+    struct finding promise;
     struct finding journal;      /* check_set.h */
     uint32_t acknowledged, gone; /* writes, over the whole run; without a trace in the end */
     uint64_t gone_us;            /* the first of them was acknowledged so long before the loss */

@@ -233,7 +233,8 @@ int techniques_main(int argc, char **argv)
         "Runs the same load and the same loss of a datacenter under each technique of keeping data "
         "in several datacenters, and prints one table: what was consistent, how long reads and "
         "writes took, what was lost, and when writes went on.\v"
-        "Exit status: 0 all techniques were measured, 2 one could not be, 64 wrong usage.",
+        "Exit status: 0 all techniques were measured, 1 one broke its promise, 2 one could not be "
+        "measured, 64 wrong usage.",
         NULL,
         NULL,
         NULL};
@@ -258,7 +259,10 @@ int techniques_main(int argc, char **argv)
         rc = report(&a, result, n) ? 0 : 2;
     else
         fprintf(stderr, "assent-chaos: there is no table: not every technique was measured\n");
-    for (int i = 0; i < n; i++)
+    for (int i = 0; i < n; i++) {
+        if (rc == 0 && result[i].promise.verdict == VERDICT_FAILED)
+            rc = 1;
         free(result[i].written);
+    }
     return rc;
 }

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "chaos/cells.h"
+#include "chaos/report_json.h"
 #include "chaos/techniques.h"
 #include "common/bytes.h"
 
@@ -134,6 +135,10 @@ void techniques_print(const struct technique_result *r, int n, FILE *out)
         by_hand = by_hand || r[i].mended_us != FAULT_NEVER;
         backups = backups || r[i].technique->backs_up;
     }
+    for (int i = 0; i < n; i++)
+        if (r[i].promises)
+            fprintf(out, "Check of %s %s: %s.\n", r[i].technique->name,
+                    report_verdict(r[i].promise.verdict), r[i].promise.text);
     say_busy(r, n, out);
     say_terms(r[0].terms, by_hand, backups, out);
     free(row);

@@ -46,6 +46,8 @@ is 'and all is linearizable, over the loss, too' \
 is 'nobody had to do anything' "$(of paxos-commit mended_us)" null
 is 'several masters: neither; but nobody can read the newest value' \
     "$(of several-masters mended_us) $(of several-masters read.per_s)" 'null 0'
+like 'those that are left come to the same' "$(of several-masters promise.text)" '^the 2 that are left have the same'
+like 'followers keep their promise' "$(of followers promise.text)" 'lost just what it said|^no follower answered before'
 for id in backups followers two-phase-commit; do
     ok "$id: somebody had to" [ "$(of $id mended_us)" != null ]
 done

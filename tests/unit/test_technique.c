@@ -158,9 +158,63 @@ static void a_read_is_as_old_as_the_first_write_that_it_misses(void **state)
     assert_int_equal(age_of(2, 3050).old, 0); /* the third was under way */
 }
 
+/* Writes 1 and 3 of group 1, and 2 of group 0, each in the second of its number. Two replicas have
+ * these values of the two groups, and journals with so many of the writes. */
+static enum anomaly promise_of(enum keeping keeping, const int64_t has[4], uint32_t one,
+                               uint32_t other)
+{
+    struct fixture *f = made();
+    struct technique_load *l = f->trial.load;
+    f->trial.technique = &(struct technique){.keeping = keeping};
+    f->trial.failover_us = f->trial.mended_us = LOST_US;
+    f->trial.complete_ms = 2500;
+    for (; l->next_value <= 3; l->next_value++) {
+        struct request *w = request(f, 0, (uint64_t)l->next_value * 1000000, 100);
+        w->value = l->next_value;
+        w->group = (int)(w->value % 2);
+        w->ts = hlc_from_ms((uint64_t)w->value * 1000);
+    }
+    l->states = 2;
+    l->state = xcalloc(2, sizeof *l->state);
+    for (int i = 0; i < 4; i++) {
+        l->state[i / 2].value[i % 2] = has[i] == 0 ? HISTORY_NIL : has[i];
+        l->state[i / 2].ts[i % 2] = hlc_from_ms((uint64_t)has[i] * 1000);
+    }
+    read_at(f, 1, (int64_t[]){1, 2, 3}, one);
+    read_at(f, 2, (int64_t[]){1, 2, 3}, other);
+    assert_true(technique_judge_promise(&f->trial, &f->result.promise));
+    assert_int_not_equal(f->result.promise.verdict, VERDICT_UNJUDGED);
+    enum anomaly anomaly = f->result.promise.anomaly;
+    ended(f);
+    return anomaly;
+}
+
+static void followers_that_skip_a_write_or_lose_other_than_said_are_found(void **state)
+{
+    const int64_t behind[] = {0, 1, 2, 1}, skips[] = {2, 1, 0, 3};
+    (void)state;
+    assert_int_equal(promise_of(KEEPING_FOLLOWERS, behind, 2, 2), ANOMALY_NONE);
+    assert_int_equal(promise_of(KEEPING_FOLLOWERS, skips, 2, 2), ANOMALY_TORN);
+    assert_int_equal(promise_of(KEEPING_FOLLOWERS, behind, 2, 1), ANOMALY_LOST_ELEMENT);
+    assert_int_equal(promise_of(KEEPING_FOLLOWERS, behind, 3, 2), ANOMALY_G1A);
+}
+
+static void masters_that_differ_or_keep_an_earlier_write_are_found(void **state)
+{
+    const int64_t last[] = {2, 3, 2, 3}, apart[] = {2, 3, 2, 1}, earlier[] = {2, 1, 2, 1};
+    (void)state;
+    assert_int_equal(promise_of(KEEPING_MASTERS, last, 3, 3), ANOMALY_NONE);
+    assert_int_equal(promise_of(KEEPING_MASTERS, earlier, 2, 2), ANOMALY_NONE);
+    assert_int_equal(promise_of(KEEPING_MASTERS, last, 3, 2), ANOMALY_NOT_CONVERGED);
+    assert_int_equal(promise_of(KEEPING_MASTERS, apart, 3, 3), ANOMALY_NOT_CONVERGED);
+    assert_int_equal(promise_of(KEEPING_MASTERS, earlier, 3, 3), ANOMALY_TIMESTAMP_ORDER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(followers_that_skip_a_write_or_lose_other_than_said_are_found),
+        cmocka_unit_test(masters_that_differ_or_keep_an_earlier_write_are_found),
         cmocka_unit_test(writes_without_a_trace_are_counted_if_they_were_acknowledged),
         cmocka_unit_test(every_datacenter_counts_the_same_in_latencies),
         cmocka_unit_test(a_read_is_as_old_as_the_first_write_that_it_misses),
