@@ -375,6 +375,8 @@ struct msg_map_ordered {
 struct msg_merge_ask {
     uint64_t request;
     uint64_t after; /* all up to this number is durable here */
+    node_id of;     /* not what you have committed, but what you have of this master; or 0 */
+    hlc_ts heard;   /* all that any master has committed up to then is here */
 };
 
 struct msg_merged {

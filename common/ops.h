@@ -104,6 +104,7 @@ struct merge_point {
     uint16_t self;
     hlc_ts settled;
     uint64_t taken;
+    uint16_t of; /* the master whose writes are asked for; 0: this one */
 };
 
 /* What a resource reads: the versions at `at`, or at READ_NEWEST the newest. With `since`, which

@@ -194,15 +194,20 @@ struct donation {
     size_t ahead;             /* bytes of those that are not durable yet */
 };
 
-/* Another master of some of the keys here. */
+/* Another master of some of the keys here: what both have committed; or, as a relay, what both have
+ * of a third one. */
 struct master {
     TAILQ_ENTRY(master) link;
     node_id node;
+    node_id of;          /* the third one; 0: it is no relay */
+    bool covers;         /* the relay is told all that the third one would tell here */
     struct blob *ranges; /* operations that read what both write */
 
     /* what it has committed */
     uint64_t request; /* that it has not answered; 0: none */
     uint64_t asked_us;
+    uint64_t answered_us;
+    bool drained;     /* its last answer had nothing */
     hlc_ts settled;   /* nothing that is not here will be from up to then */
     struct blob *ops; /* what has come and is not durable; NULL: nothing */
     uint64_t upto;    /* with that, all up to this number is here */
@@ -222,6 +227,7 @@ struct master {
     bool news;         /* there may be more */
     uint64_t token;    /* of the read; 0: none */
     hlc_ts told_settled;
+    hlc_ts heard; /* it has what all masters have committed up to then */
 };
 
 enum core_timer {

@@ -347,18 +347,30 @@ static void cut(struct telling *t)
     }
 }
 
-static void tell_memory(struct telling *t, const struct kv_overlay *overlay,
-                        const struct merge_point *point)
+/* An entry's list begins with its last write, and may have several transactions. */
+static void tell_entry(struct telling *t, const struct kv_entry *entry, uint64_t after)
+{
+    const struct op **op = NULL;
+    size_t n = 0;
+    for (const struct kv_made *made = entry->made; made != NULL; made = made->next) {
+        if (made->in_tables || made->op.merge.number <= after)
+            continue;
+        if ((n & (n - 1)) == 0)
+            op = xrealloc(op, (n == 0 ? 1 : 2 * n) * sizeof *op);
+        op[n++] = &made->op;
+    }
+    while (n > 0 && !t->full)
+        tell(t, op[--n]);
+    free(op);
+}
+
+static void tell_memory(struct telling *t, const struct kv_overlay *overlay, uint16_t master,
+                        uint64_t after)
 {
     const struct kv_entry *entry;
-    TAILQ_FOREACH (entry, &overlay->entries, link) {
-        const struct kv_made *made = entry->made;
-        if (made == NULL || made->op.merge.node != point->self)
-            continue;
-        for (; made != NULL && !t->full; made = made->next)
-            if (!made->in_tables && made->op.merge.number > point->after)
-                tell(t, &made->op);
-    }
+    TAILQ_FOREACH (entry, &overlay->entries, link)
+        if (!t->full && entry->made != NULL && entry->made->op.merge.node == master)
+            tell_entry(t, entry, after);
 }
 
 assent_status kv_merge_read(struct kv_merge *m, const struct kv_overlay *overlay,
@@ -366,11 +378,12 @@ assent_status kv_merge_read(struct kv_merge *m, const struct kv_overlay *overlay
                             struct blob **out, struct read_reached *reached, struct kv_say *say)
 {
     struct telling t = {.ranges = ranges, .reached = point->after};
+    const uint16_t master = point->of != 0 ? point->of : point->self;
     point_take(m, point);
     *out = NULL;
-    int rc = kv_masters_each(&m->tables, point->self, point->after, tell, &t);
+    int rc = kv_masters_each(&m->tables, master, point->after, tell, &t);
     if (rc == SQLITE_OK && !t.full)
-        tell_memory(&t, overlay, point);
+        tell_memory(&t, overlay, master, point->after);
     cut(&t);
     if (rc == SQLITE_OK && t.n > 0)
         *out = ops_encode(t.op, t.n);

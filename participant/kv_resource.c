@@ -487,6 +487,12 @@ static bool kv_merges(void *arg, const struct claim *claim)
     return claim->merges;
 }
 
+static bool kv_is_merged(void *arg, int placement)
+{
+    const struct kv_resource *r = arg;
+    return r->policy.is_merged(r->policy.arg, placement);
+}
+
 static struct blob *kv_merged_with(void *arg, node_id other)
 {
     const struct kv_resource *r = arg;
@@ -619,6 +625,7 @@ struct resource kv_resource_ops(struct kv_resource *r)
                              .begins = kv_begins,
                              .merges = kv_merges,
                              .merged_with = kv_merged_with,
+                             .is_merged = kv_is_merged,
                              .followed = kv_followed,
                              .part = kv_part,
                              .is_piece = kv_is_piece,

@@ -29,6 +29,7 @@ struct kv_policy {
      * participant and that one are; NULL: there are none. The functions may be NULL. */
     bool (*merges)(void *arg, struct bytes key);
     struct blob *(*merged_with)(void *arg, node_id other);
+    bool (*is_merged)(void *arg, int placement);
     /* How far the prefix is of a key that is followed here; may be NULL: none is. */
     bool (*followed)(void *arg, struct bytes key, struct followed *out);
     /* Operations that read all keys of a prefix from `key` on; the caller's reference. */

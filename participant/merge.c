@@ -13,28 +13,52 @@
  *   M1  a master's transactions are taken in the order of their numbers, each once: the record that
  *       has the writes has the numbers
  *   M2  nobody is told that all up to a number has come before it is durable
- *   M3  a write is forgotten only when every master has it, and none can send an earlier one */
+ *   M3  a write is forgotten only when every master has it, and none can send an earlier one
+ *   M4  the writes of a master that is silent, or gone, are asked of the others, too (relays): it may
+ *       have told one of them more than this one */
 #include "participant/branch.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_US  50000u   /* after a refusal; it looks so often whom it must ask */
-#define SILENT_US 3000000u /* then the question is put again */
-#define QUIET_US  1000000u /* so long a question waits for something new */
-#define TAKE_MS   10000u   /* for the locks */
+#define AGAIN_US  50000u    /* after a refusal; it looks so often whom it must ask */
+#define SILENT_US 3000000u  /* then the question is put again */
+#define QUIET_US  1000000u  /* so long a question waits for something new */
+#define GONE_US   30000000u /* between two questions about a master that was taken out */
+#define TAKE_MS   10000u    /* for the locks */
 /* The time between two tries doubles so often. */
 #define DOUBLES 5
 /* After so many refusals it takes its turn among the transactions that hold locks. */
 #define PATIENCE 8
 
-static struct master *master_of(const struct participant *p, node_id node)
+static struct master *master_of(const struct participant *p, node_id node, node_id of)
 {
     struct master *m;
     TAILQ_FOREACH (m, &p->masters, link)
-        if (m->node == node)
+        if (m->node == node && m->of == of)
             return m;
     return NULL;
+}
+
+/* The one that there is, or a new one; with these ranges, which stay the caller's. */
+static struct master *master_open(struct participant *p, node_id node, node_id of,
+                                  struct blob *ranges)
+{
+    struct master *m = master_of(p, node, of);
+    if (m == NULL) {
+        m = xmalloc(sizeof *m);
+        *m = (struct master){.node = node, .of = of, .news = true, .answered_us = p->now_us};
+        TAILQ_INSERT_TAIL(&p->masters, m, link);
+    }
+    blob_unref(m->ranges);
+    m->ranges = blob_ref(ranges);
+    return m;
+}
+
+/* Who has committed what comes from it. */
+static node_id origin(const struct master *m)
+{
+    return m->of != 0 ? m->of : m->node;
 }
 
 /* Whether it is no master any more, of whatever both have had. Who has left still tells what it has
@@ -78,11 +102,41 @@ void participant_each_master(const struct participant *p,
 {
     const struct master *m;
     TAILQ_FOREACH (m, &p->masters, link)
-        if (!has_left(p, m->node))
+        if (m->of == 0 && !has_left(p, m->node))
             each(arg, m->node, m->settled);
 }
 
 /* ---- who fetches ---- */
+
+/* Whether writes are kept for it, and waited for from it. */
+static bool counts(const struct participant *p, const struct master *m)
+{
+    return m->of == 0 && (p->up[m->node] != 0 || !has_left(p, m->node));
+}
+
+/* M4. */
+static bool relay_is_needed(const struct participant *p, const struct master *relay)
+{
+    if (!relay->covers)
+        return false;
+    const struct master *m = master_of(p, relay->of, 0);
+    return m == NULL || p->up[m->node] == 0 ||
+           (m->ops == NULL && p->now_us - m->answered_us >= SILENT_US);
+}
+
+/* Up to when nobody has to keep a write for this master. */
+static hlc_ts heard(const struct participant *p, node_id asked)
+{
+    const struct master *m;
+    hlc_ts ts = INT64_MAX;
+    TAILQ_FOREACH (m, &p->masters, link) {
+        if (counts(p, m) && m->settled < ts)
+            ts = m->settled;
+        if (m->node == asked && !m->drained && relay_is_needed(p, m))
+            return 0;
+    }
+    return ts;
+}
 
 static void ask(struct participant *p, struct master *m)
 {
@@ -90,7 +144,9 @@ static void ask(struct participant *p, struct master *m)
     m->request = ++p->merge_request;
     m->asked_us = p->now_us;
     question->merge_ask.request = m->request;
-    question->merge_ask.after = p->merged[m->node];
+    question->merge_ask.after = p->merged[origin(m)];
+    question->merge_ask.of = m->of;
+    question->merge_ask.heard = heard(p, m->node);
     participant_send(p, m->node, question);
 }
 
@@ -119,18 +175,27 @@ static void take(struct participant *p, struct master *m)
 
 static void have(struct participant *p, struct master *m)
 {
-    p->merged[m->node] = m->upto;
+    if (m->upto > p->merged[origin(m)]) /* a relay may have been faster */
+        p->merged[origin(m)] = m->upto;
     m->settled = m->settles > m->settled ? m->settles : m->settled;
-    ask(p, m);
+    if (m->of == 0) /* a relay is left to the timer */
+        ask(p, m);
 }
 
 void merge_message(struct participant *p, const struct event *e)
 {
     const struct msg_merged *merged = &e->msg->merged;
-    struct master *m = master_of(p, e->from.node);
-    if (m == NULL || m->request != merged->request || merged->upto < p->merged[m->node])
+    struct master *m;
+    TAILQ_FOREACH (m, &p->masters, link)
+        if (m->node == e->from.node && m->request != 0 && m->request == merged->request)
+            break;
+    if (m == NULL)
         return;
     m->request = 0;
+    m->answered_us = p->now_us;
+    if (merged->upto < p->merged[origin(m)])
+        return; /* the timer asks again */
+    m->drained = merged->ops == NULL;
     m->upto = merged->upto;
     m->settles = merged->settled;
     m->ts = merged->ts;
@@ -187,8 +252,10 @@ static struct merge_point point_after(const struct participant *p, uint64_t afte
         .on = true, .after = after, .self = p->config.self, .settled = own, .taken = INT64_MAX};
     const struct master *m;
     TAILQ_FOREACH (m, &p->masters, link) {
-        if (p->up[m->node] == 0 && has_left(p, m->node))
+        if (!counts(p, m))
             continue;
+        if (m->heard < point.settled && !has_left(p, m->node))
+            point.settled = m->heard;
         point.settled = m->settled < point.settled ? m->settled : point.settled;
         point.taken = m->taken < point.taken ? m->taken : point.taken;
     }
@@ -203,6 +270,7 @@ static void tell(struct participant *p, struct master *m)
     struct read_point point = {.level = READ_EVENTUAL, .at = READ_NEWEST};
     m->told_settled = settled(p);
     point.merge = point_after(p, m->taken, m->told_settled);
+    point.merge.of = m->of;
     m->news = false;
     m->token = ++p->read_token;
     effect_read(p->effects, m->token, &point, blob_ref(m->ranges));
@@ -211,13 +279,16 @@ static void tell(struct participant *p, struct master *m)
 void merge_ask_message(struct participant *p, const struct event *e)
 {
     const struct msg_merge_ask *question = &e->msg->merge_ask;
-    struct master *m = master_of(p, e->from.node);
+    struct master *m = master_of(p, e->from.node, 0);
     if (m == NULL)
         return;
+    m->heard = question->heard;
+    if (question->of != 0)
+        m = master_open(p, m->node, question->of, m->ranges);
     m->news |= question->after != m->told;
     m->taken = question->after;
     m->question = question->request;
-    m->quiet_us = p->now_us + QUIET_US;
+    m->quiet_us = p->now_us + (m->of == 0 ? QUIET_US : 0);
     tell(p, m);
 }
 
@@ -244,7 +315,7 @@ void merge_read_done(struct participant *p, const struct event_read_done *d)
     struct msg *answer = msg_new(MSG_MERGED, NULL);
     answer->merged.request = m->question;
     answer->merged.upto = d->reached.told;
-    answer->merged.settled = d->reached.ts != 0 ? 0 : m->told_settled;
+    answer->merged.settled = d->reached.ts != 0 || m->of != 0 ? 0 : m->told_settled;
     answer->merged.ts = hlc_now(&p->clock, p->stamp_ms);
     answer->merged.ops = blob_ref(d->results);
     m->question = 0;
@@ -273,6 +344,19 @@ static void forget(struct participant *p)
 
 /* ---- times and changes ---- */
 
+static bool is_due(const struct participant *p, const struct master *m)
+{
+    uint64_t since_us = p->now_us - m->asked_us;
+    if (p->up[m->node] == 0 || (m->request != 0 && since_us < SILENT_US))
+        return false;
+    if (m->of == 0)
+        return true;
+    /* Without a lease the map, by which it covers, may be an old one. */
+    if (!relay_is_needed(p, m) || !lease_held(p))
+        return false;
+    return !m->drained || since_us >= (master_of(p, m->of, 0) == NULL ? GONE_US : QUIET_US);
+}
+
 void merge_timer(struct participant *p)
 {
     struct master *m;
@@ -280,8 +364,7 @@ void merge_timer(struct participant *p)
     TAILQ_FOREACH (m, &p->masters, link) {
         if (m->ops != NULL && !m->taking && !left && p->now_us >= m->again_us)
             take(p, m);
-        else if (m->ops == NULL && !left && p->up[m->node] != 0 &&
-                 (m->request == 0 || p->now_us - m->asked_us >= SILENT_US))
+        else if (m->ops == NULL && !left && is_due(p, m))
             ask(p, m);
         tell(p, m);
     }
@@ -294,34 +377,68 @@ void merge_timer(struct participant *p)
 
 void merge_peer_down(struct participant *p, node_id node)
 {
-    struct master *m = master_of(p, node);
-    if (m != NULL)
-        m->request = m->question = 0;
+    struct master *m;
+    TAILQ_FOREACH (m, &p->masters, link) {
+        if (m->node == node)
+            m->request = m->question = 0;
+        m->drained &= m->node != node && m->of != node;
+    }
+}
+
+static bool same_ranges(const struct blob *a, const struct blob *b)
+{
+    return bytes_equal(blob_bytes(a), blob_bytes(b));
+}
+
+/* Whether it is being taken out of a prefix, and may miss what is written there. */
+static bool is_going(const struct participant *p, node_id node)
+{
+    for (int i = 0; i < p->map->placements; i++) {
+        const struct map_replica *r = map_replica(p->map, i, node);
+        if (r != NULL && r->going && p->resource->is_merged(p->resource->arg, i))
+            return true;
+    }
+    return false;
+}
+
+/* A master's transactions have one row of numbers for all its prefixes: so only who has all that
+ * this one shares with it can stand in for it. Whoever was a master and is gone was closed by a
+ * map. */
+static void open_relays(struct participant *p, const struct master *by, const struct blob *own)
+{
+    for (node_id of = 1; of <= NODES_MAX; of++) {
+        const struct master *third = master_of(p, of, 0);
+        if (of == by->node || of == p->config.self || (third == NULL && p->map->closed_at[of] == 0))
+            continue;
+        master_open(p, by->node, of, by->ranges)->covers =
+            third == NULL || same_ranges(by->ranges, own) || same_ranges(by->ranges, third->ranges);
+    }
 }
 
 /* Who shares a prefix with this one, and which. */
 void merge_map_came(struct participant *p)
 {
-    for (node_id node = 1; node <= NODES_MAX && p->resource->merged_with != NULL; node++) {
-        struct master *m = master_of(p, node);
+    struct master *m, *next;
+    if (p->resource->merged_with == NULL)
+        return;
+    for (node_id node = 1; node <= NODES_MAX; node++) {
         struct blob *ranges =
             node == p->config.self ? NULL : p->resource->merged_with(p->resource->arg, node);
-        if (ranges == NULL && m != NULL)
-            master_free(p, m);
-        if (ranges == NULL)
-            continue;
-        if (m == NULL) {
-            m = xcalloc(1, sizeof *m);
-            m->node = node;
-            m->news = true;
-            TAILQ_INSERT_TAIL(&p->masters, m, link);
-        }
-        blob_unref(m->ranges);
-        m->ranges = ranges;
+        if (ranges != NULL)
+            master_open(p, node, 0, ranges);
+        TAILQ_FOREACH_SAFE (m, &p->masters, link, next)
+            if (m->node == node && ranges == NULL)
+                master_free(p, m);
+        blob_unref(ranges);
     }
+    struct blob *own = p->resource->merged_with(p->resource->arg, p->config.self);
+    TAILQ_FOREACH (m, &p->masters, link)
+        m->covers = m->drained = false;
+    TAILQ_FOREACH (m, &p->masters, link)
+        if (m->of == 0 && !is_going(p, m->node))
+            open_relays(p, m, own);
     blob_unref(p->merges_alone);
-    p->merges_alone = NULL;
-    if (TAILQ_EMPTY(&p->masters) && p->resource->merged_with != NULL)
-        p->merges_alone = p->resource->merged_with(p->resource->arg, p->config.self);
+    p->merges_alone = TAILQ_EMPTY(&p->masters) ? blob_ref(own) : NULL;
+    blob_unref(own);
     merge_timer(p);
 }

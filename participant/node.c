@@ -141,6 +141,11 @@ static int by_key(const void *a, const void *b)
     return bytes_compare(((const struct op *)a)->key, ((const struct op *)b)->key);
 }
 
+static bool is_merged(void *arg, int placement)
+{
+    return ((const struct participant_node *)arg)->cluster->placement[placement].merge;
+}
+
 static struct blob *merged_with(void *arg, node_id other)
 {
     const struct participant_node *n = arg;
@@ -242,6 +247,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
                                .whole = whole,
                                .merges = merges,
                                .merged_with = merged_with,
+                               .is_merged = is_merged,
                                .followed = followed,
                                .part = part};
     memcpy(config.coordinator, cluster->coordinator, sizeof config.coordinator);

@@ -65,6 +65,8 @@ struct resource {
     /* Operations that read all keys of which this participant and that one are masters; NULL: there
      * are none. The caller's reference. */
     struct blob *(*merged_with)(void *arg, node_id other);
+    /* With merged_with: whether this prefix of the cluster file has several masters. */
+    bool (*is_merged)(void *arg, int placement);
     /* Of a read of keys that are only followed here: how far they are. NULL: they are not. */
     const struct followed *(*followed)(void *arg, const struct claim *claim);
     /* Operations that read all keys of a prefix from `key` on; the caller's reference. */

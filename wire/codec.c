@@ -756,15 +756,19 @@ static void map_ordered_unpack(struct unpack *u, struct msg *m)
 
 static void merge_ask_pack(struct pack *p, const struct msg *m)
 {
-    message_pack(p, m, 2);
+    message_pack(p, m, 4);
     pack_uint(p, m->merge_ask.request);
     pack_uint(p, m->merge_ask.after);
+    pack_uint(p, m->merge_ask.of);
+    pack_uint(p, m->merge_ask.heard);
 }
 
 static void merge_ask_unpack(struct unpack *u, struct msg *m)
 {
     m->merge_ask.request = u64_unpack(u, "request");
     m->merge_ask.after = u64_unpack(u, "after");
+    m->merge_ask.of = node_unpack(u, "of");
+    m->merge_ask.heard = u64_unpack(u, "heard");
 }
 
 static void merged_pack(struct pack *p, const struct msg *m)

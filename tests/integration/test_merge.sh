@@ -71,6 +71,10 @@ is 'and none is refused' "$(cat "$WORK/dc1.out" "$WORK/dc2.out" | grep -c '^comm
 last=$(sed -n 's/^committed [^ ]* at \(.*\)/\1 dc1-20/p' "$WORK/dc1.out" | tail -2 | head -1)
 other=$(sed -n 's/^committed [^ ]* at \(.*\)/\1 dc2-20/p' "$WORK/dc2.out" | tail -2 | head -1)
 wins=$(printf '%s\n%s\n' "$last" "$other" | sort | tail -1)
+if [ "${last% *}" = "${other% *}" ]; then # which of two in one millisecond is later is not printed
+    has_all() { [[ $(seen dc3) = *$'views/n\t46' ]]; }
+    eventually has_all && [[ $(seen dc3) = *dc1-20* ]] && wins=$last
+fi
 converges 'the later write wins everywhere, and no add is lost' $'views/home\t'"${wins#* }"$' views/n\t46'
 
 # ---- a datacenter alone ----
@@ -90,8 +94,6 @@ converges 'which tells the one that was gone' $'views/home\talone views/n\t55'
 # ---- conflicts ----
 
 is 'without any there is none to list' "$(at dc1 conflicts views/quiet)" 'no conflicts'
-like 'what was lost is listed with what has replaced it' "$(at dc1 conflicts)" \
-    "^views/home: 'dc[12]-[0-9]+' of dc[12]-p at .* was replaced by 'dc[12]-[0-9]+' of dc[12]-p at "
 conflict() {
     # Neither hears of the other: only the coordinators and clients go on.
     at dc1 put views/x near >/dev/null &
@@ -100,11 +102,12 @@ conflict() {
     [ "$(at dc3 conflicts views/x -o json | jq '.conflicts | length')" -gt 0 ]
 }
 ok 'two who write at once are a conflict' eventually conflict
+like 'what was lost is listed with what has replaced it' "$(at dc3 conflicts)" \
+    "^views/x: '(near|far)' of dc[12]-p at .* was replaced by '(near|far)' of dc[12]-p at "
 is 'in JSON with both values' "$(at dc3 conflicts views/x -o json |
     jq -c '.conflicts[0] | [.key, ([.lost.value, .kept.value] | sort)]')" '["views/x",["far","near"]]'
-is 'it is the same at every master' \
-    "$(for dc in dc1 dc2 dc3; do at $dc conflicts views/x; done | sort -u | wc -l)" \
-    "$(at dc1 conflicts views/x | wc -l)"
+same_conflicts() { [ "$(for dc in dc1 dc2 dc3; do at $dc conflicts views/x | cksum; done | sort -u | wc -l)" = 1 ]; }
+ok 'it is the same at every master' eventually same_conflicts
 at dc1 del views/x >/dev/null
 
 # ---- with other prefixes, and what cannot be ----
@@ -136,7 +139,14 @@ converges 'everywhere' $'views/home\twith views/n\t56'
 sed 's/^    merge: .*//' "$cluster/cluster.yaml" >"$WORK/without.yaml"
 fails 'merge cannot be taken out while the cluster works' 64 'merge cannot be taken out' \
     "$ASSENT" apply "$WORK/without.yaml" --client app --yes
+# The last writes of dc3-p get to dc1-p only.
+sees() { [ "$(seen "$1")" = "$2" ]; }
+kill9 dc2-p
+for n in 1 2 3; do at dc3 add views/n $n >/dev/null; done
+ok 'a master tells one of the others' eventually sees dc1 $'views/home\twith views/n\t62'
 kill9 dc3-p
+start dc2-p
+ok 'and is lost: that one tells the third' eventually sees dc2 $'views/home\twith views/n\t62'
 warned() {
     at dc1 status | grep -q 'dc1-p has not heard what dc3-p has committed since'
 }
@@ -145,7 +155,7 @@ sed 's/\[dc1-p, dc2-p, dc3-p\]/[dc1-p, dc2-p]/' "$cluster/cluster.yaml" >"$WORK/
 ok 'a master that is lost is taken out' "$ASSENT" apply "$WORK/two.yaml" --client app --yes
 ok 'its clients write at the others' at dc3 add views/n 4
 fewer_see() {
-    [ "$(seen dc1)" = $'views/home\twith views/n\t60' ] && [ "$(seen dc2)" = "$(seen dc1)" ]
+    [ "$(seen dc1)" = $'views/home\twith views/n\t66' ] && [ "$(seen dc2)" = "$(seen dc1)" ]
 }
 ok 'which go on' eventually fewer_see
 finish

@@ -185,6 +185,8 @@ static const char *replicas_difference(const struct msg *a, const struct msg *b)
     case MSG_MERGE_ASK:
         SAME(merge_ask.request);
         SAME(merge_ask.after);
+        SAME(merge_ask.of);
+        SAME(merge_ask.heard);
         break;
     case MSG_MERGED:
         SAME(merged.request);

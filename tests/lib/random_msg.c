@@ -260,7 +260,7 @@ static void fill_maps(struct prng *p, struct msg *m)
             blob_or_null(p), number32(p)};
         break;
     case MSG_MERGE_ASK:
-        m->merge_ask = (struct msg_merge_ask){number(p), number(p)};
+        m->merge_ask = (struct msg_merge_ask){number(p), number(p), node(p), number(p)};
         break;
     case MSG_MERGED:
         m->merged =

@@ -195,8 +195,8 @@ static hlc_ts settled(const struct site *s)
 /* What `from` tells `to`, and knows that nobody needs. */
 static struct merge_point point_of(int from, int to)
 {
-    struct merge_point point = {true, site[to].taken[from], (uint16_t)from, settled(&site[from]),
-                                INT64_MAX};
+    struct merge_point point = {
+        true, site[to].taken[from], (uint16_t)from, settled(&site[from]), INT64_MAX, 0};
     for (int other = 1; other <= MASTERS; other++) {
         if (other == from)
             continue;
@@ -481,6 +481,47 @@ static void what_is_lost_is_told_at_every_master_wherever_the_writes_are(void **
     }
 }
 
+/* Of master 1, after its first transaction, as master 2 has them. */
+static void expect_relayed(void)
+{
+    const struct read_point point = {.at = READ_NEWEST,
+                                     .merge = {.on = true, .after = 1, .self = 2, .of = 1}};
+    struct op op = op_range(OP_READ_RANGE, "k", "l");
+    struct blob *ranges = ops_encode(&op, 1);
+    struct kv_verdict verdict;
+    struct ops told;
+    char why[256];
+    kv_store_read(site[2].rig.kv, site[2].rig.db, &point, ranges, &verdict);
+    assert_int_equal(verdict.reached.told, 4);
+    assert_int_equal(ops_decode(verdict.results, &told, why, sizeof why), ASSENT_OK);
+    assert_int_equal(told.n, 3);
+    for (uint32_t i = 0; i < told.n; i++) {
+        assert_int_equal(told.op[i].merge.node, 1);
+        assert_int_equal(told.op[i].merge.number, 2 + i);
+    }
+    ops_free(&told);
+    verdict_free(&verdict);
+    blob_unref(ranges);
+}
+
+static void writes_of_another_master_are_relayed_in_its_order(void **state)
+{
+    (void)state;
+    struct prng p;
+    struct rig *r = &site[2].rig;
+    prng_seed(&p, 1);
+    for (hlc_ts ts = 10; ts < 14; ts++)
+        commit(1, ts, op_add("k0", 1));
+    commit(2, 20, op_put("k1", "own"));
+    exchange(1, 2, &p);
+    expect_relayed();
+    rig_apply_begin(r, 100);
+    while (rig_apply_step(r, 1))
+        expect_relayed();
+    rig_apply_end(r, true);
+    expect_relayed();
+}
+
 /* The last of a key; an answer ends after so many keys, and says where. */
 static void many_conflicts_come_in_parts(void **state)
 {
@@ -512,6 +553,7 @@ int main(void)
         MERGE_TEST(of_two_writes_at_one_time_the_master_decides),
         MERGE_TEST(what_a_master_had_heard_of_is_no_conflict),
         MERGE_TEST(what_is_lost_is_told_at_every_master_wherever_the_writes_are),
+        MERGE_TEST(writes_of_another_master_are_relayed_in_its_order),
         MERGE_TEST(many_conflicts_come_in_parts),
         MERGE_TEST(masters_come_to_what_a_replay_gives_in_any_order_of_exchange),
     };

@@ -339,6 +339,24 @@ static void nothing_is_settled_after_who_is_in_doubt(void **state)
     assert_true(told->msg->merged.ts >= in_doubt);
 }
 
+/* It may lack what a third one has told here. */
+static void nothing_is_forgotten_that_the_other_one_has_not_heard(void **state)
+{
+    (void)state;
+    store(); /* the clock ceiling */
+    wait_us(100000);
+    answer(expect_question(7), 9, 1000, "writes");
+    store();
+    struct msg *m = msg_new(MSG_MERGED, NULL);
+    m->merged = (struct msg_merged){.request = expect_question(9), .upto = 9, .settled = 500};
+    receive(OTHER, m);
+    assert_int_equal(expect(EFFECT_SEND, MSG_MERGE_ASK)->msg->merge_ask.heard, 500);
+    m = msg_new(MSG_MERGE_ASK, NULL);
+    m->merge_ask = (struct msg_merge_ask){.request = 1, .heard = 300};
+    receive(OTHER, m);
+    assert_int_equal(expect(EFFECT_READ, 0)->point.merge.settled, 300);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +366,7 @@ int main(void)
         MERGE_TEST(what_is_refused_is_tried_again),
         MERGE_TEST(a_question_without_an_answer_is_put_again),
         MERGE_TEST(a_question_waits_for_something_new),
+        MERGE_TEST(nothing_is_forgotten_that_the_other_one_has_not_heard),
         MERGE_TEST(nothing_is_settled_after_who_is_in_doubt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
