@@ -36,11 +36,15 @@ struct work {
     char *value;
 };
 
-/* Nobody can compress it, and each is another one. */
+/* Random letters: compression takes no more than a quarter. */
 static void new_value(struct work *w)
 {
-    for (int i = 0; i < value_bytes; i++)
-        w->value[i] = (char)('!' + rand_r(&w->seed) % 90);
+    unsigned bits = 0;
+    for (int i = 0; i < value_bytes; i++, bits >>= 6) {
+        if (i % 5 == 0)
+            bits = (unsigned)rand_r(&w->seed);
+        w->value[i] = (char)('0' + bits % 64);
+    }
 }
 
 static assent_status put(assent_txn *t, void *arg)
@@ -50,6 +54,7 @@ static assent_status put(assent_txn *t, void *arg)
     for (int i = w->first; i < w->first + w->n && i < keys && status == ASSENT_OK; i++) {
         char key[32];
         int len = snprintf(key, sizeof key, "rows/%010d", i);
+        new_value(w);
         status = assent_put(t, key, (size_t)len, w->value, (size_t)value_bytes);
     }
     return status;
@@ -65,7 +70,6 @@ static void *load(void *arg)
     struct work w = work_new(*(int *)arg);
     w.n = PUTS;
     while ((w.first = atomic_fetch_add(&next, PUTS)) < keys) {
-        new_value(&w);
         if (assent_run(db, put, &w, TRY_MS, NULL) != ASSENT_OK && failed++ == 0)
             fprintf(stderr, "fill_writes: %s\n", assent_error());
     }
@@ -79,7 +83,6 @@ static void *overwrite(void *arg)
     w.n = 1;
     while (!stopping) {
         w.first = rand_r(&w.seed) % keys;
-        new_value(&w);
         if (assent_run(db, put, &w, TRY_MS, NULL) == ASSENT_OK)
             commits++;
         else if (failed++ == 0)
