@@ -16,6 +16,7 @@
 #include "cluster/cluster_plan.h"
 #include "cluster/cluster_write.h"
 #include "command/apply_wait.h"
+#include "command/copies.h"
 #include "command/interrupt.h"
 #include "command/waits.h"
 #include "system/file.h"
@@ -38,6 +39,8 @@ struct apply_call {
     struct cluster_difference *difference;
     int differences;
     struct wait *waits; /* what will hold it up */
+    assent_node *said;  /* by the nodes, at the beginning */
+    size_t nodes;
     /* The file is the one that this command takes for what is in force: it was changed in place,
      * and nothing was applied yet. Only the nodes know what it says anew. */
     bool blind;
@@ -98,7 +101,8 @@ static int ask_for_map(struct command_call *call)
         told |= answered && command_node_number(nodes[i].text, "map", &number);
     }
     own->waits = waits_find(handle_view(own->db), nodes, n);
-    assent_nodes_free(nodes);
+    own->said = nodes;
+    own->nodes = n;
     if (reached && !told)
         return command_fail(EX_CONFIG,
                             "apply: with the version of Assent that runs at the coordinators the "
@@ -169,7 +173,8 @@ static bool text_with_leaving(const struct view *view, const struct cluster *nex
 /* ---- asking ---- */
 
 /* Who copies how many prefixes, by the map with which the change begins. */
-static void print_copies(const struct cluster *next, const struct map *plan)
+static void print_copies(const struct apply_call *own, const struct cluster *next,
+                         const struct map *plan)
 {
     for (int i = 0; i < next->nodes; i++) {
         int copies = 0;
@@ -177,9 +182,15 @@ static void print_copies(const struct cluster *next, const struct map *plan)
             const struct map_replica *r = map_replica(plan, p, next->node[i].id);
             copies += r != NULL && !r->going && r->state == REPLICA_OUT && r->ts == 0;
         }
-        if (copies > 0)
-            printf("  %s copies %d prefix%s from the others\n", next->node[i].name, copies,
-                   copies == 1 ? "" : "es");
+        if (copies == 0)
+            continue;
+        uint64_t bytes =
+            copies_of(next, plan, &next->node[i], own->said, own->nodes).databases_bytes;
+        printf("  %s copies %d prefix%s from the others", next->node[i].name, copies,
+               copies == 1 ? "" : "es");
+        if (bytes > 0)
+            printf(", out of %.1f MiB on disk", (double)bytes / 1048576);
+        putchar('\n');
     }
 }
 
@@ -263,6 +274,7 @@ static int carry_out(struct command_call *call)
     struct writer text = {0};
     bool last = false;
     int rc = 0;
+    command_output_flush(); /* in a log, what changes comes before the progress */
     while (rc == 0 && !last) {
         char why[DETAIL_BYTES_MAX];
         const struct view *view = handle_view(own->db);
@@ -343,7 +355,7 @@ static int look(const struct command_call *call)
     bool told = plan != NULL && call->output != OUTPUT_JSON;
     if (told && own->differences > 0) {
         print_difference(own);
-        print_copies(own->next, plan);
+        print_copies(own, step, plan);
         for (const struct wait *w = own->waits; w->text[0] != '\0'; w++)
             printf("! %s\n", w->text);
     } else if (told && own->blind) {
@@ -451,6 +463,7 @@ static int run(struct command_call *call)
         print_end(call);
     free(own->difference);
     free(own->waits);
+    assent_nodes_free(own->said);
     if (own->db != NULL)
         assent_close(own->db);
     cluster_free(own->next);

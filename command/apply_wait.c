@@ -7,6 +7,7 @@
 
 #include "client/clock.h"
 #include "client/handle.h"
+#include "command/copies.h"
 #include "command/waits.h"
 #include "common/map.h"
 #include "system/progress.h"
@@ -24,7 +25,8 @@ struct member {
     int lost;    /* of these, where it was full and is not heard */
     int leaving; /* held, and not named any more */
     const assent_node *said;
-    uint64_t bytes; /* copied */
+    uint64_t bytes; /* copied since it started */
+    struct copies copies;
 };
 
 struct members {
@@ -77,6 +79,7 @@ static struct members members_of(const struct cluster *cluster, const struct map
             m->said = strcmp(said[k].name, m->node->name) == 0 ? &said[k] : NULL;
         if (is_reachable(m))
             command_node_number(m->said->text, "copied_bytes", &m->bytes);
+        m->copies = copies_of(cluster, map, m->node, said, n);
         by_node[m->node->id] = m;
     }
     for (int i = 0; i < map->placements; i++)
@@ -147,7 +150,7 @@ static void put_member(struct writer *out, const struct member *m, const char *b
 
 static void put_bytes(struct writer *out, struct shown *shown, const struct member *m)
 {
-    char text[96];
+    char text[2 * COPIES_TEXT_BYTES], copied[COPIES_TEXT_BYTES];
     node_id id = m->node->id;
     uint64_t now = clock_now_us();
     if (missing(m) == 0 || m->bytes == 0)
@@ -159,7 +162,7 @@ static void put_bytes(struct writer *out, struct shown *shown, const struct memb
     }
     shown->bytes[id] = m->bytes;
     shown->at_us[id] = now;
-    int n = snprintf(text, sizeof text, ", %.1f MiB copied", (double)m->bytes / 1048576);
+    int n = snprintf(text, sizeof text, ", %s", copies_text(&m->copies, copied));
     if (shown->rate[id] > 0)
         snprintf(text + n, sizeof text - (size_t)n, ", %.1f MiB/s", shown->rate[id] / 1048576);
     put(out, text);

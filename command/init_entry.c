@@ -217,7 +217,10 @@ static void print_node(const struct command_call *call, const struct entry_call 
         printf("  assent-%s --cluster %s --node %s --data %s    # starts it\n",
                role_name(cluster_node_named(own->cluster, own->name)->role), own->file, own->name,
                own->data);
-    printf("  assent apply %s    # makes it a part of the cluster\n", own->file);
+    if (own->cluster->lease_ms > 0)
+        printf("  assent apply %s    # makes it a part of the cluster\n", own->file);
+    else
+        printf("and start all other nodes and programs anew with %s\n", own->file);
 }
 
 /* For `assent up`, on a machine that has no other node. */
@@ -236,7 +239,9 @@ static int make_node(const struct command_call *call, struct entry_call *own)
     const struct cluster_node *node = cluster_node_named(own->cluster, own->name);
     if (node == NULL)
         return refuse_unknown_node(call, own);
-    if (node->role == ROLE_COORDINATOR && !node->replaced && !node->added)
+    /* Without leases there are no maps: the coordinators change with the epoch. */
+    if (node->role == ROLE_COORDINATOR && !node->replaced && !node->added &&
+        own->cluster->lease_ms > 0)
         return command_fail(EX_USAGE,
                             "%s: %s is a coordinator: write keys: [" CLUSTER_KEY_ADDED
                             ", new] if the cluster gets one more, or keys: [\"" CLUSTER_KEY_LOST

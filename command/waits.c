@@ -153,8 +153,10 @@ static void find_holder(struct seen *s, int placement, bool *said)
     int n = said[placement] ? 0 : lost_holders(s, placement, holder);
     if (n == 0)
         return;
-    for (int p = placement; p < map->placements; p++) {
-        which[p] = lost_holders(s, p, other) == n && memcmp(other, holder, sizeof holder) == 0;
+    const char *follower = follower_of(s, placement);
+    for (int p = placement; p < map->placements; p++) { /* those with the same advice */
+        which[p] = lost_holders(s, p, other) == n && follower_of(s, p) == follower &&
+                   memcmp(other, holder, sizeof holder) == 0;
         said[p] |= which[p];
         memset(other, 0, sizeof other);
     }
@@ -167,7 +169,6 @@ static void find_holder(struct seen *s, int placement, bool *said)
     }
     since(w, least_ms);
     w->node = n == 1 ? view_node_name(s->view, holder[0]) : NULL;
-    const char *follower = follower_of(s, placement);
     put(w, " %s all of these keys, and %s silent since %s. Start %s on its data directory",
         n == 1 ? "has" : "have", n == 1 ? "is" : "are", w->since, n == 1 ? "it" : "one of them");
     if (follower != NULL)

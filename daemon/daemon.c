@@ -260,6 +260,7 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
                  (unsigned long long)net.writes, (unsigned long long)net.connections,
                  (unsigned long long)net.refused, usage.ru_maxrss, storage_disk_full(d->storage));
     writer_raw(&text, line, (size_t)n);
+    writer_format(&text, "database_bytes %llu\n", (unsigned long long)d->disk.database_bytes);
     say_clock(d, &text);
     d->role->status(d->role->arg, now_us(), &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)

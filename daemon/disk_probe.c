@@ -7,12 +7,21 @@
 
 #include "daemon/daemon.h"
 
+static uint64_t file_bytes(const char *dir, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat s;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return stat(path, &s) == 0 ? (uint64_t)s.st_size : 0;
+}
+
 static assent_status run(struct storage_job *job, struct log_store *store)
 {
     struct disk_probe *p = (struct disk_probe *)job;
     char path[PATH_MAX];
     struct stat key;
     (void)store;
+    p->found_database_bytes = file_bytes(p->dir, "node.db") + file_bytes(p->dir, "node.db-wal");
     snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, p->dir);
     p->found_key_mode = stat(path, &key) == 0 ? key.st_mode & 0777 : 0;
     return statfs(p->dir, &p->found) == 0 ? ASSENT_OK : ASSENT_SYSTEM;
@@ -26,6 +35,7 @@ static void done(struct storage_job *job)
         return;
     p->file_system = (uint32_t)p->found.f_type;
     p->key_mode = p->found_key_mode;
+    p->database_bytes = p->found_database_bytes;
     p->bytes = (uint64_t)p->found.f_blocks * (uint64_t)p->found.f_frsize;
     p->free_bytes = (uint64_t)p->found.f_bavail * (uint64_t)p->found.f_frsize;
 }

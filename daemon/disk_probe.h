@@ -11,12 +11,14 @@
 struct disk_probe {
     struct storage_job job; /* first */
     const char *dir;
-    struct statfs found;        /* the job's */
-    uint32_t found_key_mode;    /* likewise */
-    uint32_t file_system;       /* its magic number */
-    uint32_t key_mode;          /* of the node's key file; 0: it is gone */
-    uint64_t asked_us;          /* 0: no job is under way */
-    uint64_t bytes, free_bytes; /* bytes 0: not known */
+    struct statfs found;           /* the job's */
+    uint32_t found_key_mode;       /* likewise */
+    uint64_t found_database_bytes; /* likewise */
+    uint64_t database_bytes;       /* with its write-ahead log */
+    uint32_t file_system;          /* its magic number */
+    uint32_t key_mode;             /* of the node's key file; 0: it is gone */
+    uint64_t asked_us;             /* 0: no job is under way */
+    uint64_t bytes, free_bytes;    /* bytes 0: not known */
 };
 
 /* Looks again, unless it is still at it. `dir` is borrowed for good. */

@@ -153,6 +153,11 @@ sys.exit(os.waitstatus_to_exitcode(pty.spawn(["bash", "-c", sys.argv[1]], read))
 
 # ---- pages ----
 
+# commands_of HEADING: the indented lines of this section of docs/operations.md
+commands_of() {
+    awk -v heading="$1" '/^##/ { on = $0 == heading } on && /^    / { print substr($0, 5) }' "$ROOT/docs/operations.md"
+}
+
 # browse PAGE [chromium's options]: what chromium prints; its console in $WORK/console.
 browse() {
     local page=$1

@@ -15,8 +15,6 @@ export ASSENT_CLUSTER=local/cluster.yaml
 
 # ---- the page ----
 
-# Of a section: its commands, which are indented, or its yaml.
-commands_of() { awk -v heading="$1" '/^##/ { on = $0 == heading } on && /^    / { print substr($0, 5) }' "$PAGE"; }
 yaml_of() {
     awk -v heading="$1" '/^##/ { on = $0 == heading } /^```/ { yaml = $0 == "```yaml"; next } on && yaml' "$PAGE" |
         sed "s/:7106/:$((base_port + 6))/"

@@ -19,8 +19,7 @@ PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
 # step TEXT: the command of the page that begins so
 step() {
-    bash -c "$(awk '/^## / { on = $0 == "## Replacing a lost node" } on && /^    / { print substr($0, 5) }' \
-        "$ROOT/docs/operations.md" | grep "^$1")"
+    bash -c "$(commands_of '### A lost coordinator' | grep "^$1")"
 }
 step 'assent map' >/dev/null
 lost=$(awk '$1 == "name:" { name = $2 } name == "\"dc3-c\"" && /- "/ { gsub(/"/, "", $2); print $2; exit }' "$next")

@@ -4,6 +4,8 @@
 #     tests/integration/test_given_up.sh BUILD_DIR
 . "$(dirname "$0")/lib.sh"
 
+PATH=$BUILD:$PATH
+{ read -r give_up; read -r restore; } < <(commands_of '### Keys that only the lost one had')
 leases=1 cluster_make given
 cluster_nodes
 start_all
@@ -37,12 +39,12 @@ children+=("$applying")
 named() { "$ASSENT" map --client app | grep -qE "^'dc3/' .*dc2-p (out|copying)"; }
 ok 'another participant is named for the prefix' eventually named
 fails 'the prefix must be named' 64 'name the prefixes' "$ASSENT" failover --client app --empty --yes dc2
-said=$(at_terminal "$ASSENT failover --client app --empty dc2 dc3/" '[y/N]' 'y\n')
+said=$(at_terminal "$give_up" '[y/N]' 'y\n')
 is 'it begins with nothing' $? 0
 like 'as it says' "$said" "^'dc3/': dc2 begins with nothing"
 ok 'it has the prefix' state_is dc3/ dc2-p full
 is 'nothing is there' "$("$ASSENT" scan --client app dc3/)" ''
-ok 'the backup is restored' "$ASSENT" restore --client app "$WORK/backups"
+ok 'the backup is restored' bash -c "cd '$WORK' && $restore"
 is 'and what it had is there' "$(value_of dc3/1)$(value_of dc3/2)$(value_of dc3/3)" 123
 
 start dc3-p
