@@ -640,6 +640,7 @@ static void on_timer(struct coordinator *c, struct timer *timer)
     }
     switch ((enum core_timer)timer->kind) {
     case TIMER_SECOND:
+        maps_wait_for_others(c);
         if (!waits_for_map(c))
             past_advance(&c->past, &c->clocks, c->config.retention_ms, UINT64_MAX, c->effects);
         maps_keep(c);

@@ -75,6 +75,17 @@ static void write_anew(struct coordinator *c, struct kept_map *k, hlc_ts waterma
     effect_persist(c->effects, RECORD_MAP_CHOSEN, &id, k->until, map_encode(k->map, true));
 }
 
+/* Else the loss of one of the others could leave a transaction that began meanwhile with nobody to
+ * decide it: this one would not know whether it has never had it, or has forgotten it. */
+void maps_wait_for_others(struct coordinator *c)
+{
+    int there = 1;
+    for (int i = 0; i < c->config.coordinators; i++)
+        there += i != c->self_index && c->up[c->config.coordinator[i]] != 0 && !c->silent[i];
+    if (there < quorum(c) && c->config.lease_ms > 0)
+        c->maps.thaws_us = c->now_us + THAW_US;
+}
+
 /* Whoever is in doubt since before a map may come back after a long time, and ask here only. */
 void maps_keep(struct coordinator *c)
 {

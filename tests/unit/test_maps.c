@@ -487,6 +487,31 @@ static void pass_hours(int hours)
     }
 }
 
+static hlc_ts watermark_after_seconds(int seconds, bool silent)
+{
+    struct coordinator_stats stats;
+    for (int i = 0; i < seconds; i++) {
+        for (node_id node = 2; node <= 3; node++)
+            step(&(struct event){.kind = EVENT_PEER_CLOCK,
+                                 .peer = {.node = node, .silent = silent}});
+        r.passed_ms += 1000;
+        step(&(struct event){.kind = EVENT_TICK});
+        store_all();
+    }
+    coordinator_stats(r.c, &stats);
+    return stats.watermark;
+}
+
+static void who_is_cut_off_forgets_nothing_until_it_could_be_asked(void **state)
+{
+    (void)state;
+    start();
+    hlc_ts before = watermark_after_seconds(10, false);
+    assert_int_equal(watermark_after_seconds(7200, true), before);
+    assert_int_equal(watermark_after_seconds(3, false), before);
+    assert_true(watermark_after_seconds(5, false) > before);
+}
+
 /* By a participant that has just come back. */
 static void inquire(node_id from, uint64_t number)
 {
@@ -730,6 +755,7 @@ int main(void)
         MAP_TEST(a_map_that_closed_everybody_speaks_for_all_before_it),
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
         MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
+        MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
     };
