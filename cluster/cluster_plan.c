@@ -51,6 +51,15 @@ static bool identity_stays(struct plan *p)
     return true;
 }
 
+static void remember_times(struct plan *p)
+{
+    const struct cluster *now = p->now;
+    p->made->earlier = p->map->earlier;
+    if (p->next->lease_ms != now->lease_ms || p->next->retention_ms != now->retention_ms)
+        p->made->earlier = (struct map_earlier){map_lease_ms_max(p->map, now->lease_ms),
+                                                map_retention_ms_min(p->map, now->retention_ms)};
+}
+
 /* ---- coordinators ---- */
 
 static const struct cluster_node *coordinator_of(const struct cluster *c, node_id id)
@@ -354,10 +363,7 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
         return NULL;
     }
     p.made->ceiling = map->ceiling;
-    p.made->earlier = map->earlier;
-    if (next->lease_ms != now->lease_ms || next->retention_ms != now->retention_ms)
-        p.made->earlier = (struct map_earlier){map_lease_ms_max(map, now->lease_ms),
-                                               map_retention_ms_min(map, now->retention_ms)};
+    remember_times(&p);
     memcpy(p.made->closed_at, map->closed_at, sizeof map->closed_at);
     return p.made;
 }
@@ -424,6 +430,7 @@ struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map
     }
     m->cause = MAP_ORDERED;
     m->ceiling = map->ceiling;
+    remember_times(&p);
     uint8_t quorum = (uint8_t)(now->coordinators / 2 + 1);
     bool larger_before = map->set.quorum > quorum && made_ms < map->set.ms + now->retention_ms;
     m->set = (struct map_set){m->number, made_ms, larger_before ? map->set.quorum : quorum};

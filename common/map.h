@@ -116,8 +116,8 @@ struct map_set {
     uint8_t quorum;
 };
 
-/* Of the cluster files that were in force before the present one; 0: all had its times. What nodes did
- * by their times outlasts them: a lease that was granted, a version that was forgotten. */
+/* Of the cluster files before the present one; 0: all had its times. What nodes did by their times
+ * outlasts them: a lease that was granted, a version that was forgotten. */
 struct map_earlier {
     uint32_t lease_ms_max, retention_ms_min;
 };

@@ -79,10 +79,7 @@ static void write_anew(struct coordinator *c, struct kept_map *k, hlc_ts waterma
  * decide it: this one would not know whether it has never had it, or has forgotten it. */
 void maps_wait_for_others(struct coordinator *c)
 {
-    int there = 1;
-    for (int i = 0; i < c->config.coordinators; i++)
-        there += i != c->self_index && c->up[c->config.coordinator[i]] != 0 && !c->silent[i];
-    if (there < quorum(c) && c->config.lease_ms > 0)
+    if (!hears_majority(c) && c->config.lease_ms > 0)
         c->maps.thaws_us = c->now_us + THAW_US;
 }
 

@@ -150,7 +150,9 @@ bool maps_remember(const struct coordinator *c, const struct txn *t);
 /* Forgets old maps, and writes those anew that would be forgotten too early. Once a second, when W
  * has been emitted. */
 void maps_keep(struct coordinator *c);
-/* Once a second: W stands still while fewer than F+1 coordinators are heard, and a little longer. */
+/* F+1 coordinators, this one included. */
+bool hears_majority(const struct coordinator *c);
+/* Once a second: W stands still without them, and a little longer. */
 void maps_wait_for_others(struct coordinator *c);
 /* oldest: the maps between this one and ours are not kept anywhere any more. */
 void maps_learn(struct coordinator *c, const struct map *m, bool oldest);

@@ -83,6 +83,14 @@ int quorum_of(const struct coordinator *c, const struct txn *t)
     return older && set->quorum > quorum(c) ? set->quorum : quorum(c);
 }
 
+bool hears_majority(const struct coordinator *c)
+{
+    int heard = 1;
+    for (int i = 0; i < c->config.coordinators; i++)
+        heard += i != c->self_index && c->up[c->config.coordinator[i]] != 0 && !c->silent[i];
+    return c->member && heard >= quorum(c);
+}
+
 /* ---- one that is no coordinator ---- */
 
 static bool has_left(const struct coordinator *c)

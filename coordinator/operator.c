@@ -2,14 +2,6 @@
  * map of a rescue (docs/protocol.md, "Rescue"). Also one that is no member yet does. */
 #include "coordinator/txn.h"
 
-static bool hears_majority(const struct coordinator *c)
-{
-    int heard = 1;
-    for (int i = 0; i < c->config.coordinators; i++)
-        heard += i != c->self_index && c->up[c->config.coordinator[i]] != 0 && !c->silent[i];
-    return c->member && heard >= quorum(c);
-}
-
 static void list(void *arg, const struct doubt_ask *ask, struct writer *txids)
 {
     const struct coordinator *c = arg;

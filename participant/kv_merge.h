@@ -42,9 +42,9 @@ int kv_merge_flush(struct kv_merge *m, const struct kv_entry *entry);
 /* Deletes about so many rows that nobody needs, from before `before`. */
 int kv_merge_prune(struct kv_merge *m, hlc_ts before, int rows);
 
-/* What this master, or point->of, committed after point->after to the ranges that the operations read, until there
- * is enough: MERGE operations in *out, or NULL. reached->told: the number up to which that is all;
- * reached->ts: 1 if there is more, else 0. */
+/* What this master, or point->of, committed after point->after to the ranges that the operations
+ * read, until there is enough: MERGE operations in *out, or NULL. reached->told: the number up to
+ * which that is all; reached->ts: 1 if there is more, else 0. */
 assent_status kv_merge_read(struct kv_merge *m, const struct kv_overlay *overlay,
                             const struct ops *ranges, const struct merge_point *point,
                             struct blob **out, struct read_reached *reached, struct kv_say *say);

@@ -14,8 +14,8 @@
  *       has the writes has the numbers
  *   M2  nobody is told that all up to a number has come before it is durable
  *   M3  a write is forgotten only when every master has it, and none can send an earlier one
- *   M4  the writes of a master that is silent, or gone, are asked of the others, too (relays): it may
- *       have told one of them more than this one */
+ *   M4  the writes of a master that is silent, or gone, are asked of the others, too (relays):
+ *       it may have told one of them more than this one */
 #include "participant/branch.h"
 
 #include <stdlib.h>
