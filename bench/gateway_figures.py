@@ -52,7 +52,7 @@ def measure(run: argparse.Namespace, way: str, clients: int) -> Figures:
 def compare(run: argparse.Namespace, clients: int, ways: list[str], title: str = "") -> None:
     """Medians of rounds in which the ways take turns, each beside the first way."""
     rounds = [[measure(run, way, clients) for way in ways] for _ in range(run.rounds)]
-    rows = [Figures(*map(median, zip(*of_way))) for of_way in zip(*rounds)]
+    rows = [Figures(*(median(column) for column in zip(*of_way))) for of_way in zip(*rounds)]
     print(f"\n{f'clients: {clients}{title}':33}   txn/s  ratio  median ms   added  p99 ms  CPU us/txn: gateway    all")
     for way, f in zip(ways, rows):
         print(f"{way:33}{f.per_second:8.0f}{f.per_second / rows[0].per_second:7.2f}{f.median_ms:11.2f}"

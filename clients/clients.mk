@@ -11,8 +11,8 @@ test-languages: all ## the tests of the gateway's clients, and with them the exa
 # Debian's tsc, as other versions word the declarations differently.
 .PHONY: typecheck
 typecheck: ## mypy --strict and tsc on the Python and JavaScript clients; REWRITE=1 renews the npm package's types
-	@$(call install-missing,mypy node-typescript $(call unless-there,node,nodejs))
-	/usr/bin/mypy --strict --python-version 3.10 --cache-dir build/mypy clients/python/assent
+	@$(call install-missing,mypy python3-typeshed node-typescript $(call unless-there,node,nodejs))
+	/usr/bin/mypy --strict --python-version 3.10 --cache-dir build/mypy clients/python/assent examples/orders.py bench/gateway_figures.py
 	@rm -rf build/types
 	node /usr/share/nodejs/typescript/bin/tsc -p clients/javascript --outDir build/types
 	$(if $(REWRITE),rm -rf clients/javascript/types && cp -r build/types clients/javascript/)

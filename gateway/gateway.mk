@@ -21,7 +21,7 @@ bench-gateway: all $(BUILD)/bench/gateway_load ## transfers over HTTP beside lib
 	  $(if $(WATCHERS),--watchers $(WATCHERS))
 
 $(BUILD)/tests/fuzz/fuzz_gateway: $(patsubst %,$(BUILD)/%.o,tests/fuzz/fuzz_gateway command/range command/show \
-    $(addprefix gateway/,json_text member plan receipt refusal render span target)) $(ARCHIVE)
+    $(addprefix gateway/,json_text member plan receipt refusal render span statement target)) $(ARCHIVE)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) -fsanitize=fuzzer $^ $(LDLIBS) -o $@
 	@mkdir -p $(BUILD)/found/gateway && split -l 1 tests/fuzz/seeds_gateway.txt $(BUILD)/found/gateway/seed

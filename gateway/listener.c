@@ -102,5 +102,5 @@ int listener_open(const struct gateway *g, char said[LISTENER_TEXT])
         snprintf(said, LISTENER_TEXT, "%s://%.*s:%u",
                  g->options.tls_cert_file != NULL ? "https" : "http",
                  (int)(strrchr(address, ':') - address), address, ntohs(a.v4.sin_port));
-    return fd;
+    return fd >= 0 ? fd : fault != NULL ? -EX_CONFIG : -EX_UNAVAILABLE;
 }

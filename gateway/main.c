@@ -85,9 +85,11 @@ static int start(struct gateway *g)
         return fail(said);
     if (assent_open_uv(&g->db, g->loop, &g->options.client) != ASSENT_OK)
         return fail(assent_error());
-    if ((g->server = server_start(g, said)) == NULL) {
+    int fd = listener_open(g, said);
+    if (fd < 0 || (g->server = server_start(g, fd)) == NULL) {
+        fail(fd < 0 ? said : strerror(errno));
         assent_close_uv(g->db, NULL, NULL);
-        return fail(said);
+        return fd < 0 ? -fd : EX_OSERR;
     }
     start_parts(g);
     for (size_t i = 0; i < SIGNALS; i++) {

@@ -34,6 +34,7 @@ struct once {
     struct plan plan;       /* without steps if the request has no body */
     struct receipt receipt; /* what attempts write, or what was found */
     assent_ts commit_ts;
+    const char *databases; /* whether they show the commit; NULL: it has none */
 
     uint64_t deadline_us, priority_ms;
     struct retry retry;
@@ -41,6 +42,7 @@ struct once {
     struct {
         assent_status status; /* ASSENT_OK: no attempt has failed */
         assent_txid txid;
+        char sqlstate[6];
         char why[512];
     } failed;
 };
@@ -124,9 +126,22 @@ static void tell_committed(json_t *results, void *arg)
     json_object_set_new(json, "txid", json_string(o->receipt.txid));
     json_object_set_new(json, "timestamp", render_timestamp(o->commit_ts));
     json_object_set_new(json, "session", render_session(o->db, o->commit_ts));
+    if (o->databases != NULL)
+        json_object_set_new(json, "databases", json_string(o->databases));
     if (results != NULL)
         json_object_set_new(json, "results", results);
     answer(o, 200, json);
+}
+
+static const char *unless_none(const char *field)
+{
+    return strcmp(field, RECEIPT_NONE) == 0 ? NULL : field;
+}
+
+static const char *databases_of(const assent_txn *t)
+{
+    assent_status status = t == NULL ? ASSENT_PENDING : assent_txn_finished(t);
+    return status == ASSENT_OK ? "committed" : status == ASSENT_PENDING ? "unconfirmed" : "mixed";
 }
 
 /* Tells the receipt, which this version of its key has. `t` wrote it; NULL: another request did. */
@@ -135,12 +150,13 @@ static void tell(struct once *o, const assent_version *version, const assent_txn
     struct receipt *r = &o->receipt;
     if (!receipt_committed(r)) {
         answer(o, 409,
-               json_pack("{s:s, s:s, s:o, s:s*}", "status", "aborted", "reason", r->reason,
-                         "message", refusal_sentence(r->sentence), "txid",
-                         strcmp(r->txid, RECEIPT_NONE) == 0 ? NULL : r->txid));
+               json_pack("{s:s, s:s, s:o, s:s*, s:s*}", "status", "aborted", "reason", r->reason,
+                         "message", refusal_sentence(r->sentence), "txid", unless_none(r->txid),
+                         "sqlstate", unless_none(r->sqlstate)));
         return;
     }
     o->commit_ts = version->ts;
+    o->databases = o->plan.has_sql ? databases_of(t) : NULL;
     assent_txid_text(&version->txid, r->txid);
     bool wanted = results_wanted(&o->plan);
     json_t *results = wanted && t != NULL ? results_of(&o->plan, t) : NULL;
@@ -183,6 +199,7 @@ static bool is_verdict(assent_status status)
     case ASSENT_MALFORMED:
     case ASSENT_CHANGED:
     case ASSENT_PRUNED:
+    case ASSENT_SQL_FAILED:
         return true;
     default:
         return false;
@@ -204,11 +221,15 @@ static void go_on(struct once *o)
 {
     const assent_status status = o->failed.status;
     uint64_t wait_us;
-    if (status == ASSENT_OK) { /* it was only a question */
+    if (status == ASSENT_OK && o->plan.steps == 0) {
         answer_no_outcome(o);
+    } else if (status == ASSENT_OK) {
+        attempt(o);
     } else if (is_verdict(status) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
         assent_txid_text(&o->failed.txid, o->receipt.txid);
+        if (o->failed.sqlstate[0] != '\0')
+            memcpy(o->receipt.sqlstate, o->failed.sqlstate, sizeof o->receipt.sqlstate);
         attempt(o);
     } else if (!o->request->gateway->stopping &&
                retry_next(&o->retry, status, clock_now_us(), &wait_us)) {
@@ -252,6 +273,7 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
     } else {
         o->failed.status = status;
         o->failed.txid = info->txid;
+        snprintf(o->failed.sqlstate, sizeof o->failed.sqlstate, "%s", assent_txn_sqlstate(t));
         snprintf(o->failed.why, sizeof o->failed.why, "%s", why);
         if (assent_maybe_committed(status))
             give_up(o, status, why);
@@ -308,7 +330,11 @@ static struct once *once_new(struct request *r)
     o->db = g->db;
     writer_raw(&o->key, g->options.receipts, strlen(g->options.receipts));
     writer_raw(&o->key, r->rest.data, r->rest.len);
-    o->receipt = (struct receipt){RECEIPT_NONE, g->options.keep_ids_ms, "OK", RECEIPT_NONE, ""};
+    o->receipt = (struct receipt){.fingerprint = RECEIPT_NONE,
+                                  .keep_ms = g->options.keep_ids_ms,
+                                  .reason = "OK",
+                                  .txid = RECEIPT_NONE,
+                                  .sqlstate = RECEIPT_NONE};
     o->deadline_us = clock_now_us() + timeout_ms * UINT64_C(1000);
     /* As in assent_run(): all attempts have the age of the first, and none begins at the end. */
     o->priority_ms = clock_cluster_ms(&g->db->clock);
@@ -331,7 +357,10 @@ void once_commit(struct request *r)
         return;
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
-    attempt(o);
+    if (o->plan.has_sql) /* so that a repeat does not run its statements only to roll them back */
+        look_up(o);
+    else
+        attempt(o);
 }
 
 void once_outcome(struct request *r)

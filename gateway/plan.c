@@ -76,6 +76,16 @@ static bool parse_event(json_t *op, struct step *s, struct refusal *no)
            member_text(op, "type", &s->type, no) && member_bytes(op, "payload", &s->value, no);
 }
 
+static bool parse_sql(json_t *op, struct step *s, struct refusal *no)
+{
+    return statement_parse(op, &s->statement, no);
+}
+
+static bool parse_guard(json_t *op, struct step *s, struct refusal *no)
+{
+    return member_bytes(op, "name", &s->key, no);
+}
+
 static const struct {
     const char *name, *members;
     enum step_kind kind;
@@ -89,6 +99,8 @@ static const struct {
     {"check", "op key exists value version at_least", STEP_EXISTS, parse_check},
     {"unchanged", "op key prefix start end since", STEP_UNCHANGED, parse_unchanged},
     {"event", "op topic key type payload", STEP_EVENT, parse_event},
+    {"sql", "op database statement parameters expect_rows", STEP_SQL, parse_sql},
+    {"guard", "op name", STEP_GUARD, parse_guard},
 };
 
 static bool parse_step(json_t *op, struct step *s, struct refusal *no)
@@ -103,7 +115,7 @@ static bool parse_step(json_t *op, struct step *s, struct refusal *no)
         return member_only(op, operations[i].members, no) && operations[i].parse(op, s, no);
     }
     return refuse_invalid(no, "an operation is an object whose \"op\" is one of: put delete add "
-                              "get scan check unchanged event");
+                              "get scan check unchanged event sql guard");
 }
 
 static bool refuse_step(size_t index, struct refusal *no)
@@ -138,6 +150,7 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
         struct step *s = &out->step[i];
         if (!parse_step(json_array_get(ops, i), s, no))
             return refuse_step(i, no);
+        out->has_sql |= s->kind == STEP_SQL;
         if (step_writes(s) && bytes_has_prefix(s->key, reserved))
             return refuse(no, 403, "DENIED", "ops[%zu]: keys under %.*s are the gateway's receipts",
                           i, (int)reserved.len, reserved.data);
@@ -147,8 +160,10 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
 
 void plan_free(struct plan *p)
 {
-    for (size_t i = 0; i < p->steps; i++)
+    for (size_t i = 0; i < p->steps; i++) {
         span_free(&p->step[i].span);
+        free(p->step[i].statement.parameter);
+    }
     free(p->step);
     json_decref(p->json);
 }
@@ -157,6 +172,7 @@ static assent_status build_step(const struct step *s, assent_txn *t)
 {
     const struct bytes key = s->key, value = s->value;
     const struct writer *start = &s->span.start, *end = &s->span.end;
+    const struct statement *sql = &s->statement;
     switch (s->kind) {
     case STEP_PUT:
         return assent_put(t, key.data, key.len, value.data, value.len);
@@ -182,6 +198,11 @@ static assent_status build_step(const struct step *s, assent_txn *t)
     case STEP_UNCHANGED:
         return assent_check_range(t, start->data, start->len, end->data, end->len,
                                   (assent_ts)s->number);
+    case STEP_SQL:
+        return assent_sql(t, sql->database, sql->text, sql->parameter, sql->parameters,
+                          sql->expect_rows);
+    case STEP_GUARD:
+        return assent_guard(t, key.data, key.len);
     case STEP_EVENT:
         return assent_event(t, s->topic, key.data, key.len, s->type, value.data, value.len);
     }
@@ -207,5 +228,6 @@ bool step_writes(const struct step *s)
 
 bool step_has_result(const struct step *s)
 {
-    return s->kind == STEP_GET || s->kind == STEP_SCAN || s->bounds.returns_value;
+    return s->kind == STEP_GET || s->kind == STEP_SCAN || s->kind == STEP_SQL ||
+           s->bounds.returns_value;
 }

@@ -5,6 +5,7 @@
 
 #include "gateway/receipt.h"
 #include "gateway/span.h"
+#include "gateway/statement.h"
 
 #define PLAN_STEPS_MAX 16384u
 
@@ -20,7 +21,9 @@ enum step_kind {
     STEP_VERSION,
     STEP_AT_LEAST,
     STEP_UNCHANGED,
-    STEP_EVENT
+    STEP_EVENT,
+    STEP_SQL,
+    STEP_GUARD
 };
 
 struct step {
@@ -31,6 +34,7 @@ struct step {
     assent_bounds bounds;
     assent_version version;
     const char *topic, *type;
+    struct statement statement;
 };
 
 struct plan {
@@ -39,6 +43,7 @@ struct plan {
     char fingerprint[RECEIPT_FINGERPRINT_TEXT];
     size_t steps;
     struct step *step;
+    bool has_sql;
 };
 
 /* Fills a zeroed *out, which is to be freed either way. Refuses writes under `reserved`. */

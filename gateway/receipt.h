@@ -1,7 +1,7 @@
 /* The outcome of a caller's id, as the value of a key (docs/http.md, "Receipts"). Pure.
  *
  *     receipt FINGERPRINT KEEP_MS OK
- *     receipt FINGERPRINT KEEP_MS REASON TXID SENTENCE
+ *     receipt FINGERPRINT KEEP_MS REASON TXID SQLSTATE SENTENCE
  *
  * The first is written by the transaction itself, so the key's version has txid and timestamp. */
 #ifndef GATEWAY_RECEIPT_H
@@ -12,13 +12,14 @@
 #include "common/bytes.h"
 
 #define RECEIPT_FINGERPRINT_TEXT 33
-#define RECEIPT_NONE             "-" /* fingerprint and txid of an id that was cancelled */
+#define RECEIPT_NONE             "-" /* for a field that has no value */
 
 struct receipt {
     char fingerprint[RECEIPT_FINGERPRINT_TEXT]; /* of the request's body */
     uint32_t keep_ms;                           /* from the key's timestamp on */
     char reason[32];                            /* the name of a status */
     char txid[ASSENT_TXID_TEXT];
+    char sqlstate[6];
     char sentence[512];
 };
 

@@ -27,16 +27,31 @@ static json_t *render_one(const struct step *s, const assent_entry *entry)
     return json;
 }
 
+static json_t *lost(const char *why)
+{
+    return json_pack("{s:o}", "lost", refusal_sentence(why));
+}
+
+static json_t *rows_of(const assent_txn *t, size_t statement)
+{
+    assent_rows rows;
+    return assent_txn_rows(t, statement, &rows) == ASSENT_OK ? statement_rows(&rows)
+                                                             : lost(assent_error());
+}
+
 json_t *results_of(const struct plan *p, const assent_txn *t)
 {
     if (assent_txn_read_status(t) != ASSENT_OK)
         return NULL;
     json_t *results = json_array();
-    for (size_t i = 0; i < p->steps; i++)
-        json_array_append_new(results,
-                              p->step[i].kind == STEP_SCAN ? render_range(NULL) : json_null());
+    for (size_t i = 0, statements = 0; i < p->steps; i++) {
+        enum step_kind kind = p->step[i].kind;
+        json_array_append_new(results, kind == STEP_SQL    ? rows_of(t, statements++)
+                                       : kind == STEP_SCAN ? render_range(NULL)
+                                                           : json_null());
+    }
     for (int part = 0; part < t->parts; part++) {
-        const assent_list *list = t->results[part];
+        const assent_list *list = (t->databases >> part & 1) != 0 ? NULL : t->results[part];
         for (size_t k = 0; k < assent_list_size(list); k++) {
             uint32_t i = t->part[part].op[list_asked_by(list, k)];
             if (p->step[i].kind == STEP_SCAN)
@@ -60,11 +75,6 @@ struct recovery {
 };
 
 static void recover_next(struct recovery *r);
-
-static json_t *lost(const char *why)
-{
-    return json_pack("{s:o}", "lost", refusal_sentence(why));
-}
 
 static void on_read(assent_status status, assent_list *list, const char *why, void *arg)
 {
@@ -97,6 +107,8 @@ static bool is_overwritten(const struct plan *p, const struct step *s)
 static const char *ask(struct recovery *r, const struct step *s)
 {
     uint64_t now_us = clock_now_us();
+    if (s->kind == STEP_SQL)
+        return "rows come only with the answer to the commit itself";
     if (now_us >= r->deadline_us || r->bytes > RECOVERED_BYTES_MAX)
         return "there was too much to read again within one request";
     if (s->kind == STEP_ADD && is_overwritten(r->plan, s))

@@ -363,17 +363,14 @@ static struct MHD_Daemon *start_daemon(struct server *s, int fd)
                             MHD_OPTION_END);
 }
 
-struct server *server_start(struct gateway *g, char said[LISTENER_TEXT])
+struct server *server_start(struct gateway *g, int fd)
 {
     const struct options *o = &g->options;
     struct server *s = xcalloc(1, sizeof *s);
     s->gateway = g;
     s->connections_max = connections_possible(o->connections_max);
     TAILQ_INIT(&s->awaited);
-    int fd = listener_open(g, said);
-    if (fd >= 0 && (s->daemon = start_daemon(s, fd)) == NULL)
-        snprintf(said, LISTENER_TEXT, "cannot serve: %s", strerror(errno));
-    if (s->daemon == NULL) {
+    if ((s->daemon = start_daemon(s, fd)) == NULL) {
         free(s);
         return NULL;
     }

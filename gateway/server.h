@@ -5,8 +5,8 @@
 #include "gateway/listener.h"
 #include "gateway/request.h"
 
-/* Listens, and has its URL in `said`; or NULL, and there why not. */
-struct server *server_start(struct gateway *g, char said[LISTENER_TEXT]);
+/* Serves on a listening descriptor, which it takes. NULL: see errno. */
+struct server *server_start(struct gateway *g, int fd);
 /* Calls stopped() and frees the server once every handler has answered and all streams ended. */
 void server_stop(struct server *s, void (*stopped)(struct gateway *g));
 /* That of Basic authentication, for free(); NULL: none. */

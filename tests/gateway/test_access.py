@@ -69,7 +69,7 @@ class Access(Case):
 
     def test_bad_options_do_not_start_it(self) -> None:
         self.does_not_start(78, "needs --tokens, --tls-cert", f"--listen=0.0.0.0:{self.one.port}")
-        self.does_not_start(78, "in use", f"--listen=127.0.0.1:{self.one.port}")
+        self.does_not_start(69, "in use", f"--listen=127.0.0.1:{self.one.port}")
         self.does_not_start(78, "HOST:PORT", "--listen=7080")
         self.does_not_start(78, "no-such-file", f"--cluster={WORK}/no-such-file")
         self.does_not_start(64, "such as", "--keep-ids=24")
@@ -79,7 +79,7 @@ class Access(Case):
         path = WORK / "gateway.sock"
         self.gateway(f"--listen=unix:{path}").kill()
         gateway = self.gateway(f"--listen=unix:{path}")
-        self.does_not_start(78, "in use", f"--listen=unix:{path}")
+        self.does_not_start(69, "in use", f"--listen=unix:{path}")
         self.assertEqual(path.stat().st_mode & 0o777, 0o660)
         self.assertEqual(curl("--unix-socket", str(path), "http://localhost/v1/version"), "200")
         gateway.stop()

@@ -40,8 +40,8 @@ for language in 'sh bash -e' 'python /usr/bin/python3' 'js node --input-type=mod
     read -ra words <<<"$language"
     fund 100
     for time in once again; do ok "README: the lines in ${words[0]}, $time" typed README.md "${words[@]}"; done
-    is 'they have moved the money once' "$(balances)" '70 30'
-    [ "${words[0]}" = sh ] || is "docs/http.md: the example in ${words[0]}" "$(typed docs/http.md "${words[@]}" 2>&1)" 'dc1/alice 140'
+    is 'they have moved the money once' "$(balances)" '90 10'
+    [ "${words[0]}" = sh ] || is "docs/http.md: the example in ${words[0]}" "$(typed docs/http.md "${words[@]}" 2>&1)" 'dc1/alice 180'
 done
 
 # example NAME COMMAND...

@@ -1,4 +1,4 @@
-/** @typedef {{reason: string, message: string, id?: string, txid?: string}} Failure */
+/** @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string}} Failure */
 
 export class AssentError extends Error {
   /** @param {Failure} failure */
@@ -9,6 +9,7 @@ export class AssentError extends Error {
     this.reason = failure.reason;
     this.id = failure.id;
     this.txid = failure.txid;
+    this.sqlstate = failure.sqlstate;
   }
 }
 

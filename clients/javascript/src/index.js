@@ -72,7 +72,7 @@ export class Client {
   }
 
   /**
-   * The commit if there was one; else null, and there will be none.
+   * The commit if there was one; else null, and there will be none. This takes an id, not a txid.
    * @param {string} id
    */
   async cancel(id) {

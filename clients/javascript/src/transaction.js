@@ -1,4 +1,4 @@
-import { commitOf, encode, entryOf, hex } from "./values.js";
+import { commitOf, encode, entryOf, hex, sqlParameter } from "./values.js";
 
 /** @typedef {import("./values.js").Data} Data */
 /** @typedef {import("./values.js").Keys} Keys */
@@ -94,6 +94,25 @@ export class Transaction {
    */
   event(topic, key, type, payload) {
     return this.#op("event", { topic, key, type, payload });
+  }
+
+  /**
+   * Runs a statement at the commit, with $1 for a parameter in PostgreSQL and ? in MariaDB.
+   * @param {string} database @param {string} statement
+   * @param {(import("./values.js").SqlValue | number)[]} [values] @param {{expectRows?: number}} [options]
+   */
+  sql(database, statement, values = [], options = {}) {
+    const { expectRows, ...others } = options;
+    const parameters = values.map(sqlParameter);
+    return this.#op("sql", { database, statement, parameters, expect_rows: expectRows, ...others });
+  }
+
+  /**
+   * Transactions that name the same guard are serializable over all their databases.
+   * @param {Data} name
+   */
+  guard(name) {
+    return this.#op("guard", { name });
   }
 
   /** @param {boolean} written @param {object} keys */

@@ -3,8 +3,13 @@
 /** @typedef {string | Uint8Array} Data A key or a value. Text is stored as UTF-8. */
 /** @typedef {{prefix?: Data, start?: Data, end?: Data}} Keys A prefix, or from start up to but not including end. */
 /** @typedef {{entries: Entry[], truncated: boolean}} Range */
-/** @typedef {Entry | Range | {lost: string} | null} Result Null for writes, checks and absent keys. */
-/** @typedef {{id: string, txid: string, timestamp: string, session: string, results: Result[]}} Commit */
+/** @typedef {Data | bigint | {number: string} | null} SqlValue A fraction is {number: "19.99"}. */
+/** @typedef {{count: number, columns: string[], rows: SqlValue[][]}} Rows */
+/** @typedef {Entry | Range | Rows | {lost: string} | null} Result Null for writes, checks and absent keys. */
+/**
+ * @typedef {{id: string, txid: string, timestamp: string, session: string, results: Result[],
+ *   databases?: "committed" | "unconfirmed" | "mixed"}} Commit
+ */
 /** @typedef {{txid: string, key: Uint8Array, value: Uint8Array | null}} Change A deleted key has null. */
 /** @typedef {{txid: string, topic: Uint8Array, key: Uint8Array, type: Uint8Array, payload: Uint8Array}} Event */
 /** @typedef {{timestamp: string, changes: (Change | Event)[]}} Update What was committed at one timestamp. */
@@ -62,9 +67,25 @@ export function entryOf(json) {
   return json.found ? new Entry(json) : null;
 }
 
+/** @param {SqlValue | number} value */
+export function sqlParameter(value) {
+  if (value === undefined) throw new TypeError("an SQL parameter is undefined: for NULL pass null");
+  return typeof value === "bigint" ? { number: String(value) } : encode(value);
+}
+
+/** @param {(string | {hex: string} | {number: string} | null)[]} json @returns {SqlValue[]} */
+function rowOf(json) {
+  return json.map((value) => {
+    if (value === null || typeof value === "string") return value;
+    if ("hex" in value) return decode(value);
+    return /^-?\d+$/.test(value.number) ? BigInt(value.number) : value;
+  });
+}
+
 /** @param {any} json @returns {Result} */
 function resultOf(json) {
   if (json === null || "lost" in json) return json;
+  if ("rows" in json) return { ...json, rows: json.rows.map(rowOf) };
   return "entries" in json ? { ...json, entries: json.entries.map(entryOf) } : entryOf(json);
 }
 

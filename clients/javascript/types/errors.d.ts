@@ -1,4 +1,4 @@
-/** @typedef {{reason: string, message: string, id?: string, txid?: string}} Failure */
+/** @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string}} Failure */
 export class AssentError extends Error {
     /** @param {Failure} failure */
     constructor(failure: Failure);
@@ -6,6 +6,7 @@ export class AssentError extends Error {
     reason: string;
     id: string | undefined;
     txid: string | undefined;
+    sqlstate: string | undefined;
 }
 /** The transaction did not commit, and never will under this id. */
 export class Aborted extends AssentError {
@@ -21,4 +22,5 @@ export type Failure = {
     message: string;
     id?: string;
     txid?: string;
+    sqlstate?: string;
 };

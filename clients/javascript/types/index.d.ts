@@ -36,7 +36,7 @@ export class Client {
      */
     outcome(id: string): Promise<import("./values.js").Commit | null>;
     /**
-     * The commit if there was one; else null, and there will be none.
+     * The commit if there was one; else null, and there will be none. This takes an id, not a txid.
      * @param {string} id
      */
     cancel(id: string): Promise<import("./values.js").Commit | null>;

@@ -48,6 +48,19 @@ export class Transaction {
      */
     event(topic: string, key: Data, type: string, payload: Data): Transaction;
     /**
+     * Runs a statement at the commit, with $1 for a parameter in PostgreSQL and ? in MariaDB.
+     * @param {string} database @param {string} statement
+     * @param {(import("./values.js").SqlValue | number)[]} [values] @param {{expectRows?: number}} [options]
+     */
+    sql(database: string, statement: string, values?: (number | import("./values.js").SqlValue)[] | undefined, options?: {
+        expectRows?: number | undefined;
+    } | undefined): Transaction;
+    /**
+     * Transactions that name the same guard are serializable over all their databases.
+     * @param {Data} name
+     */
+    guard(name: Data): Transaction;
+    /**
      * Reads now, at the snapshot; the commit aborts with CHANGED if the key was written since.
      * Rejects a key that this transaction has written.
      * @param {Data} key

@@ -9,6 +9,8 @@ export function hex(data: Data): string;
 export function encode(value: unknown): unknown;
 /** @param {any} json */
 export function entryOf(json: any): Entry | null;
+/** @param {SqlValue | number} value */
+export function sqlParameter(value: SqlValue | number): unknown;
 /** @param {any} json @returns {Commit} */
 export function commitOf({ status, results, ...commit }: any): Commit;
 /** @param {any} json @returns {Change | Event} */
@@ -49,9 +51,20 @@ export type Range = {
     truncated: boolean;
 };
 /**
+ * A fraction is {number: "19.99"}.
+ */
+export type SqlValue = Data | bigint | {
+    number: string;
+} | null;
+export type Rows = {
+    count: number;
+    columns: string[];
+    rows: SqlValue[][];
+};
+/**
  * Null for writes, checks and absent keys.
  */
-export type Result = Entry | Range | {
+export type Result = Entry | Range | Rows | {
     lost: string;
 } | null;
 export type Commit = {
@@ -60,6 +73,7 @@ export type Commit = {
     timestamp: string;
     session: string;
     results: Result[];
+    databases?: "committed" | "unconfirmed" | "mixed";
 };
 /**
  * A deleted key has null.

@@ -7,9 +7,9 @@
 from .client import Client, Level
 from .errors import Aborted, Error, Refused, Unknown
 from .transaction import Transaction
-from .values import Change, Commit, Data, Entry, Event, Lost, Range, Result, Update
+from .values import Change, Commit, Data, Entry, Event, Lost, Range, Result, Rows, SqlValue, Update
 
 __all__ = [
     "Aborted", "Change", "Client", "Commit", "Data", "Entry", "Error", "Event", "Level", "Lost", "Range",
-    "Refused", "Result", "Transaction", "Unknown", "Update",
+    "Refused", "Result", "Rows", "SqlValue", "Transaction", "Unknown", "Update",
 ]

@@ -61,7 +61,7 @@ class Client:
         return commit_of(answer) if answer["status"] == "committed" else None
 
     def cancel(self, id: str) -> Commit | None:
-        """The commit if there was one; else None, and there will be none."""
+        """The commit if there was one; else None, and there will be none. This takes an id, not a txid."""
         try:
             return commit_of(self._transport.call_id("DELETE", id))
         except Aborted:

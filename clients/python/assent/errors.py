@@ -12,6 +12,7 @@ class Error(Exception):
         self.message: str = failure["message"]
         self.id: str | None = failure.get("id")
         self.txid: str | None = failure.get("txid")
+        self.sqlstate: str | None = failure.get("sqlstate")
 
     def __str__(self) -> str:
         return f"{self.reason}: {self.message}" + (f" (id {self.id})" if self.id else "")

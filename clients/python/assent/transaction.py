@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from .transport import Transport, given
-from .values import Commit, Data, Entry, Json, as_bytes, commit_of, encode, entry_of
+from .values import Commit, Data, Entry, Json, SqlValue, as_bytes, commit_of, encode, entry_of, sql_parameter
 
 
 class Transaction:
@@ -62,6 +62,15 @@ class Transaction:
     def event(self, topic: str, key: Data, type: str, payload: Data) -> Transaction:
         """Publishes an event if the transaction commits."""
         return self._op("event", topic=topic, key=key, type=type, payload=payload)
+
+    def sql(self, database: str, statement: str, *parameters: SqlValue, expect_rows: int | None = None) -> Transaction:
+        """Runs a statement at the commit, with $1 for a parameter in PostgreSQL and ? in MariaDB."""
+        return self._op("sql", database=database, statement=statement,
+                        parameters=[sql_parameter(value) for value in parameters], expect_rows=expect_rows)
+
+    def guard(self, name: Data) -> Transaction:
+        """Transactions that name the same guard are serializable over all their databases."""
+        return self._op("guard", name=name)
 
     def _look(self, written: bool, **keys: Data | None) -> list[Json]:
         if written:

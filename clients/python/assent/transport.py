@@ -144,6 +144,8 @@ class Transport:
         raise Unknown({**failure, "id": id})
 
     def call_id(self, method: str, id: str, body: bytes | None = None) -> Json:
+        if not isinstance(id, str):
+            raise TypeError("an id is a str")
         return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id)
 
     def pages(self, **parameters: Any) -> Iterator[Json]:

@@ -1,11 +1,13 @@
 """What calls take and give, and its form in JSON."""
 
 from dataclasses import dataclass
-from typing import Any
+from decimal import Decimal
+from typing import Any, Literal
 
 Data = str | bytes
 """A key or a value. Text is stored as UTF-8."""
 
+SqlValue = str | bytes | int | Decimal | None
 Json = dict[str, Any]
 
 
@@ -36,7 +38,16 @@ class Lost:
     why: str
 
 
-Result = Entry | Range | Lost | None
+@dataclass(frozen=True)
+class Rows:
+    """What a statement gave. `count` is the number of rows that it matched or returned."""
+
+    count: int
+    columns: list[str]
+    rows: list[tuple[SqlValue, ...]]
+
+
+Result = Entry | Range | Rows | Lost | None
 
 
 @dataclass(frozen=True)
@@ -48,6 +59,7 @@ class Commit:
     timestamp: int
     session: str
     results: list[Result]
+    databases: Literal["committed", "unconfirmed", "mixed"] | None
 
 
 @dataclass(frozen=True)
@@ -95,11 +107,28 @@ def entry_of(json: Json) -> Entry:
     return Entry(decode(json["key"]), decode(json["value"]), json.get("version"))
 
 
+def sql_parameter(value: SqlValue) -> object:
+    if isinstance(value, float):
+        raise TypeError("a float is not exact: pass a Decimal")
+    return {"number": f"{Decimal(value):f}"} if isinstance(value, (int, Decimal)) else value
+
+
+def sql_value_of(json: str | Json | None) -> SqlValue:
+    if not isinstance(json, dict):
+        return json
+    if "hex" in json:
+        return decode(json)
+    number = Decimal(json["number"])
+    return int(number) if json["number"].lstrip("-").isdigit() else number
+
+
 def result_of(json: Json | None) -> Result:
     if json is None:
         return None
     if "lost" in json:
         return Lost(json["lost"])
+    if "rows" in json:
+        return Rows(json["count"], json["columns"], [tuple(map(sql_value_of, row)) for row in json["rows"]])
     if "entries" in json:
         return Range([entry_of(entry) for entry in json["entries"]], json["truncated"])
     return entry_of(json) if json["found"] else None
@@ -107,7 +136,7 @@ def result_of(json: Json | None) -> Result:
 
 def commit_of(json: Json) -> Commit:
     results = [result_of(result) for result in json.get("results", [])]
-    return Commit(json["id"], json["txid"], int(json["timestamp"]), json["session"], results)
+    return Commit(json["id"], json["txid"], int(json["timestamp"]), json["session"], results, json.get("databases"))
 
 
 def change_of(json: Json) -> Change | Event:
