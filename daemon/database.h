@@ -9,8 +9,8 @@
  * arguments: so every participant is started alike. */
 int database_choose_program(const struct node_role *role, const struct cluster_node *self,
                             char **argv);
-/* Whether this is the program for the node as it is in force; if `connects`, also whether the server
- * has all that is needed. */
+/* Whether this is the program for the node as it is in force; if `connects`, also whether the
+ * server has all that is needed. */
 int database_check(const struct node_role *role, const struct cluster_node *self, bool connects);
 
 #endif

@@ -40,7 +40,7 @@ struct node_database {
     void (*check)(const struct cluster_node *self, struct writer *problems);
     /* Open files that it needs at most. */
     uint32_t (*descriptors)(const struct cluster_node *self);
-    /* Before start(). Until disconnect() has returned any thread may call wake() for an EVENT_TICK. */
+    /* Before start(). Until disconnect() any thread may call wake() for an EVENT_TICK. */
     void (*connect)(const struct cluster_node *self, void (*wake)(void *arg), void *arg);
     void (*disconnect)(void);
 };

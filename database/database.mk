@@ -31,7 +31,7 @@ DATABASE_SIM_OBJECTS := $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/dat
 $(DATABASE_SIM_OBJECTS): $(BUILD)/planted/%.o: %.c | can-build
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	$(Q)$(CC) $(CFLAGS) -DASSENT_MUTANTS -c $< -o $@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -DASSENT_MUTANTS -c $< -o $@
 $(DATABASE_SIM): $(DATABASE_SIM_OBJECTS) $(ARCHIVE)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

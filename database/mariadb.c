@@ -149,7 +149,7 @@ static struct connection *maria_connect(const char *text, struct job *job)
     return &m->c;
 }
 
-/* A session is marked by a named lock: its number may be another's after a restart of the server. */
+/* A session is marked by a named lock: its number may be another's after the server's restart. */
 static bool maria_take_slot(struct connection *c, const char *participant, uint32_t slot, bool all,
                             struct job *job)
 {

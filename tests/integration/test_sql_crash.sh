@@ -102,13 +102,13 @@ transfer_ends
 
 # ---- forced, and killed before the database is told ----
 
-restart ledger ASSENT_CRASH_AT=before-database:ROLLBACK
+restart shop ASSENT_CRASH_AT=before-database:ROLLBACK
 transfer_until dc1-c before-store:ACCEPT statements
 kill9 dc1-c
 txid=$(ledger "SELECT right(gid, 32)::uuid FROM pg_prepared_xacts")
-is_forced() { "$ASSENT" force "$txid" abort --confirm "$txid" --timeout 3s >"$WORK/forced" 2>&1; dead ledger; }
+is_forced() { "$ASSENT" force "$txid" abort --confirm "$txid" --timeout 3s >"$WORK/forced" 2>&1; dead shop; }
 eventually is_forced || cat "$WORK/forced"
-restart ledger
+restart shop
 ok 'a forced outcome reaches the databases' eventually nothing_prepared
 is 'all of them' "$(places)" "$moved $moved $moved"
 start dc1-c
