@@ -52,9 +52,9 @@ static json_t *led_json(const struct census *c, node_id node)
 static json_t *node_json(const struct census *c, int index)
 {
     static const char *const shown[] = {
-        "incarnation",        "uptime_ms",        "in_doubt_oldest_ms", "mixed",
-        "has_lease",          "disk_full",        "disk_bytes",         "disk_free_bytes",
-        "storage_stalled_ms", "follows_behind_ms"};
+        "incarnation",        "uptime_ms",         "in_doubt_oldest_ms", "mixed",
+        "has_lease",          "disk_full",         "disk_bytes",         "disk_free_bytes",
+        "storage_stalled_ms", "follows_behind_ms", "database_up",        "database_diverged"};
     const assent_node *node = &c->node[index];
     node_id id = c->view->cluster->node[index].id;
     int64_t value;
@@ -169,6 +169,20 @@ static json_t *doubt_json(const struct census *c, const struct evidence *e)
 
 /* ---- the whole ---- */
 
+static json_t *advice_json(const struct census *c)
+{
+    struct wait *waits = waits_find(c->view, c->node, (size_t)c->view->cluster->nodes);
+    json_t *all = waits_json(waits);
+    free(waits);
+    EACH_NODE (n, c) {
+        EACH_LINE (name, c, n->id, "database_warning.") {
+            const char *text = json_string_value(json_object_get(c->said[n->id], name));
+            json_array_append_new(all, json_pack("{s:s++}", "text", n->name, ": ", text));
+        }
+    }
+    return all;
+}
+
 static json_t *add_array(json_t *object, const char *name)
 {
     json_t *array = json_array();
@@ -181,13 +195,12 @@ void overview_write(const struct census *c, const struct doubts *doubts, uint64_
 {
     const struct cluster *cluster = c->view->cluster;
     const struct map *map = c->view->map;
-    struct wait *waits = waits_find(c->view, c->node, (size_t)cluster->nodes);
     json_t *json =
         json_pack("{s:s, s:I, s:i, s:b, s:o, s:o, s:{s:I, s:I, s:s}}", "cluster", cluster->name,
                   "time_ms", (json_int_t)wall_ms, "doubt_ms", OVERVIEW_DOUBT_MS, "more_doubts",
-                  doubts->more, "datacenters", datacenters_json(c), "advice", waits_json(waits),
-                  "map", "number", (json_int_t)map->number, "made_ms", (json_int_t)map->made_ms,
-                  "cause", map_cause_text(map->cause));
+                  doubts->more, "datacenters", datacenters_json(c), "advice", advice_json(c), "map",
+                  "number", (json_int_t)map->number, "made_ms", (json_int_t)map->made_ms, "cause",
+                  map_cause_text(map->cause));
     json_t *list = add_array(json, "nodes");
     for (int i = 0; i < cluster->nodes; i++)
         json_array_append_new(list, node_json(c, i));
@@ -205,5 +218,4 @@ void overview_write(const struct census *c, const struct doubts *doubts, uint64_
         json_array_append_new(list, json_integer(figures_bound_us[i]));
     json_text_write(json, 0, out);
     json_decref(json);
-    free(waits);
 }

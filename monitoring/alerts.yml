@@ -148,3 +148,26 @@ groups:
         annotations:
           summary: "1% of the commits of {{ $labels.node }} take {{ $value | humanizeDuration }} more than the round trip"
           description: "The gateway's page shows where their time went."
+
+      - alert: AssentDatabaseDown
+        expr: max by (job, node) (assent_database_up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} cannot use its database"
+          description: "'assent status' says why."
+
+      - alert: AssentDatabaseDiverged
+        expr: max by (job, node) (assent_database_diverged_transactions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The database of {{ $labels.node }} differs from what was decided"
+          description: "'assent status' names the transactions. Put the tables right, then run 'assent mended'."
+
+      - alert: AssentDatabaseWarning
+        expr: max by (job, node) (assent_database_warnings) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database of {{ $labels.node }} needs attention"
+          description: "'assent status' says what to do."

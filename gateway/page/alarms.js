@@ -28,6 +28,16 @@ const FAULTS = [
     has: (n) => (n.storage_stalled_ms ?? 0) >= 5000,
   },
   {
+    word: 'database down', level: 'critical', title: 'A database cannot be used',
+    text: "Transactions that need it abort. 'assent status' says why.",
+    has: (n) => n.database_up === 0,
+  },
+  {
+    word: 'diverged', level: 'critical', title: 'A database differs from what was decided',
+    text: "'assent status' names the transactions. Put the tables right, then run 'assent mended'.",
+    has: (n) => (n.database_diverged ?? 0) > 0,
+  },
+  {
     word: 'no answer', level: 'warning', title: 'Nodes do not answer',
     text: 'The table of nodes says why.',
     has: (n) => !n.up,
@@ -106,7 +116,7 @@ export function alarmsOf(o) {
     raise(level, title, o.nodes.filter((node) => has(node, o)).map((node) => node.name), text);
   raise('warning', 'Replicas are missing', prefixes((p) => p.replicas.some((r) => !r.ready && !r.going)),
     'Fewer replicas are complete than the cluster file names.');
-  if (alarms.length === 0 && o.advice.length > 0) return [{ level: 'warning', title: 'The cluster waits', text: '' }];
+  if (alarms.length === 0 && o.advice.length > 0) return [{ level: 'warning', title: 'Something needs attention', text: '' }];
   return alarms.length > 0
     ? alarms
     : [{ level: 'good', title: 'All is well', text: `All ${o.nodes.length} nodes answer, and nothing is in doubt.` }];

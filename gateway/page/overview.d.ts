@@ -39,6 +39,8 @@ interface ClusterNode {
   disk_free_bytes?: number;
   storage_stalled_ms?: number;
   follows_behind_ms?: number;
+  database_up?: number;
+  database_diverged?: number;
   /** Ahead of most coordinators'. */
   clock_ms?: number;
 }

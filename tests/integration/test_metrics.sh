@@ -70,7 +70,7 @@ for node in "${nodes[@]}"; do kill9 "$node"; done
 
 # ---- Prometheus, and a cluster with one of everything ----
 
-leases=1 cluster_make everything
+leases=1 cluster_make everything --database "ledger=postgresql://app@/bank?host=$WORK/no-server"
 cat >>"$cluster/cluster.yaml" <<'END'
   - {prefix: 'followed/', participants: [dc1-p], followers: [dc2-p]}
   - {prefix: 'merged/', participants: [dc1-p, dc2-p], merge: last-write}
@@ -112,13 +112,15 @@ all_have_data() {
 }
 ok 'Prometheus, set up as in the manual, has data for every query of the dashboard' all_have_data
 
-metric 'all replicas are full' 'replicas.*state="full"' 'x == 9'
+metric 'a database without a server is down' 'database_up.node="ledger"' 'x == 0'
+ok 'and the page is told why' eventually probed /overview.json '"text":"ledger: '
+metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 9'
 kill9 dc3-p
 metric 'a lost replica is out' 'replicas.node="dc3-p",state="out"' 'x == 1'
 metric 'and the keys that only it has are unavailable' prefixes_unavailable 'x == 1'
-metric 'the others have leases' lease_held 'x == 2'
+metric 'the others have leases' lease_held 'x == 3'
 kill9 dc2-c
 kill9 dc3-c
-metric 'which end with the majority' lease_held 'x == 0 && NR == 2'
+metric 'which end with the majority' lease_held 'x == 0 && NR == 3'
 gateway_stop
 finish

@@ -142,3 +142,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="AssentCommitsFail", node="bad"}', value: 1}
           - {labels: '{alertname="AssentCommitsSlow", node="bad"}', value: 1}
+
+  - name: databases
+    interval: 1m
+    input_series:
+      - {series: 'assent_database_up{node="good"}', values: 1x19 0}
+      - {series: 'assent_database_up{node="bad"}', values: 0x20}
+      - {series: 'assent_database_diverged_transactions{node="good"}', values: 1x10 0x9}
+      - {series: 'assent_database_diverged_transactions{node="bad"}', values: 0x19 1}
+      - {series: 'assent_database_warnings{node="good"}', values: 0x15 1x4}
+      - {series: 'assent_database_warnings{node="bad"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, job, node) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentDatabaseDown", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentDatabaseDiverged", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentDatabaseWarning", node="bad"}', value: 1}
