@@ -175,6 +175,9 @@ void doubt_print_silent(const struct doubts *d)
     for (int i = 0; i < d->cluster->nodes; i++)
         if (d->node[i].why[0] != '\0')
             printf("WARNING: no answer from %s: %s\n", d->node[i].name, d->node[i].why);
+    if (d->coordinators <= d->cluster->coordinators / 2)
+        printf("WARNING: %d of %d coordinators answer, which is no majority\n", d->coordinators,
+               d->cluster->coordinators);
 }
 
 /* ---- for programs ---- */

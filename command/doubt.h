@@ -20,7 +20,7 @@ const char *doubt_node_name(const struct doubts *d, node_id node);
 const char *doubt_outcome_word(enum outcome_kind outcome);
 /* A paragraph on stdout. */
 void doubt_print(const struct doubts *d, const struct evidence *e);
-/* A line for each node that has not answered. */
+/* A line for each node that has not answered, and one if that leaves no majority. */
 void doubt_print_silent(const struct doubts *d);
 json_t *doubt_json(const struct doubts *d, const struct evidence *e, bool keys);
 /* {"transactions", "more", "not_answering"} */

@@ -151,6 +151,15 @@ static void look_at_process(const struct patient *p)
                      p->node->name, (unsigned)mode);
 }
 
+static void look_at_database(const struct patient *p)
+{
+    for (const char *at = p->own; (at = strstr(at, "\ndatabase_warning.")) != NULL;) {
+        at += strcspn(at, " ");
+        findings_add(p->all, true, "databases", "%s:%.*s", p->node->name, (int)strcspn(at, "\n"),
+                     at);
+    }
+}
+
 /* Its clock is wrong if it differs from those of most coordinators. */
 static void look_at_peers(const struct patient *p)
 {
@@ -221,6 +230,7 @@ void findings_of_nodes(json_t *all, const struct cluster *cluster, const char *c
         look_at_syncs(&p);
         look_at_file_system(&p);
         look_at_process(&p);
+        look_at_database(&p);
         look_at_peers(&p);
     }
     look_at_layout(all, cluster);

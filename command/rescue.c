@@ -242,6 +242,11 @@ static void print_plan(const struct rescue_call *own)
                    "committed since may be lost\n",
                    node->name);
     }
+    struct cluster_difference *all = cluster_compare(
+        own->parsed != NULL ? own->parsed : own->before->cluster, own->next->cluster);
+    for (const struct cluster_difference *d = all; d->text[0] != '\0'; d++)
+        printf("%s%s\n", d->warns ? "! " : "  ", d->text);
+    free(all);
     printf("cluster %s goes on from map %u; outcomes that are handed on: %u\n",
            own->next->cluster->name, own->newest->number, own->map->listed);
 }

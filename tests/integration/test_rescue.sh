@@ -47,7 +47,8 @@ children+=($!)
 ok 'who waits is shown' eventually says 'holds up a read of client app' assent indoubt
 like 'with client, votes, keys, and what to do' "$(step 'assent indoubt$')" \
     "^$id  in doubt, began [0-9]+ (s|min) ago, client app, led by dc[23]-c" 'dc2-p: voted prepared, in doubt' \
-    'writes dc2/hidden-name' 'too few coordinators' 'all voted prepared' 'dc1-p has it committed' 'no answer from dc3-c'
+    'writes dc2/hidden-name' 'too few coordinators' 'all voted prepared' 'dc1-p has it committed' 'no answer from dc3-c' \
+    '1 of 3 coordinators answer'
 like 'a list that is cut says so' "$(assent indoubt --limit 1)" "^$half" 'there are more'
 is 'who is no admin sees no keys' \
     "$(assent indoubt --client guest "$id" -o json | jq -c '.transactions[0].participants[1] | [.locks, .keys]')" '[2,[]]'
@@ -60,6 +61,7 @@ is 'and no key or value' "$(grep -cE 'hidden|precious|dc1/a|[0-9a-f]{64}' report
 fails 'it overwrites nothing' 73 'exists' step 'assent debug'
 
 # ---- new coordinators
+ok 'the one that is left has the file in force' assent map --save in-force.yaml
 step cp
 mark_lost dc2-c dc3-c
 ok 'new coordinators are made' step 'assent node init'
@@ -91,6 +93,8 @@ ok 'nothing is in doubt any more' in_doubt 0
 # ---- rescue
 fails 'no rescue by who is no admin' 1 'admin: true' assent rescue local/next.yaml --confirm local --client guest
 fails 'nor with another name' 1 'nothing was changed' assent rescue local/next.yaml --confirm other
+sed '/name: guest/d' local/next.yaml >local/stale.yaml
+fails 'what a stale file would take back is shown first' 1 '^! .*client guest' assent rescue local/stale.yaml --confirm no
 like 'the cluster is rescued' "$(at_terminal "$(written 'assent rescue')" 'to do it: ' 'local\n')" \
     'dc2-c is replaced' 'dc3-c is replaced' 'done: '
 ok 'that can be repeated' step 'assent rescue'

@@ -48,6 +48,8 @@ static void what_a_node_says_is_judged(void **state)
         {P1, "file_system 2435016766" WELL, "advice: the data directory of p1 is on btrfs"},
         {P1, "clients_max 700" WELL, "advice: p1 may open files for 700"},
         {P1, "key_mode 416" WELL, "problem: node.key of p1 has mode 0640"},
+        {P1, "\ndatabase_warnings 0" WELL, NULL},
+        {P1, "\ndatabase_warning.0 it is down" WELL, "problem: p1: it is down"},
         {P1, "key_mode 0" WELL, "problem: p1 cannot read"},
         {P1, "\npeer.1 900 9000" WELL, NULL}, /* that one's clock */
         {P1, "\npeer.1 900 -400\npeer.2 900 -400" WELL, "advice: the clock of p1 is 0.4 s ahead"},
