@@ -119,7 +119,8 @@ class Once(Case):
             doomed.kill()
             self.assertRaises(ConnectionError, connection.getresponse)
             again = self.two.send("PUT", self.url, self.transfer)
-        self.assertEqual(again.getresponse().status, 200)
+        outcome = json.load(again.getresponse())
+        self.assertEqual(self.gateway().txn(self.transfer, self.id)[:2], (200, outcome))
         self.moved(1)
 
     def test_a_caller_leaves_in_mid_commit(self) -> None:
