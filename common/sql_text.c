@@ -215,5 +215,8 @@ const char *sql_text_refusal(enum sql_dialect dialect, struct bytes text,
         if (parameter[i].type == ASSENT_NUMBER && !sql_is_number(value))
             return "a parameter that is a number is not written as one, like 7 or -19.99";
     }
+    if (dialect == SQL_POSTGRESQL && sql_text_names(dialect, text, bytes_of_text("pg_settings")) &&
+        sql_text_names(dialect, text, bytes_of_text("update")))
+        return "this would change the connection, which other transactions use, too";
     return statement_refusal(&(struct lexer){.mariadb = dialect == SQL_MARIADB, .text = text});
 }

@@ -2,7 +2,11 @@
  *
  * A transaction is one message, from XA START to XA PREPARE, which the server leaves at the first
  * error. Each of the program's statements stands in it as a string for EXECUTE IMMEDIATE, so it can
- * be nothing but one statement, and its parameters nothing but values. */
+ * be nothing but one statement, and its parameters nothing but values.
+ *
+ * Sessions run in pseudo_slave_mode, in which XA PREPARE hands the transaction over to the server
+ * before it answers. Else that happens while the session ends, and an XA COMMIT of another one in
+ * that moment succeeds, commits nothing, and leaves the locks until the server restarts. */
 #include <errmsg.h>
 #include <mysql.h>
 #include <mysqld_error.h>
@@ -28,8 +32,11 @@ struct mariadb {
 
 /* ---- errors, and queries of its own ---- */
 
-static assent_status status_of(unsigned error)
+static assent_status status_of(MYSQL *conn)
 {
+    const unsigned error = mysql_errno(conn);
+    if (strcmp(mysql_sqlstate(conn), "45000") == 0) /* a SIGNAL, with any number that it likes */
+        return ASSENT_SQL_FAILED;
     switch (error) {
     case ER_LOCK_WAIT_TIMEOUT:
     case ER_LOCK_DEADLOCK:
@@ -53,7 +60,7 @@ static assent_status status_of(unsigned error)
 static bool fail(struct mariadb *m, struct job *job, bool in_statement)
 {
     char sentence[2 * DETAIL_BYTES_MAX];
-    assent_status status = status_of(mysql_errno(m->conn));
+    assent_status status = status_of(m->conn);
     snprintf(sentence, sizeof sentence, "%s (error %u)", mysql_error(m->conn),
              mysql_errno(m->conn));
     if (status != ASSENT_UNREACHABLE)
@@ -73,7 +80,7 @@ __attribute__((format(printf, 2, 3))) static bool command(struct mariadb *m, con
     va_end(args);
     if (mysql_query(m->conn, text) == 0)
         mysql_free_result(mysql_store_result(m->conn));
-    m->c.broken |= status_of(mysql_errno(m->conn)) == ASSENT_UNREACHABLE;
+    m->c.broken |= status_of(m->conn) == ASSENT_UNREACHABLE;
     return mysql_errno(m->conn) == 0;
 }
 
@@ -169,7 +176,7 @@ static bool maria_take_slot(struct connection *c, const char *participant, uint3
             command(m, "DO GET_LOCK('%s%u', 0)", participant, slot) &&
             command(m,
                     "SET autocommit = 1, innodb_lock_wait_timeout = %d, lock_wait_timeout = %d, "
-                    "session_track_transaction_info = STATE",
+                    "session_track_transaction_info = STATE, pseudo_slave_mode = 1",
                     SERVER_LOCK_WAIT_S, SERVER_LOCK_WAIT_S)) ||
            fail(m, job, false);
 }
@@ -236,8 +243,7 @@ static bool send_all(struct mariadb *m, const struct job *job)
 {
     struct writer w = {0};
     const char *name = job->name.text;
-    append(&w, "XA START '%s';INSERT INTO assent_journal VALUES ('%s','%s')", name, job->proof.text,
-           name);
+    append(&w, "XA START '%s'", name);
     for (uint32_t i = 0; i < job->statements; i++) {
         const struct sql_statement *s = &job->statement[i];
         append(&w, ";EXECUTE IMMEDIATE ");
@@ -247,14 +253,24 @@ static bool send_all(struct mariadb *m, const struct job *job)
             append_value(&w, s->parameter[k].type, sql_value_bytes(&s->parameter[k]));
         }
     }
+    append(&w, ";INSERT INTO assent_journal VALUES ('%s','%s')", job->proof.text, name);
     append(&w, ";XA END '%s';XA PREPARE '%s'", name, name);
     bool begun = mysql_real_query(m->conn, (const char *)w.data, w.len) == 0;
     writer_free(&w);
     return begun;
 }
 
+/* It matters more than whatever else went wrong, and trying again would write it again. */
+static void fail_for_good(struct job *job)
+{
+    job->status = ASSENT_OK;
+    job_fail(job, ASSENT_SQL_FAILED,
+             "a table with an engine without transactions was written, and that write stays: make "
+             "it InnoDB");
+}
+
 /* What a trigger, a procedure or a view writes is known only afterwards: the server's account of
- * the transaction then has a 'w'. */
+ * the transaction then has a 'w'. Rows come without it, so the journal is written last. */
 static bool next_answer(struct mariadb *m, struct job *job, bool in_statement)
 {
     const char *state;
@@ -264,9 +280,7 @@ static bool next_answer(struct mariadb *m, struct job *job, bool in_statement)
     if (mysql_session_track_get_first(m->conn, SESSION_TRACK_TRANSACTION_STATE, &state, &len) ==
             0 &&
         memchr(state, 'w', len) != NULL)
-        job_fail(job, ASSENT_SQL_FAILED,
-                 "a table with an engine without transactions was written, and that write stays: "
-                 "make it InnoDB");
+        fail_for_good(job);
     return true;
 }
 
@@ -326,23 +340,29 @@ static bool receive(struct mariadb *m, struct job *job)
     return true;
 }
 
+/* What a lost session may have prepared is left to the surveys: it may be handing it over. */
 static void maria_run(struct connection *c, struct job *job)
 {
+    enum { LAST_ANSWERS = 3 }; /* to the journal's INSERT, XA END, XA PREPARE */
     struct mariadb *m = (struct mariadb *)c;
-    bool good = (send_all(m, job) || fail(m, job, false)) && next_answer(m, job, false);
+    bool good = send_all(m, job) || fail(m, job, false);
     while (good && job->done < job->statements)
         good = receive(m, job);
-    c->holds = good && next_answer(m, job, false) && next_answer(m, job, false);
-    if (c->holds && mysql_more_results(m->conn)) {
+    for (int i = 0; good && i < LAST_ANSWERS; i++)
+        good = next_answer(m, job, false);
+    if (good && mysql_more_results(m->conn)) {
         job_fail(job, ASSENT_SQL_FAILED, "the server gave more answers than there are statements");
         c->broken = true;
     }
-    job->prepared = c->holds || c->broken;
-    if (job->prepared)
+    job->prepared = good && !c->broken;
+    if (good || c->broken)
         return;
     /* most errors roll back one statement only */
     command(m, "XA END '%s'", job->name.text);
-    c->broken |= !command(m, "XA ROLLBACK '%s'", job->name.text);
+    if (!command(m, "XA ROLLBACK '%s'", job->name.text))
+        c->broken = true;
+    else if (mysql_warning_count(m->conn) > 0) /* "some tables could not be rolled back" */
+        fail_for_good(job);
 }
 
 /* ---- what is prepared ---- */
@@ -362,23 +382,20 @@ static bool list_prepared(struct mariadb *m, struct job *job)
     return listed;
 }
 
-/* Only the connection that has prepared it is believed. Others are told "no such thing" while that
- * one lives, and the journal has the last word. */
+/* "No such thing" is also the answer while another session has it in hand. */
 static void maria_finish(struct connection *c, struct job *job)
 {
     struct mariadb *m = (struct mariadb *)c;
     char text[QUERY_BYTES];
-    const bool own = c->holds;
-    c->holds = false;
     if (command(m, "XA %s '%s'", job_name(job->kind), job->name.text)) {
         job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
-    } else if (own || mysql_errno(m->conn) != ER_XAER_NOTA) {
-        c->broken |= own;
-        fail(m, job, false);
-    } else if (list_prepared(m, job)) {
-        job_fail(job, ASSENT_UNREACHABLE, "the connection that has prepared it still holds it");
+        return;
     }
-    if (own || job->status != ASSENT_OK || *job->proof.text == '\0')
+    if (mysql_errno(m->conn) != ER_XAER_NOTA)
+        fail(m, job, false);
+    else if (list_prepared(m, job))
+        job_fail(job, ASSENT_UNREACHABLE, "another session of the server has it in hand");
+    if (job->status != ASSENT_OK || *job->proof.text == '\0')
         return;
     /* a locking read: it does not answer while anybody has the row in hand */
     snprintf(text, sizeof text,

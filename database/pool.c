@@ -1,4 +1,4 @@
-/* Jobs wait in two queues: statements, of which only so many run or hold a connection at a time,
+/* Jobs wait in two queues: statements, of which only so many run at a time,
  * and all others, which go first. A worker that has lost its connection makes a new one at once, as
  * that is what ends the old session, with the statement that it may still run. */
 #include "database/pool.h"
@@ -26,7 +26,6 @@ struct worker {
     /* under the mutex */
     TAILQ_ENTRY(worker) link; /* while idle */
     struct job *job;
-    struct sql_name holds; /* "": nothing */
     bool cut;
     int socket; /* a duplicate, as the libraries close theirs when they please; -1: none */
 };
@@ -38,7 +37,7 @@ struct pool {
     pthread_mutex_t mutex; /* of all that follows */
     struct jobs statements, others, done;
     TAILQ_HEAD(, worker) idle; /* those with a connection first */
-    uint32_t running, holding;
+    uint32_t running;
     struct blob *unsafe; /* tables, as the last inspection found them */
     int inspect_in;      /* so many surveys */
     bool closing;
@@ -200,7 +199,7 @@ static struct worker *idle_worker(struct pool *p)
 /* Gives the next job to a worker, whom the caller wakes. NULL: there is no job, or no worker. */
 static struct worker *hand_out(struct pool *p)
 {
-    bool room = p->running + p->holding < p->config.connections;
+    bool room = p->running < p->config.connections;
     struct jobs *queue = TAILQ_EMPTY(&p->others) && room ? &p->statements : &p->others;
     struct job *job = TAILQ_FIRST(queue);
     struct worker *w = job == NULL ? NULL : idle_worker(p);
@@ -224,16 +223,12 @@ static void job_ends(struct worker *w)
     struct job *job = w->job;
     if (w->cut && job->status == ASSENT_UNREACHABLE)
         fail_cut(job, "the database took too long, and its work was cancelled");
-    bool holds = w->connection != NULL && w->connection->holds;
     p->running -= job->kind == JOB_RUN;
-    p->holding -= w->holds.text[0] != '\0';
-    p->holding += holds;
-    w->holds = holds ? job->name : (struct sql_name){""};
     w->job = NULL;
     w->cut = p->closing;
     if (w->connection == NULL)
         TAILQ_INSERT_TAIL(&p->idle, w, link);
-    else if (!holds)
+    else
         TAILQ_INSERT_HEAD(&p->idle, w, link);
     TAILQ_INSERT_TAIL(&p->done, job, link);
     for (struct worker *next; (next = hand_out(p)) != NULL;)
@@ -305,17 +300,9 @@ static struct jobs *queue_of(struct pool *p, const struct job *job)
 
 void pool_submit(struct pool *p, struct job *job)
 {
-    struct worker *w = NULL;
     pthread_mutex_lock(&p->mutex);
-    for (uint32_t i = 0; job->kind != JOB_RUN && p->holding > 0 && w == NULL && i < p->workers; i++)
-        if (strcmp(p->worker[i].holds.text, job->name.text) == 0)
-            w = &p->worker[i];
-    if (w != NULL) {
-        w->job = job;
-    } else {
-        TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
-        w = hand_out(p);
-    }
+    TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
+    struct worker *w = hand_out(p);
     pthread_mutex_unlock(&p->mutex);
     if (w != NULL)
         pthread_cond_signal(&w->called);

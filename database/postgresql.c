@@ -1,18 +1,21 @@
 /* assent-postgresql: a participant beside a PostgreSQL database, by libpq.
  *
- * A transaction is one pipeline, from BEGIN to PREPARE TRANSACTION. Each connection keeps the
- * statements that it has parsed. Names and keys of the journal are letters, digits and dashes, and
- * the only text that is put into a statement. */
+ * A transaction is one pipeline, from BEGIN to PREPARE TRANSACTION. The program's statements are
+ * parsed each time: one that is kept would keep the types of its parameters when a table is altered,
+ * and the time of its 'now'. Names are letters, digits and dashes, and the only text that is put
+ * into a statement. */
 #include <libpq-fe.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "common/number.h"
 #include "database/server.h"
 
-#define VERSION_MIN      140000 /* it ends a statement whose client is gone */
-#define PARSED_MAX       64
-#define PARSED_BYTES_MAX 8192u
-#define QUERY_BYTES      256
+#define VERSION_MIN 140000 /* it ends a statement whose client is gone */
+#define QUERY_BYTES 256
+/* Sent and not answered: no more than a socket takes, as libpq keeps all rows that come while it
+ * waits to send. */
+#define AHEAD_BYTES 32768u
 
 #define JOURNAL "assent_journal (entry text COLLATE \"C\" PRIMARY KEY, name text NOT NULL)"
 /* Transactions' numbers are given again on another timeline: after a restore or a failover. */
@@ -25,8 +28,7 @@ struct postgresql {
     struct connection c;
     PGconn *conn;
     bool unreplicated; /* the wait for a synchronous standby was cancelled */
-    int n;
-    struct blob *parsed[PARSED_MAX]; /* text and types of statement "sN" */
+    bool has_own;      /* statements */
 };
 
 /* ---- errors ---- */
@@ -47,9 +49,6 @@ static assent_status status_of(const PGresult *result)
                  {"53100", ASSENT_DISK_FULL},
                  {"53", ASSENT_OVERLOADED},
                  {"57P", ASSENT_UNREACHABLE}};
-    /* a table was altered under a statement that is kept: the next attempt parses it anew */
-    if (strcmp(field(result, PG_DIAG_SOURCE_FUNCTION), "RevalidateCachedQuery") == 0)
-        return ASSENT_CONFLICT;
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strncmp(field(result, PG_DIAG_SQLSTATE), known[i].state, strlen(known[i].state)) == 0)
             return known[i].status;
@@ -109,16 +108,9 @@ static void on_notice(void *arg, const PGresult *notice)
     pg->unreplicated |= strcmp(field(notice, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN") == 0;
 }
 
-static void forget_parsed(struct postgresql *pg)
-{
-    while (pg->n > 0)
-        blob_unref(pg->parsed[--pg->n]);
-}
-
 static void pg_close(struct connection *c)
 {
     struct postgresql *pg = (struct postgresql *)c;
-    forget_parsed(pg);
     PQfinish(pg->conn);
     free(pg);
 }
@@ -205,49 +197,66 @@ static void pg_inspect(struct connection *c, struct job *job, struct writer *uns
 
 /* ---- running statements ---- */
 
-/* The name under which the server has it; "" where it is not kept. *parses: that was sent. */
-static void parse(struct postgresql *pg, struct bytes text, const Oid *type, uint32_t n,
-                  char name[16], bool *parses)
+/* What every transaction has. A procedure may have taken another role, and what that one prepares
+ * this one could not finish; deferred triggers may take one, too. */
+enum own { OWN_BEGIN, OWN_JOURNAL, OWN_TRIGGERS, OWN_ROLE, OWNS };
+static const char *const own_texts[OWNS] = {"BEGIN", "INSERT INTO assent_journal VALUES ($1, $2)",
+                                            "SET CONSTRAINTS ALL IMMEDIATE", "RESET ROLE"};
+
+/* Each is kept by the server, under its text. */
+static bool parse_own(struct postgresql *pg, struct job *job)
 {
-    struct writer key = {0};
-    int i = 0;
-    writer_raw(&key, text.data, text.len);
-    writer_u8(&key, 0);
-    writer_raw(&key, type, n * sizeof *type);
-    while (i < pg->n && !bytes_equal(blob_bytes(pg->parsed[i]), writer_view(&key)))
-        i++;
-    *parses = i == pg->n;
-    if (*parses && pg->n < PARSED_MAX && key.len <= PARSED_BYTES_MAX)
-        pg->parsed[pg->n++] = blob_new(writer_view(&key));
-    name[0] = '\0';
-    if (i < pg->n)
-        snprintf(name, 16, "s%d", i);
-    if (*parses)
-        pg->c.broken |= !PQsendPrepare(pg->conn, name, (const char *)key.data, (int)n, type);
-    writer_free(&key);
+    for (int i = 0; i < OWNS && !pg->has_own && !pg->c.broken; i++) {
+        PGresult *result = PQprepare(pg->conn, own_texts[i], own_texts[i], 0, NULL);
+        if (!is_good(result)) {
+            fail(pg, job, result, false);
+            pg->c.broken = true;
+        }
+        PQclear(result);
+    }
+    pg->has_own = true;
+    return !pg->c.broken;
 }
 
-/* Bytes are bytea; of all else the server finds the type, as of a literal in quotes. */
-static void send_statement(struct postgresql *pg, const struct sql_statement *s, bool *parses)
+static void send_own(struct postgresql *pg, const struct job *job, enum own own)
+{
+    const char *const row[] = {job->proof.text, job->name.text};
+    pg->c.broken |= !PQsendQueryPrepared(pg->conn, own_texts[own], own == OWN_JOURNAL ? 2 : 0, row,
+                                         NULL, NULL, 0);
+}
+
+/* That of the same literal: of text the server finds it out. */
+static Oid type_of(const assent_value *value)
+{
+    int64_t n;
+    if (value->type != ASSENT_NUMBER)
+        return value->type == ASSENT_BYTES ? BYTEA : 0;
+    if (!number_parse(sql_value_bytes(value), &n))
+        return NUMERIC;
+    return n >= INT32_MIN && n <= INT32_MAX ? INT4 : INT8;
+}
+
+static void send_statement(struct postgresql *pg, const struct sql_statement *s)
 {
     const uint32_t n = s->parameters;
     Oid *type = xcalloc(n + 1, sizeof *type);
     const char **value = xcalloc(n + 1, sizeof *value);
     int *length = xcalloc(2 * n + 1, sizeof *length), *binary = length + n;
     struct writer texts = {0};
-    char name[16];
+    writer_raw(&texts, s->text.data, s->text.len);
+    writer_u8(&texts, 0);
     for (uint32_t i = 0; i < n; i++) {
         writer_raw(&texts, s->parameter[i].data, s->parameter[i].len);
         writer_u8(&texts, 0);
     }
-    for (size_t i = 0, at = 0; i < n; at += s->parameter[i++].len + 1) {
+    for (size_t i = 0, at = s->text.len + 1; i < n; at += s->parameter[i++].len + 1) {
         value[i] = s->parameter[i].type == ASSENT_NULL ? NULL : (const char *)texts.data + at;
         length[i] = (int)s->parameter[i].len;
         binary[i] = s->parameter[i].type == ASSENT_BYTES;
-        type[i] = binary[i] ? BYTEA : 0;
+        type[i] = type_of(&s->parameter[i]);
     }
-    parse(pg, s->text, type, n, name, parses);
-    pg->c.broken |= !PQsendQueryPrepared(pg->conn, name, (int)n, value, length, binary, 0);
+    pg->c.broken |= !PQsendQueryParams(pg->conn, (const char *)texts.data, (int)n, type, value,
+                                       length, binary, 0);
     writer_free(&texts);
     free(length);
     free(value);
@@ -282,21 +291,19 @@ static bool take_rows(struct job *job, const PGresult *result)
     return fits;
 }
 
-enum answer_to { OWN_COMMAND, PARSE, STATEMENT };
-
 /* Reads the answer to the next command of the pipeline; rows one by one, so that too many of them
  * do not fill the memory. */
-static void receive(struct postgresql *pg, struct job *job, enum answer_to to)
+static void receive(struct postgresql *pg, struct job *job, bool statement)
 {
     PGresult *result;
     uint64_t rows = 0;
-    if (to == STATEMENT)
+    if (statement)
         PQsetSingleRowMode(pg->conn);
     while (!pg->c.broken && (result = PQgetResult(pg->conn)) != NULL) {
         if (PQresultStatus(result) != PGRES_SINGLE_TUPLE && !is_good(result)) {
             if (PQresultStatus(result) != PGRES_PIPELINE_ABORTED)
-                fail(pg, job, result, to != OWN_COMMAND);
-        } else if (to == STATEMENT) {
+                fail(pg, job, result, statement);
+        } else if (statement) {
             rows += (uint64_t)PQntuples(result);
             pg->c.broken = !take_rows(job, result);
             if (is_good(result))
@@ -308,41 +315,57 @@ static void receive(struct postgresql *pg, struct job *job, enum answer_to to)
     }
 }
 
+/* With what stands around it in messages. */
+static size_t size_of(const struct sql_statement *s)
+{
+    size_t size = 64 + s->text.len;
+    for (uint32_t i = 0; i < s->parameters; i++)
+        size += 16 + s->parameter[i].len;
+    return size;
+}
+
+/* Commands are counted from BEGIN on: the program's statements come behind OWN_JOURNAL. */
+static void receive_until(struct postgresql *pg, struct job *job, uint32_t *received, uint32_t sent)
+{
+    for (; *received < sent; ++*received)
+        receive(pg, job, *received > OWN_JOURNAL && *received <= OWN_JOURNAL + job->statements);
+}
+
 static void pipeline(struct postgresql *pg, struct job *job)
 {
-    assent_value row[] = {{ASSENT_TEXT, job->proof.text, strlen(job->proof.text)},
-                          {ASSENT_TEXT, job->name.text, strlen(job->name.text)}};
-    const struct sql_statement own[] = {
-        {.text = bytes_of_text("BEGIN")},
-        {.text = bytes_of_text("INSERT INTO assent_journal VALUES ($1, $2)"),
-         .parameters = 2,
-         .parameter = row}};
-    const uint32_t owns = sizeof own / sizeof own[0], n = owns + job->statements;
-    bool *parses = xcalloc(n, sizeof *parses);
     char prepare[QUERY_BYTES];
+    uint32_t received = 0;
+    size_t ahead = 0;
     snprintf(prepare, sizeof prepare, "PREPARE TRANSACTION '%s'", job->name.text);
     pg->c.broken |= !PQenterPipelineMode(pg->conn);
-    for (uint32_t i = 0; i < n && !pg->c.broken; i++)
-        send_statement(pg, i < owns ? &own[i] : &job->statement[i - owns], &parses[i]);
+    send_own(pg, job, OWN_BEGIN);
+    send_own(pg, job, OWN_JOURNAL);
+    for (uint32_t i = 0; i < job->statements && !pg->c.broken; i++) {
+        send_statement(pg, &job->statement[i]);
+        ahead += i + 1 < job->statements ? size_of(&job->statement[i + 1]) : 0;
+        if (ahead <= AHEAD_BYTES)
+            continue;
+        pg->c.broken |= !PQsendFlushRequest(pg->conn) || PQflush(pg->conn) != 0;
+        receive_until(pg, job, &received, OWN_JOURNAL + 1 + i + 1);
+        ahead = 0;
+    }
+    send_own(pg, job, OWN_TRIGGERS);
+    send_own(pg, job, OWN_ROLE);
     pg->c.broken = pg->c.broken ||
                    !PQsendQueryParams(pg->conn, prepare, 0, NULL, NULL, NULL, NULL, 0) ||
                    !PQpipelineSync(pg->conn);
-    for (uint32_t i = 0; i < n; i++) {
-        if (parses[i])
-            receive(pg, job, i < owns ? OWN_COMMAND : PARSE);
-        receive(pg, job, i < owns ? OWN_COMMAND : STATEMENT);
-    }
-    receive(pg, job, OWN_COMMAND);
+    receive_until(pg, job, &received, OWNS + job->statements + 1);
     PGresult *sync = pg->c.broken ? NULL : PQgetResult(pg->conn);
     if (PQresultStatus(sync) != PGRES_PIPELINE_SYNC || !PQexitPipelineMode(pg->conn))
         fail(pg, job, NULL, false);
     PQclear(sync);
-    free(parses);
 }
 
 static void pg_run(struct connection *c, struct job *job)
 {
     struct postgresql *pg = (struct postgresql *)c;
+    if (!parse_own(pg, job))
+        return;
     pg->unreplicated = false;
     pipeline(pg, job);
     if (!job->prepared)
@@ -351,12 +374,9 @@ static void pg_run(struct connection *c, struct job *job)
         job_fail(job, ASSENT_UNREACHABLE,
                  "the server's wait for its synchronous standby was cancelled");
     job->prepared |= c->broken;
-    if (c->broken || (job->prepared && pg->n < PARSED_MAX))
-        return;
-    /* what was to be parsed behind an error is not; and a full list makes room */
-    bool open = PQtransactionStatus(pg->conn) != PQTRANS_IDLE;
-    c->broken |= rows_of(pg, job, open ? "ROLLBACK; DEALLOCATE ALL" : "DEALLOCATE ALL", NULL) < 0;
-    forget_parsed(pg);
+    if (!c->broken && PQtransactionStatus(pg->conn) != PQTRANS_IDLE &&
+        rows_of(pg, job, "ROLLBACK", NULL) < 0)
+        c->broken = true;
 }
 
 /* ---- what is prepared ---- */
@@ -408,6 +428,8 @@ static enum fate find_fate(struct postgresql *pg, struct job *job)
     return fate;
 }
 
+/* A commit that no standby has confirmed is done all the same: should it come back after a failover,
+ * it is a stray that the log knows. */
 static void pg_finish(struct connection *c, struct job *job)
 {
     struct postgresql *pg = (struct postgresql *)c;

@@ -17,7 +17,6 @@
 struct connection {
     int socket;
     bool broken; /* its state is not known: it must be closed */
-    bool holds;  /* what it has prepared: nobody else can finish that, and it can do nothing else */
 };
 
 struct server {

@@ -93,9 +93,14 @@ for db in ledger shop; do
     is "$db: a table is altered under a statement" "$(told '.statements[0].columns[5]')" '"more"'
     txn "${T[@]}" "${insert[@]}" 1 1 $'\xff' null null
     is "$db: text that is no UTF-8 is refused" "$reason" SQL_FAILED
+    txn "${T[@]}" sql $db "SELECT greatest(${p1[$db]}, ${p2[$db]})" 9 10 , sql $db "SELECT abs(${p1[$db]})" 9007199254740993
+    is "$db: numbers are numbers, and no doubles" "$(told '[.statements[].rows[0][0]]')" '["10","9007199254740993"]'
     seq 3000 | sed "s/.*/sql $db 'SELECT &' rows=1/" >"$WORK/many"
     txn "${T[@]}" --file "$WORK/many"
     is "$db: thousands of statements" "$(told '[.statements[].rows[0][0] | tonumber] == [range(1; 3001)]')" true
+    sed -i '1500s/SELECT/SELECT nothing +/' "$WORK/many"
+    txn "${T[@]}" --file "$WORK/many"
+    like "$db: and an error in the middle of them" "$said" 'in statement 1500: '
     txn "${T[@]}" sql $db "${many[$db]}"
     is "$db: too many rows are refused" "$reason" TOO_LARGE
 
@@ -108,8 +113,26 @@ ok 'nothing of all that stays prepared' eventually nothing_prepared
 
 txn "${T[@]}" sql shop 'INSERT INTO `NOTES` VALUES (1)'
 like 'a table without transactions is refused before anything runs' "$reason $(shop 'SELECT count(*) FROM notes') $said" '^SQL_FAILED 0' 'make it InnoDB'
-txn "${T[@]}" sql shop 'INSERT INTO hidden VALUES (1)'
-like 'behind a view it is noticed afterwards' "$said" 'that write stays'
+for more in "RETURNING n'" "' , sql shop 'SELECT nothing'"; do
+    txn "${T[@]}" "sql shop 'INSERT INTO hidden VALUES (1) $more"
+    like 'behind a view it is noticed afterwards' "$said" 'that write stays'
+done
+shop 'CREATE TABLE old (t text CHARACTER SET latin1)'
+txn "${T[@]}" sql shop 'INSERT INTO old VALUES (?) RETURNING t, length(t)' für
+is 'a column in another encoding' "$(told '.statements[0].rows')" '[["für","3"]]'
+
+ledger_root 'CREATE ROLE tenant; GRANT tenant TO app'
+ledger 'CREATE TABLE zip (code int); CREATE PROCEDURE as_tenant() LANGUAGE sql AS $$ SET LOCAL ROLE tenant $$'
+txn "${T[@]}" sql ledger 'CALL as_tenant()'
+is 'what a procedure does under another role is finished' "$(told .finished)" true
+for code in 713 text:00713; do
+    txn "${T[@]}" sql ledger 'INSERT INTO zip VALUES ($1) RETURNING code' $code
+    ledger 'ALTER TABLE zip ALTER code TYPE text'
+done
+is 'a parameter has the type that its column has by then' "$(told '.statements[0].rows')" '[["00713"]]'
+txn "${T[@]}" sql ledger 'MERGE INTO zip USING (SELECT) s ON true WHEN MATCHED THEN DELETE' rows=2 , \
+    sql ledger 'SELECT $1::bool, $2::float8, $3::jsonb, $4::uuid = $4' true 0.1 '{"a": 1}' "$txid"
+is 'MERGE, and more types' "$(told '.statements[1].rows')" '[["t","0.1","{\"a\": 1}","t"]]'
 like 'the shell' "$(printf '%s\n' begin "sql ledger 'SELECT 6 * \$1 AS answer' 7" 'guard g' commit "sql shop 'SELECT NULL'" |
     "$ASSENT" shell "${T[@]}" 2>&1)" '^ledger: 1 row$' '^answer$' '^42$' '^\\N$'
 
@@ -210,6 +233,10 @@ like 'text in another encoding of the server' \
     "$("$ASSENT" txn "${T[@]}" --client clerk sql old 'SELECT $1::text, octet_length($1)' für 2>&1)" $'^für\t3$'
 fails 'what that one lacks is refused' 1 'SQLSTATE 22P05' "$ASSENT" txn "${T[@]}" --client clerk sql old 'SELECT $1::text' 😀
 fails 'a grant is for one database' 1 'may not write' "$ASSENT" txn "${T[@]}" --client clerk sql ledger 'SELECT 1'
+LEDGER=${LEDGER/bank/old} ledger "BEGIN; CREATE TABLE made (); PREPARE TRANSACTION '${other:=$("$ASSENT" branch --client app old)}'"
+branch_prepare "$take"
+txn "${T[@]}" branch "$branch" , branch "$other"
+is 'one commit decides branches in two databases of a server' "$(balance ledger alice) $(ledger_root 'SELECT count(*) FROM made' old)" '830 0'
 ok 'a participant stops cleanly' stop ledger
 start ledger
 ok 'orphans are rolled back' eventually prepared_are 1

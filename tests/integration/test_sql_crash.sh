@@ -87,6 +87,26 @@ crash everything dc1-c after-store:ACCEPT statements
 is 'what was decided when everything was killed is committed' "$answer" committed
 ok 'some have committed, and some have not' test $commits -gt 1 -a $aborts -gt 1
 
+# ---- sessions end at any moment, under load ----
+
+for at in ledger shop; do $at "CREATE TABLE tally (id int PRIMARY KEY, n int); INSERT INTO tally VALUES $(seq -s, -f '(%g, 0)' 8)"; done
+clients=()
+for id in $(seq 8); do
+    for _ in $(seq 80); do
+        echo "begin; sql ledger 'UPDATE tally SET n = n + 1 WHERE id = $id'; sql shop 'UPDATE tally SET n = n + 1 WHERE id = $id'; add dc1/tally 1; commit"
+    done >"$WORK/script$id"
+    while [ ! -e "$WORK/enough" ] && [ -d "$WORK" ]; do "$ASSENT" shell <"$WORK/script$id" >/dev/null 2>&1; done &
+    clients+=($!) children+=($!)
+done
+for _ in $(seq 25); do end_sessions shop && end_sessions ledger && sleep 0.1; done
+touch "$WORK/enough"
+wait "${clients[@]}"
+settled
+eventually nothing_prepared
+tally=$(value_of dc1/tally)
+is "sessions are killed under load: all places have the same $tally commits, and no lock is left" \
+    "$(ledger 'SELECT sum(n) FROM tally') $(shop 'SELECT sum(n) FROM tally FOR UPDATE NOWAIT')" "$tally $tally"
+
 # ---- a decision needs no coordinator any more; a database that is away is told until it is back ----
 
 transfer_until shop before-database:COMMIT statements

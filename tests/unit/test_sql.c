@@ -35,6 +35,7 @@ static void statements_are_read_as_each_server_reads_them(void **state)
         {"SELECT $1, $x$ ; $$ ; $x$", true, false},
         {"SELECT a$$; COMMIT --$$", false, false},
         {"SELECT `a;b`", false, true},
+        {"UPDATE pg_settings SET setting = 1", false, true},
         {"SELECT pg_catalog.\"set_config\" ('a', 'b', false)", false, true},
     };
     (void)state;
