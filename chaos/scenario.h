@@ -15,6 +15,8 @@
 #define SCENARIO_FAULTS_MAX      64
 #define SCENARIO_CLIENTS_MAX     256 /* of all loads together */
 
+#define DATACENTER_BYTES_MAX (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
+
 /* X(NAME, text): workloads. */
 #define LOAD_MAP(X)                                                                                \
     X(BANK, "bank")         /* transfers between accounts, all of them read by one transaction */  \

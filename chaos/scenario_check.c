@@ -9,13 +9,12 @@
 #include "common/msg.h"
 #include "common/record.h"
 
-#define DATACENTER_BYTES_MAX (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
-#define DURATION_MS_MAX      (24u * 3600000u)
-#define RTT_MS_MAX           5000u
-#define JITTER_US_MAX        1000000u
-#define KEYS_MAX             10000
-#define TIMEOUT_MS_MIN       100u
-#define FAULT_MS_MIN         100u
+#define DURATION_MS_MAX (24u * 3600000u)
+#define RTT_MS_MAX      5000u
+#define JITTER_US_MAX   1000000u
+#define KEYS_MAX        10000
+#define TIMEOUT_MS_MIN  100u
+#define FAULT_MS_MIN    100u
 
 bool complain(struct complaint *c, enum scenario_key key, int index, const char *format, ...)
 {

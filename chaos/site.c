@@ -175,7 +175,8 @@ static void add_newcomer(const struct site *s, struct cluster *c, int datacenter
                                   .datacenter = datacenter,
                                   .port = last.port + 1,
                                   .keys = 1};
-    snprintf(node->name, sizeof node->name, "%s-p%d", s->scenario->datacenter[datacenter], number);
+    snprintf(node->name, sizeof node->name, "%.*s-p%hu", DATACENTER_BYTES_MAX,
+             s->scenario->datacenter[datacenter], (uint16_t)number);
     snprintf(node->host, sizeof node->host, "%s", last.host);
     memset(node->key[0], 0xff, sizeof node->key[0]);
     memcpy(node->key[0], &node->id, sizeof node->id);
