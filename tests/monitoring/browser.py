@@ -51,6 +51,8 @@ class Page:
         self.shots = Path(shots)
         self.deadline = float(deadline)
         self.driver.set_script_timeout(self.deadline)
+        self.driver.get("about:blank")  # ends the start page, whose own fetches fail
+        self.driver.get_log("browser")
 
     def until(self, get: Callable[[], Any], holds: Callable[[Any], Any]) -> None:
         end = time.monotonic() + self.deadline
