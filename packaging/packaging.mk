@@ -38,7 +38,7 @@ install-library: $(LIB)
 install-docs: all $(INSTALLED)
 	packaging/man-pages $(DESTDIR)$(mandir)/man1 $(VERSION) '$(RELEASE_DATE)' $(docdir) $(INSTALLED)
 	install -d $(DESTDIR)$(docdir)
-	umask 022 && tar -c --mode=a+rX,go-w --exclude='*.mk' $(DOCS) | tar -x --no-same-owner -C $(DESTDIR)$(docdir)
+	umask 022 && tar -c --mode=a+rX,go-w --exclude=__pycache__ $(DOCS) | tar -x --no-same-owner -C $(DESTDIR)$(docdir)
 
 install-completion: all
 	install -D -m 755 -t $(DESTDIR)$(datadir)/assent packaging/completion/candidates

@@ -6,7 +6,9 @@
 
 copy=$WORK/tree
 mkdir "$copy"
-git ls-files -z | xargs -0 -I{} cp --parents {} "$copy"
+if [ -e .git ]; then git ls-files -z; else # the archive of a release
+    find . \( -path ./build -o -path ./demo-cluster -o -path './chaos-*' \) -prune -o -type f -print0
+fi | xargs -0 -I{} cp --parents {} "$copy"
 command -v clang-format >/dev/null || make --no-print-directory deps-dev >/dev/null 2>&1
 ok 'the tree as it is is clean' tests/tidy/tidy "$copy"
 
