@@ -98,7 +98,8 @@ class Page:
                    lambda texts: all(text.startswith(title) for text in texts))
 
     def console_is_empty(self) -> None:
-        lines = self.driver.get_log("browser")
+        # Chromium starts with a tab of its own, which writes to the same log.
+        lines = [line for line in self.driver.get_log("browser") if not line["message"].startswith("chrome://")]
         assert not lines, lines
 
     def looks(self, name: str) -> None:
