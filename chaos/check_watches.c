@@ -51,6 +51,12 @@ static enum verdict check_append(const struct watch_log *log, uint32_t from,
             continue;
         if (begins(s))
             break;
+        if (begin->feed && s->kind == WATCH_SEEN_LIST && s->key == append->key &&
+            s->ts < op->commit_ts && has(s, append->value))
+            return finding_failed(out, ANOMALY_TIMESTAMP_ORDER,
+                                  "feed %u is told of the append of %" PRId64 " as of %" PRIu64
+                                  ", before it was committed at %" PRIu64,
+                                  begin->watcher, append->value, s->ts, op->commit_ts);
         if (s->kind == WATCH_SEEN_LIST && s->key == append->key && has(s, append->value) &&
             (!begin->feed || s->ts == op->commit_ts))
             break;

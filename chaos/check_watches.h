@@ -5,7 +5,7 @@
  *   append with S < commit timestamp <= P: by a list that has it
  *   positions do not go back, and what was told was committed
  *   a feed is told each of these appends by the list as it was then, all in the order of their
- *   timestamps, and none at or below a position that it had
+ *   timestamps, none before its commit, and none at or below a position that it had
  *
  * Operations without known outcome count neither way. */
 #ifndef CHAOS_CHECK_WATCHES_H

@@ -673,8 +673,6 @@ void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_po
     if (point->merge.on && out->status == ASSENT_OK) {
         out->status = kv_merge_read(&kv->merge, &kv->overlay, &ops, &point->merge, &out->results,
                                     &out->reached, &say);
-        if (MUTANT(FEED_TELLS_PREPARED) && point->feed && point->at > point->since)
-            kv_feed_plant_pending(&kv->pending, &ops, point->at, &reads);
         out->detail = out->status == ASSENT_OK ? NULL : kv_said(&say);
         ops_free(&ops);
         return;
@@ -691,6 +689,8 @@ void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_po
     view.at = point->at;
     if (point->feed && out->status == ASSENT_OK)
         out->status = kv_feed_read(&view, &kv->commits, &ops, point, &reads, &out->reached, &say);
+    if (MUTANT(FEED_TELLS_PREPARED) && point->feed && point->at > point->since)
+        kv_feed_plant_pending(&kv->pending, &ops, point->at, &reads);
     for (uint32_t i = 0; i < ops.n && out->status == ASSENT_OK && !point->feed; i++) {
         const struct op *op = &ops.op[i];
         if (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE) {
