@@ -1,7 +1,7 @@
 /* assent-postgresql: a participant beside a PostgreSQL database, by libpq.
  *
  * A transaction is one pipeline, from BEGIN to PREPARE TRANSACTION. The program's statements are
- * parsed each time: one that is kept would keep the types of its parameters when a table is altered,
+ * parsed each time: a kept one would keep the types of its parameters when a table is altered,
  * and the time of its 'now'. Names are letters, digits and dashes, and the only text that is put
  * into a statement. */
 #include <libpq-fe.h>
@@ -428,7 +428,7 @@ static enum fate find_fate(struct postgresql *pg, struct job *job)
     return fate;
 }
 
-/* A commit that no standby has confirmed is done all the same: should it come back after a failover,
+/* A commit that no standby has confirmed is done all the same: should a failover bring it back,
  * it is a stray that the log knows. */
 static void pg_finish(struct connection *c, struct job *job)
 {
