@@ -80,7 +80,7 @@ like 'systemd: each hour' "$(block ini | tr '\n' ' ')" '\[Timer\] OnCalendar=hou
 # ---- interrupted at any moment ----
 
 for ms in 005 020 040 060 080 100 150; do
-    timeout -s KILL 0.$ms "$ASSENT" backup killed >/dev/null 2>&1
+    timeout --foreground -s KILL 0.$ms "$ASSENT" backup killed >/dev/null 2>&1
 done
 "$ASSENT" backup killed >/dev/null
 report $? 'after a backup was killed again and again it goes on to its end'
@@ -142,7 +142,7 @@ ok 'an earlier one is restored, too' "$ASSENT" restore "backups/$first" --prefix
 is 'as it was then' "$("$ASSENT" scan first/ | sed s/^first/row/ | sha256sum)" "$before"
 
 for ms in 020 050 100 150; do
-    timeout -s KILL 0.$ms "$ASSENT" restore backups --prefix row/ --as again/ >/dev/null 2>&1
+    timeout --foreground -s KILL 0.$ms "$ASSENT" restore backups --prefix row/ --as again/ >/dev/null 2>&1
 done
 like 'one that was killed again and again goes on to its end' \
     "$("$ASSENT" restore backups --prefix row/ --as again/ 2>&1)" '^all 2999 keys are there'

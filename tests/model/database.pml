@@ -11,26 +11,29 @@ bool adopted, judged;     /* in its memory: it is a part; it is a stray to be ro
 bool commit_sent, rollback_sent;
 bool by_hand, reported;
 
+#ifdef JUDGED_IS_ADOPTED
+#define ADOPTABLE true
+#else
+#define ADOPTABLE !judged
+#endif
+#ifdef SETTLED_BEFORE_TOLD
+#define TOLD true
+#else
+#define TOLD (server != prepared)
+#endif
+
 active proctype world()
 {
 end:
     do
     /* the participant */
-    :: atomic { !adopted && record == none && server == prepared
-#ifndef JUDGED_IS_ADOPTED
-                && !judged
-#endif
-                -> adopted = true }
+    :: atomic { !adopted && record == none && server == prepared && ADOPTABLE -> adopted = true }
     :: atomic { adopted && record == none -> record = prepared }
     :: atomic { !adopted && record == none -> judged = true; rollback_sent = true }
     :: atomic { record == prepared && decision != none -> noted = decision }
     :: atomic { record == prepared && noted == committed -> commit_sent = true }
     :: atomic { record == prepared && noted == aborted -> rollback_sent = true }
-    :: atomic { record == prepared && noted != none
-#ifndef SETTLED_BEFORE_TOLD
-                && server != prepared
-#endif
-                -> record = noted;
+    :: atomic { record == prepared && noted != none && TOLD -> record = noted;
 #ifndef GONE_IS_DONE
                 reported = server != noted
 #endif
