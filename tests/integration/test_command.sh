@@ -234,10 +234,10 @@ check 'status shows all nodes' 0 '^dc3-p +dc3 +participant +1 ' '' status
 check 'status as JSON has what the nodes count' 0 '"name":"dc1-c".*"counters":\{.*"syncs":[0-9]+' '' \
     status -o json
 
-sed 's/retention: 1h/retention: 2h/; s/clock-ahead: 5s/clock-ahead: 6s/' c/cluster.yaml >changed.yaml
-check 'apply says what cannot change, and what to do' 64 '' 'retention cannot change while the cluster works' \
+sed 's/epoch: 1/epoch: 2/; s/clock-ahead: 5s/clock-ahead: 6s/' c/cluster.yaml >changed.yaml
+check 'apply says what cannot change, and what to do' 64 '' 'epoch is 2 in this file and 1 in the cluster: write 1' \
     apply changed.yaml --yes
-sed -i 's/retention: 2h/retention: 1h/' changed.yaml
+sed -i 's/epoch: 2/epoch: 1/' changed.yaml
 check 'and that a cluster must be made for it' 78 'clock-ahead' "write 'lease: 1200ms' under 'times'" apply changed.yaml --yes
 cp c/cluster.yaml same.yaml
 check 'a file that says the same changes nothing' 0 '^nothing to change' '' apply same.yaml

@@ -38,7 +38,7 @@ end:
                 reported = server != noted
 #endif
        }
-    :: atomic { true -> adopted = false; judged = false; /* it dies, and starts */
+    :: atomic { adopted = false; judged = false; /* it dies, and starts */
 #ifndef SESSIONS_SURVIVE
                 commit_sent = false; rollback_sent = false
 #endif
