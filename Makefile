@@ -198,9 +198,11 @@ $(BUILD)/tests/scenario/scenario: $(BUILD)/tests/scenario/scenario.o $(TEST_LIB)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) -o $@
 
+# The shared SQLite calls its own functions through a table, which costs a seed a tenth of its time.
+SIM_LDLIBS_release := $(MALLOC_release) -l:libsqlite3.a
 $(SIM): $(SIM_OBJECTS) $(ARCHIVE)
 	@echo "  LINK  $@"
-	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) -o $@
+	$(Q)$(CC) $(LDFLAGS) $^ $(SIM_LDLIBS_$(VARIANT)) $(LDLIBS) -o $@
 
 $(LIB): $(LIB_OBJECTS) client/libassent.map
 	@echo "  LINK  $@"

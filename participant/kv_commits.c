@@ -24,7 +24,8 @@ void kv_commits_connect(struct kv_commits *c, struct sqlite3 *db)
 {
     sqlite3_finalize(c->put);
     sqlite3_finalize(c->scan);
-    c->put = c->scan = NULL;
+    sqlite3_finalize(c->prune);
+    c->put = c->scan = c->prune = NULL;
     c->tables = KV_COMMITS_UNKNOWN;
     c->db = db;
 }
@@ -35,21 +36,31 @@ void kv_commits_rolled_back(struct kv_commits *c)
 }
 
 /* Rows of one number; *out is the greatest, and stays as it was without a row. */
-static int run(struct kv_commits *c, const char *sql, int64_t a, int64_t b, int64_t *out, int *rows)
+static int run_prepared(sqlite3_stmt *s, int64_t a, int64_t b, int64_t *out, int *rows)
 {
-    sqlite3_stmt *s = NULL;
-    int rc = sqlite3_prepare_v2(c->db, sql, -1, &s, NULL);
-    if (rc == SQLITE_OK && sqlite3_bind_parameter_count(s) > 0)
+    int rc = SQLITE_OK;
+    if (sqlite3_bind_parameter_count(s) > 0)
         sqlite3_bind_int64(s, 1, a);
-    if (rc == SQLITE_OK && sqlite3_bind_parameter_count(s) > 1)
+    if (sqlite3_bind_parameter_count(s) > 1)
         sqlite3_bind_int64(s, 2, b);
     for (*rows = 0; rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW; rc = SQLITE_OK) {
         int64_t value = sqlite3_column_int64(s, 0);
         *out = *rows == 0 || value > *out ? value : *out;
         ++*rows;
     }
-    sqlite3_finalize(s);
+    sqlite3_reset(s);
     return rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
+static int run(struct kv_commits *c, const char *sql, int64_t a, int64_t b, int64_t *out, int *rows)
+{
+    sqlite3_stmt *s = NULL;
+    int rc = sqlite3_prepare_v2(c->db, sql, -1, &s, NULL);
+    *rows = 0;
+    if (rc == SQLITE_OK)
+        rc = run_prepared(s, a, b, out, rows);
+    sqlite3_finalize(s);
+    return rc;
 }
 
 static int look(struct kv_commits *c)
@@ -217,10 +228,11 @@ int kv_commits_prune(struct kv_commits *c, hlc_ts before, int rows, int *n)
     int rc = look(c);
     if (rc != SQLITE_OK || c->tables != KV_COMMITS_MADE || c->all)
         return rc;
-    rc = run(c,
-             "DELETE FROM kv_commits WHERE (slot, first) IN (SELECT slot, first FROM kv_commits"
-             " WHERE slot < ?1 ORDER BY slot, first LIMIT ?2) RETURNING slot",
-             slot_of(before), rows, &newest, n);
+    rc = prepare(c, &c->prune,
+                 "DELETE FROM kv_commits WHERE (slot, first) IN (SELECT slot, first FROM kv_commits"
+                 " WHERE slot < ?1 ORDER BY slot, first LIMIT ?2) RETURNING slot");
+    if (rc == SQLITE_OK)
+        rc = run_prepared(c->prune, slot_of(before), rows, &newest, n);
     hlc_ts gone = ((hlc_ts)newest + 1) << SLOT_BITS;
     if (rc != SQLITE_OK || *n == 0 || gone - 1 <= c->since)
         return rc;

@@ -21,7 +21,7 @@ struct sqlite3_stmt;
 
 struct kv_commits {
     struct sqlite3 *db;
-    struct sqlite3_stmt *put, *scan;
+    struct sqlite3_stmt *put, *scan, *prune;
     enum { KV_COMMITS_UNKNOWN, KV_COMMITS_NONE, KV_COMMITS_MADE } tables;
     bool all;     /* whatever their age: a replica copies, which may take long */
     hlc_ts since; /* no later one is missing */

@@ -5,6 +5,8 @@
 
 #include "cluster/cluster_write.h"
 
+#define HASTY_OPERATIONS 2500u /* one seed in fifty gets there */
+
 static uint64_t between(struct prng *p, uint64_t low, uint64_t high)
 {
     return low + prng_below(p, high - low + 1);
@@ -135,6 +137,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
         c->does[i] = one_in(p, i >= NEMESIS_KILL_AT_STEP ? 3 : 4);
     c->does[prng_below(p, NEMESIS_KINDS)] = true;
     draw_workload(&c->workload, p, c->participants);
+    c->workload.hasty_operations = HASTY_OPERATIONS * (uint64_t)scale;
     if (one_in(p, 4)) { /* the watermark is close behind */
         c->workload.timeout_us = between(p, 100000, 800000);
         c->txid_skew_ms = (uint32_t)(300 + c->workload.timeout_us / 1000);

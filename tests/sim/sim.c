@@ -67,7 +67,8 @@ void sim_say(struct sim *s, const char *format, ...)
 {
     char *line = s->recent[s->lines % SIM_RECENT];
     va_list args;
-    int n = snprintf(line, SIM_LINE_BYTES, "%10.6f ", (double)s->now_us / 1e6);
+    int n = snprintf(line, SIM_LINE_BYTES, "%3u.%06u ", (unsigned)(s->now_us / 1000000),
+                     (unsigned)(s->now_us % 1000000));
     va_start(args, format);
     vsnprintf(line + n, SIM_LINE_BYTES - (size_t)n, format, args);
     va_end(args);

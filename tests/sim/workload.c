@@ -32,6 +32,7 @@
 #define ASK_TIMEOUT_US   20000000u
 #define NUMBERS_MAX      4096
 #define FINAL_TIMEOUT_US 10000000u
+#define SLOW_THINK_US    50000u
 #define FINAL_REPLICAS   5 /* there are no more participants */
 
 struct worker {
@@ -75,6 +76,7 @@ struct workload {
     struct history *history[WORKLOAD_COUNTER + 1];
     struct watch_log watches;
     int64_t next_value;
+    uint64_t begun; /* operations */
     bool funded;
     bool stopping;
     bool reading_all;
@@ -1190,6 +1192,8 @@ static void on_think(void *arg)
             think(w);
         return;
     }
+    if (++all->begun == all->config.hasty_operations && all->config.think_us < SLOW_THINK_US)
+        all->config.think_us = SLOW_THINK_US;
     choose_work(w);
     choose(w);
     begin(w);

@@ -35,6 +35,9 @@ struct workload_config {
     int accounts, lists, registers, counters; /* keys of each kind, spread over the placements */
     uint32_t weight[WORKS];
     uint64_t think_us;
+    /* After so many operations clients slow down: without latencies nothing else bounds their work.
+     * 0: they never do. */
+    uint64_t hasty_operations;
     uint64_t timeout_us;
     uint32_t repeat_one_in; /* COMMITs that are sent once more; 0: none */
     int prefixes;           /* placements; key i of any kind is in placement i % prefixes */
