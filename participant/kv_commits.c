@@ -234,9 +234,10 @@ int kv_commits_prune(struct kv_commits *c, hlc_ts before, int rows, int *n)
     if (rc == SQLITE_OK)
         rc = run_prepared(c->prune, slot_of(before), rows, &newest, n);
     hlc_ts gone = ((hlc_ts)newest + 1) << SLOT_BITS;
-    if (rc != SQLITE_OK || *n == 0 || gone - 1 <= c->since)
+    if (rc != SQLITE_OK || *n == 0)
         return rc;
-    c->since = gone - 1;
+    c->since = gone - 1 > c->since ? gone - 1 : c->since;
+    /* Whenever rows went: memory may be ahead of the table after a rollback. */
     return run(c, "UPDATE kv_commits_since SET ts = ?1", (int64_t)c->since, 0, &none, &one);
 }
 

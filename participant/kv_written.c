@@ -167,21 +167,23 @@ int kv_written_prune(struct kv_written *w, hlc_ts watermark, int rows, bool *mor
     if (rc != SQLITE_OK || !w->kept || !w->there)
         return rc;
     bool over = hlc_to_ms(watermark) > hlc_to_ms(w->asked) + KEPT_MS;
-    hlc_ts done = over ? INT64_MAX : w->done;
-    if (done <= w->since)
+    hlc_ts done = over ? watermark : w->done;
+    if (done <= w->since && w->at_len == 0 && !over)
         return SQLITE_OK;
+    if (done > w->since) { /* with the first row that goes: another series of backups may ask */
+        w->since = done;
+        rc = note(w);
+    }
     struct bytes after = bytes_of(from, w->at_len);
     memcpy(from, w->at, w->at_len);
-    rc = move_on(w, rows, more);
     if (rc == SQLITE_OK)
-        rc = delete_between(w, after, bytes_of(w->at, *more ? w->at_len : 0), done);
+        rc = move_on(w, rows, more);
+    if (rc == SQLITE_OK)
+        rc = delete_between(w, after, bytes_of(w->at, *more ? w->at_len : 0), w->since);
     if (rc != SQLITE_OK || *more)
         return rc;
     w->at_len = 0;
-    if (over)
-        return drop(w);
-    w->since = done;
-    return note(w);
+    return over ? drop(w) : SQLITE_OK;
 }
 
 /* ---- reading ---- */

@@ -178,6 +178,17 @@ static void say_fields(struct writer *out, const struct say_names *names, const 
     case MSG_WATCH_RESULT:
         say_watch_result(out, &m->watch_result);
         break;
+    case MSG_FILL_ASK:
+        if (names->details)
+            say(out, " prefix %u after %llx", m->fill_ask.placement,
+                (unsigned long long)m->fill_ask.from);
+        break;
+    case MSG_FILL:
+    case MSG_FOLLOWED:
+        if (names->details)
+            say(out, " %s up to %llx, %zu bytes", assent_status_name(m->fill.status),
+                (unsigned long long)m->fill.to, blob_bytes(m->fill.rows).len);
+        break;
     case MSG_SETTLED:
         say(out, " %u", m->settled.n);
         say_txids(out, names, m->settled.txid, m->settled.n);

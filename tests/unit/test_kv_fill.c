@@ -618,6 +618,20 @@ static void while_a_replica_copies_no_change_is_forgotten(void **state)
     blob_unref(ops);
 }
 
+/* As with a full disk: the first attempt to forget is rolled back. */
+static void a_restart_knows_what_was_forgotten_at_the_second_attempt(void **state)
+{
+    (void)state;
+    rig_put(&donor, SLOT(4), "k1", "b");
+    rig_apply(&donor, 1000, true);
+    rig_watermark(&donor, SLOT(20));
+    rig_put(&donor, SLOT(21), "x", "its apply prunes");
+    rig_apply(&donor, 1000, false);
+    rig_apply(&donor, 1000, true);
+    rig_restart(&donor);
+    assert_int_equal(rows_in("k", "l", SLOT(3), SLOT(22)), 1);
+}
+
 static void a_transaction_is_told_whole(void **state)
 {
     (void)state;
@@ -804,6 +818,7 @@ int main(void)
         TEST(who_was_lost_has_what_the_others_have_and_the_rest_apart),
         TEST(what_an_older_program_has_committed_is_in_no_list),
         TEST(while_a_replica_copies_no_change_is_forgotten),
+        TEST(a_restart_knows_what_was_forgotten_at_the_second_attempt),
         TEST(a_transaction_is_told_whole),
         TEST(after_each_round_both_have_the_same),
         TEST(what_is_no_piece_is_refused),

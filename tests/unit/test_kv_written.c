@@ -139,6 +139,32 @@ static void nothing_that_has_changed_is_missing(void **state)
     assert_true(answered > 300);
 }
 
+static void a_list_that_is_half_forgotten_answers_no_older_backup(void **state)
+{
+    (void)state;
+    struct results results;
+    char key[16];
+    bool more;
+    rig_open(&rig);
+    now = 1000;
+    assert_int_equal(ask(0, now, "k", 1, &results), ASSENT_OK);
+    results_free(&results);
+    for (int i = 0; i < 3000; i++) {
+        snprintf(key, sizeof key, "k%04d", i);
+        rig_put(&rig, ++now, key, "v");
+        rig_apply(&rig, 1000, true);
+    }
+    assert_int_equal(ask(now, now, "k", 1, &results), ASSENT_OK);
+    results_free(&results);
+    rig_watermark(&rig, 1);
+    assert_int_equal(rig.role.prune(rig.role.arg, &more), SQLITE_OK);
+    assert_true(more);
+    assert_int_equal(ask(1000, now, "k", 1, &results), ASSENT_PRUNED);
+    rig_restart(&rig);
+    assert_int_equal(ask(1000, now, "k", 1, &results), ASSENT_PRUNED);
+    rig_close(&rig);
+}
+
 static void a_list_for_which_nobody_asks_ends(void **state)
 {
     (void)state;
@@ -170,6 +196,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_that_has_changed_is_missing),
+        cmocka_unit_test(a_list_that_is_half_forgotten_answers_no_older_backup),
         cmocka_unit_test(a_list_for_which_nobody_asks_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
