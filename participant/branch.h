@@ -442,6 +442,10 @@ bool lease_restore_map(struct participant *p, const struct record *record);
 /* fill.c */
 void fill_init(struct participant *p);
 void fill_free(struct participant *p);
+void fill_give_free(struct participant *p);
+void fill_give_peer_down(struct participant *p, node_id node);
+/* Behind a piece with this head. False: it is the last of a round up to `to`. */
+bool fill_place_move(struct place *at, const struct filled_head *head, hlc_ts to);
 /* How far each copy is, for LEASE_ASK; NULL: there are none. */
 struct blob *fill_stages(const struct participant *p);
 void fill_map_came(struct participant *p);

@@ -1,4 +1,5 @@
-/* Copying a prefix (docs/protocol.md, "A replica comes back" and "Followers"), on both sides.
+/* Copying a prefix (docs/protocol.md, "A replica comes back" and "Followers"). The other side is
+ * fill_give.c.
  *
  * Who copies goes round: a round is all that was committed after `from` and up to `to`, which the
  * donor chooses at its beginning. It comes in pieces, in order, of which FILL_AHEAD may be on their
@@ -6,9 +7,6 @@
  * second is nearly up to date: a map lets the replica join. From then on it is written, and the
  * last part has all that was prepared without it.
  *
- *   J1  what is told was committed, and nobody will commit at or below `to` any more
- *   J2  the last part waits for all that the donor has prepared and that does not write the asker;
- *       what does waits for the asker
  *   J3  the asker's clock is at or above the last part before it votes
  *
  * A follower goes on in rounds for ever. Of each key it gets every version, so what it has is at
@@ -24,8 +22,6 @@
 #define EACH_US   200u     /* more for each prefix that is followed: there may be thousands */
 #define SILENT_US 2000000u /* then another donor is asked */
 #define NEAR_US   1000000u /* writes wait for the last part, which takes as long as a round */
-
-/* ---- who copies ---- */
 
 void fill_init(struct participant *p)
 {
@@ -56,28 +52,10 @@ void fill_moved(struct participant *p, int before, const int *from)
     p->reached_us = p->reached_sum = 0; /* what is written down is about the file before */
 }
 
-static void donation_free(struct participant *p, struct donation *d)
-{
-    TAILQ_REMOVE(&p->donations, d, link);
-    msg_unref(d->ask);
-    blob_unref(d->at.key);
-    free(d);
-}
-
-/* A read that is under way comes to its end first. */
-static void donation_end(struct participant *p, struct donation *d)
-{
-    d->over = true;
-    if (d->token == 0)
-        donation_free(p, d);
-}
-
 void fill_free(struct participant *p)
 {
     struct early *early;
-    struct donation *d;
-    while ((d = TAILQ_FIRST(&p->donations)) != NULL)
-        donation_free(p, d);
+    fill_give_free(p);
     while ((early = TAILQ_FIRST(&p->early)) != NULL) {
         TAILQ_REMOVE(&p->early, early, link);
         msg_unref(early->prepare);
@@ -320,7 +298,6 @@ void fill_map_came(struct participant *p)
 
 void fill_peer_down(struct participant *p, node_id node)
 {
-    struct donation *d, *next;
     bool followed = false;
     for (int i = 0; i < p->map->placements; i++) {
         if (p->fill[i].donor != node)
@@ -330,9 +307,7 @@ void fill_peer_down(struct participant *p, node_id node)
     }
     if (followed)
         reached_note(p, true);
-    TAILQ_FOREACH_SAFE (d, &p->donations, link, next)
-        if (d->from.node == node)
-            donation_end(p, d);
+    fill_give_peer_down(p, node);
 }
 
 static int asked_for(const struct participant *p, uint64_t request)
@@ -343,8 +318,7 @@ static int asked_for(const struct participant *p, uint64_t request)
     return -1;
 }
 
-/* Behind a piece with this head. False: it is the last of a round up to `to`. */
-static bool place_move(struct place *at, const struct filled_head *head, hlc_ts to)
+bool fill_place_move(struct place *at, const struct filled_head *head, hlc_ts to)
 {
     blob_unref(at->key);
     at->key = head->next.len == 0 ? NULL : blob_new(head->next);
@@ -424,7 +398,7 @@ void fill_message(struct participant *p, const struct event *e)
         return;
     }
     store_piece(p, i, m);
-    if (place_move(&f->at, &head, f->to))
+    if (fill_place_move(&f->at, &head, f->to))
         f->request = m->request;
     f->pieces++;
 }
@@ -502,217 +476,11 @@ bool fill_restore(struct participant *p, const struct record *record)
         return true; /* a prefix of another cluster file */
     struct fill *f = &p->fill[r.placement];
     begin_round(f, r.from);
-    if (place_move(&f->at, &head, r.to)) {
+    if (fill_place_move(&f->at, &head, r.to)) {
         f->to = r.to;
         f->anew = r.from == 0;
     } else if (r.last && r.map == p->map->number) {
         f->stage = COPY_WHOLE;
     }
     return true;
-}
-
-/* ---- who gives ---- */
-
-/* Whether it follows: then it gets every version, and only by the time of the changes. */
-static bool is_follower(const struct participant *p, const struct donation *d)
-{
-    const struct msg_fill_ask *ask = &d->ask->fill_ask;
-    const struct map_replica *r = ask->placement < p->map->placements
-                                      ? map_replica(p->map, ask->placement, d->from.node)
-                                      : NULL;
-    return r != NULL && r->state == REPLICA_FOLLOWING;
-}
-
-static void answer(struct participant *p, const struct donation *d, assent_status status,
-                   struct blob *rows)
-{
-    bool follows = is_follower(p, d);
-    struct msg *m = msg_new(follows ? MSG_FOLLOWED : MSG_FILL, NULL);
-    m->fill.stale_us = follows ? d->stale_us : 0;
-    m->fill.request = d->ask->fill_ask.request;
-    m->fill.number = d->pieces + 1;
-    m->fill.status = status;
-    m->fill.to = d->to;
-    m->fill.rows = blob_ref(rows);
-    effect_send(p->effects, d->from, m);
-}
-
-static struct donation *donation_of(const struct participant *p, node_id to, uint16_t placement)
-{
-    struct donation *d;
-    TAILQ_FOREACH (d, &p->donations, link)
-        if (!d->over && d->from.node == to && d->ask->fill_ask.placement == placement)
-            return d;
-    return NULL;
-}
-
-static void pieces_stored(struct donation *d, uint32_t stored)
-{
-    for (; d->stored < stored && d->stored < d->pieces; d->stored++)
-        d->ahead -= d->bytes[d->stored % FILL_AHEAD];
-}
-
-void fill_ask_message(struct participant *p, const struct event *e)
-{
-    const struct msg_fill_ask *ask = &e->msg->fill_ask;
-    struct donation *d = donation_of(p, e->from.node, ask->placement);
-    if (ask->stored > 0) { /* to a request that may be over */
-        if (d != NULL && d->ask->fill_ask.request == ask->request)
-            pieces_stored(d, ask->stored);
-        fill_donate(p);
-        return;
-    }
-    if (d != NULL)
-        donation_end(p, d); /* it asks anew */
-    d = xcalloc(1, sizeof *d);
-    d->from = e->from;
-    d->ask = msg_ref(e->msg);
-    d->fence_us = p->now_us;
-    d->at = (struct place){ask->from, blob_ref(ask->key)};
-    d->to = ask->to;
-    TAILQ_INSERT_TAIL(&p->donations, d, link);
-    fill_donate(p);
-}
-
-/* What writes the asker waits for it. What is of an older map does not, even if the asker takes
- * part for other keys. */
-static bool waits_for_asker(const struct participant *p, const struct donation *d,
-                            const struct branch *b)
-{
-    const struct map_replica *asker = map_replica(p->map, d->ask->fill_ask.placement, d->from.node);
-    return d->ask->fill_ask.last && asker != NULL && b->head.epoch >= asker->since &&
-           participants_index(&b->participants, asker->node) >= 0;
-}
-
-/* Whether something is still undecided that may be committed at or below `to`; of the last part all
- * that was locked before the question. */
-static bool must_wait(const struct participant *p, const struct donation *d)
-{
-    const struct branch *b;
-    if (MUTANT(LAST_PART_HURRIES))
-        return false;
-    TAILQ_FOREACH (b, &p->unsettled, unsettled_link) {
-        bool counts = d->to == 0 ? b->locked_us <= d->fence_us : b->prepare_ts <= d->to;
-        if (counts && !waits_for_asker(p, d, b))
-            return true;
-    }
-    return false;
-}
-
-/* As late as needs no waiting: below all that is under way. */
-static hlc_ts latest(struct participant *p, uint32_t *stale_us)
-{
-    const struct branch *b, *oldest = NULL;
-    hlc_ts ts = hlc_now(&p->clock, p->stamp_ms);
-    TAILQ_FOREACH (b, &p->unsettled, unsettled_link) {
-        if (b->prepare_ts > ts)
-            continue;
-        ts = b->prepare_ts - 1;
-        oldest = b;
-    }
-    if (MUTANT(COPY_HURRIES))
-        ts = hlc_now(&p->clock, p->stamp_ms);
-    *stale_us = read_stale_us(p, oldest);
-    if (ts <= lease_ceiling(p) && lease_held(p))
-        return ts;
-    *stale_us = STALE_UNKNOWN;
-    return ts < lease_ceiling(p) ? ts : lease_ceiling(p);
-}
-
-/* The timestamp of a round is chosen once, perhaps by another donor, and told when nobody can
- * prepare below it any more. */
-static bool is_ready(struct participant *p, struct donation *d)
-{
-    const struct msg_fill_ask *ask = &d->ask->fill_ask;
-    if (d->pieces == 0 && (ask->last || d->to != 0) && must_wait(p, d))
-        return false;
-    if (d->to == 0) {
-        hlc_ts to = ask->last ? hlc_now(&p->clock, p->stamp_ms) : latest(p, &d->stale_us);
-        d->to = to > ask->from ? to : ask->from;
-    }
-    hlc_merge(&p->clock, d->to);
-    cover_ts(p, d->to);
-    return d->to <= p->ceiling_durable && d->to <= lease_ceiling(p);
-}
-
-static bool may_give(const struct participant *p, const struct msg_fill_ask *ask)
-{
-    return ask->map == p->map->number && ask->placement < p->map->placements &&
-           own_state(p, ask->placement) == REPLICA_FULL;
-}
-
-static void read_piece(struct participant *p, struct donation *d)
-{
-    struct read_point point = {.level = READ_EVENTUAL,
-                               .at = d->to,
-                               .since = d->at.from,
-                               .copy = true,
-                               .versions = is_follower(p, d),
-                               .resumes = d->at.key != NULL};
-    d->token = ++p->read_token;
-    effect_read(
-        p->effects, d->token, &point,
-        p->resource->part(p->resource->arg, d->ask->fill_ask.placement, blob_bytes(d->at.key)));
-}
-
-/* To a follower that has all: the tables need not be asked. */
-static bool give_nothing_new(struct participant *p, struct donation *d)
-{
-    const struct filled_head head = {.upto = d->to};
-    struct writer w = {0};
-    if (!is_follower(p, d) || d->at.from < p->applied || d->pieces > 0)
-        return false;
-    filled_head_write(&w, &head);
-    struct blob *rows = blob_new(writer_view(&w));
-    writer_free(&w);
-    answer(p, d, ASSENT_OK, rows);
-    blob_unref(rows);
-    donation_free(p, d);
-    return true;
-}
-
-void fill_donate(struct participant *p)
-{
-    struct donation *d, *next;
-    TAILQ_FOREACH_SAFE (d, &p->donations, link, next) {
-        if (d->token != 0)
-            continue;
-        if (!may_give(p, &d->ask->fill_ask)) {
-            answer(p, d, ASSENT_MAP_CHANGED, NULL);
-            donation_free(p, d);
-        } else if (d->pieces - d->stored < FILL_AHEAD && d->ahead < FILL_AHEAD * FILL_PIECE_BYTES &&
-                   is_ready(p, d) && !give_nothing_new(p, d)) {
-            read_piece(p, d);
-        }
-    }
-}
-
-/* The next piece is read while this one is on its way. */
-static void gave(struct participant *p, struct donation *d, struct blob *rows)
-{
-    struct filled_head head;
-    struct reader r = reader_of(blob_bytes(rows));
-    d->token = 0;
-    d->bytes[d->pieces++ % FILL_AHEAD] = rows->len;
-    d->ahead += rows->len;
-    if (filled_head_read(&r, &head) && place_move(&d->at, &head, d->to))
-        fill_donate(p);
-    else
-        donation_free(p, d);
-}
-
-void fill_read_done(struct participant *p, const struct event_read_done *done)
-{
-    struct donation *d;
-    TAILQ_FOREACH (d, &p->donations, link)
-        if (d->token == done->token)
-            break;
-    if (d == NULL)
-        return;
-    if (!d->over)
-        answer(p, d, done->status, done->results);
-    if (d->over || done->status != ASSENT_OK || done->results == NULL)
-        donation_free(p, d);
-    else
-        gave(p, d, done->results);
 }
