@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/clock.h"
+
 static void ask(struct doubts_call *c, enum doubt_topic topic, void (*then)(struct call *round))
 {
     const struct doubt_ask question = {topic, c->query.limit, c->query.age_ms_min,
@@ -50,6 +52,7 @@ static void weigh(struct doubts_call *c)
             doubt_account_read(&reader[i], &all[i].account);
         evidence_weigh(e, (const struct txid *)c->txids.data + k, all, heard,
                        d->cluster->coordinators);
+        evidence_date(e, engine_view(c->engine)->map, clock_wall_ms() - d->cluster->retention_ms);
         if (c->query.topic == DOUBT_IN_DOUBT && e->in_doubt == 0) /* decided meanwhile */
             evidence_free(e);
         else

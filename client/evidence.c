@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "common/map.h"
-
 static void hear_outcome(struct evidence *e, const struct outcome *outcome, node_id node,
                          bool of_coordinators)
 {
@@ -83,6 +81,12 @@ void evidence_weigh(struct evidence *e, const struct txid *txid, const struct te
     }
 }
 
+void evidence_date(struct evidence *e, const struct map *map, uint64_t forgotten_ms)
+{
+    e->orphan |= e->head.epoch != 0 && e->head.epoch < map_last_born_at(map) &&
+                 txid_ms(&e->head.txid) < forgotten_ms;
+}
+
 void evidence_free(struct evidence *e)
 {
     free(e->part);
@@ -110,7 +114,8 @@ const char *evidence_remedy(const struct evidence *e)
     if (e->in_doubt == 0)
         return "no participant that answers is in doubt";
     if (e->orphan)
-        return "it is older than the rescue, so the coordinators cannot decide it: 'assent force'";
+        return "it is older than the rescue or replacement, so the coordinators cannot decide it: "
+               "'assent force'";
     if (e->majority)
         return "a majority of the coordinators is there, and decides it: 'assent resolve' waits "
                "for that";

@@ -4,6 +4,7 @@
 #define CLIENT_EVIDENCE_H
 
 #include "common/doubt.h"
+#include "common/map.h"
 
 /* The answer of one node. */
 struct testimony {
@@ -35,13 +36,15 @@ struct evidence {
     bool all_prepared;
     hlc_ts commit_ts; /* the known one; else the greatest prepare_ts */
     bool majority;    /* F+1 coordinators answer, or are heard by somebody who does */
-    bool orphan;      /* it is older than a rescue: coordinators cannot decide it */
+    bool orphan;      /* it is older than a rescue, or stranded: coordinators cannot decide it */
 };
 
 /* Of n nodes, in ascending order, of a cluster with so many coordinators. Keys stay where they
  * are. */
 void evidence_weigh(struct evidence *e, const struct txid *txid, const struct testimony *all,
                     size_t n, int coordinators);
+/* Notes whether it is stranded: older than a coordinator of the map, and than `forgotten_ms`. */
+void evidence_date(struct evidence *e, const struct map *map, uint64_t forgotten_ms);
 void evidence_free(struct evidence *e);
 
 /* Committed somewhere, and aborted elsewhere. */

@@ -204,6 +204,15 @@ static inline bool replica_is_ready(const struct map_replica *r)
     return r->state == (r->follows ? REPLICA_FOLLOWING : REPLICA_FULL);
 }
 
+/* The number of the last map that brought a new coordinator; 0: none did. */
+static inline uint32_t map_last_born_at(const struct map *m)
+{
+    uint32_t at = 0;
+    for (int i = 0; i < m->borns; i++)
+        at = m->born[i].at > at ? m->born[i].at : at;
+    return at;
+}
+
 static inline const struct map_born *map_born(const struct map *m, node_id node)
 {
     for (int i = 0; i < m->borns; i++)

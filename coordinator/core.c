@@ -18,9 +18,9 @@
 #define EVICT_EACH           2       /* looked at with every event: more than one brings */
 
 static const struct sm_state txn_states[] = {
-    [TXN_KNOWN] = {"KNOWN", SM_TO(TXN_COLLECTING) | SM_TO(TXN_ASKING) | SM_TO(TXN_PROMISING) |
-                                SM_TO(TXN_ONE_PHASE) | SM_TO(TXN_ONE_ASKING) | SM_TO(TXN_DECIDED) |
-                                SM_TO(TXN_FINISHED)},
+    [TXN_KNOWN] = {"KNOWN", SM_TO(TXN_COLLECTING) | SM_TO(TXN_WAITING) | SM_TO(TXN_ASKING) |
+                                SM_TO(TXN_PROMISING) | SM_TO(TXN_ONE_PHASE) |
+                                SM_TO(TXN_ONE_ASKING) | SM_TO(TXN_DECIDED) | SM_TO(TXN_FINISHED)},
     [TXN_COLLECTING] = {"COLLECTING",
                         SM_TO(TXN_WAITING) | SM_TO(TXN_PROMISING) | SM_TO(TXN_DECIDED)},
     [TXN_WAITING] = {"WAITING", SM_TO(TXN_PROMISING) | SM_TO(TXN_DECIDED)},

@@ -6,7 +6,8 @@
  *
  *   V1  a map that one of them has accepted is proposed as it is
  *   V4  each of the F+1 has answered for each transaction that any of them has told of
- *   V5  nothing new is proposed while a lease may last that they have granted to whom it closes */
+ *   V5  nothing new is proposed while a lease may last that they have granted to whom it closes
+ *   V8  no map has more or fewer coordinators and leaves a transaction open */
 #include "coordinator/txn.h"
 
 #include <stdlib.h>
@@ -611,9 +612,28 @@ static void date_members(const struct coordinator *c, struct map *m)
         m->set.quorum = before->quorum;
 }
 
+/* V8. Who has promised is frozen until there is a map: so one is proposed that changes nothing. */
+static void keep_members_if_needed(struct coordinator *c)
+{
+    struct drive *d = &c->maps.drive;
+    const struct gathered *g = d->gathered;
+    struct map_listed l;
+    while (g != NULL && !(list(g, &l) && l.outcome.kind == OUTCOME_NONE))
+        g = g->hh.next;
+    if (g == NULL || d->want->set.at != c->maps.map->number + 1)
+        return;
+    order_held_up(c, &g->txid);
+    map_free(d->want);
+    d->want = map_copy(c->maps.map);
+    d->want->cause = MAP_AGAIN;
+    for (int i = 0; i < c->config.coordinators; i++)
+        node_set_drop(&d->close, c->config.coordinator[i]);
+}
+
 static struct map *build(struct coordinator *c)
 {
     struct drive *d = &c->maps.drive;
+    keep_members_if_needed(c);
     struct map *m = map_copy(d->want);
     struct gathered *g, *next;
     m->number = c->maps.map->number + 1;

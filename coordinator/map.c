@@ -102,21 +102,26 @@ void maps_keep(struct coordinator *c)
     }
 }
 
+/* The number of the last map up to `m` that closed everybody, as the coordinators changed. */
+static uint32_t everybody_closed_at(const struct map *m)
+{
+    uint32_t born_at = map_last_born_at(m);
+    return born_at > m->set.at ? born_at : m->set.at;
+}
+
 /* Whether what is kept speaks for it: none is missing since its beginning, or there is one that
  * closed everybody, as the coordinators changed. That one lists all that was open. */
 bool maps_remember(const struct coordinator *c, const struct txn *t)
 {
     const struct map *m = c->maps.map;
-    uint32_t from = m->number + 1, everybody = m->set.at;
+    uint32_t from = m->number + 1;
     const struct kept_map *k;
     TAILQ_FOREACH_REVERSE(k, &c->maps.kept, kept_maps, link)
     {
         if (k->map->number == from - 1)
             from--;
     }
-    for (int i = 0; i < m->borns; i++)
-        everybody = m->born[i].at > everybody ? m->born[i].at : everybody;
-    return t->head.epoch + 1 >= from || everybody >= from;
+    return t->head.epoch + 1 >= from || everybody_closed_at(m) >= from;
 }
 
 static void next_number(struct maps *s)
@@ -221,16 +226,20 @@ bool maps_freeze(const struct coordinator *c, const struct txn *t)
     return t->participants.n == 0;
 }
 
-/* What the maps since its beginning have decided of it. */
+/* What the maps since its beginning have decided of it. What one leaves open a later one may
+ * decide; one that closes everybody also by not listing it, as new coordinators have no other. */
 static const struct map_listed *find_listed(const struct coordinator *c, const struct txn *t)
 {
     const struct kept_map *k;
+    const struct map_listed *open = NULL;
     TAILQ_FOREACH (k, &c->maps.kept, link) {
         const struct map_listed *l = map_find(k->map, &t->head.txid);
-        if (l != NULL)
+        if (l != NULL && l->outcome.kind != OUTCOME_NONE)
             return l;
+        if (l != NULL || everybody_closed_at(k->map) == k->map->number)
+            open = l;
     }
-    return NULL;
+    return open;
 }
 
 /* Of one whose participants are not known here nothing is said, unless it is listed: ballots go on,
@@ -271,9 +280,15 @@ static void take_list(struct coordinator *c, const struct map *m)
 static void carry_out(struct coordinator *c)
 {
     struct txn *t, *next;
-    take_list(c, c->maps.map);
+    const struct map *m = c->maps.map;
+    TAILQ_FOREACH (t, &c->open, link)
+        if (everybody_closed_at(m) == m->number || map_find(m, &t->head.txid) != NULL)
+            t->stays_open = false;
+    take_list(c, m);
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {
         if (!maps_closed(c, t)) {
+            if (t->stays_open && t->has_record && m->cause == MAP_AGAIN)
+                recovery_soon(c, t); /* it holds up a change, even if nobody is there to ask */
             txn_drop_if_empty(c, t); /* listed as one that stays open: others go on with it */
             continue;
         }

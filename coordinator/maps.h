@@ -179,6 +179,8 @@ void order_message(struct coordinator *c, const struct event *e);
 struct map *order_plan(struct coordinator *c);
 void order_map_came(struct coordinator *c);
 void order_forget(struct coordinator *c);
+/* Ends the order, if there is one: this transaction must be decided first. */
+void order_held_up(struct coordinator *c, const struct txid *txid);
 /* Behind the map: the client sees what it has ordered, or what it must compare with. */
 void order_answer(struct coordinator *c, struct addr to, uint64_t request, assent_status status,
                   const char *why);

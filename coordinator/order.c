@@ -187,6 +187,18 @@ struct map *order_plan(struct coordinator *c)
     return m;
 }
 
+void order_held_up(struct coordinator *c, const struct txid *txid)
+{
+    char why[DETAIL_BYTES_MAX], text[TXID_TEXT_BYTES];
+    if (c->maps.order.text == NULL)
+        return;
+    snprintf(why, sizeof why,
+             "only the present coordinators can decide transaction %s, which is older than the "
+             "retention: order again when all of them are connected; see 'assent indoubt'",
+             txid_text(txid, text));
+    finish(c, ASSENT_MAP_CHANGED, why);
+}
+
 void order_map_came(struct coordinator *c)
 {
     struct order *o = &c->maps.order;

@@ -175,6 +175,14 @@ void recovery_start(struct coordinator *c, struct txn *t)
     acceptor_promise_ask(c, t, r->ballot, c->config.self);
 }
 
+void recovery_soon(struct coordinator *c, struct txn *t)
+{
+    if (t->state != TXN_KNOWN)
+        return;
+    txn_move(t, TXN_WAITING);
+    txn_timer(c, t, coordinator_jitter(c, PHASE_US));
+}
+
 static void propose(struct coordinator *c, struct txn *t)
 {
     struct recovery *r = t->recovery;

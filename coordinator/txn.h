@@ -260,6 +260,8 @@ void recovery_asked(struct coordinator *c, struct txn *t, bool in_doubt);
 bool recovery_wonder(struct coordinator *c, struct txn *t);
 void recovery_home_answer(struct coordinator *c, struct txn *t, const struct msg *m, node_id from);
 void recovery_start(struct coordinator *c, struct txn *t);
+/* The same after a second or two, unless something is under way already. */
+void recovery_soon(struct coordinator *c, struct txn *t);
 void recovery_promise(struct coordinator *c, struct txn *t, const struct msg *m, node_id from);
 void recovery_own_promise_stored(struct coordinator *c, struct txn *t, struct ballot b);
 void recovery_accepted(struct coordinator *c, struct txn *t, struct ballot b, int acceptor);

@@ -131,6 +131,14 @@ static bool is_before_rescue(const struct participant *p, const struct tx_head *
 
 /* ---- the operator ---- */
 
+/* Older than the retention, and than a coordinator: those that were there, and have not forgotten
+ * it, may be too few for good. */
+static bool is_stranded(const struct participant *p, const struct tx_head *head)
+{
+    return !is_before_rescue(p, head) && head->epoch < map_last_born_at(p->map) &&
+           below_floor(p, &head->txid);
+}
+
 /* Why not, or NULL. */
 static const char *refusal(const struct participant *p, const struct branch *b,
                            const struct outcome *outcome)
@@ -138,7 +146,7 @@ static const char *refusal(const struct participant *p, const struct branch *b,
     char why[CLOCKS_WHY_BYTES];
     if (b == NULL || b->state != BRANCH_PREPARED)
         return "it is not in doubt there";
-    if (doubt_hears_majority(p) && !is_before_rescue(p, &b->head))
+    if (doubt_hears_majority(p) && !is_before_rescue(p, &b->head) && !is_stranded(p, &b->head))
         return "it hears a majority of the coordinators, and these decide";
     if (ts_refused(p, outcome->commit_ts, why, sizeof why))
         return "the commit timestamp is too far ahead of its clock";
@@ -163,12 +171,17 @@ void force_message(struct participant *p, const struct event *e)
         inquest_say(p->effects, e, ASSENT_INVALID, why);
         return;
     }
+    struct outcome told = {0};
+    if (doubt_hears_majority(p) &&
+        is_stranded(p, &b->head)) /* they will not tell: it has settled */
+        told = (struct outcome){OUTCOME_ABORTED, 0, ASSENT_EXPIRED};
     note(p, &(struct forced){.head = b->head,
                              .participants = b->participants,
                              .prepare_ts = b->prepare_ts,
                              .outcome = outcome,
                              .by = *e->client,
-                             .at_ms = p->wall_ms});
+                             .at_ms = p->wall_ms,
+                             .told = told});
     carry_out(p, b, outcome, p->config.self); /* its DECIDED goes to nobody */
     inquest_say_when_durable(p->effects, e);
 }

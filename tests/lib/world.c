@@ -838,12 +838,16 @@ static void command_decide(struct world *w, char *word[WORDS])
     msg_unref(p.msg);
 }
 
-/* rescued p1: a map with the number of a rescue arrives. */
+/* rescued p1: a map with the number of a rescue arrives. replaced p1: one with another c1. */
 static void command_rescued(struct world *w, char *word[WORDS])
 {
     struct packet p = {.to = node_index(word[1]), .msg = msg_new(MSG_MAP_CHOSEN, NULL)};
     struct map *map = map_new(0);
     map->number = MAP_ERA;
+    if (strcmp(word[0], "replaced") == 0) {
+        map->number = 2;
+        map->born[map->borns++] = (struct map_born){.node = id_of(0), .at = 2};
+    }
     map->driver = id_of(0);
     p.msg->map.body = map_encode(map, false);
     deliver(w, &p);
@@ -1039,7 +1043,7 @@ void world_command(struct world *w, const char *line, struct writer *trace)
         command_force(w, word);
     else if (strcmp(word[0], "decide") == 0)
         command_decide(w, word);
-    else if (strcmp(word[0], "rescued") == 0)
+    else if (strcmp(word[0], "rescued") == 0 || strcmp(word[0], "replaced") == 0)
         command_rescued(w, word);
     else if (strcmp(word[0], "clock") == 0)
         command_clock(w, word);

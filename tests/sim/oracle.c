@@ -53,7 +53,8 @@ struct seen {
     struct txid txid;
     struct participants participants; /* n = 0: not known yet */
     struct outcome outcome;
-    bool listed; /* decided by a map: F+1 have accepted that, not the votes */
+    uint32_t epoch; /* the map under which it was prepared */
+    bool listed;    /* decided by a map: F+1 have accepted that, not the votes */
     char told_by[NAME_BYTES_MAX + 16];
     struct branch_seen branch[IDS_MAX];
     struct acceptor_seen *acceptor[IDS_MAX]; /* NULL: nothing yet */
@@ -336,6 +337,7 @@ static void durable_prepared(struct oracle *o, struct seen *t, const struct mach
     if (prepared_record_decode(blob_bytes(record->body), &body)) {
         learn_participants(o, t, &body.participants);
         chosen_used(o->chosen, m, body.head.epoch);
+        t->epoch = body.head.epoch;
     }
     b->prepared = true;
     b->prepare_ts = record->ts;
@@ -398,6 +400,8 @@ static void durable_map(struct oracle *o, const struct machine *m, const struct 
 static void on_durable(void *arg, struct machine *m, const struct record *record)
 {
     struct oracle *o = arg;
+    if (record->kind == RECORD_FORCED)
+        return; /* the record of its outcome follows */
     if (record->kind != RECORD_WATERMARK)
         note_ts(o, m, record->ts);
     if (record->kind == RECORD_MAP_CHOSEN)
@@ -642,6 +646,41 @@ struct client_watch oracle_client_watch(struct oracle *o)
 }
 
 /* ---- at the end ---- */
+
+/* Of the coordinators that were there too few have forgotten it, and too few have not. */
+static bool is_stranded(const struct oracle *o, const struct seen *t)
+{
+    const struct cluster *file = chosen_file(o->chosen);
+    const struct map *map = chosen_newest(o->chosen);
+    int forgot = 0, others = 0;
+    for (int i = 0; i < file->coordinators; i++) {
+        const struct map_born *born = map_born(map, file->coordinator[i]);
+        const struct acceptor_seen *a = t->acceptor[file->coordinator[i]];
+        if (born == NULL || born->at <= t->epoch)
+            ++*(a != NULL && a->forgot ? &forgot : &others);
+    }
+    return map->set.at <= t->epoch && forgot > 0 && forgot <= file->coordinators / 2 &&
+           others <= file->coordinators / 2;
+}
+
+int oracle_stranded(const struct oracle *o, oracle_each_doubt each, void *arg)
+{
+    int n = 0;
+    for (const struct seen *t = o->seen; t != NULL; t = t->hh.next) {
+        struct outcome right = {.kind = is_committed(t) ? OUTCOME_COMMITTED : OUTCOME_ABORTED};
+        for (node_id id = 1; id < IDS_MAX && right.kind == OUTCOME_COMMITTED; id++)
+            if (t->branch[id].prepare_ts > right.commit_ts)
+                right.commit_ts = t->branch[id].prepare_ts;
+        for (node_id id = 1; id < IDS_MAX; id++) {
+            const struct branch_seen *b = &t->branch[id];
+            if (!b->prepared || b->settled != OUTCOME_NONE || !is_stranded(o, t))
+                continue;
+            each(arg, id, &t->txid, &right);
+            n++;
+        }
+    }
+    return n;
+}
 
 void oracle_check_settled(struct oracle *o)
 {

@@ -14,6 +14,12 @@ void oracle_free(struct oracle *o);
 struct machine_watch oracle_machine_watch(struct oracle *o);
 struct client_watch oracle_client_watch(struct oracle *o);
 
+/* Tells of each participant that is in doubt about a stranded transaction (docs/protocol.md), with
+ * the right outcome. How many there are. */
+typedef void (*oracle_each_doubt)(void *arg, node_id participant, const struct txid *txid,
+                                  const struct outcome *right);
+int oracle_stranded(const struct oracle *o, oracle_each_doubt each, void *arg);
+
 /* At the end: every transaction that is prepared somewhere is decided there (I9). */
 void oracle_check_settled(struct oracle *o);
 struct chosen *oracle_chosen(const struct oracle *o);

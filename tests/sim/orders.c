@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/doubt.h"
 #include "cluster/cluster_write.h"
 
 #define PREFIXES_MAX    (2 * WORKLOAD_KEYS_MAX)
@@ -530,6 +531,22 @@ void orders_stop(struct orders *o)
 {
     if (o != NULL)
         o->stopping = true;
+}
+
+static void force(void *arg, node_id participant, const struct txid *txid,
+                  const struct outcome *right)
+{
+    struct client *admin = arg;
+    struct msg *m = msg_new(MSG_FORCE, NULL);
+    m->doubt_ask.body = force_encode(txid, right);
+    net_dial(&admin->end, participant);
+    net_send(&admin->end, addr_node(participant), m);
+    msg_unref(m);
+}
+
+bool orders_force_stranded(struct orders *o)
+{
+    return o != NULL && oracle_stranded(o->oracle, force, &o->admin[0].client) > 0;
 }
 
 bool orders_miss_somebody(const struct orders *o)

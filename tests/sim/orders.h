@@ -20,6 +20,8 @@ void orders_start(struct orders *o);
 bool orders_miss_somebody(const struct orders *o);
 /* No new ones, once nobody is missed; those under way end. */
 void orders_stop(struct orders *o);
+/* An operator forces what the coordinators can never decide. False: there is no such thing. */
+bool orders_force_stranded(struct orders *o);
 bool orders_idle(const struct orders *o);
 
 struct orders_stats {

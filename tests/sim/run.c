@@ -212,7 +212,11 @@ static void settle(struct run *r)
     orders_stop(r->orders);
     masters_stop(r->masters);
     sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
-    if (!run_until(r, r->sim.now_us + SETTLE_US, settled))
+    bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    /* The first attempt may only connect. */
+    for (int i = 0; i < 2 && !ended && orders_force_stranded(r->orders); i++)
+        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    if (!ended)
         say_what_is_open(r);
     if (r->down != 0) {
         r->down = 0;

@@ -28,6 +28,7 @@ static struct {
     int records;
     uint64_t passed_ms;
     int coordinators; /* 3 or 5 */
+    const struct coordinator_files *files;
 } r;
 
 static const struct ballot low = {4, 3, 1}, first = {5, 2, 1}, higher = {6, 2, 1}, last = {7, 3, 1};
@@ -80,6 +81,7 @@ static void start(void)
                                               .clock_ahead_ms = 5000,
                                               .lease_ms = 1200,
                                               .map = map,
+                                              .files = r.files,
                                               .seed = 1};
     r.c = coordinator_new(&config);
     map_free(map);
@@ -105,6 +107,7 @@ static int setup(void **state)
 {
     (void)state;
     r.coordinators = 3;
+    r.files = NULL;
     return 0;
 }
 
@@ -624,6 +627,90 @@ static void what_one_has_forgotten_is_closed_or_stays_open(void **state)
     map_ask_free(&a);
 }
 
+static struct map *plan_others(void *arg, const struct client_name *by, const struct map *now,
+                               struct bytes text, assent_status *status, char *why, size_t why_size)
+{
+    (void)arg, (void)by, (void)text, (void)status, (void)why, (void)why_size;
+    struct map *m = map_copy(now);
+    m->set = (struct map_set){.at = now->number + 1, .quorum = 2};
+    return m;
+}
+
+static const char *no_name(void *arg, node_id node)
+{
+    (void)arg, (void)node;
+    return NULL;
+}
+
+static struct blob *no_history(void *arg, const struct map *now, const struct map *next)
+{
+    (void)arg, (void)now, (void)next;
+    return NULL;
+}
+
+static void coordinators_do_not_change_while_something_stays_open(void **state)
+{
+    (void)state;
+    static const struct coordinator_files files = {
+        .plan = plan_others, .name = no_name, .history = no_history};
+    struct map_ask a;
+    r.files = &files;
+    start();
+    vote_of(P1, 2);
+    vote_of(P2, 2);
+    ask_for_lease(P1);
+    ask_for_lease(P2);
+    struct event order = {.kind = EVENT_MESSAGE,
+                          .from.conn = 1,
+                          .client = &(struct client_name){"admin"},
+                          .msg = msg_new(MSG_MAP_ORDER, NULL)};
+    order.msg->map_order = (struct msg_map_order){1, 0, 10000, blob_new(bytes_of_text("others"))};
+    step(&order);
+    msg_unref(order.msg);
+    assert_true(map_ask_decode(blob_bytes(must_send(MSG_MAP_ASK)->map.body), &a));
+    store(RECORD_MAP_PROMISE);
+    for (node_id node = 2; node <= 3; node++) {
+        struct map_held held = {.head.txid = a.named[0].txid, .forgotten = node == 2};
+        struct msg *m = msg_new(MSG_MAP_PROMISE, NULL);
+        m->map.body = map_promise_encode(
+            &(struct map_promise){.number = 2, .ballot = a.ballot, .held = &held, .n = 1});
+        receive(node, m);
+    }
+    map_ask_free(&a);
+    assert_int_equal(must_send(MSG_MAP_ORDERED)->map_ordered.status, ASSENT_MAP_CHANGED);
+    struct msg *chosen = msg_new(MSG_MAP_CHOSEN, NULL);
+    chosen->map.body = blob_ref(must_send(MSG_MAP_PROPOSE)->map.body);
+    receive(2, chosen);
+    store(RECORD_MAP_CHOSEN);
+    assert_int_equal(coordinator_map(r.c)->number, 2);
+    assert_int_equal(coordinator_map(r.c)->set.at, 0);
+    r.passed_ms += 2000;
+    step(&(struct event){.kind = EVENT_TICK});
+    must_send(MSG_PROMISE_ASK); /* although no participant has asked */
+}
+
+static void a_later_map_decides_what_one_has_left_open(void **state)
+{
+    (void)state;
+    start();
+    vote_of(P1, 1);
+    for (uint32_t number = 2; number <= 3; number++) {
+        struct map *map = map_of(number);
+        struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+        map->listed = 1;
+        map->list = xcalloc(1, sizeof *map->list);
+        *map->list = (struct map_listed){.head = head_of(1), .participants = {2, {P1, P2}}};
+        if (number == 3)
+            map->list->outcome = (struct outcome){OUTCOME_COMMITTED, 7, ASSENT_OK};
+        m->map.body = map_encode(map, true);
+        map_free(map);
+        receive(2, m);
+        store(RECORD_MAP_CHOSEN);
+    }
+    inquire(P1, 1);
+    assert_int_equal(must_send(MSG_DECIDE)->decide.outcome.kind, OUTCOME_COMMITTED);
+}
+
 /* Who is cut off has not heard that leases are shorter. */
 static void a_restart_counts_the_longest_lease_that_there_has_been(void **state)
 {
@@ -754,6 +841,8 @@ int main(void)
         MAP_TEST(what_one_has_forgotten_is_closed_or_stays_open),
         MAP_TEST(a_map_that_closed_everybody_speaks_for_all_before_it),
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
+        MAP_TEST(coordinators_do_not_change_while_something_stays_open),
+        MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),

@@ -85,6 +85,21 @@ static void knowing_nothing_forbids_a_commit_unless_it_may_be_forgotten(void **s
     assert_weighs(3, 0, 0, OUTCOME_NONE);
 }
 
+static void what_is_older_than_the_retention_and_a_coordinator_is_stranded(void **state)
+{
+    (void)state;
+    struct map *map = map_new(0);
+    said[2].head.majority = true;
+    assert_weighs(3, 0, 0, OUTCOME_COMMITTED);
+    evidence_date(&e, map, UINT64_MAX);
+    map->born[map->borns++] = (struct map_born){.node = 1, .at = e.head.epoch + 1};
+    evidence_date(&e, map, 0);
+    assert_true(evidence_is_decidable(&e));
+    evidence_date(&e, map, UINT64_MAX);
+    assert_false(evidence_is_decidable(&e));
+    map_free(map);
+}
+
 static void a_majority_that_anybody_hears_decides_but_not_over_a_rescue(void **state)
 {
     (void)state;
@@ -238,6 +253,7 @@ int main(void)
         TEST(votes_give_the_commit_that_coordinators_would),
         TEST(an_outcome_anywhere_forbids_the_opposite),
         TEST(knowing_nothing_forbids_a_commit_unless_it_may_be_forgotten),
+        TEST(what_is_older_than_the_retention_and_a_coordinator_is_stranded),
         TEST(a_majority_that_anybody_hears_decides_but_not_over_a_rescue),
         TEST(an_answer_waits_for_the_disk_and_few_may_wait),
         TEST(a_rescue_closes_all_and_leaves_replicas_as_they_are),
