@@ -596,16 +596,18 @@ static void note_history(const struct coordinator *c, struct map *m)
     m->history = files == NULL ? NULL : files->history(files->arg, c->maps.map, m);
 }
 
-/* What the coordinators before the last ones have decided counts for as long as it is kept. */
+/* What the coordinators before the last ones have decided counts for as long as it is kept. The
+ * driver's clock may be slow; the ceiling is above all that has committed. */
 static void date_members(const struct coordinator *c, struct map *m)
 {
     const struct map_set *before = &c->maps.map->set;
+    uint64_t ms = hlc_to_ms(m->ceiling) > m->made_ms ? hlc_to_ms(m->ceiling) : m->made_ms;
     for (int i = 0; i < m->borns; i++)
         if (m->born[i].at == m->number)
-            m->born[i].ms = m->made_ms;
+            m->born[i].ms = ms;
     if (m->set.at != m->number)
         return;
-    m->set.ms = m->made_ms;
+    m->set.ms = ms;
     bool kept = m->made_ms < before->ms + c->config.retention_ms ||
                 hlc_to_ms(c->past.watermark) < before->ms; /* the retention was longer */
     if (before->quorum > m->set.quorum && kept)
@@ -639,11 +641,11 @@ static struct map *build(struct coordinator *c)
     m->number = c->maps.map->number + 1;
     m->driver = c->config.self;
     m->made_ms = c->wall_ms;
-    date_members(c, m);
     m->ceiling = d->ceiling > c->maps.map->ceiling ? d->ceiling : c->maps.map->ceiling;
     for (node_id node = 1; node <= NODES_MAX; node++)
         if (node_set_has(&d->close, node))
             m->closed_at[node] = m->number;
+    date_members(c, m);
     note_ts(c->maps.map, m);
     note_history(c, m);
     if (m->cause == MAP_FAILOVER) /* its client is in the history; here is the one of the file */

@@ -648,9 +648,9 @@ static struct blob *no_history(void *arg, const struct map *now, const struct ma
     return NULL;
 }
 
-static void coordinators_do_not_change_while_something_stays_open(void **state)
+/* Others are ordered while this one has both votes of transaction 2, and all promise. */
+static void order_others(node_id has_forgotten, hlc_ts ceiling)
 {
-    (void)state;
     static const struct coordinator_files files = {
         .plan = plan_others, .name = no_name, .history = no_history};
     struct map_ask a;
@@ -670,13 +670,28 @@ static void coordinators_do_not_change_while_something_stays_open(void **state)
     assert_true(map_ask_decode(blob_bytes(must_send(MSG_MAP_ASK)->map.body), &a));
     store(RECORD_MAP_PROMISE);
     for (node_id node = 2; node <= 3; node++) {
-        struct map_held held = {.head.txid = a.named[0].txid, .forgotten = node == 2};
+        struct map_held held = {.head.txid = a.named[0].txid, .forgotten = node == has_forgotten};
         struct msg *m = msg_new(MSG_MAP_PROMISE, NULL);
-        m->map.body = map_promise_encode(
-            &(struct map_promise){.number = 2, .ballot = a.ballot, .held = &held, .n = 1});
+        m->map.body = map_promise_encode(&(struct map_promise){
+            .number = 2, .ballot = a.ballot, .ceiling = ceiling, .held = &held, .n = 1});
         receive(node, m);
     }
     map_ask_free(&a);
+}
+
+static void a_driver_with_a_slow_clock_dates_no_change_before_a_commit(void **state)
+{
+    (void)state;
+    order_others(0, hlc_from_ms(BASE_MS + 3600000));
+    struct map *map = map_decode(blob_bytes(must_send(MSG_MAP_PROPOSE)->map.body));
+    assert_int_equal(map->set.ms, BASE_MS + 3600000);
+    map_free(map);
+}
+
+static void coordinators_do_not_change_while_something_stays_open(void **state)
+{
+    (void)state;
+    order_others(2, 0);
     assert_int_equal(must_send(MSG_MAP_ORDERED)->map_ordered.status, ASSENT_MAP_CHANGED);
     struct msg *chosen = msg_new(MSG_MAP_CHOSEN, NULL);
     chosen->map.body = blob_ref(must_send(MSG_MAP_PROPOSE)->map.body);
@@ -841,6 +856,7 @@ int main(void)
         MAP_TEST(what_one_has_forgotten_is_closed_or_stays_open),
         MAP_TEST(a_map_that_closed_everybody_speaks_for_all_before_it),
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
+        MAP_TEST(a_driver_with_a_slow_clock_dates_no_change_before_a_commit),
         MAP_TEST(coordinators_do_not_change_while_something_stays_open),
         MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
