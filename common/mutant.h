@@ -134,6 +134,11 @@
     X(MASTER_ADDS_LOST, "what was added after a put is lost where that comes later")               \
     X(MASTER_FORGETS_EARLY, "a master forgets writes before all others have them")                 \
     X(MASTER_SKIPS_REFUSED, "what a master cannot take for locks counts as taken")                 \
+    /* backups */                                                                                  \
+    X(BACKUP_NOT_PINNED, "the snapshot of a backup is pruned while it is read")                    \
+    X(BACKUP_MISSES_DELETES, "a deleted key is not among the changes since a backup")              \
+    X(BACKUP_MISSES_MEMORY, "changes since a backup lack what is not in the tables yet")           \
+    X(BACKUP_SINCE_ANY, "changes are told since a time before anybody kept a list of them")        \
     /* storage */                                                                                  \
     X(POSITION_NOT_MOVED, "the log is replayed over tables that have it already")                  \
     X(TAIL_NOT_WRITTEN, "a commit waits for nothing durable")                                      \

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <sqlite3.h>
 
+#include "common/mutant.h"
+
 /* After so long nobody comes back for it. */
 #define KEPT_MS (UINT64_C(8) * 24 * 3600 * 1000)
 /* Keys of the list looked at for one answer, so that batches do not wait for long; one that may
@@ -221,6 +223,8 @@ static void next_row(struct kv_written *w, struct reading *r)
 static int begin(struct kv_written *w, const struct kv_view *view, struct reading *r)
 {
     r->memory = kv_overlay_from(view->overlay, r->op->key);
+    if (MUTANT(BACKUP_MISSES_MEMORY))
+        r->memory = NULL;
     r->rc = SQLITE_DONE;
     if (!w->there)
         return SQLITE_OK;
@@ -277,6 +281,8 @@ static int read_keys(struct kv_written *w, const struct kv_view *view, uint32_t 
             return rc;
         cell.key = next.key;
         bool changed = cell.version.ts == 0 || cell.version.ts > r->op->version.ts;
+        if (MUTANT(BACKUP_MISSES_DELETES) && !cell.live)
+            continue;
         if (!changed && looked < LOOK_MAX)
             continue;
         if (!kv_reads_put(reads, index, &cell)) {
@@ -308,7 +314,7 @@ assent_status kv_written_read(struct kv_written *w, const struct kv_view *view, 
     reads->asked = true;
     if (rc == SQLITE_OK && since == 0)
         return ASSENT_OK;
-    if (rc == SQLITE_OK && since < w->since) {
+    if (rc == SQLITE_OK && since < w->since && !MUTANT(BACKUP_SINCE_ANY)) {
         kv_say(say, "what was written since %" PRIu64 " is not known, only since %" PRIu64, since,
                w->since);
         return ASSENT_PRUNED;

@@ -7,6 +7,7 @@
  * A pin holds back only what WATERMARK records allow the store to forget of old versions, so these
  * say how far that is. Nothing is written down for a pin. After a restart none is known, and so
  * nothing is forgotten before those who still need one have had the time to say so again. */
+#include "common/mutant.h"
 #include "participant/branch.h"
 
 /* Pins of the run before are given so much of the retention time. */
@@ -52,6 +53,8 @@ hlc_ts pins_first(struct participant *p)
     drop_over(p);
     if (p->now_us - p->started_us < wait_ms * 1000)
         return 0;
+    if (MUTANT(BACKUP_NOT_PINNED))
+        p->pins = 0;
     for (int i = 0; i < p->pins; i++)
         first = p->pin[i].ts < first ? p->pin[i].ts : first;
     hlc_ts back = takeover_keeps(p);

@@ -114,6 +114,14 @@ static void draw_followers(struct sim_config *c, uint64_t seed)
     c->followers = c->lease_ms > 0 && one_in(&prng, 2);
 }
 
+/* In some of all runs, likewise. */
+static void draw_backups(struct sim_config *c, uint64_t seed)
+{
+    struct prng prng;
+    prng_seed(&prng, seed ^ UINT64_C(0xbac0bac0bac0bac));
+    c->backups = one_in(&prng, 4);
+}
+
 void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
 {
     static const int coordinators[] = {1, 1, 3, 3, 3, 5};
@@ -153,6 +161,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     draw_spares(c, seed);
     draw_masters(c, seed);
     draw_followers(c, seed);
+    draw_backups(c, seed);
 }
 
 void sim_config_calm(struct sim_config *c)
@@ -254,7 +263,7 @@ struct cluster *sim_config_cluster(const struct sim_config *c)
                               .lease_ms = c->lease_ms};
     char datacenter[NET_DATACENTERS_MAX][NAME_BYTES_MAX + 1], why[512] = "";
     struct cluster_node node[2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX] = {0};
-    struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS] = {0};
+    struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 1] = {0};
     struct placement placement[WORKLOAD_KEYS_MAX + 1] = {0};
     cluster.datacenter = datacenter;
     cluster.node = node;
@@ -271,6 +280,7 @@ struct cluster *sim_config_cluster(const struct sim_config *c)
     if (c->order_every_us > 0)
         add_clients(&cluster, 'o', SIM_ADMINS);
     add_clients(&cluster, 'm', c->masters);
+    add_clients(&cluster, 'b', c->backups);
     struct writer text = {0};
     cluster_text(&cluster, &text);
     struct cluster *parsed = cluster_parse((char *)text.data, text.len, "sim", why, sizeof why);
@@ -308,5 +318,7 @@ void sim_config_say(const struct sim_config *c, struct sim *sim)
         sim_say(sim, "coordinators come and go");
     if (c->followers)
         sim_say(sim, "prefixes have followers");
+    if (c->backups)
+        sim_say(sim, "backups are made");
     sim_say(sim, "faults every %llu ms:%s", (unsigned long long)(c->fault_every_us / 1000), faults);
 }

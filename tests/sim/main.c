@@ -99,6 +99,7 @@ struct totals {
     struct oracle_stats oracle;
     struct workload_stats workload;
     struct orders_stats orders;
+    struct backups_stats backups;
     uint64_t first_failed;
 };
 
@@ -134,6 +135,8 @@ static void add(struct totals *t, uint64_t seed, const struct run_result *r)
     t->workload.unknown += r->workload.unknown;
     t->workload.told += r->workload.told;
     t->workload.behind += r->workload.behind;
+    t->backups.checked += r->backups.checked;
+    t->backups.incremental += r->backups.incremental;
     t->orders.accepted += r->orders.accepted;
     t->orders.refused += r->orders.refused;
     t->orders.unknown += r->orders.unknown;
@@ -333,6 +336,8 @@ static void summary(const struct totals *t, double began)
     printf("client operations: %llu ok, %llu failed, %llu without an answer\n",
            (unsigned long long)t->workload.ok, (unsigned long long)t->workload.failed,
            (unsigned long long)t->workload.unknown);
+    printf("backups: %llu checked, %llu of them incremental\n",
+           (unsigned long long)t->backups.checked, (unsigned long long)t->backups.incremental);
     printf("watches: told of changes %llu times, behind %llu times\n",
            (unsigned long long)t->workload.told, (unsigned long long)t->workload.behind);
     for (int i = 0; i < SIM_FAULTS; i++) {

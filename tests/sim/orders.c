@@ -9,7 +9,7 @@
 #include "cluster/cluster_write.h"
 
 #define PREFIXES_MAX    (2 * WORKLOAD_KEYS_MAX)
-#define NAMED_MAX       (WORKLOAD_CLIENTS_MAX + SIM_ADMINS + 1) /* clients */
+#define NAMED_MAX       (WORKLOAD_CLIENTS_MAX + SIM_ADMINS + 2) /* clients */
 #define PREFIX_BYTES    32
 #define NODES_NAMED_MAX (2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX)
 #define LOOK_US         1000000u

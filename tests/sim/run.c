@@ -37,6 +37,7 @@ struct run {
     struct nemesis *nemesis;
     struct orders *orders;
     struct masters *masters;
+    struct backups *backups;
     uint64_t down; /* machines that stay away while the others settle */
 };
 
@@ -77,12 +78,14 @@ static void begin(struct run *r)
         nemesis_new(&r->sim, &r->net, r->disks, &r->config, r->machine, r->machines, r->workload);
     r->orders = orders_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle, r->nemesis);
     r->masters = masters_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
+    r->backups = backups_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
 }
 
 static void end(struct run *r)
 {
     orders_free(r->orders);
     masters_free(r->masters);
+    backups_free(r->backups);
     nemesis_free(r->nemesis);
     workload_free(r->workload);
     for (int i = 0; i < r->machines; i++)
@@ -153,7 +156,8 @@ static bool is_behind(const struct machine *m)
 
 static bool settled(const struct run *r)
 {
-    if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters))
+    if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters) ||
+        !backups_idle(r->backups))
         return false;
     for (int i = 0; i < r->machines; i++) {
         const struct machine *m = &r->machine[i];
@@ -211,6 +215,7 @@ static void settle(struct run *r)
     workload_stop(r->workload);
     orders_stop(r->orders);
     masters_stop(r->masters);
+    backups_stop(r->backups);
     sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
     bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
     /* The first attempt may only connect. */
@@ -229,7 +234,7 @@ static void settle(struct run *r)
 
 static bool idle(const struct run *r)
 {
-    return workload_idle(r->workload);
+    return workload_idle(r->workload) && backups_idle(r->backups);
 }
 
 static void await_time(struct run *r, uint64_t until_ms, uint64_t now_ms)
@@ -271,6 +276,7 @@ static void ask_again(struct run *r)
         nemesis_restart_all(r->nemesis);
         run_until(r, r->sim.now_us + RESTARTED_US, NULL);
     }
+    backups_last(r->backups);
     workload_ask_again(r->workload, QUESTIONS);
     if (!run_until(r, r->sim.now_us + FINAL_US, idle))
         sim_fail(&r->sim, "I9", "the questions at the end do not end");
@@ -302,6 +308,7 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     workload_start(r->workload);
     orders_start(r->orders);
     masters_start(r->masters);
+    backups_start(r->backups);
     run_until(r, r->config.duration_us, NULL);
     settle(r);
     await_watermarks(r);
@@ -314,6 +321,7 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     if (!r->sim.failed)
         workload_check(r->workload);
     memset(result, 0, sizeof *result);
+    result->backups = backups_check(r->backups);
     result->failed = r->sim.failed;
     memcpy(result->check, r->sim.check, sizeof result->check);
     memcpy(result->failure, r->sim.failure, sizeof result->failure);

@@ -3,6 +3,7 @@
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H
 
+#include "tests/sim/backups.h"
 #include "tests/sim/config.h"
 #include "tests/sim/orders.h"
 
@@ -17,6 +18,7 @@ struct run_result {
     struct oracle_stats oracle;
     struct workload_stats workload;
     struct orders_stats orders;
+    struct backups_stats backups;
     uint64_t starts;
 };
 
