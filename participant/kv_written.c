@@ -314,7 +314,9 @@ assent_status kv_written_read(struct kv_written *w, const struct kv_view *view, 
     reads->asked = true;
     if (rc == SQLITE_OK && since == 0)
         return ASSENT_OK;
-    if (rc == SQLITE_OK && since < w->since && !MUTANT(BACKUP_SINCE_ANY)) {
+    if (MUTANT(BACKUP_SINCE_ANY))
+        w->since = 0;
+    if (rc == SQLITE_OK && since < w->since) {
         kv_say(say, "what was written since %" PRIu64 " is not known, only since %" PRIu64, since,
                w->since);
         return ASSENT_PRUNED;
