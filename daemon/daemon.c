@@ -63,6 +63,7 @@ struct daemon {
     struct transport *transport;
     struct storage *storage;
     uv_async_t stored;
+    uv_prepare_t turn;
     uv_timer_t deadline, beat, stopping, crash;
     struct signals signals;
     struct figures figures;
@@ -159,7 +160,16 @@ static void send_message(void *arg, struct addr to, struct msg *m)
 
 static void submit(void *arg, struct storage_job *job)
 {
-    storage_submit(((struct daemon *)arg)->storage, job);
+    storage_queue(((struct daemon *)arg)->storage, job);
+}
+
+/* libuv runs the handle first that was started last: this one after the transport's, in which a
+ * failed write is an event, too. */
+static void on_turn_over(uv_prepare_t *prepare)
+{
+    struct daemon *d = prepare->data;
+    if (d->storage != NULL)
+        storage_wake(d->storage);
 }
 
 static void halt(void *arg, const char *why)
@@ -574,12 +584,14 @@ static int open_node(struct daemon *d, const struct noise_keypair *keys)
 static void init_handles(struct daemon *d)
 {
     uv_async_init(&d->loop, &d->stored, on_stored);
+    uv_prepare_init(&d->loop, &d->turn);
+    uv_prepare_start(&d->turn, on_turn_over);
     uv_timer_init(&d->loop, &d->deadline);
     d->armed_us = UINT64_MAX;
     uv_timer_init(&d->loop, &d->beat);
     uv_timer_init(&d->loop, &d->stopping);
     uv_timer_init(&d->loop, &d->crash);
-    d->stored.data = d->deadline.data = d->beat.data = d->stopping.data = d;
+    d->stored.data = d->turn.data = d->deadline.data = d->beat.data = d->stopping.data = d;
     d->reload = (struct reload){
         .path = d->args.cluster_file, .in_force = &d->cluster, .transport = &d->transport};
     signals_open(&d->signals, &d->loop, on_signal, on_reload, d);

@@ -46,6 +46,7 @@ struct storage {
     struct storage_host host;
     pthread_t thread;
     bool has_thread;
+    bool wake_due; /* the loop thread's own */
     pthread_mutex_t mutex;
     pthread_cond_t work;
     /* under the mutex */
@@ -525,7 +526,7 @@ static bool add_to_queue(struct storage *s, struct storage_job *job)
     return job->lazy && s->asleep_until_us <= s->lazy_due_us;
 }
 
-void storage_submit(struct storage *s, struct storage_job *job)
+void storage_queue(struct storage *s, struct storage_job *job)
 {
     bool in_time = true;
     pthread_mutex_lock(&s->mutex);
@@ -538,10 +539,22 @@ void storage_submit(struct storage *s, struct storage_job *job)
         atomic_fetch_add(&s->queued, 1);
     }
     pthread_mutex_unlock(&s->mutex);
-    if (!in_time) /* after the unlock: the thread takes the mutex first */
-        pthread_cond_signal(&s->work);
+    s->wake_due |= !in_time;
     if (refused)
         s->host.wake(s->host.arg);
+}
+
+void storage_wake(struct storage *s)
+{
+    if (s->wake_due)
+        pthread_cond_signal(&s->work);
+    s->wake_due = false;
+}
+
+void storage_submit(struct storage *s, struct storage_job *job)
+{
+    storage_queue(s, job);
+    storage_wake(s);
 }
 
 void storage_poll(struct storage *s)

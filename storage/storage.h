@@ -91,6 +91,10 @@ void storage_drop(struct storage *s, void (*drop)(struct storage_job *job));
 
 /* Loop thread. Never blocks. */
 void storage_submit(struct storage *s, struct storage_job *job);
+/* Its two halves. A thread that is woken for the first of many jobs makes a batch, and a sync, of
+ * that one alone: so a loop queues all of its turn, and wakes before it waits. */
+void storage_queue(struct storage *s, struct storage_job *job);
+void storage_wake(struct storage *s);
 /* Loop thread: calls done() of every finished job. */
 void storage_poll(struct storage *s);
 /* Jobs submitted and not finished. */
