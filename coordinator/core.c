@@ -41,12 +41,14 @@ void txn_move(struct txn *t, enum txn_state to)
     sm_move(&txn_table, &t->state, to, &t->head.txid);
 }
 
+static bool has_txid(const void *item, const void *txid)
+{
+    return txid_equal(&((const struct txn *)item)->head.txid, txid);
+}
+
 struct txn *txn_find(struct coordinator *c, const struct txid *txid)
 {
-    struct txn *t;
-    uint32_t hash = txid_hash(&c->txns_key, txid);
-    HASH_FIND_BYHASHVALUE(hh, c->txns, txid, sizeof *txid, hash, t);
-    return t;
+    return index_find(&c->by_txid, txid_hash(&c->txns_key, txid), has_txid, txid);
 }
 
 struct txn *txn_add(struct coordinator *c, const struct tx_head *head)
@@ -58,8 +60,8 @@ struct txn *txn_add(struct coordinator *c, const struct tx_head *head)
     t->timer.kind = TIMER_TXN;
     t->timer.owner = t;
     TAILQ_INIT(&t->waiters);
-    uint32_t hash = txid_hash(&c->txns_key, &head->txid);
-    HASH_ADD_BYHASHVALUE(hh, c->txns, head.txid, sizeof t->head.txid, hash, t);
+    index_add(&c->by_txid, txid_hash(&c->txns_key, &head->txid), t);
+    TAILQ_INSERT_TAIL(&c->txns, t, all_link);
     TAILQ_INSERT_TAIL(&c->open, t, link);
     c->stats.in_memory++;
     overdue_later(c, t);
@@ -77,7 +79,8 @@ void txn_remove(struct coordinator *c, struct txn *t)
         TAILQ_REMOVE(&c->finished, t, link);
     else
         TAILQ_REMOVE(&c->open, t, link);
-    HASH_DELETE(hh, c->txns, t);
+    index_remove(&c->by_txid, txid_hash(&c->txns_key, &t->head.txid), t);
+    TAILQ_REMOVE(&c->txns, t, all_link);
     c->stats.in_memory--;
     free(t->recovery);
     free(t->accepted);
@@ -172,6 +175,7 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
     c->txns_key = txid_hash_key(~config->seed);
     timers_init(&c->timers);
     TAILQ_INIT(&c->open);
+    TAILQ_INIT(&c->txns);
     TAILQ_INIT(&c->finished);
     c->second.kind = TIMER_SECOND;
     c->forget_timer.kind = TIMER_FORGET;
@@ -187,8 +191,9 @@ void coordinator_free(struct coordinator *c)
     struct txn *t, *next;
     if (c == NULL)
         return;
-    HASH_ITER (hh, c->txns, t, next)
+    TAILQ_FOREACH_SAFE (t, &c->txns, all_link, next)
         txn_remove(c, t);
+    index_free(&c->by_txid);
     stash_free(&c->past.stash);
     maps_free(c);
     inquests_free(&c->inquests);
@@ -735,7 +740,7 @@ void coordinator_each(const struct coordinator *c,
                       void (*each)(void *arg, const struct coordinator_view *view), void *arg)
 {
     struct txn *t, *next;
-    HASH_ITER (hh, c->txns, t, next) {
+    TAILQ_FOREACH_SAFE (t, &c->txns, all_link, next) {
         struct coordinator_view view = {t->head,          sm_name(&txn_table, t->state),
                                         t->outcome,       t->promised,
                                         &t->participants, t->accepted};

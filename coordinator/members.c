@@ -47,7 +47,7 @@ static void sit(struct coordinator *c, const struct coordinator_members *m, cons
     c->f = (m->coordinators - 1) / 2;
     int self = coordinator_index(c, c->config.self);
     c->self_index = self < 0 ? NOWHERE : self;
-    HASH_ITER (hh, c->txns, t, next)
+    TAILQ_FOREACH_SAFE (t, &c->txns, all_link, next)
         move_txn(t, from, m->coordinators);
 }
 

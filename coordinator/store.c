@@ -4,8 +4,8 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uthash.h>
 
+#include "common/index.h"
 #include "coordinator/record.h"
 #include "storage/outcomes.h"
 #include "storage/store_notes.h"
@@ -16,8 +16,7 @@
 /* A record that is durable in the log and not applied to the tables yet; or, without a body, one
  * whose row is in `transactions`. */
 struct entry {
-    UT_hash_handle hh; /* by txid, unless there is a newer one */
-    uint64_t nth;      /* the how-manieth record of this role it is */
+    uint64_t nth; /* the how-manieth record of this role it is */
     struct record record;
     struct entry *newer;     /* of the same transaction */
     bool in_table;           /* `transactions` has, or before a rollback had, a row of it */
@@ -29,7 +28,7 @@ struct coordinator_store {
     struct outcomes outcomes;
     uint64_t durable_n, applied_n;
     uint64_t confirmed_n;          /* applied_n as of the last apply that was committed */
-    struct entry *newest;          /* of each transaction, by txid */
+    struct index newest;           /* of each transaction, by txid */
     TAILQ_HEAD(, entry) unapplied; /* in log order */
     struct entry *flushed;         /* the last of the open apply, NULL: none */
     struct store_notes notes;      /* maps, and what was promised of the next, as of the start */
@@ -45,10 +44,20 @@ struct coordinator_store *coordinator_store_new(void)
     return s;
 }
 
+static uint32_t hash_of_txid(const struct txid *txid)
+{
+    return index_hash(bytes_of(txid->b, TXID_BYTES));
+}
+
+static bool has_txid(const void *entry, const void *txid)
+{
+    return txid_equal(&((const struct entry *)entry)->record.txid, txid);
+}
+
 static void entry_free(struct coordinator_store *s, struct entry *b)
 {
     if (b->newer == NULL)
-        HASH_DELETE(hh, s->newest, b);
+        index_remove(&s->newest, hash_of_txid(&b->record.txid), b);
     blob_unref(b->record.body);
     free(b);
 }
@@ -68,8 +77,10 @@ void coordinator_store_free(struct coordinator_store *s)
         return;
     TAILQ_FOREACH_SAFE (b, &s->unapplied, link, next)
         entry_free(s, b);
-    HASH_ITER (hh, s->newest, b, next)
-        entry_free(s, b);
+    for (uint32_t i = 0; i < s->newest.slots; i++)
+        while (s->newest.slot[i].item != NULL)
+            entry_free(s, s->newest.slot[i].item);
+    index_free(&s->newest);
     statements_free(s);
     store_notes_free(&s->notes);
     free(s);
@@ -133,7 +144,7 @@ static int load_unsettled(struct coordinator_store *s, struct sqlite3 *db)
         struct entry *b = xcalloc(1, sizeof *b);
         b->in_table = true;
         rc = column_txid(stmt, &b->record.txid) ? SQLITE_OK : SQLITE_CORRUPT;
-        HASH_ADD(hh, s->newest, record.txid, sizeof b->record.txid, b);
+        index_add(&s->newest, hash_of_txid(&b->record.txid), b);
     }
     sqlite3_finalize(stmt);
     return rc == SQLITE_DONE ? SQLITE_OK : rc;
@@ -176,10 +187,13 @@ void coordinator_store_durable(struct coordinator_store *s, const struct record 
     b->nth = ++s->durable_n;
     b->record = *record;
     blob_ref(b->record.body);
-    HASH_REPLACE(hh, s->newest, record.txid, sizeof b->record.txid, b, older);
+    uint32_t hash = hash_of_txid(&record->txid);
+    older = index_find(&s->newest, hash, has_txid, &record->txid);
+    index_add(&s->newest, hash, b);
     TAILQ_INSERT_TAIL(&s->unapplied, b, link);
     if (older == NULL)
         return;
+    index_remove(&s->newest, hash, older);
     b->in_table = older->in_table;
     older->newer = b;
     if (older->nth <= s->confirmed_n)
@@ -317,7 +331,7 @@ assent_status coordinator_store_lookup(struct coordinator_store *s, struct sqlit
     struct entry *b;
     (void)db;
     *out = (struct record){.kind = RECORD_FINISHED, .txid = *txid};
-    HASH_FIND(hh, s->newest, txid, sizeof *txid, b);
+    b = index_find(&s->newest, hash_of_txid(txid), has_txid, txid);
     *found = b != NULL && b->record.kind == RECORD_FINISHED;
     if (*found) {
         *out = b->record;

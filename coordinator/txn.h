@@ -27,8 +27,7 @@
 #ifndef COORDINATOR_TXN_H
 #define COORDINATOR_TXN_H
 
-#include <uthash.h>
-
+#include "common/index.h"
 #include "common/inquest.h"
 #include "common/mutant.h"
 #include "common/past.h"
@@ -99,7 +98,7 @@ struct waiter {
 };
 
 struct txn {
-    UT_hash_handle hh;
+    TAILQ_ENTRY(txn) all_link;
     int state;
     struct tx_head head;
     struct participants participants; /* n = 0: not known */
@@ -142,7 +141,8 @@ struct coordinator {
     uint64_t wall_ms;        /* likewise, as far as the other coordinators bear it out */
     struct effects *effects; /* of the event in progress */
     struct prng prng;
-    struct txn *txns;
+    TAILQ_HEAD(, txn) txns;
+    struct index by_txid;
     struct txid_hash_key txns_key;
     struct past past;
     struct timers timers;

@@ -25,6 +25,7 @@
 
 #include <uthash.h>
 
+#include "common/index.h"
 #include "common/inquest.h"
 #include "common/mutant.h"
 #include "common/past.h"
@@ -52,7 +53,7 @@ enum owner_kind { OWNER_BRANCH, OWNER_READ, OWNER_WATCH };
 
 struct branch {
     enum owner_kind owner; /* first: the resource hands owners back */
-    UT_hash_handle hh;
+    TAILQ_ENTRY(branch) all_link;
     int state;
     struct tx_head head;
     struct participants participants;
@@ -254,7 +255,8 @@ struct participant {
     hlc_ts ceiling_durable;
     uint32_t ceilings; /* emitted and not durable yet */
     struct prng prng;
-    struct branch *branches;
+    TAILQ_HEAD(, branch) branches;
+    struct index by_txid;
     struct txid_hash_key branches_key;
     struct past past;
     struct inquests inquests;

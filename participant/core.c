@@ -61,12 +61,14 @@ void branch_move(struct participant *p, struct branch *b, enum branch_state to)
     }
 }
 
+static bool has_txid(const void *item, const void *txid)
+{
+    return txid_equal(&((const struct branch *)item)->head.txid, txid);
+}
+
 struct branch *branch_find(struct participant *p, const struct txid *txid)
 {
-    struct branch *b;
-    uint32_t hash = txid_hash(&p->branches_key, txid);
-    HASH_FIND_BYHASHVALUE(hh, p->branches, txid, sizeof *txid, hash, b);
-    return b;
+    return index_find(&p->by_txid, txid_hash(&p->branches_key, txid), has_txid, txid);
 }
 
 struct branch *branch_add(struct participant *p, const struct tx_head *head)
@@ -77,8 +79,8 @@ struct branch *branch_add(struct participant *p, const struct tx_head *head)
     b->timer.kind = TIMER_BRANCH;
     b->timer.owner = b;
     TAILQ_INIT(&b->readers);
-    uint32_t hash = txid_hash(&p->branches_key, &head->txid);
-    HASH_ADD_BYHASHVALUE(hh, p->branches, head.txid, sizeof b->head.txid, hash, b);
+    index_add(&p->by_txid, txid_hash(&p->branches_key, &head->txid), b);
+    TAILQ_INSERT_TAIL(&p->branches, b, all_link);
     p->stats.in_memory++;
     return b;
 }
@@ -90,7 +92,8 @@ void branch_remove(struct participant *p, struct branch *b)
         TAILQ_REMOVE(&p->finished, b, finished_link);
     if (b->unsettled)
         TAILQ_REMOVE(&p->unsettled, b, unsettled_link);
-    HASH_DELETE(hh, p->branches, b);
+    index_remove(&p->by_txid, txid_hash(&p->branches_key, &b->head.txid), b);
+    TAILQ_REMOVE(&p->branches, b, all_link);
     p->stats.in_memory--;
     if (b->claim != NULL)
         p->resource->release(p->resource->arg, b->claim);
@@ -204,6 +207,7 @@ struct participant *participant_new(const struct participant_config *config,
     p->branches_key = txid_hash_key(~config->seed);
     p->clocks.n = config->coordinators;
     timers_init(&p->timers);
+    TAILQ_INIT(&p->branches);
     TAILQ_INIT(&p->finished);
     TAILQ_INIT(&p->unsettled);
     TAILQ_INIT(&p->untold);
@@ -235,8 +239,9 @@ void participant_free(struct participant *p)
         watch_drop(p, w);
     while ((r = TAILQ_FIRST(&p->reads)) != NULL)
         read_drop(p, r);
-    HASH_ITER (hh, p->branches, b, next)
+    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next)
         branch_remove(p, b);
+    index_free(&p->by_txid);
     stash_free(&p->past.stash);
     inquests_free(&p->inquests);
     force_free(p);
@@ -313,7 +318,7 @@ void participant_start(struct participant *p, uint64_t now_us, uint64_t wall_ms,
     set_time(p, now_us, wall_ms);
     p->started_us = now_us;
     p->effects = effects;
-    HASH_ITER (hh, p->branches, b, next) {
+    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
         b->prepared_us = now_us;
         if (!MUTANT(RESTARTED_ASKS_HOME_ONLY))
             timer_set(&p->timers, &b->timer,
@@ -478,7 +483,7 @@ static void on_peer_up(struct participant *p, const struct event_peer *peer)
     p->up[peer->node] = peer->incarnation;
     p->silent[peer->node] = false;
     lease_ask(p);
-    HASH_ITER (hh, p->branches, b, next) {
+    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
         if (b->state == BRANCH_PREPARED)
             prepare_coordinator_up(p, b, peer->node, peer->incarnation);
     }
@@ -581,7 +586,7 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     out->reads_waiting = p->reads_n;
     out->watches = p->watches_n;
     out->changes = changes_kept(p->changes);
-    HASH_ITER (hh, p->branches, b, next) {
+    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
         out->locking += b->state == BRANCH_LOCKING;
         out->preparing += b->state == BRANCH_PREPARING;
         out->in_doubt += b->state == BRANCH_PREPARED;
@@ -597,7 +602,7 @@ void participant_each(const struct participant *p,
                       void (*each)(void *arg, const struct participant_view *view), void *arg)
 {
     struct branch *b, *next;
-    HASH_ITER (hh, p->branches, b, next) {
+    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
         struct participant_view view = {b->head, sm_name(&branch_table, b->state), b->prepare_ts,
                                         b->outcome};
         each(arg, &view);

@@ -73,7 +73,7 @@ static void fill_queues(struct telling *t)
     struct branch *b, *next;
     const struct read *r;
     t->queued = true;
-    HASH_ITER (hh, t->p->branches, b, next) {
+    TAILQ_FOREACH_SAFE (b, &t->p->branches, all_link, next) {
         if (b->state != BRANCH_LOCKING)
             continue;
         t->waiter = b;

@@ -26,8 +26,9 @@ RB_STATIC(kv_outcome_tree, kv_entry, outcome_link, outcome_compare)
 void kv_overlay_init(struct kv_overlay *o)
 {
     TAILQ_INIT(&o->entries);
-    o->cursor = NULL;
-    RB_INIT(&o->newest);
+    o->cursor = o->unsorted = NULL;
+    o->newest = (struct index){0};
+    RB_INIT(&o->sorted);
     RB_INIT(&o->outcomes);
 }
 
@@ -67,18 +68,33 @@ void kv_entry_free(struct kv_entry *entry)
     free(entry);
 }
 
+static bool has_key(const void *write, const void *key)
+{
+    return bytes_equal(write_key(write), *(const struct bytes *)key);
+}
+
+static void newest_remove(struct kv_overlay *o, struct kv_write *write)
+{
+    index_remove(&o->newest, write->hash, write);
+    if (write->sorted)
+        RB_REMOVE(kv_write_tree, &o->sorted, write);
+}
+
 void kv_overlay_push(struct kv_overlay *o, struct kv_entry *entry)
 {
     for (uint32_t i = 0; i < entry->n; i++) {
-        struct kv_write *write = entry->write[i], *older;
-        while ((older = RB_INSERT(kv_write_tree, &o->newest, write)) != NULL) {
-            RB_REMOVE(kv_write_tree, &o->newest, older);
-            older->newest = false;
-            older->newer = write;
-            write->older = older;
+        struct kv_write *write = entry->write[i];
+        const struct bytes key = write_key(write);
+        write->hash = index_hash(key);
+        write->older = index_find(&o->newest, write->hash, has_key, &key);
+        if (write->older != NULL) {
+            newest_remove(o, write->older);
+            write->older->newer = write;
         }
-        write->newest = true;
+        index_add(&o->newest, write->hash, write);
     }
+    if (o->unsorted == NULL)
+        o->unsorted = entry;
     if (entry->kind != RECORD_PREPARED && entry->kind != RECORD_FILLED)
         entry->outcome_known = RB_INSERT(kv_outcome_tree, &o->outcomes, entry) == NULL;
     TAILQ_INSERT_TAIL(&o->entries, entry, link);
@@ -106,13 +122,15 @@ static void entry_remove(struct kv_overlay *o, struct kv_entry *entry)
 {
     for (uint32_t i = 0; i < entry->n; i++) {
         struct kv_write *write = entry->write[i];
-        if (write->newest)
-            RB_REMOVE(kv_write_tree, &o->newest, write);
+        if (write->newer == NULL)
+            newest_remove(o, write);
         else
             write->newer->older = NULL;
     }
     if (entry->outcome_known)
         RB_REMOVE(kv_outcome_tree, &o->outcomes, entry);
+    if (o->unsorted == entry)
+        o->unsorted = TAILQ_NEXT(entry, link);
     TAILQ_REMOVE(&o->entries, entry, link);
     kv_entry_free(entry);
 }
@@ -142,11 +160,26 @@ void kv_overlay_free(struct kv_overlay *o)
 {
     o->cursor = NULL;
     kv_overlay_settle(o);
+    index_free(&o->newest);
 }
 
-const struct kv_write *kv_overlay_from(const struct kv_overlay *o, struct bytes key)
+/* The root of the tree, with the newest writes of all keys in it. */
+static const struct kv_write *sort(struct kv_overlay *o)
 {
-    const struct kv_write *at = RB_ROOT(&o->newest), *first = NULL;
+    for (; o->unsorted != NULL; o->unsorted = TAILQ_NEXT(o->unsorted, link)) {
+        for (uint32_t i = 0; i < o->unsorted->n; i++) {
+            struct kv_write *write = o->unsorted->write[i];
+            write->sorted = write->newer == NULL;
+            if (write->sorted)
+                RB_INSERT(kv_write_tree, &o->sorted, write);
+        }
+    }
+    return RB_ROOT(&o->sorted);
+}
+
+const struct kv_write *kv_overlay_from(struct kv_overlay *o, struct bytes key)
+{
+    const struct kv_write *at = sort(o), *first = NULL;
     while (at != NULL) {
         int order = bytes_compare(key, write_key(at));
         if (order <= 0)
@@ -160,8 +193,7 @@ const struct kv_write *kv_overlay_from(const struct kv_overlay *o, struct bytes 
 
 const struct kv_write *kv_overlay_find(const struct kv_overlay *o, struct bytes key)
 {
-    const struct kv_write *write = kv_overlay_from(o, key);
-    return write != NULL && bytes_equal(write_key(write), key) ? write : NULL;
+    return index_find(&o->newest, index_hash(key), has_key, &key);
 }
 
 const struct kv_write *kv_overlay_next(const struct kv_write *write)
@@ -170,9 +202,9 @@ const struct kv_write *kv_overlay_next(const struct kv_write *write)
     return kv_write_tree_RB_NEXT((struct kv_write *)(uintptr_t)write);
 }
 
-const struct kv_write *kv_overlay_before(const struct kv_overlay *o, struct bytes key)
+const struct kv_write *kv_overlay_before(struct kv_overlay *o, struct bytes key)
 {
-    const struct kv_write *at = RB_ROOT(&o->newest), *last = NULL;
+    const struct kv_write *at = sort(o), *last = NULL;
     while (at != NULL) {
         bool below = key.len == 0 || bytes_compare(write_key(at), key) < 0;
         if (below)

@@ -14,6 +14,7 @@
 
 #include <bsd/sys/queue.h>
 
+#include "common/index.h"
 #include "common/ops.h"
 #include "common/record.h"
 #include "common/tree.h"
@@ -33,7 +34,8 @@ struct kv_cell {
  * version stays theirs, and the add belongs into versions before it. */
 struct kv_write {
     RB_ENTRY(kv_write) link;
-    bool newest;            /* in the tree of newest values */
+    bool sorted;            /* in the tree */
+    uint32_t hash;          /* of the key */
     struct kv_write *older; /* of the same key, in log order; NULL: look in the tables */
     struct kv_write *newer;
     const struct kv_entry *entry;
@@ -73,7 +75,10 @@ RB_HEAD(kv_outcome_tree, kv_entry);
 struct kv_overlay {
     TAILQ_HEAD(, kv_entry) entries;
     struct kv_entry *cursor; /* the first that no apply has been given; NULL: all were */
-    struct kv_write_tree newest;
+    struct index newest;     /* write of each key */
+    /* The same by their keys. Only ranges need that, so it is made up when one is read. */
+    struct kv_write_tree sorted;
+    struct kv_entry *unsorted; /* the first whose writes are not there yet; NULL: none */
     struct kv_outcome_tree outcomes;
     char number[WIDE_TEXT_BYTES]; /* a view's: the value that it last added up */
 };
@@ -108,10 +113,10 @@ void kv_overlay_rewind(struct kv_overlay *o);
 /* NULL: the key is not here; look in the tables. */
 const struct kv_write *kv_overlay_find(const struct kv_overlay *o, struct bytes key);
 /* The newest write of the first key not below `key`, and of the key after it; NULL: none. */
-const struct kv_write *kv_overlay_from(const struct kv_overlay *o, struct bytes key);
+const struct kv_write *kv_overlay_from(struct kv_overlay *o, struct bytes key);
 const struct kv_write *kv_overlay_next(const struct kv_write *write);
 /* Of the last key below `key`, or of all if that is empty, and of the key before it. */
-const struct kv_write *kv_overlay_before(const struct kv_overlay *o, struct bytes key);
+const struct kv_write *kv_overlay_before(struct kv_overlay *o, struct bytes key);
 const struct kv_write *kv_overlay_previous(const struct kv_write *write);
 struct kv_cell kv_write_cell(const struct kv_write *write);
 /* The COMMITTED, ABORTED or APPLIED entry of a transaction, or NULL. */
