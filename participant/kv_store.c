@@ -89,6 +89,7 @@ void kv_store_free(struct kv_store *kv)
     if (kv == NULL)
         return;
     kv_tables_close(kv->tables);
+    kv->tables = NULL; /* the last statement of a closed connection rolls back */
     kv_commits_connect(&kv->commits, NULL);
     kv_written_connect(&kv->written, NULL);
     kv_masters_connect(&kv->merge.tables, NULL);
@@ -306,6 +307,7 @@ static void store_rolled_back(void *arg)
     struct kv_store *kv = arg;
     kv_pending_drop_reserved(&kv->pending);
     kv_overlay_rewind(&kv->overlay);
+    kv_tables_rolled_back(kv->tables);
     kv_commits_rolled_back(&kv->commits);
     kv_written_forget(&kv->written);
     kv_masters_rolled_back(&kv->merge.tables);

@@ -5,8 +5,10 @@
 
 #include <sqlite3.h>
 
+#include "participant/kv_cache.h"
+
 /* Pages kept in memory, in KiB: what bounds a participant of any number of keys. */
-#define CACHE_KIB "131072"
+#define CACHE_KIB "114688"
 
 #define REASON_CASE(name, number, retry, maybe, text) " WHEN " #number " THEN '" #name "'"
 #define REASON_CASES                                  ASSENT_STATUS_MAP(REASON_CASE)
@@ -105,6 +107,7 @@ static const char *const statement_sql[STATEMENTS] = {
 
 struct kv_tables {
     sqlite3 *db;
+    struct kv_cache cache;
     sqlite3_stmt *statement[STATEMENTS];
     sqlite3_stmt *scan;        /* the one that is open, or NULL */
     struct writer fetched;     /* the bytes of the last GET or CHANGED */
@@ -132,6 +135,7 @@ static int old_last(struct kv_tables *t)
 int kv_tables_open(struct kv_tables **out, sqlite3 *db)
 {
     struct kv_tables *t = xcalloc(1, sizeof *t);
+    kv_cache_init(&t->cache);
     t->db = db;
     int rc = sqlite3_exec(db, "PRAGMA cache_size = -" CACHE_KIB, NULL, NULL, NULL);
     for (int i = 0; i < STATEMENTS && rc == SQLITE_OK; i++)
@@ -155,7 +159,14 @@ void kv_tables_close(struct kv_tables *t)
         sqlite3_finalize(t->statement[i]);
     writer_free(&t->fetched);
     writer_free(&t->fetched_old);
+    kv_cache_clear(&t->cache);
     free(t);
+}
+
+void kv_tables_rolled_back(struct kv_tables *t)
+{
+    if (t != NULL)
+        kv_cache_clear(&t->cache);
 }
 
 const char *kv_tables_error(const struct kv_tables *t)
@@ -237,9 +248,7 @@ static int column_row(sqlite3_stmt *s, int rc, struct kv_row *out)
     return column_links(s, &out->links);
 }
 
-/* Ends a statement of one row, or none; its bytes are copied, so that it is not open over a commit.
- */
-static void fetched(sqlite3_stmt *s, struct writer *copy, struct kv_cell *cell)
+static void cell_copy(struct writer *copy, struct kv_cell *cell)
 {
     size_t key_len = cell->key.len, value_len = cell->value.len;
     if (key_len > 0) {
@@ -249,6 +258,13 @@ static void fetched(sqlite3_stmt *s, struct writer *copy, struct kv_cell *cell)
         cell->key = bytes_of(copy->data, key_len);
         cell->value = bytes_of(copy->data + key_len, value_len);
     }
+}
+
+/* Ends a statement of one row, or none; its bytes are copied, so that it is not open over a commit.
+ */
+static void fetched(sqlite3_stmt *s, struct writer *copy, struct kv_cell *cell)
+{
+    cell_copy(copy, cell);
     sqlite3_reset(s);
     sqlite3_clear_bindings(s);
 }
@@ -256,10 +272,17 @@ static void fetched(sqlite3_stmt *s, struct writer *copy, struct kv_cell *cell)
 int kv_tables_get(struct kv_tables *t, struct bytes key, struct kv_row *out)
 {
     sqlite3_stmt *s = t->statement[STATEMENT_GET];
+    if (kv_cache_get(&t->cache, key, out)) {
+        cell_copy(&t->fetched, &out->cell);
+        out->cell.key = key;
+        return SQLITE_ROW;
+    }
     bind_bytes(s, 1, key);
     int rc = column_row(s, sqlite3_step(s), out);
     fetched(s, &t->fetched, &out->cell);
     out->cell.key = key;
+    if (rc == SQLITE_ROW)
+        kv_cache_add(&t->cache, out);
     return rc;
 }
 
@@ -305,7 +328,10 @@ int kv_tables_put(struct kv_tables *t, const struct kv_row *row)
     bind_cell(s, &row->cell);
     bind_links(s, &row->links, skips);
     sqlite3_bind_int64(s, 8, (sqlite3_int64)row->versions);
-    return run(s);
+    int rc = run(s);
+    if (kv_cache_drop(&t->cache, row->cell.key) && rc == SQLITE_OK)
+        kv_cache_add(&t->cache, row);
+    return rc;
 }
 
 /* Nothing is written at 2^63 or after it, where SQLite's integers turn negative. */

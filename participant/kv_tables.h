@@ -14,6 +14,8 @@ int kv_tables_create(struct sqlite3 *db);
 
 /* Prepares the statements. On an error *out is NULL. */
 int kv_tables_open(struct kv_tables **out, struct sqlite3 *db);
+/* Must be told of every rollback; NULL is fine. */
+void kv_tables_rolled_back(struct kv_tables *t);
 /* NULL is fine. */
 void kv_tables_close(struct kv_tables *t);
 const char *kv_tables_error(const struct kv_tables *t);

@@ -363,6 +363,7 @@ static void after_a_decision_that_memory_does_not_have_nothing_is_answered(void 
     fill();
     struct txid txid = rig_txid(&rig, 9000), next = rig_txid(&rig, 9001);
     assert_int_equal(rig_prepare(&rig, &txid, TS(6000), &add, 1), ASSENT_OK);
+    rig_sql(&rig, "BEGIN; ROLLBACK"); /* the row is in no cache */
     left = 1;
     rig_commit(&rig, &txid, TS(6000));
     assert_int_equal(left, 0);
