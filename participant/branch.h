@@ -53,7 +53,6 @@ enum owner_kind { OWNER_BRANCH, OWNER_READ, OWNER_WATCH };
 
 struct branch {
     enum owner_kind owner; /* first: the resource hands owners back */
-    TAILQ_ENTRY(branch) all_link;
     int state;
     struct tx_head head;
     struct participants participants;
@@ -82,8 +81,8 @@ struct branch {
     uint32_t lock_wait_us, sync_us;
     uint32_t inquiries;
     uint64_t finished_us;
-    TAILQ_ENTRY(branch) finished_link;
-    struct timer timer; /* LOCKING: the deadline; PREPARED: in doubt */
+    TAILQ_ENTRY(branch) link; /* participant.open, or finished */
+    struct timer timer;       /* LOCKING: the deadline; PREPARED: in doubt */
 };
 
 struct read {
@@ -255,7 +254,7 @@ struct participant {
     hlc_ts ceiling_durable;
     uint32_t ceilings; /* emitted and not durable yet */
     struct prng prng;
-    TAILQ_HEAD(, branch) branches;
+    TAILQ_HEAD(, branch) open; /* all that are not finished */
     struct index by_txid;
     struct txid_hash_key branches_key;
     struct past past;

@@ -53,7 +53,8 @@ void branch_move(struct participant *p, struct branch *b, enum branch_state to)
     if (to == BRANCH_COMMITTED || to == BRANCH_ABORTED) {
         timer_clear(&p->timers, &b->timer);
         b->finished_us = p->now_us;
-        TAILQ_INSERT_TAIL(&p->finished, b, finished_link);
+        TAILQ_REMOVE(&p->open, b, link);
+        TAILQ_INSERT_TAIL(&p->finished, b, link);
         p->stats.committed += to == BRANCH_COMMITTED;
         p->stats.aborted += to == BRANCH_ABORTED;
         blob_unref(b->results);
@@ -80,7 +81,7 @@ struct branch *branch_add(struct participant *p, const struct tx_head *head)
     b->timer.owner = b;
     TAILQ_INIT(&b->readers);
     index_add(&p->by_txid, txid_hash(&p->branches_key, &head->txid), b);
-    TAILQ_INSERT_TAIL(&p->branches, b, all_link);
+    TAILQ_INSERT_TAIL(&p->open, b, link);
     p->stats.in_memory++;
     return b;
 }
@@ -89,11 +90,12 @@ void branch_remove(struct participant *p, struct branch *b)
 {
     timer_clear(&p->timers, &b->timer);
     if (b->state == BRANCH_COMMITTED || b->state == BRANCH_ABORTED)
-        TAILQ_REMOVE(&p->finished, b, finished_link);
+        TAILQ_REMOVE(&p->finished, b, link);
+    else
+        TAILQ_REMOVE(&p->open, b, link);
     if (b->unsettled)
         TAILQ_REMOVE(&p->unsettled, b, unsettled_link);
     index_remove(&p->by_txid, txid_hash(&p->branches_key, &b->head.txid), b);
-    TAILQ_REMOVE(&p->branches, b, all_link);
     p->stats.in_memory--;
     if (b->claim != NULL)
         p->resource->release(p->resource->arg, b->claim);
@@ -207,7 +209,7 @@ struct participant *participant_new(const struct participant_config *config,
     p->branches_key = txid_hash_key(~config->seed);
     p->clocks.n = config->coordinators;
     timers_init(&p->timers);
-    TAILQ_INIT(&p->branches);
+    TAILQ_INIT(&p->open);
     TAILQ_INIT(&p->finished);
     TAILQ_INIT(&p->unsettled);
     TAILQ_INIT(&p->untold);
@@ -239,7 +241,9 @@ void participant_free(struct participant *p)
         watch_drop(p, w);
     while ((r = TAILQ_FIRST(&p->reads)) != NULL)
         read_drop(p, r);
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next)
+    TAILQ_FOREACH_SAFE (b, &p->open, link, next)
+        branch_remove(p, b);
+    TAILQ_FOREACH_SAFE (b, &p->finished, link, next)
         branch_remove(p, b);
     index_free(&p->by_txid);
     stash_free(&p->past.stash);
@@ -318,7 +322,7 @@ void participant_start(struct participant *p, uint64_t now_us, uint64_t wall_ms,
     set_time(p, now_us, wall_ms);
     p->started_us = now_us;
     p->effects = effects;
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
+    TAILQ_FOREACH_SAFE (b, &p->open, link, next) {
         b->prepared_us = now_us;
         if (!MUTANT(RESTARTED_ASKS_HOME_ONLY))
             timer_set(&p->timers, &b->timer,
@@ -351,8 +355,8 @@ static void evict(struct participant *p, int most)
             return;
         if (ms + window_ms > p->wall_ms) { /* from a clock that is ahead: later */
             b->finished_us = p->now_us;
-            TAILQ_REMOVE(&p->finished, b, finished_link);
-            TAILQ_INSERT_TAIL(&p->finished, b, finished_link);
+            TAILQ_REMOVE(&p->finished, b, link);
+            TAILQ_INSERT_TAIL(&p->finished, b, link);
             continue;
         }
         if (b->state == BRANCH_ABORTED && !b->outcome_durable)
@@ -483,7 +487,7 @@ static void on_peer_up(struct participant *p, const struct event_peer *peer)
     p->up[peer->node] = peer->incarnation;
     p->silent[peer->node] = false;
     lease_ask(p);
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
+    TAILQ_FOREACH_SAFE (b, &p->open, link, next) {
         if (b->state == BRANCH_PREPARED)
             prepare_coordinator_up(p, b, peer->node, peer->incarnation);
     }
@@ -586,7 +590,7 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     out->reads_waiting = p->reads_n;
     out->watches = p->watches_n;
     out->changes = changes_kept(p->changes);
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
+    TAILQ_FOREACH_SAFE (b, &p->open, link, next) {
         out->locking += b->state == BRANCH_LOCKING;
         out->preparing += b->state == BRANCH_PREPARING;
         out->in_doubt += b->state == BRANCH_PREPARED;
@@ -601,10 +605,9 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
 void participant_each(const struct participant *p,
                       void (*each)(void *arg, const struct participant_view *view), void *arg)
 {
-    struct branch *b, *next;
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next) {
-        struct participant_view view = {b->head, sm_name(&branch_table, b->state), b->prepare_ts,
-                                        b->outcome};
-        each(arg, &view);
-    }
+    const struct branch *const first[] = {TAILQ_FIRST(&p->finished), TAILQ_FIRST(&p->open)};
+    for (size_t i = 0; i < 2; i++)
+        for (const struct branch *b = first[i]; b != NULL; b = TAILQ_NEXT(b, link))
+            each(arg, &(struct participant_view){b->head, sm_name(&branch_table, b->state),
+                                                 b->prepare_ts, b->outcome});
 }

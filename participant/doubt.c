@@ -73,7 +73,7 @@ static void fill_queues(struct telling *t)
     struct branch *b, *next;
     const struct read *r;
     t->queued = true;
-    TAILQ_FOREACH_SAFE (b, &t->p->branches, all_link, next) {
+    TAILQ_FOREACH_SAFE (b, &t->p->open, link, next) {
         if (b->state != BRANCH_LOCKING)
             continue;
         t->waiter = b;

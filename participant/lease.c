@@ -161,7 +161,7 @@ static void take_coordinators(struct participant *p, const struct participant_te
 static void ask_about_doubts(struct participant *p)
 {
     struct branch *b, *next;
-    TAILQ_FOREACH_SAFE (b, &p->branches, all_link, next)
+    TAILQ_FOREACH_SAFE (b, &p->open, link, next)
         if (b->state == BRANCH_PREPARED && map_closes(p->map, &b->head, &b->participants))
             prepare_timer(p, b);
 }
