@@ -8,12 +8,9 @@
 #include "client/handle.h"
 #include "cluster/cluster_write.h"
 #include "common/map.h"
+#include "participant/kv_values.h"
 
 #define PATH_BYTES 4400
-
-/* Deletions may be forgotten anywhere. */
-static const char keys_sql[] = "SELECT key, value, ts, txid, applies FROM kv"
-                               " WHERE value IS NOT NULL AND key >= ?1 ORDER BY key";
 
 #define COLUMNS 5
 
@@ -45,7 +42,7 @@ static bool copy_open(struct copy *c, const char *dir, const struct cluster *clu
     char path[PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/node.db", dir);
     if (sqlite3_open_v2(path, &c->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
-        sqlite3_prepare_v2(c->db, keys_sql, -1, &c->keys, NULL) != SQLITE_OK)
+        kv_values_prepare_keys(c->db, &c->keys) != SQLITE_OK)
         return false;
     sqlite3_bind_blob(c->keys, 1, p->prefix.data, (int)p->prefix.len, SQLITE_STATIC);
     copy_next(c, cluster, p);

@@ -199,8 +199,7 @@ static void say_done(const struct command_call *call, const struct backup_call *
 static void choose_time(struct backup_call *own)
 {
     const struct everywhere all = {0}, keys = {own->prefixes.n, own->prefixes.prefix};
-    if (own->since != NULL)
-        everywhere_remember(own->copy.db, &keys); /* for the next one */
+    everywhere_remember(own->copy.db, &keys); /* for the next one */
     everywhere_read(own->copy.db, &all, &(assent_read_options){.level = ASSENT_EVENTUAL});
 }
 

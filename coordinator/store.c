@@ -322,7 +322,8 @@ static void applied(void *arg, uint64_t seq)
 
 struct store_role coordinator_store_role(struct coordinator_store *s)
 {
-    return (struct store_role){s, create, load, replay, apply, flush, applied, NULL, connect_to};
+    return (struct store_role){s,     create,  load, replay,     apply,
+                               flush, applied, NULL, connect_to, {0}};
 }
 
 assent_status coordinator_store_lookup(struct coordinator_store *s, struct sqlite3 *db,

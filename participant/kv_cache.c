@@ -62,7 +62,7 @@ bool kv_cache_get(const struct kv_cache *c, struct bytes key, struct kv_row *out
 void kv_cache_add(struct kv_cache *c, const struct kv_row *row)
 {
     const struct bytes key = row->cell.key, value = row->cell.value;
-    if (!row->cell.live || key.len + value.len > ROW_BYTES_MAX)
+    if (!row->cell.live || row->cell.value_id != 0 || key.len + value.len > ROW_BYTES_MAX)
         return;
     size_t size = size_of(key.len, value.len, row->links.n);
     while (c->bytes + size > KV_CACHE_BYTES)

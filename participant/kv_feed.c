@@ -142,7 +142,10 @@ void kv_feed_plant_pending(const struct kv_pending *pending, const struct ops *o
     for (struct kv_txn *t = kv_pending_first(pending); t != NULL; t = kv_pending_next(t))
         for (uint32_t i = 0; i < t->ops.n; i++) {
             const struct op *op = &t->ops.op[i];
-            const struct kv_cell cell = {op->key, op->value, true, {.ts = ts, .txid = t->txid}};
+            const struct kv_cell cell = {.key = op->key,
+                                         .value = op->value,
+                                         .live = true,
+                                         .version = {.ts = ts, .txid = t->txid}};
             if (op->value.len > 0 && is_asked(ops, op->key))
                 kv_reads_put(reads, 0, &cell);
         }

@@ -38,14 +38,19 @@ static bool is_full(const struct reading *r)
     return r->looked >= PIECE_ROWS || r->rows.len >= FILL_PIECE_BYTES;
 }
 
-static void row_write(struct writer *w, const struct kv_cell *cell)
+/* Only the values that are told are read. */
+static int row_write(struct reading *r, const struct kv_cell *cell)
 {
+    struct writer *w = &r->rows;
+    struct kv_cell loaded = *cell;
+    int rc = kv_tables_load(r->view->tables, &loaded);
     writer_bytes(w, cell->key);
     writer_u8(w, cell->live);
     writer_u64(w, cell->version.ts);
     writer_raw(w, cell->version.txid.b, TXID_BYTES);
     writer_u32(w, cell->version.applies);
-    writer_bytes(w, cell->live ? cell->value : bytes_of(NULL, 0));
+    writer_bytes(w, cell->live ? loaded.value : bytes_of(NULL, 0));
+    return rc;
 }
 
 /* What the key was at r->then. */
@@ -58,7 +63,7 @@ static void read_then(struct reading *r, struct bytes key)
     if (r->rc == SQLITE_OK && cell.version.ts == 0)
         cell = (struct kv_cell){.key = key, .version = {.ts = r->then}};
     if (r->rc == SQLITE_OK)
-        row_write(&r->rows, &cell);
+        r->rc = row_write(r, &cell);
 }
 
 static bool read_each(void *arg, const struct kv_cell *cell)
@@ -74,7 +79,7 @@ static bool read_each(void *arg, const struct kv_cell *cell)
     if (asked && r->then != 0)
         read_then(r, cell->key);
     else if (asked && (r->since > 0 || cell->live))
-        row_write(&r->rows, cell);
+        r->rc = row_write(r, cell);
     return r->rc == SQLITE_OK;
 }
 
@@ -122,7 +127,7 @@ static int read_commit(const struct kv_view *view, struct kv_commit *commit, con
         if (rc == SQLITE_OK && cell.version.ts == 0)
             cell = (struct kv_cell){.key = key, .version = {commit->ts, commit->txid, 0}};
         if (rc == SQLITE_OK && cell.version.ts == commit->ts)
-            row_write(&r->rows, &cell);
+            rc = row_write(r, &cell);
     }
     return rc;
 }
@@ -145,7 +150,7 @@ static int read_versions(const struct kv_view *view, struct kv_commit *commit,
         if (rc == SQLITE_OK && cell.version.ts != commit->ts) /* a deletion that is forgotten */
             cell = (struct kv_cell){.key = key, .version = {commit->ts, commit->txid, 0}};
         if (rc == SQLITE_OK)
-            row_write(&r->rows, &cell);
+            rc = row_write(r, &cell);
     }
     return rc;
 }

@@ -78,6 +78,7 @@ static void line_replace(struct line *line, const struct kv_write *write)
         line_insert(line, 0);
     struct piece *last = &line->piece[line->n - 1];
     last->old.cell = kv_write_cell(write);
+    last->old.cell.value_id = write->value_id;
     blob_unref(last->value);
     last->value = NULL;
 }
@@ -181,9 +182,11 @@ static int take_back(struct kv_tables *t, struct line *line, const struct kv_wri
                      struct kv_left *left)
 {
     int rc = line->n == 0 ? SQLITE_OK : line_reach(t, line, write->back);
-    for (size_t i = 0; i < line->n && rc == SQLITE_OK; i++)
-        if (piece_ts(&line->piece[i]) > write->back)
-            rc = kv_left_put(left, &line->piece[i].old.cell);
+    for (size_t i = 0; i < line->n && rc == SQLITE_OK; i++) {
+        struct kv_cell *cell = &line->piece[i].old.cell;
+        if (cell->version.ts > write->back && (rc = kv_tables_load(t, cell)) == SQLITE_OK)
+            rc = kv_left_put(left, cell);
+    }
     for (size_t i = 0; i < line->n; i++)
         blob_unref(line->piece[i].value);
     line->n = 0;
@@ -237,9 +240,24 @@ static int line_write_old(struct kv_tables *t, struct line *line)
     return rc;
 }
 
-static int line_write(struct kv_tables *t, struct line *line)
+/* A value that the row had, or a write has brought, goes unless a version has it in the end. */
+static int line_drop_value(struct kv_tables *t, const struct line *line, int64_t id)
 {
-    int rc = line_write_old(t, line);
+    if (id == 0)
+        return SQLITE_OK;
+    for (size_t i = 0; i < line->n; i++)
+        if (line->piece[i].old.cell.value_id == id)
+            return SQLITE_OK;
+    return kv_values_drop(kv_tables_values(t), id);
+}
+
+static int line_write(struct kv_tables *t, struct line *line, const struct kv_write *w)
+{
+    int rc = line_drop_value(t, line, line->row.cell.value_id);
+    for (; rc == SQLITE_OK && w != NULL && w->entry->taken; w = w->newer)
+        rc = line_drop_value(t, line, w->value_id);
+    if (rc == SQLITE_OK)
+        rc = line_write_old(t, line);
     line->row.cell = line->piece[line->n - 1].old.cell;
     return rc == SQLITE_OK ? kv_tables_put(t, &line->row) : rc;
 }
@@ -266,7 +284,7 @@ int kv_history_write(struct kv_tables *t, const struct kv_write *first, struct k
             write_in_order(&line, w);
     }
     if (rc == SQLITE_OK)
-        rc = line_write(t, &line);
+        rc = line_write(t, &line, first);
     line_free(&line);
     return rc;
 }

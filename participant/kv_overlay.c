@@ -149,8 +149,10 @@ void kv_overlay_rewind(struct kv_overlay *o)
         entry->taken = entry->outcome_in_tables = false;
         blob_unref(entry->body);
         entry->body = NULL;
-        for (uint32_t i = 0; i < entry->n; i++)
+        for (uint32_t i = 0; i < entry->n; i++) {
             entry->write[i]->in_tables = false;
+            entry->write[i]->value_id = 0;
+        }
         kv_made_rewind(entry->made);
     }
     o->cursor = TAILQ_FIRST(&o->entries);

@@ -27,6 +27,7 @@ struct kv_cell {
     struct bytes value;
     bool live; /* false: deleted, or never written */
     struct version version;
+    int64_t value_id; /* not 0: the value is there (kv_values.h), and here only once it is loaded */
 };
 
 /* What the key is once this record and all before it in the log have their effect. An add may come
@@ -41,7 +42,8 @@ struct kv_write {
     const struct kv_entry *entry;
     struct blob *value; /* NULL: deleted */
     struct version version;
-    hlc_ts back; /* versions after then are taken back by this write; 0: none */
+    int64_t value_id; /* in the open apply: kv_values has the value already, for this write */
+    hlc_ts back;      /* versions after then are taken back by this write; 0: none */
     bool late;
     bool fresh;     /* and no other write is older: the tables have no row of the key */
     bool in_tables; /* since the open apply, with all before it of the key */
@@ -59,6 +61,7 @@ struct kv_entry {
     bool outcome_in_tables; /* since the open apply */
     struct blob *body;      /* while it is handed out, of PREPARED */
     bool never_in_doubt;    /* of a decision: its PREPARED was applied together with it */
+    bool large;             /* of a decision: its PREPARED may have a short form (kv_bodies.h) */
     enum record_kind kind;
     struct txid txid;
     hlc_ts ts;

@@ -24,6 +24,7 @@
 
 #include "common/map.h"
 #include "common/mutant.h"
+#include "participant/kv_bodies.h"
 #include "participant/kv_commits.h"
 #include "participant/kv_check.h"
 #include "participant/kv_conflicts.h"
@@ -72,6 +73,7 @@ struct kv_store {
     bool commits_due;
     bool written_due;
     bool left_due;
+    bool all_long;
     int failed; /* the SQLite error after which memory is not complete */
 };
 
@@ -84,12 +86,18 @@ struct kv_store *kv_store_new(void)
     return kv;
 }
 
+void kv_store_all_long(struct kv_store *kv)
+{
+    kv->all_long = true;
+}
+
 void kv_store_free(struct kv_store *kv)
 {
     if (kv == NULL)
         return;
-    kv_tables_close(kv->tables);
-    kv->tables = NULL; /* the last statement of a closed connection rolls back */
+    struct kv_tables *tables = kv->tables;
+    kv->tables = NULL; /* the last statement closes the connection, which may roll back */
+    kv_tables_close(tables);
     kv_commits_connect(&kv->commits, NULL);
     kv_written_connect(&kv->written, NULL);
     kv_masters_connect(&kv->merge.tables, NULL);
@@ -102,7 +110,12 @@ void kv_store_free(struct kv_store *kv)
 
 static struct kv_view store_view(struct kv_store *kv)
 {
-    return (struct kv_view){&kv->overlay, kv->tables, READ_NEWEST};
+    return (struct kv_view){.overlay = &kv->overlay, .tables = kv->tables, .at = READ_NEWEST};
+}
+
+static struct kv_values *store_values(struct kv_store *kv)
+{
+    return kv_tables_values(kv->tables);
 }
 
 /* The operations in the body of a PREPARED or APPLIED record. False: damaged. */
@@ -164,6 +177,7 @@ static int note_filled(struct kv_store *kv, struct kv_entry *entry, struct bytes
     struct kv_view view = store_view(kv);
     bool begins = sqlite3_get_autocommit(kv->db) != 0;
     entry->never_in_doubt = true;
+    view.lazy = true;
     int rc = begins ? sqlite3_exec(kv->db, "BEGIN", NULL, NULL, NULL) : SQLITE_OK;
     if (rc == SQLITE_OK)
         rc = kv_fill_compute(entry, &view, body);
@@ -194,8 +208,10 @@ static int store_note(struct kv_store *kv, const struct record *record)
         kv_entry_free(entry);
         return rc;
     }
-    if (record->kind != RECORD_PREPARED && txn != NULL)
+    if (record->kind != RECORD_PREPARED && txn != NULL) {
+        entry->large = kv_bodies_may_shorten(store_values(kv), blob_bytes(txn->body));
         kv_pending_drop(&kv->pending, txn);
+    }
     kv_overlay_push(&kv->overlay, entry);
     return SQLITE_OK;
 }
@@ -296,8 +312,13 @@ static int store_create(void *arg, struct sqlite3 *db)
 
 static int load_prepared(void *arg, const struct txid *txid, hlc_ts prepare_ts, struct bytes body)
 {
-    struct record record = {RECORD_PREPARED, *txid, prepare_ts, blob_new(body)};
-    int rc = note_prepared(arg, NULL, &record);
+    struct kv_store *kv = arg;
+    struct record record = {RECORD_PREPARED, *txid, prepare_ts, NULL};
+    int rc = kv_bodies_lengthen(kv->db, body, &record.body);
+    if (record.body == NULL)
+        record.body = blob_new(body);
+    if (rc == SQLITE_OK)
+        rc = note_prepared(kv, NULL, &record);
     blob_unref(record.body);
     return rc == BROKEN ? SQLITE_CORRUPT : rc;
 }
@@ -331,6 +352,8 @@ static int store_connect(void *arg, struct sqlite3 *db)
         return SQLITE_OK;
     sqlite3_rollback_hook(db, store_rolled_back, kv);
     int rc = kv_tables_open(&kv->tables, db);
+    if (rc == SQLITE_OK && kv->all_long)
+        store_values(kv)->short_bytes = 0;
     return rc == SQLITE_OK ? outcomes_open(&kv->outcomes, db) : rc;
 }
 
@@ -462,7 +485,14 @@ static int flush_prepared(struct kv_store *kv, const struct kv_entry *entry)
         return SQLITE_OK;
     if (decided)
         return SQLITE_OK;
-    return kv_tables_prepared_put(kv->tables, &record);
+    struct blob *shortened;
+    int rc = kv_bodies_shorten(store_values(kv), blob_bytes(entry->body), &shortened);
+    if (shortened != NULL)
+        record.body = shortened;
+    if (rc == SQLITE_OK)
+        rc = kv_tables_prepared_put(kv->tables, &record);
+    blob_unref(shortened);
+    return rc;
 }
 
 /* Deletes some rows of one kind, which are not missed from *newest on. */
@@ -514,13 +544,71 @@ static int store_prune(void *arg, bool *more)
     return rc;
 }
 
+/* ---- records that the tables have in their short form ---- */
+
+static bool has_ops(const struct record *record)
+{
+    return record->kind == RECORD_PREPARED || record->kind == RECORD_APPLIED;
+}
+
+static bool store_is_bulk(void *arg, const struct record *record)
+{
+    return has_ops(record) && kv_bodies_is_bulk(store_values(arg), blob_bytes(record->body));
+}
+
+static int store_shorten(void *arg, const struct record *record, struct blob **out)
+{
+    return has_ops(record) ? kv_bodies_shorten(store_values(arg), blob_bytes(record->body), out)
+                           : SQLITE_OK;
+}
+
+static int store_lengthen(struct sqlite3 *db, const struct record *stored, struct blob **out)
+{
+    return has_ops(stored) ? kv_bodies_lengthen(db, blob_bytes(stored->body), out) : SQLITE_OK;
+}
+
+/* The values go from `log` to `prepared`, and from there to the writes of the decision, before any
+ * key is flushed: that takes writes of later entries with it. */
+static int store_apply_short(void *arg, const struct record *stored)
+{
+    struct kv_store *kv = arg;
+    if (kv->failed != SQLITE_OK)
+        return kv->failed;
+    struct kv_entry *entry = kv_overlay_apply(&kv->overlay, stored);
+    if (stored->kind == RECORD_PREPARED)
+        return kv_tables_prepared_put(kv->tables, stored);
+    return kv_bodies_hand_over(store_values(kv), blob_bytes(stored->body), entry);
+}
+
+static int take_prepared(struct kv_store *kv, struct kv_entry *decision)
+{
+    struct blob *stored;
+    int rc = kv_tables_prepared_get(kv->tables, &decision->txid, &stored);
+    if (rc == SQLITE_OK && stored != NULL)
+        rc = kv_bodies_hand_over(store_values(kv), blob_bytes(stored), decision);
+    if (rc == SQLITE_OK && stored != NULL)
+        rc = kv_tables_prepared_delete(kv->tables, &decision->txid);
+    blob_unref(stored);
+    return rc;
+}
+
+static int store_release(void *arg, const struct record *stored)
+{
+    return has_ops(stored) ? kv_bodies_hand_over(store_values(arg), blob_bytes(stored->body), NULL)
+                           : SQLITE_OK;
+}
+
+/* ---- an apply ---- */
+
 /* Only notes it: store_flush knows which writes and which PREPARED have been overtaken. */
 static int store_apply(void *arg, const struct record *record)
 {
     struct kv_store *kv = arg;
     int rc = kv->failed;
-    if (rc == SQLITE_OK && of_role(record->kind))
-        kv_overlay_apply(&kv->overlay, record);
+    if (rc == SQLITE_OK && of_role(record->kind)) {
+        struct kv_entry *entry = kv_overlay_apply(&kv->overlay, record);
+        rc = entry->large ? take_prepared(kv, entry) : rc;
+    }
     if (rc == SQLITE_OK && is_note(record->kind)) {
         struct record note = note_of(record);
         rc = store_notes_apply(kv->db, &note);
@@ -588,6 +676,8 @@ struct store_role kv_store_role(struct kv_store *kv)
         .applied = store_applied,
         .prune = store_prune,
         .connect = store_connect,
+        .bodies = {kv, store_is_bulk, store_shorten, store_lengthen, store_apply_short,
+                   store_release},
     };
 }
 
@@ -680,6 +770,7 @@ void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_po
         return;
     }
     if (point->copy && out->status == ASSENT_OK) {
+        view.lazy = true;
         out->status =
             kv_fill_read(&view, &kv->commits, kv->prune_point, &ops, point, &out->results, &say);
         out->detail = out->status == ASSENT_OK ? NULL : kv_said(&say);

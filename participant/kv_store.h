@@ -20,6 +20,8 @@
  *   kv_pending   what is in flight, escrow
  *   kv_overlay   what is durable and not in the tables
  *   kv_tables    SQLite
+ *   kv_values    long values
+ *   kv_bodies    records without their very long values
  *   kv_history   earlier versions
  *   kv_view      overlay over tables
  *   kv_reads     reads and their results
@@ -47,6 +49,8 @@ struct kv_verdict {
 };
 
 struct kv_store *kv_store_new(void);
+/* For tests, before load(): values are stored as long ones are, however short they are. */
+void kv_store_all_long(struct kv_store *kv);
 /* After the database was closed, with sqlite3_close_v2: the role keeps statements until here. */
 void kv_store_free(struct kv_store *kv);
 /* The role for log_store_create and log_store_open. Borrows kv. load() sets the connection's

@@ -82,11 +82,12 @@ static const char views[] =
     X(CHANGED_END, "SELECT key, NULL, ts, txid, applies FROM kv"                                   \
                    " WHERE key >= ?1 AND key < ?2 AND ts > ?3 ORDER BY key LIMIT 1")               \
     X(PREPARED_PUT, "REPLACE INTO prepared VALUES (?1, ?2, ?3)")                                   \
+    X(PREPARED_GET, "SELECT body FROM prepared WHERE txid = ?1")                                   \
     X(PREPARED_DELETE, "DELETE FROM prepared WHERE txid = ?1")                                     \
     X(PREPARED_EACH, "SELECT txid, prepare_ts, body FROM prepared ORDER BY txid")                  \
     X(PRUNE_DELETED, "DELETE FROM kv WHERE key IN (SELECT key FROM kv INDEXED BY kv_deleted"       \
                      " WHERE value IS NULL AND ts < ?1 ORDER BY ts LIMIT ?2) RETURNING ts")        \
-    X(PRUNE_OLD_FIND, "SELECT id, until FROM kv_old ORDER BY id LIMIT ?1")                         \
+    X(PRUNE_OLD_FIND, "SELECT id, until, value FROM kv_old ORDER BY id LIMIT ?1")                  \
     X(PRUNE_OLD, "DELETE FROM kv_old WHERE id <= ?1")                                              \
     X(PRUNE_OLD_ID, "UPDATE kv_prune SET id = ?1")                                                 \
     X(PRUNE_POINT_GET, "SELECT point FROM kv_prune")                                               \
@@ -113,6 +114,7 @@ struct kv_tables {
     struct writer fetched;     /* the bytes of the last GET or CHANGED */
     struct writer fetched_old; /* and of the last OLD_GET */
     int64_t old_id;            /* the last that was given out */
+    struct kv_values values;
 };
 
 int kv_tables_create(sqlite3 *db)
@@ -137,6 +139,7 @@ int kv_tables_open(struct kv_tables **out, sqlite3 *db)
     struct kv_tables *t = xcalloc(1, sizeof *t);
     kv_cache_init(&t->cache);
     t->db = db;
+    t->values = (struct kv_values){.db = db, .short_bytes = KV_VALUES_SHORT};
     int rc = sqlite3_exec(db, "PRAGMA cache_size = -" CACHE_KIB, NULL, NULL, NULL);
     for (int i = 0; i < STATEMENTS && rc == SQLITE_OK; i++)
         rc = sqlite3_prepare_v3(db, statement_sql[i], -1, SQLITE_PREPARE_PERSISTENT,
@@ -157,6 +160,7 @@ void kv_tables_close(struct kv_tables *t)
         return;
     for (int i = 0; i < STATEMENTS; i++)
         sqlite3_finalize(t->statement[i]);
+    kv_values_close(&t->values);
     writer_free(&t->fetched);
     writer_free(&t->fetched_old);
     kv_cache_clear(&t->cache);
@@ -165,13 +169,26 @@ void kv_tables_close(struct kv_tables *t)
 
 void kv_tables_rolled_back(struct kv_tables *t)
 {
-    if (t != NULL)
-        kv_cache_clear(&t->cache);
+    if (t == NULL)
+        return;
+    kv_cache_clear(&t->cache);
+    kv_values_rolled_back(&t->values);
 }
 
 const char *kv_tables_error(const struct kv_tables *t)
 {
     return sqlite3_errmsg(t->db);
+}
+
+struct kv_values *kv_tables_values(struct kv_tables *t)
+{
+    return &t->values;
+}
+
+int kv_tables_load(struct kv_tables *t, struct kv_cell *cell)
+{
+    return cell->value_id == 0 ? SQLITE_OK
+                               : kv_values_get(&t->values, cell->value_id, &cell->value);
 }
 
 /* Empty bytes stay a blob: a NULL pointer would be bound as NULL, which is a tombstone. */
@@ -222,8 +239,12 @@ static int column_cell(sqlite3_stmt *s, int rc, struct kv_cell *out)
     if (rc != SQLITE_ROW)
         return rc;
     out->key = column_bytes(s, 0);
-    out->live = sqlite3_column_type(s, 1) != SQLITE_NULL;
-    out->value = column_bytes(s, 1);
+    int type = sqlite3_column_type(s, 1);
+    out->live = type != SQLITE_NULL;
+    if (type == SQLITE_INTEGER)
+        out->value_id = sqlite3_column_int64(s, 1);
+    else
+        out->value = column_bytes(s, 1);
     out->version.ts = (hlc_ts)sqlite3_column_int64(s, 2);
     out->version.applies = (uint32_t)sqlite3_column_int64(s, 4);
     return column_txid(s, 3, &out->version.txid) ? SQLITE_ROW : SQLITE_CORRUPT;
@@ -299,14 +320,23 @@ int kv_tables_key_from(struct kv_tables *t, struct bytes key, struct bytes *out)
     return rc;
 }
 
-static void bind_cell(sqlite3_stmt *s, const struct kv_cell *cell)
+/* A long value is stored first, and the cell gets its id. After an error nothing is bound. */
+static int bind_cell(struct kv_tables *t, sqlite3_stmt *s, struct kv_cell *cell)
 {
+    int rc = cell->live && cell->value_id == 0
+                 ? kv_values_put(&t->values, cell->value, &cell->value_id)
+                 : SQLITE_OK;
+    if (rc != SQLITE_OK)
+        return rc;
     bind_bytes(s, 1, cell->key);
-    if (cell->live)
+    if (cell->value_id != 0)
+        sqlite3_bind_int64(s, 2, cell->value_id);
+    else if (cell->live)
         bind_bytes(s, 2, cell->value);
     bind_ts(s, 3, cell->version.ts);
     bind_txid(s, 4, &cell->version.txid);
     sqlite3_bind_int64(s, 5, cell->version.applies);
+    return SQLITE_OK;
 }
 
 /* `skips` has room for them and lives until the statement ran. */
@@ -325,11 +355,14 @@ int kv_tables_put(struct kv_tables *t, const struct kv_row *row)
 {
     sqlite3_stmt *s = t->statement[STATEMENT_PUT];
     uint8_t skips[8 * KV_LINKS_MAX];
-    bind_cell(s, &row->cell);
+    struct kv_cell cell = row->cell;
+    int rc = bind_cell(t, s, &cell);
+    if (rc != SQLITE_OK)
+        return rc;
     bind_links(s, &row->links, skips);
     sqlite3_bind_int64(s, 8, (sqlite3_int64)row->versions);
-    int rc = run(s);
-    if (kv_cache_drop(&t->cache, row->cell.key) && rc == SQLITE_OK)
+    rc = run(s);
+    if (kv_cache_drop(&t->cache, row->cell.key) && rc == SQLITE_OK && cell.value_id == 0)
         kv_cache_add(&t->cache, row);
     return rc;
 }
@@ -363,7 +396,10 @@ int kv_tables_old_put(struct kv_tables *t, const struct kv_old *old)
 {
     sqlite3_stmt *s = t->statement[STATEMENT_OLD_PUT];
     uint8_t skips[8 * KV_LINKS_MAX];
-    bind_cell(s, &old->cell);
+    struct kv_cell cell = old->cell;
+    int rc = bind_cell(t, s, &cell);
+    if (rc != SQLITE_OK)
+        return rc;
     bind_links(s, &old->links, skips);
     bind_ts(s, 8, old->until);
     sqlite3_bind_int64(s, 9, old->id);
@@ -416,6 +452,14 @@ int kv_tables_prepared_put(struct kv_tables *t, const struct record *prepared)
     return run(s);
 }
 
+int kv_tables_prepared_get(struct kv_tables *t, const struct txid *txid, struct blob **body)
+{
+    sqlite3_stmt *s = t->statement[STATEMENT_PREPARED_GET];
+    bind_txid(s, 1, txid);
+    *body = sqlite3_step(s) == SQLITE_ROW ? blob_new(column_bytes(s, 0)) : NULL;
+    return sqlite3_reset(s);
+}
+
 int kv_tables_prepared_delete(struct kv_tables *t, const struct txid *txid)
 {
     sqlite3_stmt *s = t->statement[STATEMENT_PREPARED_DELETE];
@@ -461,7 +505,7 @@ int kv_tables_prune_deleted(struct kv_tables *t, hlc_ts before, int rows, int *n
     return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* The last row of a run from the first row on that may go. */
+/* The last row of a run from the first row on that may go. Their values go at once. */
 static int prune_old_find(struct kv_tables *t, hlc_ts before, int rows, int *n, hlc_ts *newest,
                           sqlite3_int64 *last)
 {
@@ -471,6 +515,9 @@ static int prune_old_find(struct kv_tables *t, hlc_ts before, int rows, int *n, 
     while ((rc = sqlite3_step(s)) == SQLITE_ROW) {
         hlc_ts until = (hlc_ts)sqlite3_column_int64(s, 1);
         if (until > before)
+            break;
+        if (sqlite3_column_type(s, 2) == SQLITE_INTEGER &&
+            (rc = kv_values_drop(&t->values, sqlite3_column_int64(s, 2))) != SQLITE_OK)
             break;
         *last = sqlite3_column_int64(s, 0);
         *newest = until > *newest ? until : *newest;

@@ -6,6 +6,7 @@
 #define PARTICIPANT_KV_TABLES_H
 
 #include "participant/kv_overlay.h"
+#include "participant/kv_values.h"
 
 struct sqlite3;
 struct kv_tables;
@@ -19,6 +20,10 @@ void kv_tables_rolled_back(struct kv_tables *t);
 /* NULL is fine. */
 void kv_tables_close(struct kv_tables *t);
 const char *kv_tables_error(const struct kv_tables *t);
+struct kv_values *kv_tables_values(struct kv_tables *t);
+/* Cells come from here without a value that has a value_id: this reads it. One that is put with a
+ * value_id becomes its owner. */
+int kv_tables_load(struct kv_tables *t, struct kv_cell *cell);
 
 /* Where earlier versions of a key are (participant/kv_history.h): the ids of its last one, of the
  * last one of which the number can be divided by 16, by 256, ...; n of them. 0: none. */
@@ -70,6 +75,8 @@ int kv_tables_old_get(struct kv_tables *t, struct bytes key, int64_t id, struct 
 int kv_tables_old_put(struct kv_tables *t, const struct kv_old *old);
 
 int kv_tables_prepared_put(struct kv_tables *t, const struct record *prepared);
+/* *body is the caller's; NULL: there is none. */
+int kv_tables_prepared_get(struct kv_tables *t, const struct txid *txid, struct blob **body);
 int kv_tables_prepared_delete(struct kv_tables *t, const struct txid *txid);
 /* each() may end the walk with a code other than SQLITE_OK, which is returned. */
 int kv_tables_prepared_each(struct kv_tables *t,

@@ -16,10 +16,11 @@ static int found(int rc)
 /* The key at the view's timestamp in the tables; `row` is its newest row. */
 static int row_at(const struct kv_view *view, const struct kv_row *row, struct kv_cell *out)
 {
+    int rc = SQLITE_OK;
     *out = row->cell;
-    if (row->cell.version.ts <= view->at)
-        return SQLITE_OK;
-    return found(kv_history_at(view->tables, row, view->at, out));
+    if (row->cell.version.ts > view->at)
+        rc = found(kv_history_at(view->tables, row, view->at, out));
+    return rc == SQLITE_OK && !view->lazy ? kv_tables_load(view->tables, out) : rc;
 }
 
 static int tables_at(const struct kv_view *view, struct bytes key, struct kv_cell *out)

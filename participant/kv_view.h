@@ -9,6 +9,7 @@ struct kv_view {
     struct kv_overlay *overlay;
     struct kv_tables *tables;
     hlc_ts at; /* what was committed up to there; READ_NEWEST: all. Not before the prune point */
+    bool lazy; /* long values are left to kv_tables_load */
 };
 
 /* SQLITE_OK with the key's cell, which is not live and at timestamp 0 if the key was never written,

@@ -305,9 +305,10 @@ assent_status kv_written_read(struct kv_written *w, const struct kv_view *view, 
     int rc = look(w);
     if (rc == SQLITE_OK && !w->kept) {
         w->kept = true;
-        w->since = clock;
+        w->since = w->asked = clock;
     }
-    if (hlc_to_ms(clock) > hlc_to_ms(w->asked) + ASKED_MS) {
+    /* Whole backups alone do not keep it: nothing would ever be forgotten of it. */
+    if (since != 0 && hlc_to_ms(clock) > hlc_to_ms(w->asked) + ASKED_MS) {
         w->asked = clock;
         w->noted = false;
     }

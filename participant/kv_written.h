@@ -1,7 +1,7 @@
 /* Which keys were written since a backup, so that the next one need not look at all others: each
  * once, in the order of the keys, with the timestamp of its last write. It begins when somebody
- * first asks for it, so that nobody else pays for it, and ends when nobody has asked for eight
- * days. A deletion that is forgotten otherwise is still in it.
+ * first asks for it, so that nobody else pays for it, and ends when nobody has asked for changes
+ * for eight days. A deletion that is forgotten otherwise is still in it.
  *
  *   kv_written        key, ts
  *   kv_written_since  (one row) since: no key that was written later is missing

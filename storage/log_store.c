@@ -6,6 +6,10 @@
 
 #include "common/mutant.h"
 
+/* Of the tail's half. A few bodies of that size would turn it, each time with an apply and a
+ * checkpoint: so for them the way through the database is no longer than that through the tail. */
+#define BULK_PART 16
+
 void log_store_require(bool holds, const char *what)
 {
     if (!holds) {
@@ -70,6 +74,26 @@ int log_store_insert(struct log_store *s, const struct store_row *row)
     return rc;
 }
 
+int log_store_read(struct log_store *s, struct logged_row *out)
+{
+    struct blob *whole = NULL;
+    store_row_read(s->stmt[STMT_SELECT], &out->row);
+    out->record = store_row_record(&out->row);
+    int rc = s->role.bodies.lengthen == NULL ? SQLITE_OK
+                                             : s->role.bodies.lengthen(s->db, &out->record, &whole);
+    out->shortened = whole == NULL ? NULL : out->record.body;
+    if (whole != NULL)
+        out->record.body = whole;
+    out->row.body = blob_bytes(out->record.body);
+    return rc;
+}
+
+void log_store_read_free(struct logged_row *r)
+{
+    blob_unref(r->record.body);
+    blob_unref(r->shortened);
+}
+
 void log_store_end_transaction(struct log_store *s)
 {
     int rc = sqlite3_get_autocommit(s->db) ? SQLITE_OK : log_store_run(s->stmt[STMT_ROLLBACK]);
@@ -104,6 +128,8 @@ assent_status log_store_write_tail(struct log_store *s)
         status = log_store_sync(s);
     if (status != ASSENT_OK)
         return status;
+    if (!store_tail_fits(&s->tail))
+        s->bypassed = s->tip.seq;
     if (turns)
         s->turn_forgets = s->durable.seq;
     int error = store_tail_write(&s->tail, &s->durable, &s->tip);
@@ -165,7 +191,27 @@ assent_status log_store_append(struct log_store *s, const struct record *record)
     store_pending_add(&s->pending, &row, record->body);
     log_store_require(store_row_advance(&s->tip, &row), "an incarnation not above the one before");
     store_tail_add(&s->tail, &row);
+    const struct store_bodies *bodies = &s->role.bodies;
+    if (row.body.len >= s->tail.half_bytes / BULK_PART && bodies->is_bulk != NULL &&
+        store_tail_fits(&s->tail) && bodies->is_bulk(bodies->arg, record))
+        store_tail_bypass(&s->tail);
     return ASSENT_OK;
+}
+
+static int spill_row(struct log_store *s, const struct store_pending_row *p)
+{
+    const struct store_bodies *bodies = &s->role.bodies;
+    const struct record record = {p->row.kind, p->row.txid, p->row.ts, p->body};
+    struct store_row row = p->row;
+    struct blob *shortened = NULL;
+    int rc =
+        bodies->shorten == NULL ? SQLITE_OK : bodies->shorten(bodies->arg, &record, &shortened);
+    if (shortened != NULL)
+        row.body = blob_bytes(shortened);
+    if (rc == SQLITE_OK)
+        rc = log_store_insert(s, &row);
+    blob_unref(shortened);
+    return rc;
 }
 
 /* Puts the rows up to that one into the log, inside a transaction. */
@@ -173,7 +219,7 @@ static int spill(struct log_store *s, uint64_t seq)
 {
     int rc = SQLITE_OK;
     for (uint64_t i = s->logged + 1; i <= seq && rc == SQLITE_OK; i++)
-        rc = log_store_insert(s, &store_pending_row(&s->pending, i)->row);
+        rc = spill_row(s, store_pending_row(&s->pending, i));
     return rc;
 }
 
@@ -220,12 +266,29 @@ static int commit_database(struct log_store *s, uint64_t *logged)
     return rc == SQLITE_OK ? log_store_run(s->stmt[STMT_COMMIT]) : rc;
 }
 
+/* Deletes the rows of the batch from the log, with what the role keeps of them. */
+static int unspill(struct log_store *s)
+{
+    const struct store_bodies *bodies = &s->role.bodies;
+    sqlite3_stmt *stmt = s->stmt[STMT_TAKE_BACK];
+    int rc = log_store_run(s->stmt[STMT_BEGIN_WRITE]);
+    sqlite3_bind_int64(stmt, 1, (sqlite3_int64)s->durable.seq);
+    while (rc == SQLITE_OK && (rc = sqlite3_step(stmt)) == SQLITE_ROW) {
+        struct store_row row;
+        store_row_read(stmt, &row);
+        struct record record = store_row_record(&row);
+        rc = bodies->release == NULL ? SQLITE_OK : bodies->release(bodies->arg, &record);
+        blob_unref(record.body);
+    }
+    sqlite3_reset(stmt);
+    return rc == SQLITE_DONE ? log_store_run(s->stmt[STMT_COMMIT]) : rc;
+}
+
 /* The full disk has refused the tail's entry, and the batch may be in the log already. */
 static assent_status take_back(struct log_store *s)
 {
     if (s->logged > s->durable.seq) {
-        sqlite3_bind_int64(s->stmt[STMT_TAKE_BACK], 1, (sqlite3_int64)s->durable.seq);
-        int rc = log_store_run(s->stmt[STMT_TAKE_BACK]);
+        int rc = unspill(s);
         if (rc != SQLITE_OK) {
             log_store_failed(s, rc, "taking back a batch");
             s->broken = true;

@@ -41,6 +41,22 @@ struct store_step {
     uint64_t work;
 };
 
+/* Optional, all or none: a role may keep much of a body in its own tables, where it stays when the
+ * row is applied. The log table then has a short form of the body. *out comes as NULL, and stays so
+ * if there is no other form; otherwise it is the caller's. Results as in struct store_role. */
+struct store_bodies {
+    void *arg;
+    /* Whether little would be left of this large body: then it need not go through the tail. */
+    bool (*is_bulk)(void *arg, const struct record *record);
+    int (*shorten)(void *arg, const struct record *record, struct blob **out);
+    /* Also before load(). */
+    int (*lengthen)(struct sqlite3 *db, const struct record *stored, struct blob **out);
+    /* In place of apply(), for a short form. */
+    int (*apply)(void *arg, const struct record *stored);
+    /* The row leaves the log without being applied. */
+    int (*release)(void *arg, const struct record *stored);
+};
+
 /* The role's side: turns log rows into tables, and the rest of the log into memory. All are called
  * inside a SQLite transaction where they write. A non-zero return is a SQLite result code and stops
  * the node. */
@@ -68,6 +84,7 @@ struct store_role {
     /* Optional. Gives up all statements; unless the connection is NULL, prepares them there, for
      * the same tables. Between batches and applies. */
     int (*connect)(void *arg, struct sqlite3 *db);
+    struct store_bodies bodies;
 };
 
 struct store_stats {

@@ -16,6 +16,21 @@ static int apply_row(struct log_store *s, struct store_position *at, const struc
     return store_row_of_node(row->kind) ? SQLITE_OK : s->role.apply(s->role.arg, record);
 }
 
+static int apply_logged_row(struct log_store *s, struct store_position *at,
+                            const struct logged_row *r)
+{
+    struct record stored = r->record;
+    /* Verified when it was read at open, or put there by this process: anything else means that the
+     * file changed underneath. */
+    if (store_row_fault(at, &r->row) != NULL)
+        return SQLITE_CORRUPT;
+    if (r->shortened == NULL)
+        return apply_row(s, at, &r->row, &r->record);
+    stored.body = r->shortened;
+    return store_row_advance(at, &r->row) ? s->role.bodies.apply(s->role.bodies.arg, &stored)
+                                          : SQLITE_CORRUPT;
+}
+
 /* Those that are in the log, up to row `last`. */
 static int apply_logged(struct log_store *s, uint64_t last, uint64_t last_bytes,
                         struct store_position *at)
@@ -25,13 +40,11 @@ static int apply_logged(struct log_store *s, uint64_t last, uint64_t last_bytes,
     sqlite3_bind_int64(stmt, 1, (sqlite3_int64)at->seq);
     sqlite3_bind_int64(stmt, 2, (sqlite3_int64)(last - at->seq));
     while (rc == SQLITE_OK && at->bytes < last_bytes && (rc = sqlite3_step(stmt)) == SQLITE_ROW) {
-        struct store_row row;
-        store_row_read(stmt, &row);
-        struct record record = store_row_record(&row);
-        /* Verified when it was read at open, or put there by this process: anything else means that
-         * the file changed underneath. */
-        rc = store_row_fault(at, &row) != NULL ? SQLITE_CORRUPT : apply_row(s, at, &row, &record);
-        blob_unref(record.body);
+        struct logged_row r;
+        rc = log_store_read(s, &r);
+        if (rc == SQLITE_OK)
+            rc = apply_logged_row(s, at, &r);
+        log_store_read_free(&r);
     }
     sqlite3_reset(stmt);
     return rc == SQLITE_DONE ? SQLITE_OK : rc;

@@ -144,6 +144,12 @@ static bool forgets_soon(const struct log_store *s)
            s->turn_forgets <= s->logged && s->unsynced;
 }
 
+/* The tail cannot mend a write-ahead log with rows that it never had, so they do not stay there. */
+static bool has_bypassed(const struct log_store *s)
+{
+    return s->in_file < s->bypassed && s->bypassed <= s->applied.seq && s->unsynced;
+}
+
 static void begin_copy(struct log_store *s)
 {
     copy_from_here(s);
@@ -159,10 +165,10 @@ assent_status log_store_write_back(struct log_store *s, bool idle)
         return s->broken ? ASSENT_STORAGE : ASSENT_OK;
     if (s->copying)
         return store_checkpoint_copying(s->background) ? ASSENT_OK : log_store_end_copy(s);
-    if (s->moving || s->applying || !forgets_soon(s))
+    if (s->moving || s->applying || !(forgets_soon(s) || (idle && has_bypassed(s))))
         return ASSENT_OK;
     if (s->background == NULL)
-        return idle ? log_store_allow_turn(s) : ASSENT_OK;
+        return !idle ? ASSENT_OK : has_bypassed(s) ? move_into_file(s) : log_store_allow_turn(s);
     begin_copy(s);
     return ASSENT_OK;
 }

@@ -9,7 +9,7 @@
  *
  * As a rule a row is in the tables before the tail forgets it, and never in the log table: a batch
  * writes nothing but the tail. The log table takes rows that could not be applied in time, rows of
- * a batch too large for the tail, and at a start those of the tail.
+ * a batch that bypasses the tail (too large, or with bulk), and at a start those of the tail.
  *
  * Invariants:
  *
@@ -76,6 +76,7 @@ struct log_store {
     struct store_tail tail;
     bool tail_fits;        /* it has entries of this database */
     uint64_t turn_forgets; /* the last row that the tail forgets when it turns next */
+    uint64_t bypassed;     /* the last row that the tail never had */
 
     /* the open batch */
     bool in_batch;
@@ -128,6 +129,15 @@ assent_status log_store_failed_with(struct log_store *s, int rc, int system, con
 
 int log_store_run(sqlite3_stmt *stmt);
 int log_store_insert(struct log_store *s, const struct store_row *row);
+/* A row of the log table. */
+struct logged_row {
+    struct store_row row; /* as it was appended; its body is the record's */
+    struct record record;
+    struct blob *shortened; /* what the table has for the body; NULL: the same */
+};
+/* The row at which STMT_SELECT stands. To be freed after an error, too. */
+int log_store_read(struct log_store *s, struct logged_row *out);
+void log_store_read_free(struct logged_row *r);
 /* Rolls back the SQLite transaction, which a failure may already have done. */
 void log_store_end_transaction(struct log_store *s);
 /* Begins a transaction that writes. */

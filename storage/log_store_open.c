@@ -21,7 +21,7 @@ static const char *const statement_sql[STATEMENTS] = {
     [STMT_SELECT] = "SELECT " STORE_ROW_COLUMNS " FROM log"
                     " WHERE seq > ?1 ORDER BY seq LIMIT ?2",
     [STMT_TRIM] = "DELETE FROM log WHERE seq <= ?1",
-    [STMT_TAKE_BACK] = "DELETE FROM log WHERE seq > ?1",
+    [STMT_TAKE_BACK] = "DELETE FROM log WHERE seq > ?1 RETURNING " STORE_ROW_COLUMNS,
 };
 
 /* What was found wrong, what the tail says, what to do. */
@@ -93,31 +93,33 @@ static assent_status verify(struct log_store *s, char *why, size_t why_size)
     sqlite3_bind_int64(stmt, 1, INT64_MIN);
     sqlite3_bind_int64(stmt, 2, -1);
     assent_status status = ASSENT_OK;
-    struct store_row row;
-    int next = 0;
+    int next = 0, rc = SQLITE_OK;
     s->tip = s->applied;
     if (!tail_fits(&s->tail, &s->tip, &next))
         status = damaged(s, why, why_size,
                          "at row %llu, the last in the tables, the chain differs from the tail's",
                          (unsigned long long)s->tip.seq);
-    while (status == ASSENT_OK && sqlite3_step(stmt) == SQLITE_ROW) {
+    while (status == ASSENT_OK && rc == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW) {
         uint64_t whole = s->tip.seq;
-        store_row_read(stmt, &row);
-        const char *fault = verify_row(s, &row, &next);
+        struct logged_row r;
+        rc = log_store_read(s, &r);
+        const char *fault = rc == SQLITE_OK ? verify_row(s, &r.row, &next) : NULL;
         if (fault != NULL)
             status = damaged(s, why, why_size, "the log is whole up to row %llu; at row %llu %s",
-                             (unsigned long long)whole, (unsigned long long)row.seq, fault);
-        else if (!record_kind_known(row.kind))
-            status = refuse_kind(s->paths.db, &row, why, why_size);
+                             (unsigned long long)whole, (unsigned long long)r.row.seq, fault);
+        else if (!record_kind_known(r.row.kind))
+            status = refuse_kind(s->paths.db, &r.row, why, why_size);
+        log_store_read_free(&r);
     }
-    int rc = sqlite3_reset(stmt);
+    int ended = sqlite3_reset(stmt);
+    rc = rc == SQLITE_OK ? ended : rc;
     if (status == ASSENT_OK && system_failed(rc))
         status =
             store_file_refuse(ASSENT_STORAGE, why, why_size, "%.200s: the log cannot be read: %s",
-                              s->paths.db, sqlite3_errmsg(s->db));
+                              s->paths.db, sqlite3_errstr(rc));
     else if (status == ASSENT_OK && rc != SQLITE_OK)
         status = damaged(s, why, why_size, "after row %llu the log cannot be read: %s",
-                         (unsigned long long)s->tip.seq, sqlite3_errmsg(s->db));
+                         (unsigned long long)s->tip.seq, sqlite3_errstr(rc));
     return status;
 }
 
@@ -229,16 +231,13 @@ static assent_status replay(struct log_store *s, char *why, size_t why_size)
     sqlite3_stmt *stmt = s->stmt[STMT_SELECT];
     sqlite3_bind_int64(stmt, 1, (sqlite3_int64)s->applied.seq);
     sqlite3_bind_int64(stmt, 2, -1);
-    struct store_row row = {.seq = s->applied.seq};
+    struct logged_row r = {.row.seq = s->applied.seq};
     while (rc == SQLITE_OK && (rc = sqlite3_step(stmt)) == SQLITE_ROW) {
-        rc = SQLITE_OK;
-        store_row_read(stmt, &row);
+        rc = log_store_read(s, &r);
         s->stats.replayed++;
-        if (store_row_of_node(row.kind))
-            continue;
-        struct record record = store_row_record(&row);
-        rc = s->role.replay(s->role.arg, &record);
-        blob_unref(record.body);
+        if (rc == SQLITE_OK && !store_row_of_node(r.row.kind))
+            rc = s->role.replay(s->role.arg, &r.record);
+        log_store_read_free(&r);
     }
     sqlite3_reset(stmt);
     if (rc == SQLITE_DONE)
@@ -247,7 +246,7 @@ static assent_status replay(struct log_store *s, char *why, size_t why_size)
                              why_size,
                              "%.200s: the tables and the log up to row %llu cannot be "
                              "loaded: %s",
-                             s->paths.db, (unsigned long long)row.seq, sqlite3_errstr(rc));
+                             s->paths.db, (unsigned long long)r.row.seq, sqlite3_errstr(rc));
 }
 
 static assent_status prepare_statements(struct log_store *s, char *why, size_t why_size)

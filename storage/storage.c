@@ -24,7 +24,8 @@
 #define DISK_FULL_RETRY_MS 200
 #define STOP_TRIES         3 /* of kept jobs on a full disk, when stopping */
 #define COPYING_LOOK_MS    2
-#define PATIENT_TIMES      4 /* what a patient job took is for others, if there are any */
+#define PATIENT_TIMES      4    /* what a patient job took is for others, if there are any */
+#define PATIENT_ALONE_US   5000 /* so long after their last batch there are none */
 
 /* When an apply begins. The more rows, the fewer pages each of them writes. */
 #define APPLY_ROWS    16384
@@ -62,6 +63,7 @@ struct storage {
     /* the turns' own */
     uint64_t now_ms;     /* at the start of the turn */
     uint64_t patient_us; /* when a patient job may go before others */
+    uint64_t others_us;  /* when their last batch began; 0: there was none */
     struct storage_jobs kept;
     struct storage_jobs lost; /* of the batch that broke the storage */
     uint64_t retry_at_ms;     /* 0: the disk is not full */
@@ -248,6 +250,20 @@ static bool queue_ripe(const struct storage *s)
     return s->urgent > 0 || s->stopping || s->lazy_due_us <= now_us(s);
 }
 
+/* With the mutex held: when a patient job may run; UINT64_MAX: there is none. One who commits one
+ * transaction after the other is seldom queued, and waits behind such a job all the same. */
+static uint64_t patient_due_us(const struct storage *s)
+{
+    uint64_t alone_us = s->others_us + PATIENT_ALONE_US;
+    if (TAILQ_EMPTY(&s->patient))
+        return UINT64_MAX;
+    if (queue_ripe(s) || !TAILQ_EMPTY(&s->kept))
+        return s->patient_us;
+    if (s->stopping || s->others_us == 0)
+        return 0;
+    return s->patient_us < alone_us ? s->patient_us : alone_us;
+}
+
 /* With the mutex held: when to look again with nothing new queued, in microseconds; UINT64_MAX:
  * never. */
 static uint64_t next_look_us(const struct storage *s)
@@ -256,7 +272,8 @@ static uint64_t next_look_us(const struct storage *s)
     uint64_t due_us = due_ms == UINT64_MAX ? UINT64_MAX : due_ms * 1000;
     if (!TAILQ_EMPTY(&s->queue) && s->lazy_due_us < due_us)
         due_us = s->lazy_due_us;
-    return due_us;
+    uint64_t patient_us = patient_due_us(s);
+    return patient_us < due_us ? patient_us : due_us;
 }
 
 /* With the mutex held: until signalled, or that time. */
@@ -279,7 +296,7 @@ static void sleep_until(struct storage *s, uint64_t until_us)
 static void wait_for_work(struct storage *s)
 {
     uint64_t nap_end_us = now_us(s) + STORAGE_LAZY_US;
-    while (!queue_ripe(s) && TAILQ_EMPTY(&s->patient)) {
+    while (!queue_ripe(s)) {
         uint64_t due_us = next_look_us(s), at_us = now_us(s);
         if ((s->stopping && TAILQ_EMPTY(&s->kept)) || due_us <= at_us)
             return;
@@ -312,8 +329,7 @@ static void take_batch(struct storage *s, struct storage_jobs *batch, bool waiti
 /* With the mutex held: whether a patient job runs now, alone. */
 static bool take_patient(struct storage *s, struct storage_jobs *batch)
 {
-    bool others = queue_ripe(s) || !TAILQ_EMPTY(&s->kept);
-    if (TAILQ_EMPTY(&s->patient) || (others && now_us(s) < s->patient_us))
+    if (TAILQ_EMPTY(&s->patient) || now_us(s) < patient_due_us(s))
         return false;
     move_first(&s->patient, batch);
     return true;
@@ -434,6 +450,8 @@ enum storage_turn storage_turn(struct storage *s)
         good = run_batch(s, &batch, waiting, &finished);
         if (patient)
             s->patient_us = now_us(s) + PATIENT_TIMES * (now_us(s) - begun_us);
+        else
+            s->others_us = s->now_ms * 1000;
         if (good)
             finish(s, &batch, finished);
         else
@@ -454,7 +472,7 @@ enum storage_turn storage_turn(struct storage *s)
 uint64_t storage_due_us(struct storage *s)
 {
     pthread_mutex_lock(&s->mutex);
-    uint64_t due_us = queue_ripe(s) || !TAILQ_EMPTY(&s->patient) ? 0 : next_look_us(s);
+    uint64_t due_us = queue_ripe(s) || patient_due_us(s) <= now_us(s) ? 0 : next_look_us(s);
     pthread_mutex_unlock(&s->mutex);
     return due_us;
 }

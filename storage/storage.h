@@ -34,7 +34,7 @@ struct storage_job {
         refusable; /* may fail with ASSENT_DISK_FULL or ASSENT_OVERLOADED, and overtake kept jobs */
     bool lazy;     /* nobody waits for it at once: a batch may wait STORAGE_LAZY_US for company */
     bool reads_only; /* run() appends nothing: the batch may need no sync */
-    /* Others go first: it runs when none is queued, or else a fifth of the time is for such jobs.
+    /* Others go first: while they are queued or keep coming, a fifth of the time is for such jobs.
      * It overtakes nobody, but comes back in no order with others. */
     bool patient;
 };

@@ -101,7 +101,7 @@ assent_status store_file_survey(const struct disk *disk, const struct store_path
 
 assent_status store_file_format(const char *where, uint32_t format, char *why, size_t why_size)
 {
-    if (format == STORE_FORMAT || format == STORE_FORMAT_NOTES)
+    if (format >= STORE_FORMAT && format <= STORE_FORMAT_VALUES)
         return ASSENT_OK;
     if (format < STORE_FORMAT)
         return store_file_refuse(
@@ -113,7 +113,23 @@ assent_status store_file_format(const char *where, uint32_t format, char *why, s
         ASSENT_FOREIGN, why, why_size,
         "the database in %s has format %lu, and this program reads up to %d: use the newer program "
         "that wrote it",
-        where, (unsigned long)format, STORE_FORMAT_NOTES);
+        where, (unsigned long)format, STORE_FORMAT_VALUES);
+}
+
+int store_file_format_get(struct sqlite3 *db, int *format)
+{
+    sqlite3_stmt *stmt = NULL;
+    int rc = sqlite3_prepare_v2(db, "PRAGMA user_version", -1, &stmt, NULL);
+    *format =
+        rc == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW ? sqlite3_column_int(stmt, 0) : -1;
+    return rc == SQLITE_OK ? sqlite3_finalize(stmt) : rc;
+}
+
+int store_file_format_set(struct sqlite3 *db, int format)
+{
+    char sql[40];
+    snprintf(sql, sizeof sql, "PRAGMA user_version=%d", format);
+    return sqlite3_exec(db, sql, NULL, NULL, NULL);
 }
 
 static uint32_t header_u32(const uint8_t *header, size_t at)

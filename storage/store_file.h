@@ -13,6 +13,8 @@
 #define STORE_FORMAT         2          /* user_version, and meta.format */
 /* user_version with notes (storage/store_notes.h): programs that know none must not serve it */
 #define STORE_FORMAT_NOTES 3
+/* the same with long values in a table of their own (participant/kv_values.h) */
+#define STORE_FORMAT_VALUES 4
 
 struct store_paths {
     char dir[STORE_PATH_BYTES];
@@ -57,5 +59,9 @@ assent_status store_file_settings(const struct store_paths *p, struct sqlite3 *d
 struct disk_file *store_file_reserve_index(const struct disk *disk, const struct store_paths *p);
 /* Removes what a failed create left. */
 void store_file_remove(const struct disk *disk, const struct store_paths *p);
+
+/* The database's user_version; set inside a transaction. SQLite result codes. */
+int store_file_format_get(struct sqlite3 *db, int *format);
+int store_file_format_set(struct sqlite3 *db, int format);
 
 #endif

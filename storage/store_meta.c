@@ -216,11 +216,7 @@ static assent_status read_status(int rc)
 
 static assent_status format_check(struct sqlite3 *db, const char *where, char *why, size_t why_size)
 {
-    sqlite3_stmt *stmt = NULL;
-    int format = -1, rc = sqlite3_prepare_v2(db, "PRAGMA user_version", -1, &stmt, NULL);
-    if (rc == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW)
-        format = sqlite3_column_int(stmt, 0);
-    rc = sqlite3_finalize(stmt);
+    int format, rc = store_file_format_get(db, &format);
     if (format < 0)
         return store_file_refuse(read_status(rc), why, why_size,
                                  "the database in %s cannot be read: %s", where,

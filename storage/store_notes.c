@@ -1,7 +1,6 @@
 #include "storage/store_notes.h"
 
 #include <sqlite3.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "storage/store_file.h"
@@ -103,14 +102,12 @@ static int run(struct sqlite3 *db, const char *sql, const struct record *record,
 
 int store_notes_apply(struct sqlite3 *db, const struct record *record)
 {
-    char format[32];
     bool there;
     int rc = look_for_table(db, &there);
-    snprintf(format, sizeof format, "PRAGMA user_version=%d", STORE_FORMAT_NOTES);
     if (rc == SQLITE_OK && !there)
         rc = sqlite3_exec(db, TABLE, NULL, NULL, NULL);
     if (rc == SQLITE_OK && !there)
-        rc = sqlite3_exec(db, format, NULL, NULL, NULL);
+        rc = store_file_format_set(db, STORE_FORMAT_NOTES);
     if (rc != SQLITE_OK)
         return rc;
     return run(db, "INSERT OR REPLACE INTO notes(kind, ts, txid, body) VALUES(?1, ?2, ?3, ?4)",

@@ -261,6 +261,11 @@ void store_tail_add(struct store_tail *tail, const struct store_row *row)
     writer_bytes(&tail->rows, row->body);
 }
 
+void store_tail_bypass(struct store_tail *tail)
+{
+    tail->bypassed = true;
+}
+
 size_t store_tail_mark(const struct store_tail *tail)
 {
     return tail->rows.len;
@@ -271,11 +276,12 @@ void store_tail_undo(struct store_tail *tail, size_t mark)
     /* Once too large it stays so: the rows after that were not noted. */
     if (mark == 0 || tail->rows.len <= rows_max(tail))
         tail->rows.len = mark;
+    tail->bypassed = tail->bypassed && mark > 0;
 }
 
 bool store_tail_fits(const struct store_tail *tail)
 {
-    return tail->rows.len <= rows_max(tail);
+    return !tail->bypassed && tail->rows.len <= rows_max(tail);
 }
 
 static uint32_t entry_bytes(const struct store_tail *tail)
@@ -346,7 +352,7 @@ int store_tail_write(struct store_tail *tail, const struct store_position *befor
     size_t copy = tail->out.len;
     memcpy(tail->out.data + copy, tail->out.data, copy);
     tail->out.len += copy;
-    tail->rows.len = 0;
+    store_tail_undo(tail, 0);
     bool skipped = MUTANT(TAIL_NOT_WRITTEN) && after->seq > before->seq;
     uint64_t at = (uint64_t)tail->half * tail->half_bytes + tail->used;
     int error = skipped ? 0 : write_out(tail, at, copy);

@@ -51,7 +51,8 @@ struct store_tail {
     uint32_t used;      /* bytes of it */
     struct writer rows; /* of the open batch; ends early once it is too large for an entry */
     struct writer
-        out; /* both copies; a half large and aligned to a block, so that it never grows */
+        out;       /* both copies; a half large and aligned to a block, so that it never grows */
+    bool bypassed; /* the open batch is to be written without its rows */
     /* from store_tail_open to store_tail_start */
     uint8_t *raw;
     struct store_tail_entry *entry; /* by seq, the newest last */
@@ -79,6 +80,8 @@ void store_tail_start(struct store_tail *tail);
 
 /* The open batch. */
 void store_tail_add(struct store_tail *tail, const struct store_row *row);
+/* It counts as too large, whatever it has. */
+void store_tail_bypass(struct store_tail *tail);
 size_t store_tail_mark(const struct store_tail *tail);
 /* Back to where store_tail_mark was taken; 0: the batch is empty again. */
 void store_tail_undo(struct store_tail *tail, size_t mark);

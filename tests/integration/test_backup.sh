@@ -187,7 +187,7 @@ exec {held}<&-
 
 # ---- what a release has stored ----
 
-for archive in "$ROOT"/tests/integration/released/*.tar.xz; do
+for archive in "$ROOT"/tests/integration/released/*-2.tar.xz; do
     mkdir released
     tar -C released -xJf "$archive"
     port=$(free_ports 6)
@@ -199,4 +199,14 @@ for archive in "$ROOT"/tests/integration/released/*.tar.xz; do
         '00ff0a7c version 5'
     rm -r released old
 done
+
+# ---- changes that nobody remembers ----
+
+# The list of written keys is stored with the first of them: a restart before that forgets it.
+stop_all
+cluster_make hamlet --datacenters 1
+start_all && for key in same changed deleted; do "$ASSENT" put $key 1 >/dev/null; done
+stop_all && start_all && "$ASSENT" backup compared >/dev/null && stop_all && start_all
+"$ASSENT" txn put changed 2 , del deleted , put new 1 >/dev/null
+like 'without the list all keys are compared' "$("$ASSENT" backup --since last compared)" ': 3 changed keys'
 finish

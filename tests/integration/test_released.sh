@@ -37,10 +37,15 @@ for archive in tests/integration/released/*.tar.xz; do
     holds "$release:" 0
     txn add dc1/alice -5 min=0 , add dc2/bob 5
     is "$release: a transaction commits" "$answer" committed
+    [ "$release" = format-2 ] || is "$release: a long value is read where it is" "$(value_of long)" "$(seq -s, 1000)"
+    ok "$release: a long value is written" "$ASSENT" put long "$(seq -s, 2000)"
     ok "$release: it settles" settled
     ok "$release: every node stops" stop_all
     ok "$release: every node has the same outcomes" atomic
+    like "$release: format 2 stays, so that there is a way back; 3 becomes 4" \
+        "$release $(sqlite3 -readonly "$cluster/dc1-p/node.db" 'PRAGMA user_version')" '^format-(2 2|3 4)$'
     ok "$release: every node starts again" start_all
+    is "$release: the long value is there" "$(value_of long)" "$(seq -s, 2000)"
     holds "$release, started again:" 5
     ok "$release: every node stops again" stop_all
 done

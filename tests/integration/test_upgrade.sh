@@ -126,7 +126,7 @@ holds() {
 }
 replaced() { stop "$1" && start "$1" && connected; }
 BUILD=$NEW
-for archive in tests/integration/released/*.tar.xz; do
+for archive in tests/integration/released/*-2.tar.xz; do
     release=$(basename "$archive" .tar.xz)
     rm -rf "$WORK/local"
     mkdir "$WORK/local"

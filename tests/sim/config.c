@@ -156,6 +156,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
         c->in_doubt_ms = (uint32_t)between(p, 5, 200);
     if (!one_in(p, 4)) /* otherwise no batch comes between */
         c->apply_step = one_in(p, 3) ? 5 : 1;
+    c->all_long = seed % 2 == 1;
     draw_leases(c, seed);
     draw_orders(c, seed);
     draw_spares(c, seed);

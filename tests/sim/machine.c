@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordinator/node.h"
+#include "participant/kv_store.h"
 #include "participant/node.h"
 #include "tests/sim/trace.h"
 
@@ -347,7 +348,7 @@ static struct store_role ear(void *arg)
                                ear_load,    ear_replay,
                                ear_apply,   opening->store_role.flush == NULL ? NULL : ear_flush,
                                ear_applied, opening->store_role.prune == NULL ? NULL : ear_prune,
-                               ear_connect};
+                               ear_connect, opening->store_role.bodies};
 }
 
 /* ---- life and death ---- */
@@ -362,6 +363,8 @@ static void node_new(struct machine *m)
         m->role = participant_node_role(m->participant);
     }
     m->store_role = m->role.store_role(m->role.arg);
+    if (m->all_long && !machine_is_coordinator(m))
+        kv_store_all_long(m->store_role.arg);
     m->role.store_role = ear;
     m->sim->at_work = m->self->name;
     opening = m;

@@ -49,6 +49,7 @@ struct machine {
 
     uint32_t sync_us;      /* about how long a sync takes */
     uint32_t apply_step;   /* as in struct storage_host */
+    bool all_long;         /* kv_store_all_long */
     bool storage_busy;     /* a batch is on its way to the disk */
     bool storage_finished; /* and its jobs wait for the poll */
 

@@ -3,9 +3,8 @@
 #include <sqlite3.h>
 #include <string.h>
 
-/* Every replica gives the keys of its tables, in order; deletions may be forgotten anywhere. */
-static const char sql[] = "SELECT key, value, ts, txid, applies FROM kv"
-                          " WHERE value IS NOT NULL AND key >= ?1 ORDER BY key";
+#include "participant/kv_values.h"
+#include "tests/lib/values_owned.h"
 
 #define COLUMNS 5
 /* Masters have their versions at different times. */
@@ -26,8 +25,7 @@ static sqlite3_stmt *keys_of(struct sim *sim, const struct machine *m, struct by
     while (m->state == MACHINE_RUNNING && left > 0)
         if (log_store_apply(m->start.store, UINT64_MAX, &left) != ASSENT_OK)
             break;
-    if (left > 0 ||
-        sqlite3_prepare_v2(log_store_db(m->start.store), sql, -1, &keys, NULL) != SQLITE_OK) {
+    if (left > 0 || kv_values_prepare_keys(log_store_db(m->start.store), &keys) != SQLITE_OK) {
         sim_fail(sim, "replicas", "%s cannot be read", m->self->name);
         return NULL;
     }
@@ -69,6 +67,10 @@ static uint64_t compare(struct sim *sim, const struct machine *a, const struct m
     }
     sqlite3_finalize(x);
     sqlite3_finalize(y);
+    for (int i = 0; i < 2 && !sim->failed; i++)
+        if (!values_owned(log_store_db((i == 0 ? a : b)->start.store)))
+            sim_fail(sim, "replicas", "%s has lost a long value, or keeps one of no version",
+                     (i == 0 ? a : b)->self->name);
     return n;
 }
 

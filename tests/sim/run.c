@@ -58,6 +58,7 @@ static void add_machine(struct run *r, const struct cluster_node *self)
     m->watch = oracle_machine_watch(r->oracle);
     m->sync_us = r->config.sync_us;
     m->apply_step = r->config.apply_step;
+    m->all_long = r->config.all_long;
 }
 
 static void begin(struct run *r)

@@ -134,8 +134,8 @@ static inline int setup(void **state)
     f->id.role = ROLE_PARTICIPANT;
     f->id.node = 4;
     strcpy(f->id.name, "a1");
-    f->role = (struct store_role){&f->fake, fake_create,  fake_load,  fake_replay, fake_apply,
-                                  NULL,     fake_applied, fake_prune, fake_connect};
+    f->role = (struct store_role){&f->fake, fake_create,  fake_load,  fake_replay,  fake_apply,
+                                  NULL,     fake_applied, fake_prune, fake_connect, {0}};
     *state = f;
     return 0;
 }

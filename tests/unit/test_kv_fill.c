@@ -5,6 +5,7 @@
 #include "cluster/cluster.h"
 #include "common/map.h"
 #include "participant/kv_fill.h"
+#include "tests/lib/values_owned.h"
 
 #define TS(n) ((hlc_ts)(n) << 16)
 /* Far enough apart to be forgotten one by one (kv_commits.c). */
@@ -511,6 +512,25 @@ static void who_takes_over_goes_back_and_keeps_the_rest_apart(void **state)
     expect_holds("k1", "f");
 }
 
+static void long_values_are_kept_apart_as_others_are(void **state)
+{
+    (void)state;
+    kv_store_all_long(asker.kv);
+    rig_reconnect(&asker);
+    put_both(TS(1), "k1", "a");
+    map_with(2, REPLICA_FOLLOWING, TS(2));
+    rig_put(&donor, TS(5), "k1", "b");
+    rig_put(&donor, TS(6), "k1", "c");
+    follow(TS(2), TS(8));
+    rig_apply(&asker, 1000, true);
+    take_back(TS(4), TS(9));
+    rig_apply(&asker, 1000, true);
+    expect_holds("k1", "a");
+    assert_int_equal(left("k1", "b", TS(5)) + left("k1", "c", TS(6)), 2);
+    rig_sql(&asker, "SELECT 1 FROM kv_values");
+    assert_true(values_owned(asker.db));
+}
+
 /* Without a list of commits that reaches back far enough, all keys are looked at. */
 static void who_takes_over_finds_what_changed_by_itself(void **state)
 {
@@ -814,6 +834,7 @@ int main(void)
         TEST(a_follower_has_every_state_that_the_donor_had),
         TEST(what_is_followed_hides_no_commit_of_ones_own),
         TEST(who_takes_over_goes_back_and_keeps_the_rest_apart),
+        TEST(long_values_are_kept_apart_as_others_are),
         TEST(who_takes_over_finds_what_changed_by_itself),
         TEST(who_was_lost_has_what_the_others_have_and_the_rest_apart),
         TEST(what_an_older_program_has_committed_is_in_no_list),

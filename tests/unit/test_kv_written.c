@@ -183,6 +183,9 @@ static void a_list_for_which_nobody_asks_ends(void **state)
     assert_int_equal(ask(began, now, "k", 0, &results), ASSENT_OK);
     assert_int_equal(results.n, 1);
     results_free(&results);
+    now = began + 7 * day; /* a whole backup asks for no changes */
+    assert_int_equal(ask(0, READ_NEWEST, "k", 0, &results), ASSENT_OK);
+    results_free(&results);
     rig_watermark(&rig, began + 9 * day);
     assert_int_equal(rig.role.prune(rig.role.arg, &more), SQLITE_OK);
     rig_sql(&rig, "CREATE TABLE kv_written (gone)");

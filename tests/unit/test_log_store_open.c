@@ -470,8 +470,8 @@ static void another_format_is_refused(void **state)
     struct fixture *f = *state;
     create_and_open(f);
     crash_copy(f);
-    edit_sql(f->copy, "PRAGMA user_version=4");
-    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 4");
+    edit_sql(f->copy, "PRAGMA user_version=5");
+    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 5");
     assert_int_equal(open_in(f, f->dir), ASSENT_OK);
     crash_copy(f);
     edit_sql(f->copy, "PRAGMA user_version=1");
@@ -479,8 +479,8 @@ static void another_format_is_refused(void **state)
     /* Whatever that format does about checksums. */
     assert_int_equal(open_in(f, f->dir), ASSENT_OK);
     crash_copy(f);
-    foreign_sql(f->copy, "PRAGMA user_version=5");
-    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 5");
+    foreign_sql(f->copy, "PRAGMA user_version=6");
+    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 6");
 }
 
 static void another_identity_is_refused(void **state)

@@ -362,6 +362,13 @@ static void a_patient_job_has_a_fifth_of_the_time_while_others_are_queued(void *
     assert_ptr_equal(turn(&b, job, 4), &job[0]);
     assert_ptr_equal(turn(&b, job, 4), &job[3]);
     submit(&b, &job[0]);
+    /* nobody is queued, but somebody was just now */
+    assert_int_equal(storage_due_us(b.storage), b.clock_us + 400);
+    b.clock_us += 10000;
+    for (int i = 0; i < 2; i++) {
+        assert_ptr_equal(turn(&b, job, 4), &job[0]);
+        submit(&b, &job[0]);
+    }
     storage_stop(b.storage);
     assert_int_equal(job[0].runs, 1);
 }
