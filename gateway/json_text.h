@@ -7,7 +7,7 @@
 
 /* A request's body, as a new reference; or NULL. */
 json_t *json_text_read(struct bytes text, struct refusal *no);
-/* Appends it on one line; `flags` are Jansson's. */
-void json_text_write(const json_t *json, size_t flags, struct writer *out);
+/* Appends it on one line; flags: 0 or JSON_SORT_KEYS. */
+void json_text_write(json_t *json, size_t flags, struct writer *out);
 
 #endif

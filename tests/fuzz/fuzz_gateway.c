@@ -2,6 +2,7 @@
  * be sent; a URL that is written again decodes to the same. */
 #include <assert.h>
 
+#include "gateway/json_text.h"
 #include "gateway/plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -20,6 +21,22 @@ static void fuzz_body(struct bytes body)
     if (!plan_parse(body, bytes_of_text("_txn/"), &plan, &no))
         check_refusal(&no);
     plan_free(&plan);
+}
+
+/* Stored receipts have the hash of this text. */
+static void check_written_as_by_jansson(struct bytes body, size_t flags)
+{
+    struct refusal no;
+    struct writer ours = {0};
+    json_t *json = json_text_read(body, &no);
+    if (json == NULL)
+        return;
+    char *theirs = json_dumps(json, JSON_COMPACT | flags);
+    json_text_write(json, flags, &ours);
+    assert(bytes_equal(writer_view(&ours), bytes_of_text(theirs)));
+    free(theirs);
+    writer_free(&ours);
+    json_decref(json);
 }
 
 static void check_written_again(const struct target *t)
@@ -54,6 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *url = strndup((const char *)data, size);
     struct receipt receipt;
     fuzz_body(bytes_of(data, size));
+    check_written_as_by_jansson(bytes_of(data, size), 0);
+    check_written_as_by_jansson(bytes_of(data, size), JSON_SORT_KEYS);
     fuzz_url(url);
     receipt_parse(bytes_of(data, size), &receipt);
     free(url);

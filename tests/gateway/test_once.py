@@ -1,5 +1,6 @@
 """An id has one outcome, and its transaction is applied at most once."""
 
+import hashlib
 import json
 import os
 import signal
@@ -54,6 +55,13 @@ class Once(Case):
         self.moved(1)
         said = subprocess.check_output([BUILD / "assent", "outcome", "--client=app", first.body["txid"]], text=True)
         self.assertIn("committed", said)
+
+    def test_the_fingerprint_in_a_receipt_is_that_of_the_sorted_compact_body(self) -> None:
+        # Gateways of different releases must agree on it.
+        ops = [add(fresh(), -2**63, max=0, returns=False), put(fresh(), '\n"ü\\/'), put(fresh(), {"hex": "00"})]
+        text = json.dumps({"ops": ops}, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+        receipt = self.one.value("_txn/" + self.one.commit(*ops)["id"])
+        self.assertEqual(receipt.split()[1], hashlib.blake2b(text.encode(), digest_size=32).hexdigest()[:32])
 
     def test_an_abort_stays_when_its_cause_is_gone(self) -> None:
         ops = [{"op": "check", "key": self.bob + "ü", "exists": True}, *self.transfer]
