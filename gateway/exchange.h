@@ -12,6 +12,7 @@ struct exchange {
     enum { EXCHANGE_HEAD, EXCHANGE_BODY, EXCHANGE_WHOLE } received;
     void (*handler)(struct request *r);
     struct refusal refusal; /* if there is one the body is dropped as it comes */
+    bool takes_body;
     bool suspended;
 
     struct writer headers; /* of the answer: name, value, ..., a zero after each */

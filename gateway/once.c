@@ -188,9 +188,11 @@ static void replay(struct once *o, const assent_entry *entry)
 /* ---- attempts ---- */
 
 /* Whether the transaction itself was turned down, as against the cluster being unable for now. */
-static bool is_verdict(assent_status status)
+static bool is_verdict(const struct once *o)
 {
-    switch (status) {
+    switch (o->failed.status) {
+    case ASSENT_CONFLICT: /* that abort rolls a branch back */
+        return o->plan.has_branch;
     case ASSENT_CHECK_FAILED:
     case ASSENT_NOT_INTEGER:
     case ASSENT_OUT_OF_BOUNDS:
@@ -225,7 +227,7 @@ static void go_on(struct once *o)
         answer_no_outcome(o);
     } else if (status == ASSENT_OK) {
         attempt(o);
-    } else if (is_verdict(status) && receipt_committed(&o->receipt)) {
+    } else if (is_verdict(o) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
         assent_txid_text(&o->failed.txid, o->receipt.txid);
         if (o->failed.sqlstate[0] != '\0')
@@ -248,7 +250,7 @@ static void on_looked_up(assent_status status, assent_list *list, const char *wh
         go_on(o);
     else if (status == ASSENT_DENIED)
         refuse_receipts(o, status, why);
-    else if (assent_retryable(o->failed.status) && !is_verdict(o->failed.status))
+    else if (assent_retryable(o->failed.status) && !is_verdict(o))
         give_up(o, o->failed.status, o->failed.why); /* the first cause says more */
     else
         give_up(o, status, why);

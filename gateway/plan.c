@@ -1,5 +1,9 @@
 #include "gateway/plan.h"
 
+#include "client/clock.h"
+#include "client/error.h"
+#include "client/token.h"
+#include "client/txn.h"
 #include "gateway/json_text.h"
 #include "gateway/member.h"
 #include "gateway/render.h"
@@ -86,6 +90,11 @@ static bool parse_guard(json_t *op, struct step *s, struct refusal *no)
     return member_bytes(op, "name", &s->key, no);
 }
 
+static bool parse_branch(json_t *op, struct step *s, struct refusal *no)
+{
+    return member_text(op, "name", &s->branch, no);
+}
+
 static const struct {
     const char *name, *members;
     enum step_kind kind;
@@ -101,6 +110,7 @@ static const struct {
     {"event", "op topic key type payload", STEP_EVENT, parse_event},
     {"sql", "op database statement parameters expect_rows", STEP_SQL, parse_sql},
     {"guard", "op name", STEP_GUARD, parse_guard},
+    {"branch", "op name", STEP_BRANCH, parse_branch},
 };
 
 static bool parse_step(json_t *op, struct step *s, struct refusal *no)
@@ -115,7 +125,7 @@ static bool parse_step(json_t *op, struct step *s, struct refusal *no)
         return member_only(op, operations[i].members, no) && operations[i].parse(op, s, no);
     }
     return refuse_invalid(no, "an operation is an object whose \"op\" is one of: put delete add "
-                              "get scan check unchanged event sql guard");
+                              "get scan check unchanged event sql guard branch");
 }
 
 static bool refuse_step(size_t index, struct refusal *no)
@@ -150,7 +160,8 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
         struct step *s = &out->step[i];
         if (!parse_step(json_array_get(ops, i), s, no))
             return refuse_step(i, no);
-        out->has_sql |= s->kind == STEP_SQL;
+        out->has_sql |= s->kind == STEP_SQL || s->kind == STEP_BRANCH;
+        out->has_branch |= s->kind == STEP_BRANCH;
         if (step_writes(s) && bytes_has_prefix(s->key, reserved))
             return refuse(no, 403, "DENIED", "ops[%zu]: keys under %.*s are the gateway's receipts",
                           i, (int)reserved.len, reserved.data);
@@ -196,6 +207,9 @@ static assent_status build_step(const struct step *s, assent_txn *t)
     case STEP_AT_LEAST:
         return assent_check_at_least(t, key.data, key.len, s->number);
     case STEP_UNCHANGED:
+        if (!token_possible(t->view->cluster, (hlc_ts)s->number, clock_cluster_ms(t->clock)))
+            return error_set(ASSENT_CLOCK_AHEAD, "\"since\" is in the future, so nothing would be "
+                                                 "checked: give the timestamp of a snapshot");
         return assent_check_range(t, start->data, start->len, end->data, end->len,
                                   (assent_ts)s->number);
     case STEP_SQL:
@@ -203,6 +217,8 @@ static assent_status build_step(const struct step *s, assent_txn *t)
                           sql->expect_rows);
     case STEP_GUARD:
         return assent_guard(t, key.data, key.len);
+    case STEP_BRANCH:
+        return assent_branch_add(t, s->branch);
     case STEP_EVENT:
         return assent_event(t, s->topic, key.data, key.len, s->type, value.data, value.len);
     }

@@ -23,7 +23,8 @@ enum step_kind {
     STEP_UNCHANGED,
     STEP_EVENT,
     STEP_SQL,
-    STEP_GUARD
+    STEP_GUARD,
+    STEP_BRANCH
 };
 
 struct step {
@@ -33,7 +34,7 @@ struct step {
     int64_t number; /* by, at_least, limit or since */
     assent_bounds bounds;
     assent_version version;
-    const char *topic, *type;
+    const char *topic, *type, *branch;
     struct statement statement;
 };
 
@@ -43,7 +44,8 @@ struct plan {
     char fingerprint[RECEIPT_FINGERPRINT_TEXT];
     size_t steps;
     struct step *step;
-    bool has_sql;
+    bool has_sql; /* a statement or a branch */
+    bool has_branch;
 };
 
 /* Fills a zeroed *out, which is to be freed either way. Refuses writes under `reserved`. */

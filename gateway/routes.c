@@ -1,5 +1,6 @@
 #include "gateway/routes.h"
 
+#include "gateway/branches.h"
 #include "gateway/health.h"
 #include "gateway/keys.h"
 #include "gateway/monitor.h"
@@ -25,23 +26,24 @@ static void version_get(struct request *r)
 }
 
 static const struct route routes[] = {
-    {"PUT", "/v1/txn/{id}", "timeout", once_commit, false},
-    {"POST", "/v1/txn/{id}", "timeout", once_commit, false},
-    {"GET", "/v1/txn/{id}", "timeout", once_outcome, false},
-    {"DELETE", "/v1/txn/{id}", "timeout", once_cancel, false},
-    {"POST", "/v1/txn", "timeout", once_choose, false},
-    {"GET", "/v1/keys/{key}", "raw " KEYS_LEVEL_PARAMETERS, keys_get_path, false},
+    {"PUT", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY},
+    {"POST", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY},
+    {"GET", "/v1/txn/{id}", "timeout", once_outcome, ROUTE_PLAIN},
+    {"DELETE", "/v1/txn/{id}", "timeout", once_cancel, ROUTE_PLAIN},
+    {"POST", "/v1/txn", "timeout", once_choose, ROUTE_BODY},
+    {"GET", "/v1/keys/{key}", "raw " KEYS_LEVEL_PARAMETERS, keys_get_path, ROUTE_PLAIN},
     {"GET", "/v1/keys", "key prefix start end limit descending raw " KEYS_LEVEL_PARAMETERS,
-     keys_get, false},
-    {"GET", "/v1/watch", "key prefix start end since", watchers_add, false},
-    {"GET", "/v1/openapi.json", "", openapi_get, false},
-    {"GET", "/v1/version", "", version_get, false},
-    {"GET", "/metrics", "", monitor_metrics_get, false},
-    {"GET", "/livez", "", health_live_get, true},
-    {"GET", "/readyz", "", health_ready_get, true},
-    {"GET", "/", "", page_get, false},
-    {"GET", "/overview.json", "", monitor_overview_get, false},
-    {"GET", "/page/{file}", "", page_get, false},
+     keys_get, ROUTE_PLAIN},
+    {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_PLAIN},
+    {"POST", "/v1/branches/{database}", "timeout", branches_name, ROUTE_PLAIN},
+    {"GET", "/v1/openapi.json", "", openapi_get, ROUTE_PLAIN},
+    {"GET", "/v1/version", "", version_get, ROUTE_PLAIN},
+    {"GET", "/metrics", "", monitor_metrics_get, ROUTE_PLAIN},
+    {"GET", "/livez", "", health_live_get, ROUTE_OPEN},
+    {"GET", "/readyz", "", health_ready_get, ROUTE_OPEN},
+    {"GET", "/", "", page_get, ROUTE_PLAIN},
+    {"GET", "/overview.json", "", monitor_overview_get, ROUTE_PLAIN},
+    {"GET", "/page/{file}", "", page_get, ROUTE_PLAIN},
 };
 
 static bool matches(const struct route *route, struct bytes path, struct bytes *rest)

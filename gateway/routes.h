@@ -9,7 +9,11 @@ struct route {
     const char *path;       /* "{...}" at its end stands for all the rest */
     const char *parameters; /* separated by spaces; others are refused */
     void (*handler)(struct request *r);
-    bool open; /* needs no token */
+    enum {
+        ROUTE_PLAIN,
+        ROUTE_BODY, /* takes a body */
+        ROUTE_OPEN  /* needs no token */
+    } kind;
 };
 
 /* Sets r->rest. NULL: there is none, or it does not take these parameters. */

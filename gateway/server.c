@@ -114,6 +114,9 @@ static enum MHD_Result take_header(void *arg, enum MHD_ValueKind kind, const cha
     (void)kind;
     if (strcasecmp(name, "Content-Encoding") == 0 && strcasecmp(value, "identity") != 0)
         return refuse_invalid(&x->refusal, "Content-Encoding %.32s: send the body as it is", value);
+    if (strcasecmp(name, "If-Match") == 0 || strcasecmp(name, "If-Unmodified-Since") == 0)
+        return refuse_invalid(&x->refusal, "%s: a condition is an operation, check or unchanged",
+                              name);
     if (strncasecmp(name, "Assent-", 7) != 0)
         return MHD_YES;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
@@ -135,13 +138,16 @@ static void admit(struct exchange *x, const char *method)
     }
     MHD_get_connection_values(x->connection, MHD_HEADER_KIND, take_header, x);
     const struct route *route = x->refusal.code == 0 ? routes_find(r, method, &x->refusal) : NULL;
-    if (route != NULL && (route->open || access_check_token(r, &x->refusal)))
+    if (route != NULL && (route->kind == ROUTE_OPEN || access_check_token(r, &x->refusal)))
         x->handler = route->handler;
+    x->takes_body = route != NULL && route->kind == ROUTE_BODY;
 }
 
 static void check_size(const struct server *s, struct exchange *x, uint64_t bytes)
 {
     uint32_t most = s->gateway->options.body_bytes_max;
+    if (x->refusal.code == 0 && bytes > 0 && !x->takes_body)
+        refuse_invalid(&x->refusal, "this request takes no body: parameters go into the URL");
     if (x->refusal.code == 0 && bytes > most)
         refuse(&x->refusal, 413, "TOO_LARGE", "the body has more than %u bytes (--max-body)", most);
 }

@@ -65,3 +65,11 @@ test("commits once and watches all when answers are lost", async () => {
   for await (const { changes } of watch) if (seen.push(text(changes[0].value)) === 3) setTimeout(() => stop.abort());
   assert.deepEqual([...seen, (await db.get(key)).text], ["1", "2", "3", "3"]);
 });
+
+test("refuses what it would misread", async () => {
+  for (const key of [new ArrayBuffer(1), { key: "a" }, Promise.resolve("a")]) await assert.rejects(db.get(key), TypeError);
+  await assert.rejects(db.cancel(undefined), TypeError);
+  await assert.rejects(db.txn().put("k", "v".repeat(65 << 20)).commit(), { name: "Refused", reason: "TOO_LARGE" });
+  assert.throws(() => new Client(process.env.GATEWAY, { timeout: 5 }), /timeoutMs/);
+  assert.throws(() => new Client(process.env.GATEWAY.replace("//", "//:secret@")), /token/);
+});

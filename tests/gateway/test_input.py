@@ -48,6 +48,7 @@ class Input(Case):
             (b'{"op":"check","key":"k","exists":true,"value":""}', 400, "one of exists"),
             (b'{"op":"check","key":"k","version":"7"}', 400, "that a read gave"),
             (b'{"op":"unchanged","key":"k","since":117831379703955460}', 400, "as a string"),
+            (b'{"op":"unchanged","key":"k","since":"1798000000000000000"}', 400, "in the future"),
             (b'{"op":"scan","prefix":"k","limit":0}', 400, "limit"),
             (b'{"op":"scan","prefix":"dc"}', 400, "WRONG_PLACEMENT"),
             (b'{"op":"get","key":"%s"}' % (b"k" * 4097), 413, "4096"),
@@ -82,6 +83,9 @@ class Input(Case):
         self.fails(self.one.call("GET", "/v1/keys/a", Assent_Levle="strong"), 400, "Assent-Levle")
         self.fails(self.one.call("GET", "/v1/keys/a?level=strong", Assent_Level="eventual"), 400, "twice")
         self.fails(self.one.call("GET", "/v1/watch?key=a", Last_Event_ID="x"), 400, "Last-Event-ID")
+        self.fails(self.one.call("PUT", "/v1/txn/z", [put("z", "")], If_Match='"7"'), 400, "If-Match")
+        self.fails(self.one.call("GET", "/v1/keys/a", '{"level":"eventual"}'), 400, "no body")
+        self.fails(self.one.call("DELETE", "/v1/txn/z", iter([b"{}"])), 400, "no body")
         self.fails(self.one.call("PUT", "/v1/txn/z", "x", Content_Encoding="gzip"), 400, "gzip")
         self.assertEqual(self.one.txn([put(fresh(), "no timestamp from the future has stuck")]).code, 200)
 

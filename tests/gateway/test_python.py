@@ -26,6 +26,14 @@ class Python(unittest.TestCase):
         self.assertEqual(second.results[2], assent.Range([entry], False))
         self.assertEqual((db.get(key), db.get(key, timestamp=first.timestamp)), (None, entry))
 
+    def test_python_takes_any_bytes_and_refuses_what_it_would_misread(self) -> None:
+        key = fresh().encode()
+        db.txn().put(bytearray(key), memoryview(b"v")).commit()
+        self.assertEqual([db.get(kind(key)).text for kind in (bytearray, memoryview)], ["v", "v"])
+        self.assertRaises(TypeError, db.get, [key])
+        self.assertRaisesRegex(assent.Refused, "TOO_LARGE", db.txn().put(key, "v" * (65 << 20)).commit)
+        self.assertRaisesRegex(ValueError, "token=", assent.Client, os.environ["GATEWAY"].replace("//", "//:secret@"))
+
     def test_python_scans_all_pages(self) -> None:
         prefix, txn = fresh("dc2/"), db.txn()
         for n in range(1100):

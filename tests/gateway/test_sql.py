@@ -1,11 +1,13 @@
 """SQL in transactions, with the servers of tests/integration/databases.sh."""
 
+import os
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from typing import Any
 
 import assent
-from harness import DEADLINE, Case, add, fresh
+from harness import DEADLINE, Case, add, eventually, fresh
 
 
 def sql(database: str, statement: str, *parameters: Any, **more: int) -> dict[str, Any]:
@@ -18,7 +20,50 @@ def transfer(amount: int, to: str = "bob") -> list[dict[str, Any]]:
             add("dc3/paid", amount)]
 
 
+def ledger(statements: str) -> str:
+    return subprocess.check_output([os.environ["PSQL"], "-XqAt", os.environ["LEDGER"], "-c", statements], text=True).strip()
+
+
+def prepare(name: str) -> dict[str, Any]:
+    ledger(f"BEGIN; INSERT INTO work VALUES ('{name}'); PREPARE TRANSACTION '{name}'")
+    return {"op": "branch", "name": name}
+
+
+def has_committed(name: str) -> bool:
+    eventually(lambda: not ledger(f"SELECT 1 FROM pg_prepared_xacts WHERE gid = '{name}'"))
+    return bool(ledger(f"SELECT 1 FROM work WHERE name = '{name}'"))
+
+
 class Sql(Case):
+    def branch_name(self) -> str:
+        return self.one.call("POST", "/v1/branches/ledger").body["branch"]
+
+    def test_a_branch_commits_once_or_is_rolled_back_with_the_keys(self) -> None:
+        db, key = assent.Client(self.one.url, timeout=DEADLINE), fresh()
+        ops = [prepare(name := db.branch_name("ledger")), add(key, 5, returns=True)]
+        first = db.txn().branch(name).add(key, 5, returns=True).commit()
+        self.assertEqual((first.databases, first.results[0], first.results[1].text), ("committed", None, "5"))
+        self.assertEqual(self.two.txn(ops, first.id).body["txid"], first.txid)
+        self.fails(self.two.txn(ops), 409, "aborted SQL_FAILED")
+        self.fails(self.one.txn([prepare(other := self.branch_name()), add(key, -6, min=0)]), 409, "OUT_OF_BOUNDS")
+        self.assertEqual((has_committed(name), has_committed(other), self.one.value(key)), (True, False, "5"))
+
+    def test_racing_copies_with_a_branch_agree_with_the_database(self) -> None:
+        with ThreadPoolExecutor(4) as pool:
+            for name in [self.branch_name() for _ in range(3)]:
+                ops = [prepare(name), add(name, 1)]
+                codes = set(pool.map(lambda gateway: gateway.txn(ops, name).code, [self.one, self.two] * 2))
+                self.assertIn((codes, has_committed(name), self.one.value(name)), [({200}, True, "1"), ({409}, False, None)])
+
+    def test_bad_branches_are_refused(self) -> None:
+        for database, said in ("shop", "MariaDB"), ("nowhere", "no participant"), ("ledger%00", "zero byte"):
+            self.fails(self.one.call("POST", f"/v1/branches/{database}"), 400, said)
+        self.fails(self.one.call("POST", "/v1/branches/ledger", "{}"), 400, "no body")
+        self.fails(self.one.txn([{"op": "branch", "name": "mine"}]), 400, "no branch of this cluster")
+        unprepared = {"op": "branch", "name": self.branch_name()}
+        self.fails(self.one.txn([unprepared, sql("ledger", "SELECT 1")]), 400, "must be all")
+        self.fails(self.one.txn([unprepared]), 409, "aborted SQL_FAILED.*prepared")
+
     def test_racing_copies_of_a_transfer_between_databases_agree(self) -> None:
         # The calling script looks at the balances.
         with ThreadPoolExecutor(4) as pool:
@@ -32,9 +77,9 @@ class Sql(Case):
         ops = [{"op": "guard", "name": "g"}, sql("shop", "SELECT ? AS n", 2**63 - 1), add(fresh(), 7, returns=True),
                sql("ledger", "SELECT $1::text, $2::text, $3::numeric, $4::bytea", *values), count]
         first = self.one.commit(*ops)
-        guard, shop, added, ledger, run = first["results"]
+        guard, shop, added, typed, run = first["results"]
         self.assertEqual(shop, {"count": 1, "columns": ["n"], "rows": [[{"number": str(2**63 - 1)}]]})
-        self.assertEqual((guard, added["value"], ledger["rows"], first["databases"]), (None, "7", [values], "committed"))
+        self.assertEqual((guard, added["value"], typed["rows"], first["databases"]), (None, "7", [values], "committed"))
         again = self.two.txn(ops, first["id"]).body
         self.assertEqual((list(again["results"][1]), again["results"][2], again["databases"]), (["lost"], added, "unconfirmed"))
         self.assertEqual(self.one.commit(count)["results"][0]["rows"], [[{"number": str(int(run["rows"][0][0]["number"]) + 1)}]])

@@ -7,13 +7,14 @@
 . "$(dirname "$0")/gateway.sh"
 
 servers_make
-ledger 'CREATE SEQUENCE runs'
+ledger 'CREATE SEQUENCE runs; CREATE TABLE work (name text)'
+export LEDGER PSQL=$PG_BIN/psql
 databases_cluster sql
 ok 'the cluster starts' start_all || finish
 
 PYTHONPATH=clients/python python_tests test_sql
 gateway_start
-ok 'JavaScript sends and gets SQL values' env DEADLINE="$DEADLINE" node tests/gateway/javascript_sql.mjs "$gateway_url"
+ok 'JavaScript sends and gets SQL values, and commits a branch' env DEADLINE="$DEADLINE" node tests/gateway/javascript_sql.mjs "$gateway_url"
 gateway_stop
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'each id has moved its money once' "$(balance ledger alice) $(balance shop bob) $(value_of dc3/paid)" '970 1030 30'

@@ -32,7 +32,9 @@ export class Client {
    * @param {string | string[]} [url] @param {{token?: string, timeoutMs?: number, idPrefix?: string}} [options]
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    const { token, timeoutMs = 30_000, idPrefix = "" } = options;
+    const { token, timeoutMs = 30_000, idPrefix = "", ...others } = options;
+    const [unknown] = Object.keys(others);
+    if (unknown) throw new TypeError(`unknown option ${unknown}; there are token, timeoutMs and idPrefix`);
     this.#transport = new Transport([url].flat(), token, timeoutMs);
     this.#idPrefix = idPrefix;
   }
@@ -82,6 +84,14 @@ export class Client {
       if (error instanceof Aborted) return null;
       throw error;
     }
+  }
+
+  /**
+   * A new name for PREPARE TRANSACTION in this PostgreSQL database, and then for Transaction.branch().
+   * @param {string} database @returns {Promise<string>}
+   */
+  async branchName(database) {
+    return (await this.#transport.call("POST", `/v1/branches/${encodeURIComponent(database)}`)).branch;
   }
 
   /**

@@ -115,6 +115,14 @@ export class Transaction {
     return this.#op("guard", { name });
   }
 
+  /**
+   * What was prepared under this name, from Client.branchName(), commits or is rolled back with the rest.
+   * @param {string} name
+   */
+  branch(name) {
+    return this.#op("branch", { name });
+  }
+
   /** @param {boolean} written @param {object} keys */
   #look(written, keys) {
     if (written) throw new Error("the transaction has written a key that it now reads: read before writing");

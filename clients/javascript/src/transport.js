@@ -3,6 +3,7 @@ import { Aborted, Refused, Unknown } from "./errors.js";
 import { encode, hex } from "./values.js";
 
 const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
+const BODY_LENGTH_MAX = 64 << 20; // beyond it a gateway hangs up before its refusal can be read
 
 /**
  * Yields the milliseconds that are left, with growing random pauses in between.
@@ -17,10 +18,15 @@ export async function* attempts(ms) {
   }
 }
 
+/** @param {unknown} value */
+function escape(value) {
+  if (value instanceof Uint8Array) return hex(value).replace(/../g, "%$&");
+  if (typeof value === "object") throw new TypeError("cannot send an object: convert it to a string or a Uint8Array");
+  return encodeURIComponent(`${encode(value)}`);
+}
+
 /** @param {string} path @param {object} parameters */
 export function withQuery(path, parameters) {
-  /** @param {unknown} v */
-  const escape = (v) => (v instanceof Uint8Array ? hex(v).replace(/../g, "%$&") : encodeURIComponent(`${encode(v)}`));
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null);
   return `${path}?${given.map(([name, value]) => `${name}=${escape(value)}`).join("&")}`;
 }
@@ -58,6 +64,7 @@ export class Transport {
     if (urls.length === 0 || !urls.every((url) => /^https?:\/\//.test(url)) || !(timeoutMs > 0)) {
       throw new TypeError("a client needs URLs that begin with http:// or https://, and a timeout above 0");
     }
+    if (urls.some((url) => url.includes("@"))) throw new TypeError("a URL has no user or password: pass { token }");
     this.urls = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
     this.url = this.urls[0];
     this.timeoutMs = timeoutMs;
@@ -91,14 +98,14 @@ export class Transport {
     let failure;
     for await (const left of attempts(this.timeoutMs)) {
       const url = this.url;
-      const repeated = failure !== undefined;
+      const repeated = failure !== undefined && ["PUT", "DELETE"].includes(method);
       const ms = Math.min(left, this.timeoutMs / 3, 299_000);
       const { status, json } = await this.#exchange(url, path, { method, body }, ms);
       if (status === 200 || "found" in json || json.reason === "NOT_FOUND") return json;
       if (json.status === "aborted") throw new Aborted(json);
       failure = json;
       if (isPassing(status)) this.#passOver(url);
-      else if (repeated && method !== "GET" && status !== 422) break; // an earlier copy may have committed
+      else if (repeated && status !== 422) break; // an earlier copy may have committed
       else throw new Refused(json);
     }
     throw new Unknown({ ...failure, id });
@@ -106,6 +113,10 @@ export class Transport {
 
   /** @param {string} method @param {string} id @param {string} [body] */
   callId(method, id, body) {
+    if (typeof id !== "string") throw new TypeError("an id is a string");
+    if (body !== undefined && body.length > BODY_LENGTH_MAX) {
+      throw new Refused({ reason: "TOO_LARGE", message: `the transaction has ${body.length} characters`, id });
+    }
     return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id);
   }
 

@@ -41,6 +41,11 @@ export class Client {
      */
     cancel(id: string): Promise<import("./values.js").Commit | null>;
     /**
+     * A new name for PREPARE TRANSACTION in this PostgreSQL database, and then for Transaction.branch().
+     * @param {string} database @returns {Promise<string>}
+     */
+    branchName(database: string): Promise<string>;
+    /**
      * Null if the key is absent.
      * @param {Data} key @param {ReadOptions} [options]
      */

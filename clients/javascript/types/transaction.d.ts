@@ -61,6 +61,11 @@ export class Transaction {
      */
     guard(name: Data): Transaction;
     /**
+     * What was prepared under this name, from Client.branchName(), commits or is rolled back with the rest.
+     * @param {string} name
+     */
+    branch(name: string): Transaction;
+    /**
      * Reads now, at the snapshot; the commit aborts with CHANGED if the key was written since.
      * Rejects a key that this transaction has written.
      * @param {Data} key

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ssl
 from typing import Callable, Generator, Iterator, Literal, Sequence, TypeVar
+from urllib.parse import quote
 
 from .errors import Aborted
 from .transaction import Transaction
@@ -66,6 +67,10 @@ class Client:
             return commit_of(self._transport.call_id("DELETE", id))
         except Aborted:
             return None
+
+    def branch_name(self, database: str) -> str:
+        """A new name for PREPARE TRANSACTION in this PostgreSQL database, and then for Transaction.branch()."""
+        return str(self._transport.call("POST", "/v1/branches/" + quote(database, safe=""))["branch"])
 
     def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
             timestamp: int | None = None, at: str | None = None) -> Entry | None:

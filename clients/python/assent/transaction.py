@@ -72,6 +72,10 @@ class Transaction:
         """Transactions that name the same guard are serializable over all their databases."""
         return self._op("guard", name=name)
 
+    def branch(self, name: str) -> Transaction:
+        """What was prepared under this name, from Client.branch_name(), commits or is rolled back with the rest."""
+        return self._op("branch", name=name)
+
     def _look(self, written: bool, **keys: Data | None) -> list[Json]:
         if written:
             raise ValueError("the transaction has written a key that it now reads: read before writing")

@@ -14,9 +14,10 @@ from typing import Any, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
 from .errors import Aborted, Refused, Unknown
-from .values import Json
+from .values import Json, as_bytes
 
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
+BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
 
 
 class UnixConnection(HTTPConnection):
@@ -42,7 +43,9 @@ def given(**members: Any) -> Json:
 
 
 def with_query(path: str, **parameters: Any) -> str:
-    return f"{path}?{urlencode(given(**parameters))}"
+    """Left to itself, urlencode() would send the str() of a bytearray as the key."""
+    return path + "?" + urlencode({name: value if name in ("since", "timestamp") else as_bytes(value)
+                                   for name, value in given(**parameters).items()})
 
 
 def attempts(seconds: float) -> Iterator[float]:
@@ -82,6 +85,8 @@ class Transport:
         parts = urlsplit(url)
         if parts.scheme == "unix":
             return UnixConnection(url.removeprefix("unix:"))
+        if "@" in parts.netloc:
+            raise ValueError("a URL has no user or password: pass token=")
         if parts.scheme not in ("http", "https") or parts.path not in ("", "/"):
             raise ValueError(f"{url!r} is none of http://HOST:PORT, https://HOST:PORT and unix:PATH")
         if parts.scheme == "https":
@@ -137,7 +142,7 @@ class Transport:
                 raise Aborted(failure)
             if is_passing(status):
                 self.pass_over(url)
-            elif repeated and method != "GET" and status != 422:
+            elif repeated and method in ("PUT", "DELETE") and status != 422:
                 break  # this copy did nothing, but an earlier one may have committed
             else:
                 raise Refused(failure)
@@ -146,6 +151,8 @@ class Transport:
     def call_id(self, method: str, id: str, body: bytes | None = None) -> Json:
         if not isinstance(id, str):
             raise TypeError("an id is a str")
+        if body is not None and len(body) > BODY_BYTES_MAX:
+            raise Refused({"reason": "TOO_LARGE", "message": f"the transaction has {len(body)} bytes", "id": id})
         return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id)
 
     def pages(self, **parameters: Any) -> Iterator[Json]:

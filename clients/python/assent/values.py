@@ -89,14 +89,14 @@ class Update:
 
 
 def as_bytes(data: Data) -> bytes:
-    return data.encode() if isinstance(data, str) else data
+    if not isinstance(data, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"cannot send a {type(data).__name__}: convert it to str or bytes")
+    return data.encode() if isinstance(data, str) else bytes(data)
 
 
-def encode(value: object) -> Json:
+def encode(value: Data) -> Json:
     """For json.dumps()."""
-    if isinstance(value, (bytes, bytearray)):
-        return {"hex": value.hex()}
-    raise TypeError(f"cannot send a {type(value).__name__}: convert it to str or bytes")
+    return {"hex": as_bytes(value).hex()}
 
 
 def decode(data: str | Json) -> bytes:
