@@ -68,6 +68,9 @@ page 'it says who is missing, and that there is doubt' shows '#alarms' 'dc1-c, d
 page 'what is in doubt, why, and its keys as text' shows '#doubts' '^[0-9a-f-]{36} Begun .* by client app .*coordinators' \
     'dc1-p in doubt dc1/</code><img src=x onerror=alert\(1\)>&amp;"' 'dc2-p in doubt dc2/b'
 page 'the alarms fit a desk and a phone' looks majority-lost
+page 'a screen reader gets the alarm first, and tables as tables, on a phone too' is_read_as \
+    'main: ;alert: ;region: State of the cluster;heading: The majority of coordinators is lost;' 'heading: In doubt;' \
+    'table: Participants of' 'row: ;rowheader: dc2-p;(grid)?cell: in doubt;(grid)?cell: dc2/b;' 'table: Nodes;'
 fetch /overview.json >"$WORK/bad.json"
 metric 'the metrics have the age of the doubt' 'in_doubt_oldest_age_seconds.node="dc1-p"' 'x >= 2 && x < 2000'
 start dc1-c

@@ -128,6 +128,24 @@ class Page:
             self.resize(width)
             self.until(self.unnamed, lambda roles: not roles)
 
+    def outline(self) -> list[str]:
+        """The tree that a screen reader gets, in reading order: "role: name"."""
+        nodes = {node["nodeId"]: node for node in self.cdp("Accessibility.getFullAXTree", {})["nodes"]}
+        lines, ahead = [], list(nodes)[:1]
+        while ahead:
+            node = nodes[ahead.pop()]
+            ahead += [child for child in reversed(node.get("childIds", [])) if child in nodes]
+            if not node["ignored"] and node["role"]["value"] not in ("generic", "InlineTextBox", "StaticText"):
+                lines.append(f"{node['role']['value']}: {node.get('name', {}).get('value', '').strip()}")
+        return lines
+
+    def is_read_as(self, *patterns: str) -> None:
+        """The outline has these in this order, with ";" between its lines. Leaves it beside the screenshots."""
+        for width in 320, 1280:
+            self.resize(width)
+            (self.shots / f"outline-{width}.txt").write_text("\n".join(self.outline()))
+            self.until(lambda: ";".join(self.outline()), re.compile(".*".join(patterns)).search)
+
     def tab(self) -> str:
         self.press(Keys.TAB)
         return self.focused()
@@ -152,6 +170,18 @@ class Page:
     def all_rows(self) -> None:
         self.js("document.getElementById('all').focus()")
         self.press(Keys.SPACE)
+
+    def times_updates(self, file: str) -> None:
+        """Writes the processor time that the page's thread takes for one update, in milliseconds."""
+        def used() -> float:
+            return next(m["value"] for m in self.cdp("Performance.getMetrics", {})["metrics"] if m["name"] == "ThreadTime")
+
+        self.cdp("Performance.enable", {})
+        self.updated()
+        before = used()
+        for _ in range(5):
+            self.updated()
+        Path(file).write_text(f"{(used() - before) / 5 * 1000:.0f}")
 
     def is_given(self, file: str) -> None:
         """From now on the page gets the overviews of this file in turn, and then waits for ever."""

@@ -27,5 +27,7 @@ start dc5-p1
 page 'and taken back' shows '#changes' 'Nothing is under way'
 page 'all rows can be asked for' all_rows
 page 'and then are there' count '#nodes tbody tr' 100
+page 'updates go on' times_updates "$WORK/update"
+echo "# an update with all rows: $(cat "$WORK/update") ms of the page's thread"
 page 'nothing has failed' console_is_empty
 finish
