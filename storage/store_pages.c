@@ -298,6 +298,15 @@ static int wal_write(sqlite3_file *file, const void *data, int len, sqlite3_int6
     return rc == SQLITE_OK ? frames_write(f, data, len, at) : rc;
 }
 
+static int wal_truncate(sqlite3_file *file, sqlite3_int64 size)
+{
+    static const uint8_t nothing[STORE_WAL_HEADER_BYTES];
+    if (size > 0 || !of(file)->keeps_room)
+        return pages_truncate(file, size);
+    int rc = wal_write(file, nothing, sizeof nothing, 0);
+    return rc == SQLITE_FULL ? pages_truncate(file, 0) : rc;
+}
+
 static int wal_read(sqlite3_file *file, void *data, int len, sqlite3_int64 at)
 {
     int rc = flush(of(file));
@@ -327,7 +336,7 @@ static const sqlite3_io_methods wal_methods = {.iVersion = 1,
                                                .xClose = pages_close,
                                                .xRead = wal_read,
                                                .xWrite = wal_write,
-                                               .xTruncate = pages_truncate,
+                                               .xTruncate = wal_truncate,
                                                .xSync = pages_sync,
                                                .xFileSize = pages_file_size,
                                                .xLock = pages_lock,
@@ -481,6 +490,14 @@ int store_pages_reserve(struct sqlite3 *db)
     int rc = sqlite3_exec(db, sql, NULL, NULL, NULL);
     return rc == SQLITE_OK ? sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &bytes)
                            : rc;
+}
+
+void store_pages_keep_room(struct sqlite3 *db, bool keep)
+{
+    sqlite3_file *wal = NULL;
+    sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
+    if (wal != NULL && wal->pMethods == &wal_methods)
+        of(wal)->keeps_room = keep;
 }
 
 int store_pages_check(struct sqlite3 *db, uint32_t pages)

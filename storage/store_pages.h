@@ -10,6 +10,7 @@
 #ifndef STORAGE_STORE_PAGES_H
 #define STORAGE_STORE_PAGES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define STORE_PAGES_BYTES 4096 /* of a page; no other size is read or written */
@@ -28,6 +29,10 @@ int store_pages_reserve(struct sqlite3 *db);
 /* Reads pages 1 to `pages` as they lie in the file, whatever the write-ahead log has. A SQLite
  * result code: SQLITE_IOERR_DATA for a damaged page. */
 int store_pages_check(struct sqlite3 *db, uint32_t pages);
+/* While this is set, a checkpoint that would cut the write-ahead log to nothing wipes its header
+ * instead, which means the same to SQLite. To free the blocks, and get them anew for the next
+ * frames, stops a node for tens of milliseconds. */
+void store_pages_keep_room(struct sqlite3 *db, bool keep);
 /* The first damage that this connection has met, or NULL: a sentence without an end, of less than
  * 256 bytes, valid until the connection is closed. What SQLite made of it is an error like any
  * other; this tells it apart. NULL is fine for `db`. */

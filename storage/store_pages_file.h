@@ -29,6 +29,7 @@ struct pages_file {
     int ahead_len;
     sqlite3_int64 ahead_at;
     /* of the write-ahead log */
+    bool keeps_room;   /* store_pages_keep_room */
     sqlite3_int64 end; /* behind the last byte since the log's header was written */
     /* the frame that was begun: its header as it came, and where it goes; 0: none */
     uint8_t header[FRAME_HEADER_BYTES];

@@ -816,6 +816,16 @@ static size_t wal_bytes(struct fixture *f)
     return len;
 }
 
+static void assert_wal_is_empty_and_keeps_its_room(struct fixture *f)
+{
+    static const uint8_t no_header[32];
+    size_t len = 0;
+    uint8_t *wal = read_whole(f->dir, "node.db-wal", &len);
+    assert_true(len > sizeof no_header);
+    assert_memory_equal(wal, no_header, sizeof no_header);
+    free(wal);
+}
+
 static int pages_read(struct fixture *f)
 {
     int pages = 0, highest;
@@ -836,7 +846,7 @@ static void a_checkpoint_in_the_background_leaves_in_memory_what_was_read(void *
     pages_read(f);
     copy_in_background(f);
     wait_for_background(f);
-    assert_int_equal(wal_bytes(f), 0);
+    assert_wal_is_empty_and_keeps_its_room(f);
     assert_int_equal(pages_read(f), 0);
 }
 
@@ -853,7 +863,7 @@ static void in_the_background_the_database_gets_what_the_tail_soon_forgets(void 
     copy_in_background(f);
     commit_each(f, turn + turn / 2 + 11, turn + turn / 2 + 19);
     wait_for_background(f);
-    assert_int_equal(wal_bytes(f), 0);
+    assert_wal_is_empty_and_keeps_its_room(f);
     commit_each(f, turn + turn / 2 + 20, 2 * turn + 20);
     for (size_t parts = 1; parts <= 8; parts++)
         whole_without_write_ahead_log(f, 2 * turn + 20, parts);
