@@ -126,6 +126,8 @@ bool ts_refused(const struct participant *p, hlc_ts ts, char *why, size_t why_si
 {
     uint32_t most_ms = p->config.clock_ahead_ms > p->config.txid_skew_ms ? p->config.clock_ahead_ms
                                                                          : p->config.txid_skew_ms;
+    if (p->config.lease_ms > 0 && ts <= lease_ceiling(p))
+        return false; /* the next map would bring it into all clocks anyway */
     return clocks_refuse(&p->clocks, ts, p->clock.last + hlc_from_ms(LAST_MS), p->wall_ms, most_ms,
                          why, why_size);
 }

@@ -12,7 +12,7 @@
 
 #include "common/limits.h"
 #include "common/map.h"
-#include "participant/core.h"
+#include "participant/branch.h"
 #include "participant/record.h"
 #include "common/bytes.h"
 
@@ -24,6 +24,7 @@
 #define INCARNATION 3
 
 static struct {
+    uint32_t lease_ms;
     struct participant *p;
     struct effects effects;
     uint64_t now_us;
@@ -197,6 +198,7 @@ static void begin(enum replica_state self, enum replica_state other)
                                               .in_doubt_timeout_ms = 1000,
                                               .retention_ms = 3600000,
                                               .clock_ahead_ms = 5000,
+                                              .lease_ms = r.lease_ms,
                                               .map = map,
                                               .seed = 1};
     static const node_id peer[] = {HOME, OTHER};
@@ -567,6 +569,23 @@ static void a_follower_is_given_every_version(void **state)
     assert_non_null(emitted(EFFECT_SEND, MSG_FOLLOWED));
 }
 
+/* The clocks of the coordinators were an hour ahead. */
+static void a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead(void **state)
+{
+    (void)state;
+    const hlc_ts ahead = hlc_from_ms(BASE_MS + 3600000);
+    char why[CLOCKS_WHY_BYTES];
+    r.lease_ms = 1200;
+    begin(REPLICA_FULL, REPLICA_FULL);
+    r.lease_ms = 0;
+    assert_true(ts_refused(r.p, ahead, why, sizeof why));
+    struct msg *m = msg_new(MSG_LEASE, NULL);
+    m->lease = (struct msg_lease){.map = 1, .ceiling = ahead};
+    receive(HOME, m);
+    assert_false(ts_refused(r.p, ahead, why, sizeof why));
+    assert_true(ts_refused(r.p, ahead + 1, why, sizeof why));
+}
+
 static void a_new_map_ends_what_is_given(void **state)
 {
     (void)state;
@@ -661,6 +680,8 @@ int main(void)
         cmocka_unit_test_teardown(who_loses_its_donor_goes_on_with_the_next, teardown),
         cmocka_unit_test_teardown(so_many_pieces_are_given_ahead, teardown),
         cmocka_unit_test_teardown(a_follower_is_given_every_version, teardown),
+        cmocka_unit_test_teardown(a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead,
+                                  teardown),
         cmocka_unit_test_teardown(a_new_map_ends_what_is_given, teardown),
         cmocka_unit_test_teardown(a_round_of_another_donor_waits_for_what_is_in_doubt, teardown),
         cmocka_unit_test_teardown(the_last_part_waits_for_what_began_under_an_older_map, teardown),
