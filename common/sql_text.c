@@ -171,6 +171,27 @@ bool sql_text_names(enum sql_dialect dialect, struct bytes text, struct bytes na
     return false;
 }
 
+bool sql_text_has_string(enum sql_dialect dialect, struct bytes text)
+{
+    struct lexer x = {.mariadb = dialect == SQL_MARIADB, .text = text};
+    for (struct token token = next(&x); token.kind != TOKEN_END; token = next(&x))
+        if (token.kind == TOKEN_STRING)
+            return true;
+    return false;
+}
+
+static bool is_of_session_locks(const struct lexer *x, struct token function)
+{
+    static const char *const of_mariadb[] = {"get_lock", "release_all_locks", NULL};
+    static const char *const of_postgresql[] = {"pg_advisory_lock", "pg_advisory_lock_shared",
+                                                "pg_try_advisory_lock",
+                                                "pg_try_advisory_lock_shared", NULL};
+    for (const char *const *name = x->mariadb ? of_mariadb : of_postgresql; *name != NULL; name++)
+        if (spells(function, bytes_of_text(*name)))
+            return true;
+    return false;
+}
+
 static const char *statement_refusal(struct lexer *x)
 {
     static const char *const allowed[] = {"select", "insert", "update", "delete",
@@ -191,11 +212,29 @@ static const char *statement_refusal(struct lexer *x)
             spells(before, bytes_of_text("set_config")))
             return "set_config() would change the connection, which other transactions use, too: "
                    "use ALTER ROLE ... SET";
+        if (is(token, TOKEN_MARK, "(") && is_of_session_locks(x, before))
+            return "a session's lock outlives the transaction, on a connection that others use, "
+                   "too: take a guard";
         if (x->mariadb && is(before, TOKEN_WORD, "into") &&
             (is(token, TOKEN_WORD, "outfile") || is(token, TOKEN_WORD, "dumpfile")))
             return "writing a file cannot be rolled back";
     }
     return NULL;
+}
+
+/* PostgreSQL's highest $N. It would pass over numbers that are too many without a word. */
+static size_t parameters_used(struct bytes text)
+{
+    struct lexer x = {.text = text};
+    size_t most = 0;
+    for (struct token token = next(&x); token.kind != TOKEN_END; token = next(&x)) {
+        size_t n = 0;
+        for (; is(token, TOKEN_MARK, "$") && is_digit(peek(&x, 0)) && n <= SQL_PARAMETERS_MAX;
+             x.at++)
+            n = 10 * n + (size_t)(peek(&x, 0) - '0');
+        most = n > most ? n : most;
+    }
+    return most;
 }
 
 static bool has_zero(struct bytes text)
@@ -218,5 +257,9 @@ const char *sql_text_refusal(enum sql_dialect dialect, struct bytes text,
     if (dialect == SQL_POSTGRESQL && sql_text_names(dialect, text, bytes_of_text("pg_settings")) &&
         sql_text_names(dialect, text, bytes_of_text("update")))
         return "this would change the connection, which other transactions use, too";
+    if (dialect == SQL_POSTGRESQL && parameters > parameters_used(text))
+        return "there are more parameters than it uses: PostgreSQL's are $1, $2, ..., which a "
+               "shell "
+               "leaves alone in single quotes only";
     return statement_refusal(&(struct lexer){.mariadb = dialect == SQL_MARIADB, .text = text});
 }

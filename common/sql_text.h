@@ -13,5 +13,7 @@ const char *sql_text_refusal(enum sql_dialect dialect, struct bytes text,
 bool sql_text_begins(enum sql_dialect dialect, struct bytes text, const char *word);
 /* Whether it has this word or quoted name, in any letter case, outside of strings and comments. */
 bool sql_text_names(enum sql_dialect dialect, struct bytes text, struct bytes name);
+/* Whether it has a string, in any kind of quotes. */
+bool sql_text_has_string(enum sql_dialect dialect, struct bytes text);
 
 #endif

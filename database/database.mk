@@ -41,13 +41,14 @@ tests: $(DATABASE_PROGRAMS) $(DATABASE_SIM)
 
 .PHONY: with-servers try-databases test-databases chaos-databases
 with-servers:
-	@$(call install-missing,$(PACKAGES) $(DATABASE_PACKAGES) $(SERVER_PACKAGES) jq sqlite3 procps)
+	@$(call install-missing,$(PACKAGES) $(DATABASE_PACKAGES) $(SERVER_PACKAGES) jq sqlite3 procps python3)
 	@$(MAKE) --no-print-directory $(PARALLEL) databases
 
 try-databases: with-servers ## a PostgreSQL, a MariaDB and a cluster over them, with a prompt to try them at
 	@examples/databases $(BUILD)
 
-test-databases: with-servers ## kill participant, coordinator and database between every two steps of a commit
+test-databases: with-servers ## kill participant, coordinator and database between every two steps of a commit; failovers, restores, limits
+	bash tests/integration/sql_servers.sh $(BUILD)
 	EVERY_STEP=1 bash tests/integration/test_sql_crash.sh $(BUILD)
 
 chaos-databases: with-servers ## a bank over PostgreSQL, MariaDB and keys under every fault; SEED=n

@@ -32,6 +32,14 @@ void job_free(struct job *job)
     free(job);
 }
 
+void job_rewind(struct job *job)
+{
+    job->status = ASSENT_OK;
+    *job->detail = '\0';
+    job->done = job->columns = 0;
+    job->found.len = job->values.len = 0;
+}
+
 const char *job_name(enum job_kind kind)
 {
     static const char *const names[] = {"RUN", "ADOPT", "COMMIT", "ROLLBACK", "SURVEY"};

@@ -49,6 +49,8 @@ struct job {
 struct job *job_new(enum job_kind kind, struct sql_name name);
 /* NULL is fine. */
 void job_free(struct job *job);
+/* A job that has failed, and left nothing, is as it was before. */
+void job_rewind(struct job *job);
 /* "RUN", ... */
 const char *job_name(enum job_kind kind);
 

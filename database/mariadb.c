@@ -1,7 +1,7 @@
 /* assent-mariadb: a participant beside a MariaDB database, by its Connector/C.
  *
  * A transaction is one message, from XA START to XA PREPARE, which the server leaves at the first
- * error. Each of the program's statements stands in it as a string for EXECUTE IMMEDIATE, so it can
+ * error. Each of the program's statements is a string for PREPARE or EXECUTE IMMEDIATE, so it can
  * be nothing but one statement, and its parameters nothing but values.
  *
  * Sessions run in pseudo_slave_mode, in which XA PREPARE hands the transaction over to the server
@@ -16,7 +16,7 @@
 
 #include "cluster/database_url.h"
 #include "common/sql_text.h"
-#include "database/server.h"
+#include "database/kept.h"
 
 #define VERSION_MIN    100502 /* what is prepared outlives its connection */
 #define QUERY_BYTES    1024
@@ -28,6 +28,9 @@
 struct mariadb {
     struct connection c;
     MYSQL *conn;
+    struct kept kept;
+    unsigned long long message_max; /* bytes */
+    bool altered;                   /* a program has changed a setting of the session */
 };
 
 /* ---- errors, and queries of its own ---- */
@@ -47,6 +50,7 @@ static assent_status status_of(MYSQL *conn)
     case ER_DISK_FULL:
     case ER_RECORD_FILE_FULL:
         return ASSENT_DISK_FULL;
+    case ER_OPTION_PREVENTS_STATEMENT: /* read_only: it has been made a replica */
     case ER_SERVER_SHUTDOWN:
     case ER_CONNECTION_KILLED:
         return ASSENT_UNREACHABLE;
@@ -61,12 +65,22 @@ static bool fail(struct mariadb *m, struct job *job, bool in_statement)
 {
     char sentence[2 * DETAIL_BYTES_MAX];
     assent_status status = status_of(m->conn);
-    snprintf(sentence, sizeof sentence, "%s (error %u)", mysql_error(m->conn),
-             mysql_errno(m->conn));
+    snprintf(sentence, sizeof sentence, "%s (error %u)%s", mysql_error(m->conn),
+             mysql_errno(m->conn),
+             mysql_errno(m->conn) == ER_WRONG_ARGUMENTS ? "; each ? takes one parameter" : "");
     if (status != ASSENT_UNREACHABLE)
         return job_server_error(job, status, mysql_sqlstate(m->conn), sentence, in_statement);
     m->c.broken = true;
     return job_fail(job, status, "the connection to the database is lost: %s", sentence);
+}
+
+/* The last answer says which have changed since the one before. */
+static void note_settings(struct mariadb *m)
+{
+    const char *name;
+    size_t len;
+    m->altered |=
+        mysql_session_track_get_first(m->conn, SESSION_TRACK_SYSTEM_VARIABLES, &name, &len) == 0;
 }
 
 /* One statement, whose rows are dropped. False: see mysql_errno(). */
@@ -80,6 +94,7 @@ __attribute__((format(printf, 2, 3))) static bool command(struct mariadb *m, con
     va_end(args);
     if (mysql_query(m->conn, text) == 0)
         mysql_free_result(mysql_store_result(m->conn));
+    note_settings(m);
     m->c.broken |= status_of(m->conn) == ASSENT_UNREACHABLE;
     return mysql_errno(m->conn) == 0;
 }
@@ -112,11 +127,50 @@ __attribute__((format(printf, 2, 3))) static void append(struct writer *w, const
     va_end(args);
 }
 
+static void append_value(struct writer *w, assent_type type, struct bytes value)
+{
+    if (type == ASSENT_NULL || type == ASSENT_NUMBER) { /* sql_text_refusal() has seen the digits */
+        value = type == ASSENT_NULL ? bytes_of_text("NULL") : value;
+        writer_raw(w, value.data, value.len);
+        return;
+    }
+    /* Values are hex: no mode of the server, and no broken character, reads that otherwise. */
+    append(w, type == ASSENT_TEXT ? "_utf8mb4 X'" : "X'");
+    writer_reserve(w, 2 * value.len + 1);
+    bytes_hex(value, (char *)w->data + w->len);
+    w->len += 2 * value.len;
+    writer_u8(w, '\'');
+}
+
+/* The server parses it again when a table is altered, and takes the types of each run's values. */
+static bool parse(struct connection *c, int slot, const struct sql_statement *s)
+{
+    struct writer w = {0};
+    append(&w, "PREPARE " KEPT_NAME " FROM ", slot);
+    append_value(&w, ASSENT_TEXT, s->text);
+    bool parsed = mysql_real_query(((struct mariadb *)c)->conn, (const char *)w.data, w.len) == 0;
+    writer_free(&w);
+    return parsed;
+}
+
 /* ---- connections ---- */
+
+/* What a replica has not, it may still get; and what is finished there stops its replication. */
+static bool is_primary(struct mariadb *m, struct job *job)
+{
+    if (number_of(m, job, "SELECT @@read_only") != 0) {
+        m->c.broken = true;
+        job_fail(job, ASSENT_UNREACHABLE,
+                 "the server is read_only, as a replica is: name the primary, or promote this one "
+                 "with \"SET GLOBAL read_only = 0\"");
+    }
+    return job->status == ASSENT_OK;
+}
 
 static void maria_close(struct connection *c)
 {
     mysql_close(((struct mariadb *)c)->conn);
+    kept_forget(&((struct mariadb *)c)->kept);
     free(c);
 }
 
@@ -127,6 +181,7 @@ static struct connection *maria_connect(const char *text, struct job *job)
     struct mariadb_url url;
     struct mariadb *m = xcalloc(1, sizeof *m);
     mariadb_url_read(text, &url); /* as the cluster file was read */
+    m->kept = (struct kept){.dialect = SQL_MARIADB, .parse = parse};
     m->conn = mysql_init(NULL);
     if (m->conn == NULL)
         abort(); /* as xmalloc() */
@@ -147,6 +202,8 @@ static struct connection *maria_connect(const char *text, struct job *job)
     else if (!mariadb_connection(m->conn) || mysql_get_server_version(m->conn) < VERSION_MIN)
         job_fail(job, ASSENT_SQL_FAILED, "the server is %s: it must be MariaDB 10.5.2 or later",
                  mysql_get_server_info(m->conn));
+    else if (is_primary(m, job))
+        m->message_max = number_of(m, job, "SELECT @@max_allowed_packet");
     if (job->status != ASSENT_OK) {
         maria_close(&m->c);
         return NULL;
@@ -176,7 +233,8 @@ static bool maria_take_slot(struct connection *c, const char *participant, uint3
             command(m, "DO GET_LOCK('%s%u', 0)", participant, slot) &&
             command(m,
                     "SET autocommit = 1, innodb_lock_wait_timeout = %d, lock_wait_timeout = %d, "
-                    "session_track_transaction_info = STATE, pseudo_slave_mode = 1",
+                    "session_track_transaction_info = STATE, pseudo_slave_mode = 1, "
+                    "session_track_system_variables = '*'",
                     SERVER_LOCK_WAIT_S, SERVER_LOCK_WAIT_S)) ||
            fail(m, job, false);
 }
@@ -185,13 +243,19 @@ static void inspect_journal(struct mariadb *m, struct job *job)
 {
     if (!command(m, "SELECT 1 FROM assent_journal LIMIT 0"))
         command(m, "CREATE TABLE IF NOT EXISTS " JOURNAL);
-    if (!command(m, "EXPLAIN INSERT INTO assent_journal VALUES ('', '')") ||
-        !command(m, "EXPLAIN DELETE FROM assent_journal WHERE entry = ''"))
+    if (command(m, "EXPLAIN INSERT INTO assent_journal VALUES ('', '')") &&
+        command(m, "EXPLAIN DELETE FROM assent_journal WHERE entry = ''"))
+        return;
+    const unsigned error = mysql_errno(m->conn);
+    MYSQL_RES *rows = query(m, job, "SELECT REPLACE(QUOTE(CURRENT_USER()), '@', '''@''')");
+    MYSQL_ROW user = rows == NULL ? NULL : mysql_fetch_row(rows);
+    if (user != NULL)
         job_problem(
             job,
-            "the journal cannot be made or used (%s): run CREATE TABLE IF NOT EXISTS " JOURNAL
-            "; GRANT SELECT, INSERT, DELETE ON assent_journal TO that user",
-            mysql_error(m->conn));
+            "the journal cannot be made or used (error %u): run CREATE TABLE IF NOT EXISTS " JOURNAL
+            "; GRANT SELECT, INSERT, DELETE ON assent_journal TO %s",
+            error, user[0]);
+    mysql_free_result(rows);
 }
 
 static void maria_inspect(struct connection *c, struct job *job, struct writer *unsafe)
@@ -202,6 +266,12 @@ static void maria_inspect(struct connection *c, struct job *job, struct writer *
     if (number_of(m, job, "SELECT @@innodb_flush_log_at_trx_commit IN (0, 2)"))
         job_problem(job, "a crash of the server would take back votes: run \"SET GLOBAL "
                          "innodb_flush_log_at_trx_commit = 1\", and put that into its option file");
+    if (number_of(m, job,
+                  "SELECT @@log_bin AND (@@sync_binlog <> 1 OR @@global.binlog_format <> 'ROW')"))
+        job_problem(
+            job,
+            "replicas may miss a prepared transaction, or stop at its locks: run \"SET GLOBAL "
+            "sync_binlog = 1, GLOBAL binlog_format = ROW\", and put both into the option file");
     if (number_of(m, job,
                   "SELECT variable_value = 'ON' FROM information_schema.global_variables WHERE "
                   "variable_name = 'WSREP_ON'"))
@@ -224,30 +294,20 @@ static void maria_inspect(struct connection *c, struct job *job, struct writer *
 
 /* ---- running statements ---- */
 
-static void append_value(struct writer *w, assent_type type, struct bytes value)
-{
-    if (type == ASSENT_NULL || type == ASSENT_NUMBER) { /* sql_text_refusal() has seen the digits */
-        value = type == ASSENT_NULL ? bytes_of_text("NULL") : value;
-        writer_raw(w, value.data, value.len);
-        return;
-    }
-    /* Values are hex: no mode of the server, and no broken character, reads that otherwise. */
-    append(w, type == ASSENT_TEXT ? "_utf8mb4 X'" : "X'");
-    writer_reserve(w, 2 * value.len + 1);
-    bytes_hex(value, (char *)w->data + w->len);
-    w->len += 2 * value.len;
-    writer_u8(w, '\'');
-}
-
-static bool send_all(struct mariadb *m, const struct job *job)
+static bool send_all(struct mariadb *m, struct job *job)
 {
     struct writer w = {0};
     const char *name = job->name.text;
     append(&w, "XA START '%s'", name);
     for (uint32_t i = 0; i < job->statements; i++) {
         const struct sql_statement *s = &job->statement[i];
-        append(&w, ";EXECUTE IMMEDIATE ");
-        append_value(&w, ASSENT_TEXT, s->text);
+        const int slot = kept_find(&m->kept, s);
+        if (slot == KEPT_NONE) {
+            append(&w, ";EXECUTE IMMEDIATE ");
+            append_value(&w, ASSENT_TEXT, s->text);
+        } else {
+            append(&w, ";EXECUTE " KEPT_NAME, slot);
+        }
         for (uint32_t k = 0; k < s->parameters; k++) {
             append(&w, k == 0 ? " USING " : ",");
             append_value(&w, s->parameter[k].type, sql_value_bytes(&s->parameter[k]));
@@ -255,9 +315,14 @@ static bool send_all(struct mariadb *m, const struct job *job)
     }
     append(&w, ";INSERT INTO assent_journal VALUES ('%s','%s')", job->proof.text, name);
     append(&w, ";XA END '%s';XA PREPARE '%s'", name, name);
-    bool begun = mysql_real_query(m->conn, (const char *)w.data, w.len) == 0;
+    if (w.len + 1 >= m->message_max) /* the server would hang up */
+        job_fail(job, ASSENT_TOO_LARGE,
+                 "the statements take %zu bytes, and the server's max_allowed_packet is %llu",
+                 w.len, m->message_max);
+    else if (mysql_real_query(m->conn, (const char *)w.data, w.len) != 0)
+        fail(m, job, false);
     writer_free(&w);
-    return begun;
+    return job->status == ASSENT_OK;
 }
 
 /* It matters more than whatever else went wrong, and trying again would write it again. */
@@ -277,6 +342,7 @@ static bool next_answer(struct mariadb *m, struct job *job, bool in_statement)
     size_t len;
     if (mysql_next_result(m->conn) != 0)
         return fail(m, job, in_statement);
+    note_settings(m);
     if (mysql_session_track_get_first(m->conn, SESSION_TRACK_TRANSACTION_STATE, &state, &len) ==
             0 &&
         memchr(state, 'w', len) != NULL)
@@ -340,12 +406,24 @@ static bool receive(struct mariadb *m, struct job *job)
     return true;
 }
 
+/* Most errors roll back one statement only. */
+static void roll_back(struct mariadb *m, struct job *job)
+{
+    command(m, "XA END '%s'", job->name.text);
+    if (!command(m, "XA ROLLBACK '%s'", job->name.text))
+        m->c.broken = true;
+    else if (mysql_warning_count(m->conn) > 0) /* "some tables could not be rolled back" */
+        fail_for_good(job);
+}
+
 /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
 static void maria_run(struct connection *c, struct job *job)
 {
     enum { LAST_ANSWERS = 3 }; /* to the journal's INSERT, XA END, XA PREPARE */
     struct mariadb *m = (struct mariadb *)c;
-    bool good = send_all(m, job) || fail(m, job, false);
+    kept_learn(&m->kept, c, job);
+    m->altered = false;
+    bool good = send_all(m, job);
     while (good && job->done < job->statements)
         good = receive(m, job);
     for (int i = 0; good && i < LAST_ANSWERS; i++)
@@ -355,14 +433,9 @@ static void maria_run(struct connection *c, struct job *job)
         c->broken = true;
     }
     job->prepared = good && !c->broken;
-    if (good || c->broken)
-        return;
-    /* most errors roll back one statement only */
-    command(m, "XA END '%s'", job->name.text);
-    if (!command(m, "XA ROLLBACK '%s'", job->name.text))
-        c->broken = true;
-    else if (mysql_warning_count(m->conn) > 0) /* "some tables could not be rolled back" */
-        fail_for_good(job);
+    if (!good && !c->broken)
+        roll_back(m, job);
+    c->broken |= m->altered;
 }
 
 /* ---- what is prepared ---- */
@@ -370,7 +443,7 @@ static void maria_run(struct connection *c, struct job *job)
 /* Into job->found; whether the job's own name is among them. */
 static bool list_prepared(struct mariadb *m, struct job *job)
 {
-    MYSQL_RES *rows = query(m, job, "XA RECOVER");
+    MYSQL_RES *rows = is_primary(m, job) ? query(m, job, "XA RECOVER") : NULL;
     MYSQL_ROW row;
     bool listed = false;
     while (rows != NULL && (row = mysql_fetch_row(rows)) != NULL) {
@@ -420,7 +493,7 @@ static void sweep(struct mariadb *m, const struct job *job)
 static void maria_survey(struct connection *c, struct job *job)
 {
     list_prepared((struct mariadb *)c, job);
-    if (*job->proof.text != '\0')
+    if (job->status == ASSENT_OK && *job->proof.text != '\0')
         sweep((struct mariadb *)c, job);
 }
 

@@ -8,11 +8,20 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "common/sql_text.h"
 #include "system/thread.h"
 
 #define INSPECT_EVERY 10 /* surveys, while nothing is missing */
+/* A connection that is not used for so long is closed: the server has few, and after a failover
+ * each one to a silent host would cost a transaction its time. */
+#define IDLE_S    10
+#define REFUSED_S 5 /* until a worker asks again for one more connection */
+
+#define GATHER_FROM         4u /* jobs under way */
+#define GATHER_PAUSES       8
+#define GATHER_PAUSE_US_MAX 500u
 
 TAILQ_HEAD(jobs, job);
 
@@ -26,6 +35,7 @@ struct worker {
     /* under the mutex */
     TAILQ_ENTRY(worker) link; /* while idle */
     struct job *job;
+    uint64_t since_ns; /* it has that job */
     bool cut;
     int socket; /* a duplicate, as the libraries close theirs when they please; -1: none */
 };
@@ -35,11 +45,12 @@ struct pool {
     pthread_mutex_t first; /* held while the sessions of the last start are ended */
     bool alone;            /* they are gone */
     pthread_mutex_t mutex; /* of all that follows */
-    struct jobs statements, others, done;
+    struct jobs statements, others, gathered, done;
     TAILQ_HEAD(, worker) idle; /* those with a connection first */
-    uint32_t running;
-    struct blob *unsafe; /* tables, as the last inspection found them */
-    int inspect_in;      /* so many surveys */
+    uint32_t busy, running;    /* workers with a job; with statements */
+    uint64_t commit_us;        /* that the last one took */
+    struct blob *unsafe;       /* tables, as the last inspection found them */
+    int inspect_in;            /* so many surveys */
     bool closing;
     uint32_t workers;
     struct worker worker[];
@@ -150,8 +161,6 @@ static bool inspection_is_due(struct pool *p)
 static void do_job(struct worker *w, struct job *job)
 {
     const struct server *server = w->pool->config.server;
-    if (!connected(w, job))
-        return;
     switch (job->kind) {
     case JOB_RUN:
         if (tables_are_safe(w->pool, job))
@@ -177,6 +186,11 @@ static void do_job(struct worker *w, struct job *job)
 /* ---- who does what, under the mutex ---- */
 
 static void *worker_main(void *arg);
+
+static struct jobs *queue_of(struct pool *p, const struct job *job)
+{
+    return job->kind == JOB_RUN ? &p->statements : &p->others;
+}
 
 /* NULL: all are busy. */
 static struct worker *idle_worker(struct pool *p)
@@ -206,9 +220,24 @@ static struct worker *hand_out(struct pool *p)
     if (w == NULL)
         return NULL;
     TAILQ_REMOVE(queue, job, link);
+    p->busy++;
     p->running += job->kind == JOB_RUN;
     w->job = job;
+    w->since_ns = uv_hrtime();
     return w;
+}
+
+static void hand_out_all(struct pool *p)
+{
+    for (struct worker *next; (next = hand_out(p)) != NULL;)
+        pthread_cond_signal(&next->called);
+}
+
+static void let_go(struct worker *w)
+{
+    w->pool->busy--;
+    w->pool->running -= w->job->kind == JOB_RUN;
+    w->job = NULL;
 }
 
 static void fail_cut(struct job *job, const char *what)
@@ -217,22 +246,67 @@ static void fail_cut(struct job *job, const char *what)
     job_fail(job, ASSENT_TIMED_OUT, "%s", what);
 }
 
-static void job_ends(struct worker *w)
+/* What the loop is given costs a sync here and one at the coordinators, and messages, whether it is
+ * one job or thirty. So who ends a job while many are under way waits for those, as long as they
+ * keep ending: they may as well be waiting for this one's locks. The pauses follow the time of a
+ * commit, which waits for no lock, so they are short where the server keeps up. */
+static void gather(struct pool *p)
+{
+    const uint64_t pause_us =
+        p->commit_us / 4 < GATHER_PAUSE_US_MAX ? p->commit_us / 4 : GATHER_PAUSE_US_MAX;
+    const struct job *last = NULL;
+    for (int i = 0;
+         i < GATHER_PAUSES && p->busy >= GATHER_FROM && last != TAILQ_LAST(&p->gathered, jobs);
+         i++) {
+        last = TAILQ_LAST(&p->gathered, jobs);
+        pthread_mutex_unlock(&p->mutex);
+        usleep((useconds_t)pause_us);
+        pthread_mutex_lock(&p->mutex);
+    }
+    TAILQ_CONCAT(&p->done, &p->gathered, link);
+}
+
+/* Whether the loop must be woken. */
+static bool job_ends(struct worker *w)
 {
     struct pool *p = w->pool;
     struct job *job = w->job;
     if (w->cut && job->status == ASSENT_UNREACHABLE)
         fail_cut(job, "the database took too long, and its work was cancelled");
-    p->running -= job->kind == JOB_RUN;
-    w->job = NULL;
+    if (job->kind == JOB_COMMIT)
+        p->commit_us = (uv_hrtime() - w->since_ns) / 1000;
+    let_go(w);
     w->cut = p->closing;
+    const bool first = TAILQ_EMPTY(&p->gathered);
+    TAILQ_INSERT_TAIL(&p->gathered, job, link);
+    if (first)
+        gather(p);
     if (w->connection == NULL)
         TAILQ_INSERT_TAIL(&p->idle, w, link);
     else
         TAILQ_INSERT_HEAD(&p->idle, w, link);
-    TAILQ_INSERT_TAIL(&p->done, job, link);
-    for (struct worker *next; (next = hand_out(p)) != NULL;)
-        pthread_cond_signal(&next->called);
+    hand_out_all(p);
+    return first;
+}
+
+/* False: the time has passed. */
+static bool await_call(struct worker *w, int seconds)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += seconds;
+    return pthread_cond_clockwait(&w->called, &w->pool->mutex, CLOCK_MONOTONIC, &until) == 0;
+}
+
+static void close_idle(struct worker *w)
+{
+    struct pool *p = w->pool;
+    TAILQ_REMOVE(&p->idle, w, link);
+    TAILQ_INSERT_TAIL(&p->idle, w, link);
+    pthread_mutex_unlock(&p->mutex);
+    disconnect(w);
+    w->lost = false;
+    pthread_mutex_lock(&p->mutex);
 }
 
 /* Once a second while the server cannot be reached. */
@@ -240,36 +314,70 @@ static void end_lost_session(struct worker *w)
 {
     struct pool *p = w->pool;
     struct job *job = job_new(JOB_SURVEY, p->config.participant);
-    struct timespec until;
     pthread_mutex_unlock(&p->mutex);
     connected(w, job);
     job_free(job);
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec++;
     pthread_mutex_lock(&p->mutex);
     if (w->lost && w->job == NULL && !p->closing)
-        pthread_cond_clockwait(&w->called, &p->mutex, CLOCK_MONOTONIC, &until);
+        await_call(w, 1);
+}
+
+static bool has_connections(const struct pool *p)
+{
+    for (uint32_t i = 0; i < p->workers; i++)
+        if (p->worker[i].socket >= 0)
+            return true;
+    return false;
+}
+
+/* The server takes no more connections: the job waits for one of those that there are. */
+static void step_back(struct worker *w)
+{
+    struct pool *p = w->pool;
+    struct job *job = w->job;
+    let_go(w);
+    job_rewind(job);
+    TAILQ_INSERT_HEAD(queue_of(p, job), job, link);
+    hand_out_all(p);
+    await_call(w, REFUSED_S);
+    TAILQ_INSERT_TAIL(&p->idle, w, link);
+    hand_out_all(p);
+}
+
+static void work(struct worker *w)
+{
+    struct pool *p = w->pool;
+    struct job *job = w->job;
+    pthread_mutex_unlock(&p->mutex);
+    const bool reached = connected(w, job);
+    if (reached)
+        do_job(w, job);
+    pthread_mutex_lock(&p->mutex);
+    if (!reached && !w->lost && !w->cut && has_connections(p)) {
+        step_back(w);
+    } else if (job_ends(w)) {
+        pthread_mutex_unlock(&p->mutex); /* who is woken needs it */
+        p->config.wake(p->config.wake_arg);
+        pthread_mutex_lock(&p->mutex);
+    }
 }
 
 static void *worker_main(void *arg)
 {
     struct worker *w = arg;
+    /* a worker that is woken lets the loop, or the server, finish what it is at */
+    pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     struct pool *p = w->pool;
     pthread_mutex_lock(&p->mutex);
     while (!p->closing) {
-        struct job *job = w->job;
-        if (job != NULL) {
-            pthread_mutex_unlock(&p->mutex);
-            do_job(w, job);
-            pthread_mutex_lock(&p->mutex);
-            job_ends(w);
-            pthread_mutex_unlock(&p->mutex); /* who is woken needs it */
-            p->config.wake(p->config.wake_arg);
-            pthread_mutex_lock(&p->mutex);
+        if (w->job != NULL) {
+            work(w);
         } else if (w->lost) {
             end_lost_session(w);
-        } else {
+        } else if (w->connection == NULL) {
             pthread_cond_wait(&w->called, &p->mutex);
+        } else if (!await_call(w, IDLE_S) && w->job == NULL) {
+            close_idle(w);
         }
     }
     pthread_mutex_unlock(&p->mutex);
@@ -288,14 +396,10 @@ struct pool *pool_new(const struct pool_config *config)
     pthread_mutex_init(&p->first, NULL);
     TAILQ_INIT(&p->statements);
     TAILQ_INIT(&p->others);
+    TAILQ_INIT(&p->gathered);
     TAILQ_INIT(&p->done);
     TAILQ_INIT(&p->idle);
     return p;
-}
-
-static struct jobs *queue_of(struct pool *p, const struct job *job)
-{
-    return job->kind == JOB_RUN ? &p->statements : &p->others;
 }
 
 void pool_submit(struct pool *p, struct job *job)

@@ -1,15 +1,14 @@
 /* assent-postgresql: a participant beside a PostgreSQL database, by libpq.
  *
- * A transaction is one pipeline, from BEGIN to PREPARE TRANSACTION. The program's statements are
- * parsed each time: a kept one would keep the types of its parameters when a table is altered,
- * and the time of its 'now'. Names are letters, digits and dashes, and the only text that is put
- * into a statement. */
+ * A transaction is one pipeline, from BEGIN to PREPARE TRANSACTION. Names are letters, digits and
+ * dashes, and the only text that is put into a statement. */
 #include <libpq-fe.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "common/number.h"
-#include "database/server.h"
+#include "common/sql_text.h"
+#include "database/kept.h"
 
 #define VERSION_MIN 140000 /* it ends a statement whose client is gone */
 #define QUERY_BYTES 256
@@ -27,8 +26,12 @@ enum { BYTEA = 17, INT8 = 20, INT2 = 21, INT4 = 23, FLOAT4 = 700, FLOAT8 = 701, 
 struct postgresql {
     struct connection c;
     PGconn *conn;
-    bool unreplicated; /* the wait for a synchronous standby was cancelled */
-    bool has_own;      /* statements */
+    char name[ASSENT_BRANCH_TEXT]; /* of the session */
+    bool unreplicated;             /* the wait for a synchronous standby was cancelled */
+    bool has_own;                  /* statements */
+    struct kept kept;
+    bool parsed[KEPT_SLOTS];
+    bool stale; /* a kept statement would give other columns than it did */
 };
 
 /* ---- errors ---- */
@@ -62,6 +65,8 @@ static bool fail(struct postgresql *pg, struct job *job, const PGresult *result,
     const char *state = field(result, PG_DIAG_SQLSTATE),
                *more = field(result, PG_DIAG_MESSAGE_DETAIL);
     pg->c.broken |= strcmp(field(result, PG_DIAG_SEVERITY_NONLOCALIZED), "ERROR") != 0;
+    pg->c.broken |= strcmp(state, "26000") == 0; /* a procedure has deallocated its statements */
+    pg->stale |= strcmp(field(result, PG_DIAG_SOURCE_FUNCTION), "RevalidateCachedQuery") == 0;
     if (*state == '\0')
         return job_fail(job, ASSENT_UNREACHABLE, "the connection to the database is lost: %s",
                         PQerrorMessage(pg->conn));
@@ -99,6 +104,52 @@ static int rows_of(struct postgresql *pg, struct job *job, const char *text, con
     return rows;
 }
 
+/* ---- statements that the session keeps ---- */
+
+/* That of the same literal: of text the server finds it out. */
+static Oid type_of(const assent_value *value)
+{
+    int64_t n;
+    if (value->type != ASSENT_NUMBER)
+        return value->type == ASSENT_BYTES ? BYTEA : 0;
+    if (!number_parse(sql_value_bytes(value), &n))
+        return NUMERIC;
+    return n >= INT32_MIN && n <= INT32_MAX ? INT4 : INT8;
+}
+
+/* The server parses a kept statement again when a table is altered, but with the types that it once
+ * found out for its parameters; and a string such as 'now' keeps its first meaning. */
+static bool describe(const struct sql_statement *s, struct writer *key)
+{
+    for (uint32_t i = 0; i < s->parameters; i++) {
+        const Oid type = type_of(&s->parameter[i]);
+        if (type == 0)
+            return false;
+        writer_u32(key, type);
+    }
+    return !sql_text_has_string(SQL_POSTGRESQL, s->text);
+}
+
+static bool parse(struct connection *c, int slot, const struct sql_statement *s)
+{
+    struct postgresql *pg = (struct postgresql *)c;
+    char name[QUERY_BYTES], drop[QUERY_BYTES];
+    char *text = memcpy(xcalloc(s->text.len + 1, 1), s->text.data, s->text.len);
+    Oid *type = xcalloc(s->parameters, sizeof *type);
+    for (uint32_t i = 0; i < s->parameters; i++)
+        type[i] = type_of(&s->parameter[i]);
+    snprintf(name, sizeof name, KEPT_NAME, slot);
+    snprintf(drop, sizeof drop, "DEALLOCATE " KEPT_NAME, slot);
+    if (pg->parsed[slot])
+        PQclear(PQexec(pg->conn, drop));
+    PGresult *result = PQprepare(pg->conn, name, text, (int)s->parameters, type);
+    pg->parsed[slot] = is_good(result);
+    PQclear(result);
+    free(type);
+    free(text);
+    return pg->parsed[slot];
+}
+
 /* ---- connections ---- */
 
 /* By its source, as its words are translated and its state is that of any warning. */
@@ -112,6 +163,7 @@ static void pg_close(struct connection *c)
 {
     struct postgresql *pg = (struct postgresql *)c;
     PQfinish(pg->conn);
+    kept_forget(&pg->kept);
     free(pg);
 }
 
@@ -124,6 +176,7 @@ static struct connection *pg_connect(const char *url, struct job *job)
                                 "client_encoding", NULL};
     const char *const values[] = {seconds, "primary", url, "UTF8", NULL};
     struct postgresql *pg = xcalloc(1, sizeof *pg);
+    pg->kept = (struct kept){.dialect = SQL_POSTGRESQL, .describe = describe, .parse = parse};
     pg->conn = PQconnectdbParams(keys, values, 1);
     pg->c.socket = PQsocket(pg->conn);
     PQsetNoticeReceiver(pg->conn, on_notice, pg);
@@ -142,25 +195,27 @@ static struct connection *pg_connect(const char *url, struct job *job)
     return NULL;
 }
 
+static const char settings[] =
+    "SELECT set_config('application_name', $1, false), "
+    "set_config('standard_conforming_strings', 'on', false), "
+    "set_config('client_connection_check_interval', '500', false), "
+    "set_config('client_min_messages', 'warning', false), pg_advisory_unlock_all(), "
+    "CASE current_setting('lock_timeout') WHEN '0' THEN set_config('lock_timeout', '1s', false) "
+    "END";
+_Static_assert(SERVER_LOCK_WAIT_S == 1, "as in the settings");
+
 static bool pg_take_slot(struct connection *c, const char *participant, uint32_t slot, bool all,
                          struct job *job)
 {
     struct postgresql *pg = (struct postgresql *)c;
-    char name[ASSENT_BRANCH_TEXT], settings[2 * QUERY_BYTES];
     int left;
-    snprintf(name, sizeof name, "%s%04u", participant, slot);
+    snprintf(pg->name, sizeof pg->name, "%s%04u", participant, slot);
     while ((left = rows_of(pg, job,
                            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
                            "WHERE starts_with(application_name, $1) AND usename = session_user",
-                           all ? participant : name)) > 0)
+                           all ? participant : pg->name)) > 0)
         usleep(10000);
-    snprintf(settings, sizeof settings,
-             "SET application_name = '%s'; SET standard_conforming_strings = on; "
-             "SET client_connection_check_interval = 500; SET client_min_messages = warning; "
-             "SELECT set_config('lock_timeout', '%ds', false) WHERE "
-             "current_setting('lock_timeout') = '0'",
-             name, SERVER_LOCK_WAIT_S);
-    return left == 0 && rows_of(pg, job, settings, NULL) >= 0;
+    return left == 0 && rows_of(pg, job, settings, pg->name) >= 0;
 }
 
 static void pg_inspect(struct connection *c, struct job *job, struct writer *unsafe)
@@ -197,11 +252,15 @@ static void pg_inspect(struct connection *c, struct job *job, struct writer *uns
 
 /* ---- running statements ---- */
 
-/* What every transaction has. A procedure may have taken another role, and what that one prepares
- * this one could not finish; deferred triggers may take one, too. */
-enum own { OWN_BEGIN, OWN_JOURNAL, OWN_TRIGGERS, OWN_ROLE, OWNS };
-static const char *const own_texts[OWNS] = {"BEGIN", "INSERT INTO assent_journal VALUES ($1, $2)",
-                                            "SET CONSTRAINTS ALL IMMEDIATE", "RESET ROLE"};
+/* Around the statements. A procedure may have taken another role, and what that one prepares
+ * this one could not finish; deferred triggers may take one, too. The last two come behind the prepare, and take back what a function has set. */
+enum own { OWN_BEGIN, OWN_JOURNAL, OWN_TRIGGERS, OWN_ROLE, OWN_RESET, OWN_SETTINGS, OWNS };
+static const char *const own_texts[OWNS] = {"BEGIN",
+                                            "INSERT INTO assent_journal VALUES ($1, $2)",
+                                            "SET CONSTRAINTS ALL IMMEDIATE",
+                                            "RESET ROLE",
+                                            "RESET ALL",
+                                            settings};
 
 /* Each is kept by the server, under its text. */
 static bool parse_own(struct postgresql *pg, struct job *job)
@@ -220,20 +279,9 @@ static bool parse_own(struct postgresql *pg, struct job *job)
 
 static void send_own(struct postgresql *pg, const struct job *job, enum own own)
 {
-    const char *const row[] = {job->proof.text, job->name.text};
-    pg->c.broken |= !PQsendQueryPrepared(pg->conn, own_texts[own], own == OWN_JOURNAL ? 2 : 0, row,
-                                         NULL, NULL, 0);
-}
-
-/* That of the same literal: of text the server finds it out. */
-static Oid type_of(const assent_value *value)
-{
-    int64_t n;
-    if (value->type != ASSENT_NUMBER)
-        return value->type == ASSENT_BYTES ? BYTEA : 0;
-    if (!number_parse(sql_value_bytes(value), &n))
-        return NUMERIC;
-    return n >= INT32_MIN && n <= INT32_MAX ? INT4 : INT8;
+    const char *const value[] = {own == OWN_SETTINGS ? pg->name : job->proof.text, job->name.text};
+    const int values = own == OWN_JOURNAL ? 2 : own == OWN_SETTINGS ? 1 : 0;
+    pg->c.broken |= !PQsendQueryPrepared(pg->conn, own_texts[own], values, value, NULL, NULL, 0);
 }
 
 static void send_statement(struct postgresql *pg, const struct sql_statement *s)
@@ -255,8 +303,14 @@ static void send_statement(struct postgresql *pg, const struct sql_statement *s)
         binary[i] = s->parameter[i].type == ASSENT_BYTES;
         type[i] = type_of(&s->parameter[i]);
     }
-    pg->c.broken |= !PQsendQueryParams(pg->conn, (const char *)texts.data, (int)n, type, value,
-                                       length, binary, 0);
+    char name[QUERY_BYTES];
+    const int slot = kept_find(&pg->kept, s);
+    snprintf(name, sizeof name, KEPT_NAME, slot);
+    if (slot == KEPT_NONE)
+        pg->c.broken |= !PQsendQueryParams(pg->conn, (const char *)texts.data, (int)n, type, value,
+                                           length, binary, 0);
+    else
+        pg->c.broken |= !PQsendQueryPrepared(pg->conn, name, (int)n, value, length, binary, 0);
     writer_free(&texts);
     free(length);
     free(value);
@@ -309,7 +363,7 @@ static void receive(struct postgresql *pg, struct job *job, bool statement)
             if (is_good(result))
                 job_statement_done(job, rows > 0 ? rows : strtoull(PQcmdTuples(result), NULL, 10));
         } else { /* in a failed transaction it would succeed, too, with the tag ROLLBACK */
-            job->prepared = strcmp(PQcmdStatus(result), "PREPARE TRANSACTION") == 0;
+            job->prepared |= strcmp(PQcmdStatus(result), "PREPARE TRANSACTION") == 0;
         }
         PQclear(result);
     }
@@ -329,6 +383,14 @@ static void receive_until(struct postgresql *pg, struct job *job, uint32_t *rece
 {
     for (; *received < sent; ++*received)
         receive(pg, job, *received > OWN_JOURNAL && *received <= OWN_JOURNAL + job->statements);
+}
+
+static bool may_call(const struct job *job)
+{
+    for (uint32_t i = 0; i < job->statements; i++)
+        if (memchr(job->statement[i].text.data, '(', job->statement[i].text.len) != NULL)
+            return true;
+    return false;
 }
 
 static void pipeline(struct postgresql *pg, struct job *job)
@@ -351,22 +413,23 @@ static void pipeline(struct postgresql *pg, struct job *job)
     }
     send_own(pg, job, OWN_TRIGGERS);
     send_own(pg, job, OWN_ROLE);
-    pg->c.broken = pg->c.broken ||
-                   !PQsendQueryParams(pg->conn, prepare, 0, NULL, NULL, NULL, NULL, 0) ||
-                   !PQpipelineSync(pg->conn);
-    receive_until(pg, job, &received, OWNS + job->statements + 1);
+    pg->c.broken =
+        pg->c.broken || !PQsendQueryParams(pg->conn, prepare, 0, NULL, NULL, NULL, NULL, 0);
+    const uint32_t owns = may_call(job) ? OWNS : OWN_RESET;
+    for (enum own own = OWN_RESET; own < owns; own++)
+        send_own(pg, job, own);
+    pg->c.broken = pg->c.broken || !PQpipelineSync(pg->conn);
+    receive_until(pg, job, &received, owns + job->statements + 1);
     PGresult *sync = pg->c.broken ? NULL : PQgetResult(pg->conn);
     if (PQresultStatus(sync) != PGRES_PIPELINE_SYNC || !PQexitPipelineMode(pg->conn))
         fail(pg, job, NULL, false);
     PQclear(sync);
 }
 
-static void pg_run(struct connection *c, struct job *job)
+static void attempt(struct postgresql *pg, struct job *job)
 {
-    struct postgresql *pg = (struct postgresql *)c;
-    if (!parse_own(pg, job))
-        return;
-    pg->unreplicated = false;
+    struct connection *c = &pg->c;
+    pg->unreplicated = pg->stale = false;
     pipeline(pg, job);
     if (!job->prepared)
         job_fail(job, ASSENT_SQL_FAILED, "the server rolled back instead of preparing");
@@ -377,6 +440,20 @@ static void pg_run(struct connection *c, struct job *job)
     if (!c->broken && PQtransactionStatus(pg->conn) != PQTRANS_IDLE &&
         rows_of(pg, job, "ROLLBACK", NULL) < 0)
         c->broken = true;
+}
+
+static void pg_run(struct connection *c, struct job *job)
+{
+    struct postgresql *pg = (struct postgresql *)c;
+    if (!parse_own(pg, job))
+        return;
+    kept_learn(&pg->kept, c, job);
+    attempt(pg, job);
+    if (pg->stale && !c->broken) {
+        kept_forget(&pg->kept);
+        job_rewind(job);
+        attempt(pg, job);
+    }
 }
 
 /* ---- what is prepared ---- */

@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct sql_statement s;
     for (enum sql_dialect dialect = SQL_POSTGRESQL; dialect <= SQL_MARIADB; dialect++) {
         sql_text_refusal(dialect, all, NULL, 0);
+        sql_text_has_string(dialect, all);
         sql_text_names(dialect, all, bytes_of_text("notes"));
     }
     if (sql_statement_read(all, &s)) {

@@ -125,7 +125,7 @@ ledger_root 'CREATE ROLE tenant; GRANT tenant TO app'
 ledger 'CREATE TABLE zip (code int); CREATE PROCEDURE as_tenant() LANGUAGE sql AS $$ SET LOCAL ROLE tenant $$'
 txn "${T[@]}" sql ledger 'CALL as_tenant()'
 is 'what a procedure does under another role is finished' "$(told .finished)" true
-for code in 713 text:00713; do
+for code in text:713 text:00713; do
     txn "${T[@]}" sql ledger 'INSERT INTO zip VALUES ($1) RETURNING code' $code
     ledger 'ALTER TABLE zip ALTER code TYPE text'
 done
@@ -135,6 +135,38 @@ txn "${T[@]}" sql ledger 'MERGE INTO zip USING (SELECT) s ON true WHEN MATCHED T
 is 'MERGE, and more types' "$(told '.statements[1].rows')" '[["t","0.1","{\"a\": 1}","t"]]'
 like 'the shell' "$(printf '%s\n' begin "sql ledger 'SELECT 6 * \$1 AS answer' 7" 'guard g' commit "sql shop 'SELECT NULL'" |
     "$ASSENT" shell "${T[@]}" 2>&1)" '^ledger: 1 row$' '^answer$' '^42$' '^\\N$'
+
+# ---- what sessions keep, and what they must not: these commits follow each other on few connections ----
+
+# often DATABASE STATEMENT [PARAMETER...]: the different rows that it gives in eight commits
+often() {
+    for _ in $(seq 8); do echo "sql $1 \"$2\" ${*:3}"; done | "$ASSENT" shell "${T[@]}" -o json | jq -c '.statements[0].rows' | sort -u
+}
+declare -A widen=([ledger]='ALTER n TYPE' [shop]='MODIFY n')
+for db in ledger shop; do
+    $db 'CREATE TABLE kept (n int); INSERT INTO kept VALUES (1)'
+    before=$(often $db "SELECT *, n + ${p1[$db]} FROM kept" 1)
+    $db "ALTER TABLE kept ${widen[$db]} decimal(5, 1), ADD more int"
+    is "$db: a kept statement follows its table, and its parameters' types" \
+        "$before $(for n in 1 0.25; do often $db "SELECT *, n + ${p1[$db]} FROM kept" $n; done | paste -s -d ' ')" \
+        '[["1","2"]] [["1.0",null,"2.0"]] [["1.0",null,"1.25"]]'
+    for from in 1 2001; do
+        seq $from $((from + 1099)) | sed "s/.*/sql $db 'SELECT & - ${p1[$db]}' &/" >"$WORK/many"
+        txn "${T[@]}" --file "$WORK/many"
+    done
+    is "$db: more statements than are kept" "$(told '[.statements[].rows[0][0]] | unique')" '["0"]'
+done
+is "'now' moves on" "$(often ledger "SELECT 'now'::timestamp, \$1" 1 | wc -l)" 8
+ledger 'CREATE FUNCTION astray() RETURNS void LANGUAGE sql AS $$ SELECT pg_advisory_lock(1); SET search_path = nowhere $$;
+    CREATE PROCEDURE forgets() LANGUAGE sql AS $$ DEALLOCATE ALL $$'
+shop 'CREATE PROCEDURE astray() SET foreign_key_checks = 0'
+txn "${T[@]}" sql ledger 'CALL forgets()'
+txn "${T[@]}" sql ledger 'SELECT astray()' , sql shop 'CALL astray()'
+is 'what a procedure sets or locks ends with its transaction' \
+    "$answer $(often ledger 'SELECT n FROM kept') $(ledger 'SELECT pg_try_advisory_lock(1)') $(often shop 'SELECT @@foreign_key_checks')" \
+    'committed [["1.0"]] t [["1"]]'
+fails "a session's lock is refused" 64 'take a guard' "$ASSENT" txn sql shop "SELECT get_lock('a', 0)"
+fails 'so is a parameter too many' 64 'more parameters than it uses' "$ASSENT" txn sql ledger "SELECT \$1, '\$2'" 1 2
 
 # ---- guards: each of two takes its own doctor off call, if the other one is on ----
 
