@@ -273,10 +273,10 @@ $(BUILD)/bench/%_2pc: $(BUILD)/bench/%_2pc.o $(BUILD)/bench/two_phase.o $(BUILD)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) -o $@
 
-bench-peers: all ## transfers beside PostgreSQL and MariaDB; ROUNDS=3 SECONDS=5 CLIENTS="1 64" PARTICIPANTS="2 3" COORDINATORS="1 3"
+bench-peers: all ## transfers beside PostgreSQL and MariaDB; ROUNDS=3 SECONDS=5 CLIENTS="1 64" PARTICIPANTS="2 3" COORDINATORS="1 3" IN=postgres RTT=100
 	bench/peers $(BUILD) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(SECONDS),--seconds $(SECONDS)) \
 	  $(if $(CLIENTS),--clients "$(CLIENTS)") $(if $(PARTICIPANTS),--participants "$(PARTICIPANTS)") \
-	  $(if $(COORDINATORS),--coordinators "$(COORDINATORS)")
+	  $(if $(COORDINATORS),--coordinators "$(COORDINATORS)") $(if $(IN),--in $(IN)) $(if $(RTT),--rtt $(RTT))
 
 LEVELS_OBJECTS := $(BUILD)/bench/levels.o $(BUILD)/bench/closed_loop.o
 $(BUILD)/bench-levels: $(LEVELS_OBJECTS) $(ARCHIVE)

@@ -7,6 +7,7 @@
 #include <mysql.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "bench/decision_log.h"
 #include "bench/two_phase.h"
@@ -49,6 +50,8 @@ static void maria_begin(struct leg *leg, const char *gid, uint64_t account)
     add(m, STEP, "XA START '%s'", gid);
     add(m, UPDATE, "UPDATE account SET balance=balance+1 WHERE id=%llu",
         (unsigned long long)account);
+    if (leg->journal)
+        add(m, STEP, "INSERT INTO journal VALUES ('%s','%s')", gid, gid);
     add(m, STEP, "XA END '%s'", gid);
     add(m, PREPARE, "XA PREPARE '%s'", gid);
 }
@@ -135,8 +138,9 @@ static void maria_open(struct leg *leg, const char *server)
     m->conn = mysql_init(NULL);
     if (m->conn == NULL || mysql_options(m->conn, MYSQL_OPT_NONBLOCK, NULL) != 0)
         two_phase_fail("no memory for a connection");
-    if (mysql_real_connect(m->conn, NULL, "root", NULL, "bench", 0, server,
-                           CLIENT_MULTI_STATEMENTS) == NULL)
+    const unsigned port = (unsigned)strtoul(server, NULL, 10);
+    if (mysql_real_connect(m->conn, port == 0 ? NULL : "127.0.0.1", "root", NULL, "bench", port,
+                           server, CLIENT_MULTI_STATEMENTS) == NULL)
         two_phase_fail("cannot connect: %s", mysql_error(m->conn));
     if (mysql_query(m->conn, "SET innodb_lock_wait_timeout = 1") != 0)
         two_phase_fail("cannot set up a connection: %s", mysql_error(m->conn));
@@ -156,7 +160,7 @@ int main(int argc, char **argv)
 {
     static const struct two_phase_driver driver = {
         .program = "mariadb_2pc",
-        .arguments = "SOCKET...",
+        .arguments = "SOCKET|PORT...",
         .about = "Two-phase commit over MariaDB servers, each with a table account (id int primary "
                  "key, balance bigint) in the database bench, driven by this program with a "
                  "durable decision log.",

@@ -47,6 +47,8 @@ static void pg_begin(struct leg *leg, const char *gid, uint64_t account)
     snprintf(id, sizeof id, "%llu", (unsigned long long)account);
     check(pg, PQsendQueryPrepared(pg->conn, "begin", 0, NULL, NULL, NULL, 0) == 1);
     check(pg, PQsendQueryPrepared(pg->conn, "update", 1, parameters, NULL, NULL, 0) == 1);
+    if (leg->journal)
+        check(pg, PQsendQueryPrepared(pg->conn, "journal", 1, &gid, NULL, NULL, 0) == 1);
     pg_command(pg, "PREPARE TRANSACTION", gid);
     pg_sync(pg);
 }
@@ -156,6 +158,8 @@ static void pg_open(struct leg *leg, const char *server)
     setup(pg, PQprepare(pg->conn, "begin", "BEGIN", 0, NULL));
     setup(pg, PQprepare(pg->conn, "update",
                         "UPDATE account SET balance = balance + 1 WHERE id = $1", 0, NULL));
+    if (leg->journal)
+        setup(pg, PQprepare(pg->conn, "journal", "INSERT INTO journal VALUES ($1, $1)", 0, NULL));
     if (PQsetnonblocking(pg->conn, 1) != 0 || PQenterPipelineMode(pg->conn) != 1)
         two_phase_fail("cannot set up a connection: %s", PQerrorMessage(pg->conn));
 }

@@ -53,7 +53,7 @@ struct counts {
 struct load {
     const struct two_phase_driver *driver;
     int64_t clients, seconds, accounts;
-    bool overlap;
+    bool overlap, journal;
     const char *log_path;
     const char *server[LEGS_MOST];
     int servers;
@@ -277,6 +277,7 @@ static void client_open(struct load *load, struct two_phase_client *c)
     for (int i = 0; i < load->servers; i++) {
         struct leg *leg = client_leg(c, i);
         leg->client = c;
+        leg->journal = load->journal;
         load->driver->open(leg, load->server[i]);
         leg_watch(leg, EPOLL_CTL_ADD);
     }
@@ -390,6 +391,7 @@ static const struct argp_option options[] = {
     {"accounts", 'a', "N", 0, "Rows at each server, with ids from 1 (default: 10000)", 0},
     {"log", 'l', "FILE", 0, "The decision log; must not exist (default: decisions.log)", 0},
     {"overlap", 'o', NULL, 0, "Send the next transaction with the commit", 0},
+    {"journal", 'j', NULL, 0, "Write a row into the table journal, too, as Assent does", 0},
     {0},
 };
 
@@ -418,6 +420,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'l':
         load->log_path = arg;
+        return 0;
+    case 'j':
+        load->journal = true;
         return 0;
     case 'o':
         load->overlap = true;

@@ -24,6 +24,7 @@ struct two_phase_client;
 struct leg {
     struct two_phase_client *client;
     bool prepared; /* the vote, once it is in */
+    bool journal;  /* each transaction also writes its gid into the table journal */
     bool wants_write;
 };
 
