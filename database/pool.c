@@ -8,7 +8,6 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "common/sql_text.h"
 #include "system/thread.h"
@@ -35,7 +34,7 @@ struct worker {
     /* under the mutex */
     TAILQ_ENTRY(worker) link; /* while idle */
     struct job *job;
-    uint64_t since_ns; /* it has that job */
+    uint64_t since_us; /* it has that job */
     bool cut;
     int socket; /* a duplicate, as the libraries close theirs when they please; -1: none */
 };
@@ -187,6 +186,13 @@ static void do_job(struct worker *w, struct job *job)
 
 static void *worker_main(void *arg);
 
+static uint64_t now_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
 static struct jobs *queue_of(struct pool *p, const struct job *job)
 {
     return job->kind == JOB_RUN ? &p->statements : &p->others;
@@ -223,7 +229,7 @@ static struct worker *hand_out(struct pool *p)
     p->busy++;
     p->running += job->kind == JOB_RUN;
     w->job = job;
-    w->since_ns = uv_hrtime();
+    w->since_us = now_us();
     return w;
 }
 
@@ -274,7 +280,7 @@ static bool job_ends(struct worker *w)
     if (w->cut && job->status == ASSENT_UNREACHABLE)
         fail_cut(job, "the database took too long, and its work was cancelled");
     if (job->kind == JOB_COMMIT)
-        p->commit_us = (uv_hrtime() - w->since_ns) / 1000;
+        p->commit_us = now_us() - w->since_us;
     let_go(w);
     w->cut = p->closing;
     const bool first = TAILQ_EMPTY(&p->gathered);

@@ -253,7 +253,8 @@ static void pg_inspect(struct connection *c, struct job *job, struct writer *uns
 /* ---- running statements ---- */
 
 /* Around the statements. A procedure may have taken another role, and what that one prepares
- * this one could not finish; deferred triggers may take one, too. The last two come behind the prepare, and take back what a function has set. */
+ * this one could not finish; deferred triggers may take one, too. The last two come
+ * behind the prepare, and take back what a function has set. */
 enum own { OWN_BEGIN, OWN_JOURNAL, OWN_TRIGGERS, OWN_ROLE, OWN_RESET, OWN_SETTINGS, OWNS };
 static const char *const own_texts[OWNS] = {"BEGIN",
                                             "INSERT INTO assent_journal VALUES ($1, $2)",
