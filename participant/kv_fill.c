@@ -214,11 +214,14 @@ assent_status kv_fill_read(const struct kv_view *view, struct kv_commits *commit
     struct writer w = {0};
     bool pruned = point->since > 0 && point->since < deletions;
     int rc = SQLITE_OK;
+    if (!point->versions) /* those of a follower are small as a rule */
+        writer_grow(&r.rows, 2 * FILL_PIECE_BYTES);
     if (!point->resumes && point->since > 0 && point->since >= commits->since &&
         !(point->versions && pruned))
         rc = read_by_time(view, commits, ops, &r, &head.upto);
     if (rc == SQLITE_OK && head.upto == 0) {
         if ((pruned && point->then == 0) || point->versions) {
+            writer_free(&r.rows);
             kv_say(say, "not all that was written and deleted since then is known any more");
             return ASSENT_PRUNED;
         }
