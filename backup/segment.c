@@ -1,6 +1,7 @@
 #include "backup/segment.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 #include <zstd.h>
 
@@ -11,6 +12,10 @@
 /* What a reader has to keep of what it has read, as a power of two: a foreign file may ask for
  * gigabytes. */
 #define WINDOW_LOG_MAX 23
+
+/* So much is sent to the disk at a time. A whole file at once would stop the commits of a node on
+ * the same disk for as long as that takes. */
+#define WRITE_OUT_BYTES (1024u * 1024u)
 
 #define ROW_HEAD_BYTES 5u
 
@@ -33,6 +38,7 @@ struct segment_writer {
     struct segment segment;
     struct writer row;
     struct writer last;
+    uint64_t sent; /* bytes of the file that are on their way to the disk */
     void *out;
     size_t out_size;
 };
@@ -54,6 +60,10 @@ static bool put(struct segment_writer *w, struct bytes data, ZSTD_EndDirective h
         if (fwrite(w->out, 1, out.pos, w->file) != out.pos)
             return false;
     } while (how == ZSTD_e_end ? left != 0 : in.pos < in.size);
+    if (w->segment.size >= w->sent + 2 * WRITE_OUT_BYTES) { /* a hint: fsync tells of errors */
+        sync_file_range(fileno(w->file), (off_t)w->sent, WRITE_OUT_BYTES, SYNC_FILE_RANGE_WRITE);
+        w->sent += WRITE_OUT_BYTES;
+    }
     return true;
 }
 

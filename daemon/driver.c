@@ -77,6 +77,7 @@ static assent_status work_run(struct storage_job *job, struct log_store *store)
         return work_lookup(w, db);
     case WORK_READ:
         role->read(role->arg, db, &w->point, w->ops, &w->verdict);
+        job->bytes = blob_bytes(w->verdict.results).len;
         return ASSENT_OK;
     case WORK_PREPARE:
         role->check(role->arg, db, &w->record, w->ops, &w->verdict);

@@ -240,7 +240,9 @@ static int line_write_old(struct kv_tables *t, struct line *line)
     return rc;
 }
 
-/* A value that the row had, or a write has brought, goes unless a version has it in the end. */
+/* A value that the row had, or a write has brought, goes unless a version has it in the end.
+ * That costs a page for each, which a replica that catches up has no time for: so it is left to
+ * pruning, as an old version to which nothing links. */
 static int line_drop_value(struct kv_tables *t, const struct line *line, int64_t id)
 {
     if (id == 0)
@@ -248,7 +250,10 @@ static int line_drop_value(struct kv_tables *t, const struct line *line, int64_t
     for (size_t i = 0; i < line->n; i++)
         if (line->piece[i].old.cell.value_id == id)
             return SQLITE_OK;
-    return kv_values_drop(kv_tables_values(t), id);
+    const struct kv_old unlinked = {.cell = {.key = line->key, .live = true, .value_id = id},
+                                    .id = kv_tables_old_new_id(t),
+                                    .until = piece_ts(&line->piece[line->n - 1])};
+    return kv_tables_old_put(t, &unlinked);
 }
 
 static int line_write(struct kv_tables *t, struct line *line, const struct kv_write *w)

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "common/mutant.h"
@@ -26,6 +27,10 @@
 #define COPYING_LOOK_MS    2
 #define PATIENT_TIMES      4    /* what a patient job took is for others, if there are any */
 #define PATIENT_ALONE_US   5000 /* so long after their last batch there are none */
+/* Between their batches patient jobs may read so much (40 MiB/s), in at most half of the time; what
+ * they have not used is kept for a while, as who takes a copy stops for each checkpoint. */
+#define PATIENT_BYTES_EACH_US 42
+#define PATIENT_KEPT_US       200000
 
 /* When an apply begins. The more rows, the fewer pages each of them writes. */
 #define APPLY_ROWS    16384
@@ -63,6 +68,7 @@ struct storage {
     /* the turns' own */
     uint64_t now_ms;     /* at the start of the turn */
     uint64_t patient_us; /* when a patient job may go before others */
+    uint64_t between_us; /* and when between them */
     uint64_t others_us;  /* when their last batch began; 0: there was none */
     struct storage_jobs kept;
     struct storage_jobs lost; /* of the batch that broke the storage */
@@ -261,7 +267,16 @@ static uint64_t patient_due_us(const struct storage *s)
         return s->patient_us;
     if (s->stopping || s->others_us == 0)
         return 0;
-    return s->patient_us < alone_us ? s->patient_us : alone_us;
+    return MIN(s->between_us, alone_us);
+}
+
+static void patient_ran(struct storage *s, const struct storage_job *job, uint64_t begun_us)
+{
+    uint64_t ended_us = now_us(s), took_us = ended_us - begun_us;
+    uint64_t from_us = MAX(s->between_us, begun_us - MIN(begun_us, PATIENT_KEPT_US));
+    s->patient_us = ended_us + PATIENT_TIMES * took_us;
+    s->between_us =
+        MIN(s->patient_us, from_us + MAX(job->bytes / PATIENT_BYTES_EACH_US, 2 * took_us));
 }
 
 /* With the mutex held: when to look again with nothing new queued, in microseconds; UINT64_MAX:
@@ -449,7 +464,7 @@ enum storage_turn storage_turn(struct storage *s)
         uint64_t bytes, rows = rows_waiting(s, &bytes), begun_us = patient ? now_us(s) : 0;
         good = run_batch(s, &batch, waiting, &finished);
         if (patient)
-            s->patient_us = now_us(s) + PATIENT_TIMES * (now_us(s) - begun_us);
+            patient_ran(s, TAILQ_FIRST(&batch), begun_us);
         else
             s->others_us = s->now_ms * 1000;
         if (good)

@@ -34,9 +34,11 @@ struct storage_job {
         refusable; /* may fail with ASSENT_DISK_FULL or ASSENT_OVERLOADED, and overtake kept jobs */
     bool lazy;     /* nobody waits for it at once: a batch may wait STORAGE_LAZY_US for company */
     bool reads_only; /* run() appends nothing: the batch may need no sync */
-    /* Others go first: while they are queued or keep coming, a fifth of the time is for such jobs.
-     * It overtakes nobody, but comes back in no order with others. */
+    /* Of a refusable job. Others go first: while they keep coming such jobs have a fifth of the
+     * time, or more of the time between them if that reads too little. It overtakes nobody, but
+     * comes back in no order with others. */
     bool patient;
+    uint64_t bytes; /* that a patient job has read; set by run() */
 };
 
 TAILQ_HEAD(storage_jobs, storage_job);

@@ -346,6 +346,7 @@ static void a_patient_job_has_a_fifth_of_the_time_while_others_are_queued(void *
     b.clock_us = 1000;
     struct job job[] = {reader_of_bench(&b), job_of(&b, 1), job_of(&b, 2), job_of(&b, 3)};
     job[0].base.patient = true;
+    job[0].base.bytes = 1 << 20;
     job[0].takes_us = 100;
     submit(&b, &job[0]);
     assert_ptr_equal(turn(&b, job, 4), &job[0]);
@@ -371,6 +372,29 @@ static void a_patient_job_has_a_fifth_of_the_time_while_others_are_queued(void *
     }
     storage_stop(b.storage);
     assert_int_equal(job[0].runs, 1);
+}
+
+static void a_slow_patient_job_reads_40_mib_a_second_between_others(void **state)
+{
+    struct bench b;
+    bench_start_turns(&b, *state);
+    struct job job[] = {reader_of_bench(&b), reader_of_bench(&b)};
+    job[0].base.patient = true;
+    job[0].base.bytes = 128 * 1024;
+    job[0].takes_us = 1000; /* a fifth of the time would give 25 MiB/s */
+    int pieces = 0;
+    submit(&b, &job[0]);
+    for (b.clock_us = 1000; b.clock_us < 1000000; b.clock_us += 500) {
+        submit(&b, &job[1]);
+        while (storage_due_us(b.storage) == 0)
+            if (turn(&b, job, 2) == &job[0]) {
+                pieces++;
+                b.done = 0;
+                submit(&b, &job[0]);
+            }
+    }
+    assert_in_range(pieces, 39 * 8, 41 * 8);
+    storage_stop(b.storage);
 }
 
 static void queued_jobs_share_one_sync(void **state)
@@ -736,6 +760,7 @@ int main(void)
         STORE_TEST(while_the_disk_is_full_refusable_jobs_fail_without_a_try),
         STORE_TEST(jobs_are_done_in_the_order_of_their_submission),
         STORE_TEST(a_patient_job_has_a_fifth_of_the_time_while_others_are_queued),
+        STORE_TEST(a_slow_patient_job_reads_40_mib_a_second_between_others),
         STORE_TEST(queued_jobs_share_one_sync),
         STORE_TEST(batches_that_only_read_do_not_sync),
         STORE_TEST(lazy_jobs_wait_for_an_urgent_one_and_share_its_sync),
