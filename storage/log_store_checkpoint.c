@@ -116,8 +116,8 @@ assent_status log_store_checkpoint(struct log_store *s)
     return status;
 }
 
-/* All that is in the database into its file, or at least durable. The write-ahead log keeps its room
- * for what follows, unless the disk was full or a reader has let it grow. */
+/* All that is in the database into its file, or at least durable. The write-ahead log keeps its
+ * room for what follows, unless the disk was full or a reader has let it grow. */
 static assent_status move_into_file(struct log_store *s)
 {
     store_pages_keep_room(s->db, s->checkpoint_at > 0 && !s->held);

@@ -39,7 +39,7 @@ target() {
     load 3 64 assent-f0 2 8000 1000 1000 4000
     load 3 64 mariadb 1 1000 5000 9000 20000
     load 3 64 mariadb 2 2000 5000 9000 20000
-    load 2 1 assent-f0 1 1000 405 405 500
+    load 2 1 assent-f0 1 1000 455 455 500
     load 2 1 postgres 1 1000 500 900 1000
     load 2 1 postgres-overlap 1 1000 800 900 1000
 } >"$WORK/results"
@@ -54,8 +54,9 @@ is 'the median of two is between them; what was not measured is a dash' "$(row 3
     '1500 1000-2000 5 9 20 0.13 8 100 10 0 5.5 - 0.2'
 
 is 'a target takes the faster way of each round' "$(target '64 clients, F=0, tx/s over PostgreSQL' 2)" '>= 8 8 met'
-is 'a target that is just missed' "$(target '1 client, F=0, decision latency over PostgreSQL' 2)" '<= 0.8 0.81 missed'
+is 'a target that is just missed' "$(target '1 client, F=0, decision latency over PostgreSQL' 2)" '<= 0.9 0.91 missed'
 is 'the same of F=1' "$(target '64 clients, F=1, tx/s over PostgreSQL' 2)" '>= 3 2.99 missed'
+is 'processor time' "$(target '64 clients, F=0, microseconds of the servers' 2)" '<= 40 100 missed'
 is 'p99 over p50' "$(target '64 clients, F=0, p99 over p50' 2)" '<= 4 4 met'
 is 'the targets of three participants are theirs' "$(target '64 clients, F=0, tx/s over MariaDB' 3)" '>= 6 5.5 missed'
 is 'a peer that was left out is not judged' "$(target '64 clients, F=0, tx/s over MariaDB' 2)" '>= 6 - not measured'
