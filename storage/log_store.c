@@ -296,6 +296,8 @@ static assent_status take_back(struct log_store *s)
         s->logged = s->durable.seq;
         s->in_file = s->in_file < s->logged ? s->in_file : s->logged;
         s->unsynced = true;
+        if (!s->broken) /* the rows were synced: a loss of power must not bring them back */
+            log_store_sync(s);
     }
     log_store_rollback(s);
     return s->broken ? ASSENT_STORAGE : ASSENT_DISK_FULL;
