@@ -614,17 +614,33 @@ static void date_members(const struct coordinator *c, struct map *m)
         m->set.quorum = before->quorum;
 }
 
+/* What the promises tell of, and what is open since an earlier map; in the order of txids. */
+static struct map_listed *list_all(struct coordinator *c, uint32_t *n)
+{
+    const struct gathered *g = c->maps.drive.gathered;
+    struct map_listed *l = xcalloc((size_t)HASH_COUNT(g) + c->maps.map->listed + 1, sizeof *l);
+    uint32_t told = 0;
+    for (; g != NULL; g = g->hh.next)
+        told += list(g, &l[told]);
+    qsort(l, told, sizeof *l, by_txid);
+    *n = told;
+    for (uint32_t i = 0; i < c->maps.map->listed; i++)
+        if (carry_entry(c, i, &l[*n]) && bsearch(&l[*n], l, told, sizeof *l, by_txid) == NULL)
+            ++*n;
+    qsort(l, *n, sizeof *l, by_txid);
+    return l;
+}
+
 /* V8. Who has promised is frozen until there is a map: so one is proposed that changes nothing. */
-static void keep_members_if_needed(struct coordinator *c)
+static void keep_members_if_needed(struct coordinator *c, const struct map_listed *l, uint32_t n)
 {
     struct drive *d = &c->maps.drive;
-    const struct gathered *g = d->gathered;
-    struct map_listed l;
-    while (g != NULL && !(list(g, &l) && l.outcome.kind == OUTCOME_NONE))
-        g = g->hh.next;
-    if (g == NULL || d->want->set.at != c->maps.map->number + 1)
+    uint32_t open = 0;
+    while (open < n && l[open].outcome.kind != OUTCOME_NONE)
+        open++;
+    if (open == n || d->want->set.at != c->maps.map->number + 1)
         return;
-    order_held_up(c, &g->txid);
+    order_held_up(c, &l[open].head.txid);
     map_free(d->want);
     d->want = map_copy(c->maps.map);
     d->want->cause = MAP_AGAIN;
@@ -635,9 +651,10 @@ static void keep_members_if_needed(struct coordinator *c)
 static struct map *build(struct coordinator *c)
 {
     struct drive *d = &c->maps.drive;
-    keep_members_if_needed(c);
+    uint32_t n;
+    struct map_listed *entries = list_all(c, &n);
+    keep_members_if_needed(c, entries, n);
     struct map *m = map_copy(d->want);
-    struct gathered *g, *next;
     m->number = c->maps.map->number + 1;
     m->driver = c->config.self;
     m->made_ms = c->wall_ms;
@@ -651,11 +668,8 @@ static struct map *build(struct coordinator *c)
     if (m->cause == MAP_FAILOVER) /* its client is in the history; here is the one of the file */
         m->by = c->maps.map->by;
     free(m->list);
-    m->listed = 0;
-    m->list = xcalloc((size_t)HASH_COUNT(d->gathered) + 1, sizeof *m->list);
-    HASH_ITER (hh, d->gathered, g, next)
-        m->listed += list(g, &m->list[m->listed]);
-    qsort(m->list, m->listed, sizeof *m->list, by_txid);
+    m->list = entries;
+    m->listed = n;
     return m;
 }
 

@@ -129,6 +129,8 @@ static void next_number(struct maps *s)
     s->promised = s->accepted_ballot = (struct ballot){0};
     s->frozen = (struct node_set){0};
     s->freezes = false;
+    free(s->settled);
+    s->settled = NULL;
     map_free(s->accepted);
     s->accepted = NULL;
 }

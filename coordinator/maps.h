@@ -87,6 +87,7 @@ struct takeover {
 };
 
 struct maps {
+    uint64_t *settled;    /* carry.c: a mask of participants for each of map->list; or NULL */
     struct map *map;      /* in force, and durable here; the last of `kept`, or the first map */
     struct map *first;    /* the cluster file's */
     struct map *adopting; /* the next one, on its way to the disk */
@@ -210,5 +211,13 @@ struct node_set leases_missing(const struct coordinator *c);
 uint64_t leases_left_us(const struct coordinator *c, const struct node_set *nodes);
 /* Nothing at or below ts is committed under a later map. Emits a new ceiling where it is needed. */
 void leases_cover(struct coordinator *c, hlc_ts ts);
+
+/* ---- carry.c ---- */
+
+/* Asks the participants of what the map leaves open whether they have settled; and their answer. */
+void carry_ask(struct coordinator *c);
+void carry_settled(struct coordinator *c, const struct txid *txid, node_id from);
+/* Whether the next map must list this entry of the present one's list again, as *out. */
+bool carry_entry(struct coordinator *c, uint32_t entry, struct map_listed *out);
 
 #endif

@@ -194,7 +194,8 @@ void order_held_up(struct coordinator *c, const struct txid *txid)
         return;
     snprintf(why, sizeof why,
              "only the present coordinators can decide transaction %s, which is older than the "
-             "retention: order again when all of them are connected; see 'assent indoubt'",
+             "retention: order again when all nodes are connected, or after 'assent force' "
+             "if 'assent indoubt' names that",
              txid_text(txid, text));
     finish(c, ASSENT_MAP_CHANGED, why);
 }

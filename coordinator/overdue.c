@@ -63,6 +63,18 @@ void overdue_look(struct coordinator *c)
     }
 }
 
+bool overdue_ask_settled(struct coordinator *c, const struct txid *txid, node_id participant)
+{
+    if (c->up[participant] == 0)
+        return false;
+    struct msg *m = msg_new(MSG_SETTLE_ASK, NULL);
+    m->settle_ask.n = 1;
+    m->settle_ask.txid = xcalloc(1, sizeof *m->settle_ask.txid);
+    m->settle_ask.txid[0] = *txid;
+    coordinator_send(c, participant, m);
+    return true;
+}
+
 void overdue_ask_participants(struct coordinator *c)
 {
     struct txn *t, *next;
@@ -84,23 +96,17 @@ void overdue_ask_participants(struct coordinator *c)
         }
         if (t->state == TXN_DECIDED && settle_gone(c, t))
             continue;
-        for (int i = 0; i < t->participants.n; i++) {
-            node_id id = t->participants.id[i];
-            if ((t->settled >> i & 1) != 0 || c->up[id] == 0)
-                continue; /* who is away must not use up the batch */
-            struct msg *m = msg_new(MSG_SETTLE_ASK, NULL);
-            m->settle_ask.n = 1;
-            m->settle_ask.txid = xcalloc(1, sizeof *m->settle_ask.txid);
-            m->settle_ask.txid[0] = t->head.txid;
-            coordinator_send(c, id, m);
-            n++;
-        }
+        for (int i = 0; i < t->participants.n; i++)
+            if ((t->settled >> i & 1) == 0)
+                n += overdue_ask_settled(c, &t->head.txid, t->participants.id[i]);
     }
+    carry_ask(c);
 }
 
 void overdue_settled(struct coordinator *c, const struct msg *m, node_id from)
 {
     for (uint16_t k = 0; k < m->settled.n; k++) {
+        carry_settled(c, &m->settled.txid[k], from);
         struct txn *t = txn_find(c, &m->settled.txid[k]);
         int i = t == NULL ? -1 : participants_index(&t->participants, from);
         bool open = t != NULL && (t->state == TXN_KNOWN || t->state == TXN_DECIDED);

@@ -321,6 +321,8 @@ void overdue_soon(struct coordinator *c, struct txn *t);
 void overdue_look(struct coordinator *c);
 /* Once a second: records below W. */
 void overdue_ask_participants(struct coordinator *c);
+/* Sends SETTLE_ASK. False: it is away, and must not use up a batch. */
+bool overdue_ask_settled(struct coordinator *c, const struct txid *txid, node_id participant);
 void overdue_settled(struct coordinator *c, const struct msg *m, node_id from);
 
 /* operator.c */

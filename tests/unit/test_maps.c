@@ -704,6 +704,48 @@ static void coordinators_do_not_change_while_something_stays_open(void **state)
     must_send(MSG_PROMISE_ASK); /* although no participant has asked */
 }
 
+/* How many transactions the next map lists, for which coordinator 2 promises and holds nothing. */
+static uint32_t listed_by_next_map(void)
+{
+    ask(3, last); /* a driver that gives up, so that this one has a map decided */
+    struct map_ask a = wait_for_ask();
+    store(RECORD_MAP_PROMISE);
+    struct msg *m = msg_new(MSG_MAP_PROMISE, NULL);
+    m->map.body = map_promise_encode(&(struct map_promise){.number = 3, .ballot = a.ballot});
+    map_ask_free(&a);
+    receive(2, m);
+    struct map *map = map_decode(blob_bytes(must_send(MSG_MAP_PROPOSE)->map.body));
+    uint32_t listed = map->listed;
+    map_free(map);
+    return listed;
+}
+
+static void what_is_open_is_listed_again_until_all_have_settled(void **state)
+{
+    (void)state;
+    struct map *map = map_of(2);
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    start();
+    map->listed = 1;
+    map->list = xcalloc(1, sizeof *map->list);
+    *map->list = (struct map_listed){.head = head_of(1), .participants = {2, {P1, P2}}};
+    m->map.body = map_encode(map, true);
+    map_free(map);
+    receive(2, m);
+    store(RECORD_MAP_CHOSEN);
+    for (node_id upto = P1; upto <= P2; upto++) {
+        restart();
+        for (node_id node = P1; node <= upto; node++) {
+            m = msg_new(MSG_SETTLED, NULL);
+            m->settled.n = 1;
+            m->settled.txid = xcalloc(1, sizeof *m->settled.txid);
+            m->settled.txid[0] = head_of(1).txid;
+            receive(node, m);
+        }
+        assert_int_equal(listed_by_next_map(), upto == P1);
+    }
+}
+
 static void a_later_map_decides_what_one_has_left_open(void **state)
 {
     (void)state;
@@ -858,6 +900,7 @@ int main(void)
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
         MAP_TEST(a_driver_with_a_slow_clock_dates_no_change_before_a_commit),
         MAP_TEST(coordinators_do_not_change_while_something_stays_open),
+        MAP_TEST(what_is_open_is_listed_again_until_all_have_settled),
         MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
