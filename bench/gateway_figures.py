@@ -12,10 +12,12 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+UNIX_SOCKET = "the same on a Unix socket"
 WAYS = {
     "libassent": ("library", ""),
     "libassent, with receipts in dc1": ("receipts", "dc1/"),
     "gateway, receipts in dc1": ("http", "dc1/"),
+    UNIX_SOCKET: ("http", "dc1/"),
     "gateway, receipts everywhere": ("http", ""),
 }
 
@@ -39,11 +41,12 @@ def resident_mib(pid: int) -> float:
 
 def measure(run: argparse.Namespace, way: str, clients: int) -> Figures:
     def used() -> tuple[float, float]:
-        return processor_seconds(run.gateway), processor_seconds(run.gateway, *run.nodes) + sum(os.times()[2:4])
+        return processor_seconds(gateway), processor_seconds(gateway, *run.nodes) + sum(os.times()[2:4])
 
     mode, id_prefix = WAYS[way]
+    address, gateway = (run.socket, run.gateway_at_socket) if way == UNIX_SOCKET else (str(run.port), run.gateway)
     before = used()
-    command = [f"{run.build}/bench/gateway_load", mode, str(clients), str(run.seconds), str(run.port), id_prefix]
+    command = [f"{run.build}/bench/gateway_load", mode, str(clients), str(run.seconds), address, id_prefix]
     count, seconds, median_us, p99_us = map(float, subprocess.check_output(command).split())
     processor_us = [(after - earlier) * 1e6 / count for after, earlier in zip(used(), before)]
     return Figures(count / seconds, median_us / 1000, p99_us / 1000, *processor_us)
@@ -103,6 +106,8 @@ def main() -> None:
     parser.add_argument("build")
     parser.add_argument("port", type=int)
     parser.add_argument("gateway", type=int)
+    parser.add_argument("socket")
+    parser.add_argument("gateway_at_socket", type=int)
     parser.add_argument("nodes", type=int, nargs="+")
     parser.add_argument("--seconds", type=float, default=3)
     parser.add_argument("--rounds", type=int, default=3)

@@ -1,9 +1,10 @@
 /* The load of bench/gateway. Prints "COUNT SECONDS MEDIAN_US P99_US".
  *
- *     gateway_load library|receipts|http CLIENTS SECONDS PORT ID_PREFIX
+ *     gateway_load library|receipts|http CLIENTS SECONDS PORT|SOCKET ID_PREFIX
  *
  * Each client makes one transfer after another from dc1 to dc2: through libassent, the same with
- * the two operations of a receipt, or through the gateway on that port of this machine. */
+ * the two operations of a receipt, or through the gateway on that port of this machine, or on
+ * the Unix socket with that absolute path. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -15,7 +16,11 @@
 #define ACCOUNTS 10000
 
 struct client {
-    uv_tcp_t tcp;
+    union {
+        uv_stream_t stream;
+        uv_tcp_t tcp;
+        uv_pipe_t local;
+    };
     uv_connect_t connect;
     uint64_t began_ns;
     size_t received;
@@ -86,7 +91,7 @@ static void by_http(struct client *c, const char *from, const char *to)
                        id_prefix, c->began_ns, strlen(body), body);
     const uv_buf_t buf = uv_buf_init(request, (unsigned)len);
     c->received = 0;
-    require(uv_try_write((uv_stream_t *)&c->tcp, &buf, 1) == len, "cannot send");
+    require(uv_try_write(&c->stream, &buf, 1) == len, "cannot send");
 }
 
 static void transfer(struct client *c)
@@ -128,7 +133,7 @@ static void on_connect(uv_connect_t *connect, int status)
 
 int main(int argc, char **argv)
 {
-    require(argc == 6, "arguments: library|receipts|http CLIENTS SECONDS PORT ID_PREFIX");
+    require(argc == 6, "arguments: library|receipts|http CLIENTS SECONDS PORT|SOCKET ID_PREFIX");
     const assent_options options = {.cluster_file = getenv("ASSENT_CLUSTER")};
     const uint64_t began_ns = uv_hrtime();
     uv_loop_t *loop = uv_default_loop();
@@ -144,11 +149,14 @@ int main(int argc, char **argv)
     for (struct client *c = clients; c < clients + running; c++) {
         if (db != NULL) {
             transfer(c);
-            continue;
+        } else if (argv[4][0] == '/') {
+            uv_pipe_init(loop, &c->local, 0);
+            uv_pipe_connect(&c->connect, &c->local, argv[4], on_connect);
+        } else {
+            uv_tcp_init(loop, &c->tcp);
+            uv_tcp_connect(&c->connect, &c->tcp, (struct sockaddr *)&address, on_connect);
         }
-        uv_tcp_init(loop, &c->tcp);
-        c->tcp.data = c;
-        uv_tcp_connect(&c->connect, &c->tcp, (struct sockaddr *)&address, on_connect);
+        c->stream.data = c;
     }
     uv_run(loop, UV_RUN_DEFAULT);
     printf("%" PRIu64 " %.3f %u %u\n", latency.n, (double)(uv_hrtime() - began_ns) / 1e9,
