@@ -50,17 +50,28 @@ eventually all_answer
 kill9 dc3-c
 page 'a coordinator that is gone is a warning' alarm 'Nodes do not answer'
 page 'and comes first, with the reason' shows '#nodes tbody tr' '^dc3-c no answer .*refused'
-for node in dc1-c dc2-c; do # whoever decides dies before it says so
-    stop $node
-    start $node ASSENT_CRASH_AT=before-send:DECIDE:1
+one_ended() { dead dc1-c || dead dc2-c || ! kill -0 "$client" 2>/dev/null; }
+# Whoever decides dies before it says so. On a busy machine that may be an abort, or another transaction.
+for attempt in 1 2 3 4 5; do
+    for node in dc1-c dc2-c; do
+        stop $node
+        start $node ASSENT_CRASH_AT=before-send:DECIDE:1
+    done
+    connected
+    "$ASSENT" txn --once --timeout 5m put "dc1/$markup" 1 , put dc2/b 1 >"$WORK/said" 2>&1 &
+    client=$!
+    children+=($client)
+    eventually one_ended
+    kill9 dc1-c
+    kill9 dc2-c
+    [ "$(status_lines | grep -c '"in_doubt":1[,}]')" = 2 ] && break
+    echo "# attempt $attempt has not left both in doubt: $(cat "$WORK/said")"
+    kill -9 $client 2>/dev/null
+    for node in dc1-c dc2-c dc3-c; do start $node; done
+    connected
+    settled
+    kill9 dc3-c
 done
-connected
-"$ASSENT" txn --once --timeout 5m put "dc1/$markup" 1 , put dc2/b 1 >/dev/null 2>&1 &
-children+=($!)
-one_died() { dead dc1-c || dead dc2-c; }
-eventually one_died
-kill9 dc1-c
-kill9 dc2-c
 start dc3-c
 page 'a lost majority is the first alarm' alarm 'The majority of coordinators is lost'
 page 'it says who is missing, and that there is doubt' shows '#alarms' 'dc1-c, dc2-c: No answer. That leaves 1 of 3' \
