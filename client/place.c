@@ -23,11 +23,12 @@ static const struct cluster_node *participant_named(const struct cluster *c, con
     return node != NULL && node->role == ROLE_PARTICIPANT ? node : NULL;
 }
 
-/* Followers answer all reads but strong ones. */
-static bool may_answer(enum replica_state state, const struct read_config *config)
+/* Followers answer all reads but strong ones, and those of what has changed. */
+static bool may_answer(enum replica_state state, const struct op *op,
+                       const struct read_config *config)
 {
-    return state == REPLICA_FULL ||
-           (state == REPLICA_FOLLOWING && config->level != READ_STRONG && !config->watch.on);
+    return state == REPLICA_FULL || (state == REPLICA_FOLLOWING && config->level != READ_STRONG &&
+                                     !config->watch.on && op->kind != OP_READ_CHANGED);
 }
 
 /* Whatever it holds by now. */
@@ -72,7 +73,7 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
         if (node == NULL || (named != NULL && node != named) ||
             (datacenter >= 0 && node->datacenter != datacenter))
             continue;
-        if (!may_answer(p->replica[i].state, config))
+        if (!may_answer(p->replica[i].state, op, config))
             config->not_full |= UINT32_C(1) << config->replicas;
         config->replica[config->replicas++] = node->id;
     }

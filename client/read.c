@@ -163,6 +163,13 @@ static void read_ask(struct read *r, const struct call_event *e, int i, struct r
 /* All replicas were tried. Others may have taken their place. */
 static void read_round_over(struct read *r, const struct call_event *e, struct read_effects *out)
 {
+    /* A replica that is not full asks for patience, and will never have what is older. */
+    if (r->pruned != 0 && (r->tried & ~(r->pruned | r->config.not_full)) == 0) {
+        if (r->refusal != ASSENT_PRUNED)
+            snprintf(r->detail, sizeof r->detail, "no replica has the history of that time");
+        read_finish(r, ASSENT_PRUNED);
+        return;
+    }
     bool elsewhere = r->refused == r->tried && r->refusal == ASSENT_WRONG_PLACEMENT;
     if (elsewhere && r->map_until_us == 0)
         r->map_until_us = e->now_us + MAP_PATIENCE_US;
@@ -177,7 +184,7 @@ static void read_round_over(struct read *r, const struct call_event *e, struct r
         return;
     }
     out->map = true;
-    r->tried = r->refused = 0;
+    r->tried = r->refused = r->pruned = 0;
     r->wake_us = e->now_us + backoff_us(&r->prng, r->round++);
 }
 
@@ -220,7 +227,7 @@ static void watch_again(struct read *r, const struct call_event *e, int i, struc
     r->heard = true;
     r->refusal = ASSENT_OK;
     r->detail[0] = '\0';
-    r->tried = r->refused = 0;
+    r->tried = r->refused = r->pruned = 0;
     if (e->now_us + WATCH_END_US >= r->config.deadline_us)
         read_give_up(r);
     else
@@ -273,6 +280,8 @@ static void read_refused(struct read *r, const struct call_event *e, int i, asse
         read_finish(r, status);
         return;
     }
+    if (status == ASSENT_PRUNED)
+        r->pruned |= UINT32_C(1) << i;
     if (!assent_retryable(status))
         r->refused |= UINT32_C(1) << i & r->tried;
     if (i == r->current)
@@ -315,7 +324,7 @@ void read_place_anew(struct read *r, const struct read_config *place)
     if (r->current >= 0 && (r->config.not_full >> r->current & 1) != 0)
         r->current = -1;
     r->tried = r->current < 0 ? 0 : UINT32_C(1) << r->current;
-    r->refused = 0;
+    r->refused = r->pruned = 0;
     r->map_until_us = 0;
     if (r->current < 0)
         r->wake_us = 0;

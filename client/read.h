@@ -58,6 +58,7 @@ struct read {
     int current;      /* index of the replica that is dialled or asked; -1: backing off */
     uint32_t tried;   /* mask of replicas, of this round */
     uint32_t refused; /* of these, the ones that refused for a reason that stays */
+    uint32_t pruned;  /* those that have said PRUNED */
     uint32_t round;
     uint64_t wake_us;
     uint64_t map_until_us; /* all say that the keys are elsewhere: so long a new map may come */

@@ -42,6 +42,7 @@ static void keep(void *arg)
         uv_mutex_lock(&k->mutex);
     }
     uv_mutex_unlock(&k->mutex);
+    keep_for(k, 1); /* on this thread, so that the caller's assent_error() stays */
 }
 
 struct keeper *keeper_begin(assent *db, const struct everywhere *keys, assent_ts snapshot)
@@ -66,7 +67,6 @@ void keeper_end(struct keeper *k)
     uv_cond_signal(&k->changed);
     uv_mutex_unlock(&k->mutex);
     uv_thread_join(&k->thread);
-    keep_for(k, 1);
     uv_cond_destroy(&k->changed);
     uv_mutex_destroy(&k->mutex);
     free(k);

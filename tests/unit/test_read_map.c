@@ -98,6 +98,17 @@ static void a_replica_that_is_not_full_is_asked_last(void **state)
     assert_asked(w, 11); /* the map may be an old one */
 }
 
+static void what_all_full_replicas_have_pruned_is_not_waited_for_at_one_that_is_out(void **state)
+{
+    struct world *w = *state;
+    w->read.config.not_full = 1 << 0;
+    begin(w);
+    answer(w, 12, ASSENT_PRUNED);
+    answer(w, 11, ASSENT_MAP_CHANGED);
+    assert_int_equal(w->read.state, READ_DONE);
+    assert_int_equal(w->read.status, ASSENT_PRUNED);
+}
+
 static void a_refusal_for_the_map_asks_for_a_newer_one(void **state)
 {
     struct world *w = *state;
@@ -187,6 +198,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         READ_TEST(a_replica_that_is_not_full_is_asked_last),
+        READ_TEST(what_all_full_replicas_have_pruned_is_not_waited_for_at_one_that_is_out),
         READ_TEST(a_refusal_for_the_map_asks_for_a_newer_one),
         READ_TEST(whose_replicas_are_gone_asks_for_a_newer_map),
         READ_TEST(when_the_keys_are_nowhere_it_waits_a_moment_for_a_new_map),
