@@ -20,10 +20,11 @@
 /* A participant, and in how many prefixes it is what. */
 struct member {
     const struct cluster_node *node;
-    int named;   /* in the cluster file */
-    int full;    /* of these */
-    int lost;    /* of these, where it was full and is not heard */
-    int leaving; /* held, and not named any more */
+    int named;    /* in the cluster file */
+    int full;     /* of these */
+    int lost;     /* of these, where it was full and is not heard */
+    int leaving;  /* held, and not named any more */
+    int complete; /* of those that it follows and could take over, not counted as full yet */
     const assent_node *said;
     uint64_t bytes; /* copied since it started */
     struct copies copies;
@@ -56,6 +57,17 @@ static bool is_reachable(const struct member *m)
     return m->said != NULL && m->said->reachable;
 }
 
+/* Nobody waits for a follower that is away. */
+static int followed_completely(const struct member *m)
+{
+    uint64_t follows = 0, far = 0;
+    if (!is_reachable(m))
+        return INT32_MAX;
+    command_node_number(m->said->text, "follows", &follows);
+    command_node_number(m->said->text, "follows_far", &far);
+    return (int)(follows - far);
+}
+
 /* One that was lost has kept what was committed up to some time. */
 static void count(struct member *m, const struct map_replica *r)
 {
@@ -63,7 +75,8 @@ static void count(struct member *m, const struct map_replica *r)
         return;
     m->leaving += r->going && r->state != REPLICA_OUT;
     m->named += !r->going;
-    m->full += !r->going && replica_is_ready(r);
+    if (!r->going && replica_is_ready(r))
+        m->full += !r->follows || m->complete-- > 0;
     m->lost += !r->going && r->state == REPLICA_OUT && r->ts != 0 && !is_reachable(m);
 }
 
@@ -79,6 +92,7 @@ static struct members members_of(const struct cluster *cluster, const struct map
             m->said = strcmp(said[k].name, m->node->name) == 0 ? &said[k] : NULL;
         if (is_reachable(m))
             command_node_number(m->said->text, "copied_bytes", &m->bytes);
+        m->complete = followed_completely(m);
         m->copies = copies_of(cluster, map, m->node, said, n);
         by_node[m->node->id] = m;
     }

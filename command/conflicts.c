@@ -23,6 +23,16 @@ static const char *master_name(const struct conflicts_call *own, const struct op
     return name == NULL ? "?" : name;
 }
 
+static bool is_cut(const struct op *write)
+{
+    return write->value.len > CONFLICT_VALUE_BYTES;
+}
+
+static struct bytes shown_of(const struct op *write)
+{
+    return is_cut(write) ? bytes_of(write->value.data, CONFLICT_VALUE_BYTES) : write->value;
+}
+
 /* "'VALUE' of dc1-p at 2026-01-31T23:59:59.999Z" */
 static void print_write(const struct conflicts_call *own, const struct op *write)
 {
@@ -32,9 +42,12 @@ static void print_write(const struct conflicts_call *own, const struct op *write
         return;
     }
     putchar('\'');
-    command_print_bytes(stdout, write->value);
-    printf("'%s of %s at %s", write->kind == OP_DELETE ? " (deleted)" : "", master_name(own, write),
-           command_time_text(write->merge.ts, time));
+    command_print_bytes(stdout, shown_of(write));
+    printf("'%s of %s at %s",
+           write->kind == OP_DELETE ? " (deleted)"
+           : is_cut(write)          ? " (cut)"
+                                    : "",
+           master_name(own, write), command_time_text(write->merge.ts, time));
 }
 
 static json_t *json_write(const struct conflicts_call *own, const struct op *write)
@@ -48,7 +61,9 @@ static json_t *json_write(const struct conflicts_call *own, const struct op *wri
     if (write->kind == OP_DELETE)
         json_object_set_new(json, "deleted", json_true());
     else
-        json_object_set_new(json, "value", command_json_bytes(write->value));
+        json_object_set_new(json, "value", command_json_bytes(shown_of(write)));
+    if (is_cut(write))
+        json_object_set_new(json, "cut", json_true());
     return json;
 }
 

@@ -194,7 +194,10 @@ static bool lists_node(const struct entry_call *own, const char *file)
 {
     char why[512];
     struct cluster *c = cluster_load(file, why, sizeof why);
-    bool lists = c != NULL && cluster_node_named(c, own->name) != NULL;
+    const struct cluster_node *node = c == NULL ? NULL : cluster_node_named(c, own->name);
+    bool lists = false;
+    for (int i = 0; node != NULL && i < node->keys; i++) /* not the one that it replaces */
+        lists |= memcmp(node->key[i], own->public_key, NOISE_KEY_BYTES) == 0;
     cluster_free(c);
     return lists;
 }

@@ -208,6 +208,7 @@ struct master {
     uint64_t asked_us;
     uint64_t answered_us;
     bool drained;     /* its last answer had nothing */
+    hlc_ts had_all;   /* when it last had nothing new; `settled` stands still while nobody writes */
     hlc_ts settled;   /* nothing that is not here will be from up to then */
     struct blob *ops; /* what has come and is not durable; NULL: nothing */
     uint64_t upto;    /* with that, all up to this number is here */

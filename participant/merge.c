@@ -103,7 +103,7 @@ void participant_each_master(const struct participant *p,
     const struct master *m;
     TAILQ_FOREACH (m, &p->masters, link)
         if (m->of == 0 && !has_left(p, m->node))
-            each(arg, m->node, m->settled);
+            each(arg, m->node, m->had_all > m->settled ? m->had_all : m->settled);
 }
 
 /* ---- who fetches ---- */
@@ -200,6 +200,7 @@ void merge_message(struct participant *p, const struct event *e)
     m->settles = merged->settled;
     m->ts = merged->ts;
     if (merged->ops == NULL) {
+        m->had_all = hlc_from_ms(p->wall_ms);
         have(p, m);
         return;
     }

@@ -22,4 +22,7 @@ struct blob *results_encode(const struct result *result, uint32_t n);
 assent_status results_decode(struct blob *source, struct results *out);
 void results_free(struct results *results);
 
+/* Of a value in a conflict so many bytes are shown. One more is sent, to say that it is longer. */
+#define CONFLICT_VALUE_BYTES 4096u
+
 #endif

@@ -96,10 +96,10 @@ converges 'which tells the one that was gone' $'views/home\talone views/n\t55'
 is 'without any there is none to list' "$(at dc1 conflicts views/quiet)" 'no conflicts'
 conflict() {
     # Neither hears of the other: only the coordinators and clients go on.
-    at dc1 put views/x near >/dev/null &
-    at dc2 put views/x far >/dev/null
+    at dc1 put views/x "near${1-}" >/dev/null &
+    at dc2 put views/x "far${1-}" >/dev/null
     wait $!
-    [ "$(at dc3 conflicts views/x -o json | jq '.conflicts | length')" -gt 0 ]
+    [ "$(at dc3 conflicts views/x -o json | jq "[.conflicts[] | select(${2-true})] | length")" -gt 0 ]
 }
 ok 'two who write at once are a conflict' eventually conflict
 like 'what was lost is listed with what has replaced it' "$(at dc3 conflicts)" \
@@ -108,6 +108,8 @@ is 'in JSON with both values' "$(at dc3 conflicts views/x -o json |
     jq -c '.conflicts[0] | [.key, ([.lost.value, .kept.value] | sort)]')" '["views/x",["far","near"]]'
 same_conflicts() { [ "$(for dc in dc1 dc2 dc3; do at $dc conflicts views/x | cksum; done | sort -u | wc -l)" = 1 ]; }
 ok 'it is the same at every master' eventually same_conflicts
+ok 'a value that is too long to show is marked' eventually conflict "$(printf %5000s)" \
+    '.lost.cut and (.lost.value | length) == 4096'
 at dc1 del views/x >/dev/null
 
 # ---- with other prefixes, and what cannot be ----
@@ -151,6 +153,8 @@ warned() {
     at dc1 status | grep -q 'dc1-p has not heard what dc3-p has committed since'
 }
 ok 'the status says who lacks what a master has committed' eventually warned
+idle_ones_are_fine() { ! at dc1 status | grep -q 'has not heard what dc[12]-p'; }
+ok 'but nothing of those who only have not written' eventually idle_ones_are_fine
 sed 's/\[dc1-p, dc2-p, dc3-p\]/[dc1-p, dc2-p]/' "$cluster/cluster.yaml" >"$WORK/two.yaml"
 ok 'a master that is lost is taken out' "$ASSENT" apply "$WORK/two.yaml" --client app --yes
 ok 'its clients write at the others' at dc3 add views/n 4
