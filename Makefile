@@ -378,6 +378,7 @@ include packaging/packaging.mk
 
 include gateway/gateway.mk
 include tests/planted/planted.mk
+include tests/scale/scale.mk
 include clients/clients.mk
 include gateway/monitor.mk
 

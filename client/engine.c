@@ -424,15 +424,7 @@ static void engine_unreachable(void *arg, node_id node, const char *why)
 static void roster_follow(struct engine *e)
 {
     const struct view *view = e->views.newest;
-    for (int id = 1; id <= e->roster.highest; id++)
-        e->roster.node[id].role = ROLE_NONE;
-    for (int i = 0; i < view->cluster->nodes; i++) {
-        const struct cluster_node *node = &view->cluster->node[i];
-        e->roster.node[node->id].role = node->role;
-        e->roster.node[node->id].near = node->datacenter == view->datacenter;
-        if (node->id > e->roster.highest)
-            e->roster.highest = node->id;
-    }
+    roster_set_nodes(&e->roster, view->cluster, view->datacenter);
     for (int i = 0; i < view->cluster->coordinators; i++)
         engine_dial(e, view->cluster->coordinator[i]);
 }

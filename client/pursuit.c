@@ -123,9 +123,10 @@ static struct msg *commit_message(const struct pursuit *s, const struct call_eve
 static bool near_may_come(const struct roster *r, node_id avoid)
 {
     bool may = false;
-    for (node_id id = 1; id <= r->highest; id++) {
+    for (int i = 0; i < r->coordinators; i++) {
+        node_id id = r->coordinator[i];
         const struct roster_node *node = &r->node[id];
-        if (node->role != ROLE_COORDINATOR || !node->near || id == avoid)
+        if (!node->near || id == avoid)
             continue;
         if (node->up)
             return false;

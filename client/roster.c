@@ -1,5 +1,20 @@
 #include "client/roster.h"
 
+void roster_set_nodes(struct roster *r, const struct cluster *cluster, int datacenter)
+{
+    for (int id = 1; id <= r->highest; id++)
+        r->node[id].role = ROLE_NONE;
+    for (int i = 0; i < cluster->nodes; i++) {
+        const struct cluster_node *node = &cluster->node[i];
+        r->node[node->id].role = node->role;
+        r->node[node->id].near = node->datacenter == datacenter;
+        if (node->id > r->highest)
+            r->highest = node->id;
+    }
+    r->coordinators = cluster->coordinators;
+    memcpy(r->coordinator, cluster->coordinator, sizeof r->coordinator);
+}
+
 bool roster_nearer(const struct roster *r, node_id a, node_id b)
 {
     const struct roster_node *x = &r->node[a], *y = &r->node[b];
@@ -20,11 +35,8 @@ bool roster_is_up(const struct roster *r, node_id node, enum role role)
 node_id roster_coordinator(const struct roster *r, node_id avoid, uint64_t asked, int *number)
 {
     node_id best = 0;
-    int n = -1;
-    for (node_id id = 1; id <= r->highest && n < COORDINATORS_MAX - 1; id++) {
-        if (r->node[id].role != ROLE_COORDINATOR)
-            continue;
-        n++;
+    for (int n = 0; n < r->coordinators; n++) {
+        node_id id = r->coordinator[n];
         if (!r->node[id].up || id == avoid || (asked >> n & 1) != 0)
             continue;
         if (best == 0 || roster_nearer(r, id, best)) {

@@ -3,7 +3,7 @@
 #ifndef CLIENT_ROSTER_H
 #define CLIENT_ROSTER_H
 
-#include "common/protocol.h"
+#include "cluster/cluster.h"
 
 struct roster_node {
     enum role role; /* ROLE_NONE: no such node */
@@ -17,9 +17,13 @@ struct roster_node {
 
 struct roster {
     node_id highest;
+    int coordinators;
+    node_id coordinator[COORDINATORS_MAX];  /* ascending */
     struct roster_node node[NODES_MAX + 1]; /* by node id */
 };
 
+/* Who the nodes are, for a client in this datacenter (an index). Whether they are up stays. */
+void roster_set_nodes(struct roster *r, const struct cluster *cluster, int datacenter);
 /* Whether `a` is asked before `b`: who is not silent, own datacenter, the shorter round trip, the
  * lower id. */
 bool roster_nearer(const struct roster *r, node_id a, node_id b);

@@ -100,6 +100,33 @@ const struct cluster_client *cluster_client_named(const struct cluster *c, const
     return bsearch(name, c->client, (size_t)c->clients, sizeof *c->client, client_find);
 }
 
+/* ---- rolls ---- */
+
+/* Participants of a roll, with its caller; a cluster with no more has none. The square root of
+ * NODES_MAX: a caller has about as many to talk to as a coordinator. */
+#define ROLL_SIZE 32
+_Static_assert(ROLL_SIZE <= PARTICIPANTS_MAX, "the members fit one list");
+
+struct participants cluster_roll(const struct cluster *c, node_id caller, bool forced)
+{
+    const struct cluster_node *self = cluster_node(c, caller);
+    struct participants members = {0};
+    int before = 0;
+    bool large = forced || c->nodes - c->coordinators > ROLL_SIZE;
+    /* A lease must outlast the round that brings it, one that fails, and the way out. */
+    if (self == NULL || !large || c->lease_ms < 4 * LEASE_ASK_US / 1000)
+        return members;
+    for (int i = 0; i < c->nodes && members.n < ROLL_SIZE - 1; i++) {
+        const struct cluster_node *node = &c->node[i];
+        if (node->role != ROLE_PARTICIPANT || (!forced && node->datacenter != self->datacenter))
+            continue;
+        before += node->id < caller;
+        if (node->id > caller && before % ROLL_SIZE == 0)
+            members.id[members.n++] = node->id;
+    }
+    return members;
+}
+
 /* ---- placement ---- */
 
 /* Index of the first placement whose prefix is after the key. */

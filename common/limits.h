@@ -116,8 +116,9 @@
 #define FAILOVER_BACK_PART     2u /* of the retention: so far a follower goes back to take over */
 #define LEASE_MS_MIN           600u
 #define LEASE_MS_MAX           60000u
-#define LEASE_MS_NEW           1200u  /* what `assent init` writes */
-#define PRIORITY_AGE_MS_MAX    60000u /* how much older than its txid a priority may claim to be */
+#define LEASE_MS_NEW           1200u   /* what `assent init` writes */
+#define LEASE_ASK_US           300000u /* so often a lease is renewed */
+#define PRIORITY_AGE_MS_MAX    60000u  /* how much older than its txid a priority may claim to be */
 /* well below CLOCK_AHEAD_MS_DEFAULT: a restart begins there */
 #define CLOCK_CEILING_STEP_MS 1000u
 #define HANDSHAKE_TIMEOUT_MS  5000u

@@ -394,6 +394,18 @@ bool map_closes(const struct map *m, const struct tx_head *head, const struct pa
     return false;
 }
 
+struct node_set map_sharers(const struct map *m, node_id node)
+{
+    struct node_set sharers = {0};
+    for (int i = 0; i < m->placements; i++) {
+        if (map_replica(m, i, node) == NULL)
+            continue;
+        for (int k = 0; k < m->placement[i].replicas; k++)
+            node_set_add(&sharers, m->placement[i].replica[k].node);
+    }
+    return sharers;
+}
+
 uint32_t map_away(const struct map *m)
 {
     uint32_t away = 0;

@@ -61,6 +61,11 @@ static inline void node_set_drop(struct node_set *s, node_id node)
     s->bits[node / 64] &= ~(UINT64_C(1) << node % 64);
 }
 
+static inline void node_set_put(struct node_set *s, node_id node, bool in)
+{
+    (in ? node_set_add : node_set_drop)(s, node);
+}
+
 static inline bool node_set_has(const struct node_set *s, node_id node)
 {
     return (s->bits[node / 64] >> node % 64 & 1) != 0;
@@ -194,6 +199,8 @@ static inline bool replica_has_left(const struct map_replica *r)
  * a follower takes over. */
 bool replica_goes_on(const struct map_replica *was, const struct map_replica *is);
 
+/* Who holds a prefix together with the node, in whatever state; itself too, if it holds any. */
+struct node_set map_sharers(const struct map *m, node_id node);
 /* Replicas that are not what the cluster file says, but for those that have left. */
 uint32_t map_away(const struct map *m);
 const struct map_listed *map_find(const struct map *m, const struct txid *txid);

@@ -43,6 +43,11 @@ static size_t msg_size(enum msg_type type)
         PART(MAP_GET, map_get);
         PART(LEASE_ASK, lease_ask);
         PART(LEASE, lease);
+        PART(ROLL_CALL, roll);
+        PART(ROLL_HERE, roll);
+        PART(ROLL, roll);
+        PART(ROLL_LEASES, roll);
+        PART(MAP_DELTA, map);
         PART(FILL_ASK, fill_ask);
         PART(FILL, fill);
         PART(MERGE_ASK, merge_ask);
@@ -88,6 +93,9 @@ static void replicas_free(struct msg *m)
     switch (m->type) {
     case MSG_LEASE_ASK:
         blob_unref(m->lease_ask.copies);
+        break;
+    case MSG_MAP_DELTA:
+        blob_unref(m->map.body);
         break;
     case MSG_FILL_ASK:
         blob_unref(m->fill_ask.key);
@@ -232,6 +240,10 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_MERGE;
     if (type >= MSG_DOUBT_ASK && type <= MSG_RESCUE)
         return UNDERSTANDS_DOUBTS;
+    if (msg_is_of_roll(type))
+        return UNDERSTANDS_ROLLS;
+    if (type == MSG_MAP_DELTA)
+        return UNDERSTANDS_DELTAS;
     if (type == MSG_FEED_OLD)
         return UNDERSTANDS_FEED_OLD;
     if (type == MSG_FOLLOWED || type == MSG_FAILOVER)
@@ -258,9 +270,14 @@ bool msg_has_head(enum msg_type type)
     case MSG_MAP_PROPOSE:
     case MSG_MAP_ACCEPTED:
     case MSG_MAP_CHOSEN:
+    case MSG_MAP_DELTA:
     case MSG_MAP_GET:
     case MSG_LEASE_ASK:
     case MSG_LEASE:
+    case MSG_ROLL_CALL:
+    case MSG_ROLL_HERE:
+    case MSG_ROLL:
+    case MSG_ROLL_LEASES:
     case MSG_FILL_ASK:
     case MSG_FILL:
     case MSG_MAP_ORDER:

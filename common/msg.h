@@ -61,7 +61,12 @@
     X(DOUBT_ASK,   44, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(DOUBTS,      45, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_CLIENT)                           \
     X(FORCE,       46, ROLE_CLIENT,                    ROLE_PARTICIPANT)                           \
-    X(RESCUE,      47, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
+    X(RESCUE,      47, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
+    X(ROLL_CALL,   48, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(ROLL_HERE,   49, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(ROLL,        50, ROLE_PARTICIPANT,               ROLE_COORDINATOR)                           \
+    X(ROLL_LEASES, 51, ROLE_COORDINATOR,               ROLE_PARTICIPANT)                           \
+    X(MAP_DELTA,   52, ROLE_COORDINATOR,               ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -319,6 +324,22 @@ struct msg_lease {
     hlc_ts ceiling;
 };
 
+/* Leases that are renewed through a caller (participant/roll.c).
+ *
+ *   ROLL_CALL    what the coordinators in `nodes` have granted for the member's last ROLL_HERE
+ *   ROLL_HERE    map, sent_us and ceiling as in LEASE_ASK; sent_us 0: it asks by itself
+ *   ROLL         the same, by the caller's clock, for the members in `nodes`
+ *   ROLL_LEASES  what is granted to the members in `nodes` */
+struct msg_roll {
+    struct msg_lease lease;
+    struct participants nodes;
+};
+
+static inline bool msg_is_of_roll(enum msg_type type)
+{
+    return type >= MSG_ROLL_CALL && type <= MSG_ROLL_LEASES;
+}
+
 /* participant that copies -> one that is full: versions of a prefix's keys */
 struct msg_fill_ask {
     uint64_t request;
@@ -434,11 +455,12 @@ struct msg {
         struct msg_watch_result watch_result;
         struct msg_status status;
         struct msg_status_result status_result;
-        struct msg_map map; /* MAP_ASK, MAP_PROMISE, MAP_PROPOSE too */
+        struct msg_map map; /* MAP_ASK, MAP_PROMISE, MAP_PROPOSE, MAP_DELTA too */
         struct msg_map_accepted map_accepted;
         struct msg_map_get map_get;
         struct msg_lease_ask lease_ask;
         struct msg_lease lease;
+        struct msg_roll roll; /* ROLL_CALL, ROLL_HERE, ROLL_LEASES too */
         struct msg_fill_ask fill_ask;
         struct msg_fill fill; /* FOLLOWED too */
         struct msg_map_order map_order;

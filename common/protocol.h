@@ -24,9 +24,11 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_MERGE     (1u << 3) /* prefixes with several masters */
 #define UNDERSTANDS_FEED_OLD  (1u << 4)
 #define UNDERSTANDS_DOUBTS    (1u << 5) /* what is in doubt, forced outcomes, rescues */
+#define UNDERSTANDS_ROLLS     (1u << 6) /* leases that are renewed through a caller */
+#define UNDERSTANDS_DELTAS    (1u << 7) /* a map as its difference from the one before */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS | UNDERSTANDS_MERGE |             \
-     UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS)
+     UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS | UNDERSTANDS_DELTAS)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

@@ -137,6 +137,8 @@ bool below_others_watermark(const struct coordinator *c, const struct txid *txid
 
 void coordinator_send(struct coordinator *c, node_id to, struct msg *m)
 {
+    if (c->maps.unanswered_us[to] == 0)
+        c->maps.unanswered_us[to] = c->now_us;
     effect_send(c->effects, addr_node(to), m);
 }
 
@@ -680,6 +682,7 @@ void coordinator_step(struct coordinator *c, const struct event *e, struct effec
     c->effects = effects;
     switch (e->kind) {
     case EVENT_MESSAGE:
+        c->maps.unanswered_us[e->from.node] = 0;
         on_message(c, e, false);
         break;
     case EVENT_STORED:

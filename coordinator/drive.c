@@ -152,6 +152,27 @@ static enum replica_state wanted(const struct coordinator *c, const struct map *
     return lost && may_go(c, &m->placement[placement], i) ? REPLICA_OUT : REPLICA_FULL;
 }
 
+/* Whether all replicas are full and stay, and all are heard: spares a large cluster the look at
+ * each of them, ten times a second. */
+static bool is_calm(struct coordinator *c)
+{
+    struct maps *s = &c->maps;
+    if (s->calm_map != s->map->number) {
+        s->calm_with = (struct node_set){0};
+        for (int p = 0; p < s->map->placements; p++) {
+            for (int i = 0; i < s->map->placement[p].replicas; i++) {
+                const struct map_replica *r = &s->map->placement[p].replica[i];
+                if (r->state == REPLICA_FULL && !r->going && !r->follows)
+                    node_set_add(&s->calm_with, r->node);
+                else if (!replica_has_left(r))
+                    return false;
+            }
+        }
+        s->calm_map = s->map->number;
+    }
+    return !leases_any_lost(c, &s->calm_with);
+}
+
 /* The map as it should be for those who are lost, or for the others, and whom it closes; NULL: it
  * is as it should be. */
 static struct map *change_of(const struct coordinator *c, bool lost, struct node_set *close)
@@ -207,7 +228,9 @@ static void close_all(const struct coordinator *c, const struct map *next, struc
 /* Not in one map: whom it calls lost must be silent to all who promise it. */
 static struct map *change(struct coordinator *c, struct node_set *close)
 {
-    struct map *m = change_of(c, true, close);
+    bool calm = is_calm(c);
+    *close = (struct node_set){0};
+    struct map *m = calm ? NULL : change_of(c, true, close);
     if (m != NULL)
         return m;
     m = failover_map(c);
@@ -217,7 +240,7 @@ static struct map *change(struct coordinator *c, struct node_set *close)
     }
     m = order_plan(c);
     if (m == NULL)
-        return change_of(c, false, close);
+        return calm ? NULL : change_of(c, false, close);
     *close = (struct node_set){0};
     /* Nobody counts votes of coordinators that are not all there any more. */
     bool others = m->set.at == m->described;

@@ -15,6 +15,15 @@ bool leases_lost(const struct coordinator *c, node_id node)
     return c->now_us - c->maps.heard_us[node] >= LOST_US;
 }
 
+bool leases_any_lost(const struct coordinator *c, const struct node_set *nodes)
+{
+    for (size_t i = 0; i < sizeof nodes->bits / sizeof nodes->bits[0]; i++)
+        for (uint64_t bits = nodes->bits[i]; bits != 0; bits &= bits - 1)
+            if (leases_lost(c, (node_id)(64 * i + (size_t)__builtin_ctzll(bits))))
+                return true;
+    return false;
+}
+
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us)
 {
     uint64_t silent_us = now_us - c->maps.heard_us[participant];
@@ -100,7 +109,27 @@ static bool may_grant(const struct coordinator *c, node_id node, uint32_t map)
     return map == s->map->number && !node_set_has(&s->frozen, node);
 }
 
-/* The answer waits for a new ceiling to be durable, and so for all that was emitted before it. */
+static void grant(struct coordinator *c, node_id node)
+{
+    uint64_t until_us = c->now_us + c->config.lease_ms * UINT64_C(1000);
+    if (c->maps.granted_us[node] < until_us) /* an earlier one may be longer */
+        c->maps.granted_us[node] = until_us;
+}
+
+/* Takes over m, of which `lease` is a part. It waits for a new ceiling to be durable, and so for
+ * all that was emitted before it. */
+static void send_grant(struct coordinator *c, struct addr to, struct msg *m,
+                       struct msg_lease *lease, hlc_ts wanted)
+{
+    struct effect *persist = cover(c, wanted);
+    lease->lease_us = c->config.lease_ms * 1000;
+    lease->ceiling = c->maps.ceiling;
+    if (persist != NULL)
+        effect_then_send(persist, to, m);
+    else
+        effect_send(c->effects, to, m);
+}
+
 void leases_ask(struct coordinator *c, const struct event *e)
 {
     struct maps *s = &c->maps;
@@ -115,7 +144,8 @@ void leases_ask(struct coordinator *c, const struct event *e)
     if (c->config.lease_ms == 0)
         return;
     note_leased(c);
-    if (ask->map < s->map->number)
+    bool on_its_way = ask->map + 1 == s->map->number && c->now_us < s->spreads_until_us;
+    if (ask->map < s->map->number && !on_its_way)
         maps_tell(c, e->from, false);
     struct msg *m = msg_new(MSG_LEASE, NULL);
     m->lease.map = s->map->number;
@@ -124,13 +154,35 @@ void leases_ask(struct coordinator *c, const struct event *e)
         effect_send(c->effects, e->from, m);
         return;
     }
-    m->lease.lease_us = c->config.lease_ms * 1000;
-    if (s->granted_us[node] < c->now_us + m->lease.lease_us) /* an earlier one may be longer */
-        s->granted_us[node] = c->now_us + m->lease.lease_us;
-    struct effect *persist = cover(c, ask->ceiling);
-    m->lease.ceiling = s->ceiling;
-    if (persist != NULL)
-        effect_then_send(persist, e->from, m);
-    else
-        effect_send(c->effects, e->from, m);
+    grant(c, node);
+    send_grant(c, e->from, m, &m->lease, ask->ceiling);
+}
+
+/* A roll only says that the last LEASE_ASK still holds. It must not keep a replica in the map
+ * that its caller reaches and this coordinator does not: who leaves a message unanswered asks by
+ * itself. */
+static bool may_renew(const struct coordinator *c, node_id node, uint32_t map)
+{
+    const struct maps *s = &c->maps;
+    bool answers = s->unanswered_us[node] == 0 || c->now_us - s->unanswered_us[node] < LEASE_ASK_US;
+    return c->up[node] != 0 && answers && !leases_lost(c, node) && s->has_map[node] == map &&
+           s->copies[node] == NULL && may_grant(c, node, map);
+}
+
+void leases_roll(struct coordinator *c, const struct event *e)
+{
+    const struct msg_roll *roll = &e->msg->roll;
+    if (c->config.lease_ms == 0 || roll->lease.map != c->maps.map->number)
+        return;
+    struct msg *m = msg_new(MSG_ROLL_LEASES, NULL);
+    m->roll.lease = roll->lease;
+    for (int i = 0; i < roll->nodes.n; i++) {
+        node_id node = roll->nodes.id[i];
+        if (!may_renew(c, node, roll->lease.map))
+            continue;
+        c->maps.heard_us[node] = c->now_us;
+        grant(c, node);
+        m->roll.nodes.id[m->roll.nodes.n++] = node;
+    }
+    send_grant(c, e->from, m, &m->roll.lease, roll->lease.ceiling);
 }

@@ -11,6 +11,10 @@
 
 #include <stdlib.h>
 
+#include "common/delta.h"
+
+#define LARGE_BYTES 4096u /* a map of more goes to participants as a delta */
+#define SPREADS_US  1000000u
 #define TICK_US     100000u
 #define THAW_US     5000000u
 #define KEPT_LONGER 8u /* of the retention; then the record of an old map is written anew */
@@ -206,9 +210,9 @@ static void get_maps(struct coordinator *c, node_id from)
 void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands)
 {
     struct maps *s = &c->maps;
-    ((understands & UNDERSTANDS_MAPS) != 0 ? node_set_drop : node_set_add)(&s->outdated, node);
-    ((understands & UNDERSTANDS_FOLLOWERS) != 0 ? node_set_drop : node_set_add)(&s->unfollowing,
-                                                                                node);
+    node_set_put(&s->outdated, node, (understands & UNDERSTANDS_MAPS) == 0);
+    node_set_put(&s->unfollowing, node, (understands & UNDERSTANDS_FOLLOWERS) == 0);
+    node_set_put(&s->knows_deltas, node, (understands & UNDERSTANDS_DELTAS) != 0);
     if (!TAILQ_EMPTY(&c->maps.kept))
         maps_tell(c, addr_node(node), !c->is_participant[node]);
 }
@@ -301,17 +305,46 @@ static void carry_out(struct coordinator *c)
     }
 }
 
-/* Who is a coordinator no more gets the list, too: others may learn the map from it. */
-static void tell_all(struct coordinator *c, const struct map *m)
+/* NULL: the map is small. */
+static struct msg *delta_of(const struct map *before, const struct map *map)
 {
-    for (node_id node = 1; node <= NODES_MAX; node++)
-        if (c->up[node] != 0 && node != c->config.self)
+    struct blob *from = map_encode(before, false), *to = map_encode(map, false);
+    struct msg *m = NULL;
+    if (to->len > LARGE_BYTES) {
+        struct writer w = {0};
+        writer_u32(&w, map->number);
+        delta_write(&w, blob_bytes(from), blob_bytes(to));
+        m = msg_new(MSG_MAP_DELTA, NULL);
+        m->map.body = writer_blob(&w);
+    }
+    blob_unref(from);
+    blob_unref(to);
+    return m;
+}
+
+/* Whoever is connected has been told the map before. Who is a coordinator no more gets the list,
+ * too: others may learn the map from it. */
+static void tell_all(struct coordinator *c, const struct map *before, const struct map *m)
+{
+    struct maps *s = &c->maps;
+    struct msg *delta = m->number == before->number + 1 ? delta_of(before, m) : NULL;
+    for (node_id node = 1; node <= NODES_MAX; node++) {
+        if (c->up[node] == 0 || node == c->config.self)
+            continue;
+        if (delta != NULL && c->is_participant[node] && node_set_has(&s->knows_deltas, node))
+            effect_send(c->effects, addr_node(node), msg_ref(delta));
+        else
             send_map(c, addr_node(node), m, !c->is_participant[node]);
+    }
+    if (delta != NULL)
+        s->spreads_until_us = c->now_us + SPREADS_US;
+    msg_unref(delta);
 }
 
 static void adopted(struct coordinator *c)
 {
     struct maps *s = &c->maps;
+    const struct map *before = s->map;
     char why[DETAIL_BYTES_MAX];
     if (!keep(c, s->adopting, s->adopting->ceiling, why, sizeof why)) {
         effect_halt(c->effects, "map %u brings a cluster file that this build cannot use: %s",
@@ -328,7 +361,7 @@ static void adopted(struct coordinator *c)
     asked_free(s);
     own_free(s);
     drive_end(c);
-    tell_all(c, s->map);
+    tell_all(c, before, s->map);
     carry_out(c);
     members_changed(c);
     order_map_came(c);
@@ -357,7 +390,7 @@ void maps_learn(struct coordinator *c, const struct map *m, bool oldest)
     s->adopting = map_copy(m);
     effect_persist(c->effects, RECORD_MAP_CHOSEN, &id, m->ceiling, map_encode(m, true));
     if (MUTANT(MAP_TOLD_EARLY))
-        tell_all(c, m);
+        tell_all(c, s->map, m);
 }
 
 static void on_chosen(struct coordinator *c, const struct msg *msg, node_id from)
@@ -719,7 +752,7 @@ void maps_timer(struct coordinator *c)
 bool maps_is_message(enum msg_type type)
 {
     return (type >= MSG_MAP_ASK && type <= MSG_LEASE_ASK) || type == MSG_MAP_ORDER ||
-           type == MSG_FAILOVER;
+           type == MSG_FAILOVER || type == MSG_ROLL;
 }
 
 void maps_message(struct coordinator *c, const struct event *e)
@@ -735,6 +768,9 @@ void maps_message(struct coordinator *c, const struct event *e)
     switch (m->type) {
     case MSG_LEASE_ASK:
         leases_ask(c, e);
+        break;
+    case MSG_ROLL:
+        leases_roll(c, e);
         break;
     case MSG_MAP_ORDER:
         order_message(c, e);

@@ -93,6 +93,7 @@ struct maps {
     struct map *adopting; /* the next one, on its way to the disk */
     node_id more_from;    /* has later ones */
     uint64_t adopted_us;
+    uint64_t spreads_until_us; /* a large map is on its way to all who are connected */
     TAILQ_HEAD(kept_maps, kept_map) kept;
 
     /* the acceptor of the next map */
@@ -112,15 +113,20 @@ struct maps {
     /* leases */
     bool leased; /* every participant has asked for one, and answers under leases for good */
     uint64_t started_us;
-    uint64_t heard_us[NODES_MAX + 1];   /* the last LEASE_ASK */
-    uint64_t since_us[NODES_MAX + 1];   /* heard without a gap since then */
-    uint64_t granted_us[NODES_MAX + 1]; /* until when */
+    uint64_t heard_us[NODES_MAX + 1];      /* the last LEASE_ASK, or renewal by a ROLL */
+    uint64_t since_us[NODES_MAX + 1];      /* heard without a gap since then */
+    uint64_t granted_us[NODES_MAX + 1];    /* until when */
+    uint64_t unanswered_us[NODES_MAX + 1]; /* the first message to it since its last; 0: none */
     uint32_t has_map[NODES_MAX + 1];
     struct blob *copies[NODES_MAX + 1];
     hlc_ts ceiling; /* emitted: at or above all that was granted or accepted */
 
     struct node_set outdated;    /* whose build, when they were last met, knew no maps */
     struct node_set unfollowing; /* or no followers */
+    struct node_set knows_deltas;
+    /* Nothing changes in this map while all in `calm_with` are heard; 0: none. */
+    uint32_t calm_map;
+    struct node_set calm_with;
     struct drive drive;
     struct order order;
     struct takeover takeover;
@@ -197,6 +203,7 @@ void failover_end(struct coordinator *c, assent_status status, const char *why);
 
 /*leases.c */
 void leases_ask(struct coordinator *c, const struct event *e);
+void leases_roll(struct coordinator *c, const struct event *e);
 /* How far the node is with its copy of a prefix, as it said last. */
 struct copied {
     enum copy_stage stage;
@@ -205,6 +212,7 @@ struct copied {
 struct copied leases_copied(const struct coordinator *c, node_id node, int placement);
 /* Whether nothing was heard of the node for LOST_US. */
 bool leases_lost(const struct coordinator *c, node_id node);
+bool leases_any_lost(const struct coordinator *c, const struct node_set *nodes);
 /* Participants that have not asked for a lease yet, where all must; empty: the map may change. */
 struct node_set leases_missing(const struct coordinator *c);
 /* How long a lease may still last that was granted to one of them. */

@@ -355,28 +355,12 @@ static void on_beat(uv_timer_t *timer)
     }
 }
 
-/* A replica copies from the others: from those, too, that the cluster file names no more. */
-static void dial_replicas(struct daemon *d)
-{
-    for (int i = 0; i < d->cluster->nodes; i++) {
-        const struct cluster_node *node = &d->cluster->node[i];
-        if (node->role == ROLE_PARTICIPANT && node->id > d->self->id &&
-            d->role->shares_keys(d->role->arg, d->self->id, node->id))
-            transport_dial(d->transport, node->id);
-    }
-}
-
 static void dial_peers(struct daemon *d)
 {
-    if (d->role->role == ROLE_PARTICIPANT && d->cluster->lease_ms > 0)
-        dial_replicas(d);
-    if (d->role->role != ROLE_COORDINATOR)
-        return;
-    for (int i = 0; i < d->cluster->nodes; i++) {
-        const struct cluster_node *node = &d->cluster->node[i];
-        if (node->role == ROLE_PARTICIPANT || node->id > d->self->id)
-            transport_dial(d->transport, node->id);
-    }
+    const struct node_set dials = driver_dials(&d->driver, d->self->id);
+    for (node_id node = 1; node <= NODES_MAX; node++)
+        if (node_set_has(&dials, node))
+            transport_dial(d->transport, node);
 }
 
 /* ---- start and stop ---- */

@@ -49,6 +49,21 @@ void driver_start(struct driver *d)
     d->host.stepped(d->host.arg);
 }
 
+struct node_set driver_dials(const struct driver *d, node_id self)
+{
+    const struct cluster *cluster = d->role->cluster(d->role->arg);
+    bool coordinator = d->role->role == ROLE_COORDINATOR;
+    struct node_set dials = {0}, partners = coordinator ? dials : d->role->partners(d->role->arg);
+    for (int i = 0; i < cluster->nodes; i++) {
+        const struct cluster_node *node = &cluster->node[i];
+        bool participant = node->role == ROLE_PARTICIPANT, higher = node->id > self;
+        if (coordinator ? participant || higher
+                        : participant && higher && node_set_has(&partners, node->id))
+            node_set_add(&dials, node->id);
+    }
+    return dials;
+}
+
 /* ---- jobs ---- */
 
 /* The record keeps the txid that was asked for, whatever was found. */

@@ -39,6 +39,8 @@ assent_status driver_open(const struct node_role *role, const struct disk *disk,
 void driver_start(struct driver *d);
 /* Fills in the event's times. */
 void driver_step(struct driver *d, struct event *e);
+/* Whom this node dials, by the cluster file in force; the others dial it. */
+struct node_set driver_dials(const struct driver *d, node_id self);
 /* Frees a job of this driver whose done() will never be called. */
 void driver_drop(struct storage_job *job);
 

@@ -4,6 +4,7 @@
 #define DAEMON_ROLE_H
 
 #include "common/effects.h"
+#include "common/map.h"
 #include "cluster/cluster.h"
 #include "storage/log_store.h"
 
@@ -16,6 +17,7 @@ struct node_start {
     uint32_t
         incarnations_before;     /* that others of its id may have had; counts at its first start */
     struct store_node recovered; /* as the node left it, before this start */
+    bool roll_forced;            /* as for cluster_roll() */
     uint64_t seed; /* before driver_open: random, or 0 for a run that can be repeated */
 };
 
@@ -74,8 +76,8 @@ struct node_role {
     /* The cluster file in force: that of the start, or what a map has brought since. It lives as
      * long as the role. */
     const struct cluster *(*cluster)(void *arg);
-    /* Whether two participants hold a prefix together, by the map. NULL: this is none. */
-    bool (*shares_keys)(void *arg, node_id a, node_id b);
+    /* The participants with whom this one talks. NULL: this is none. */
+    struct node_set (*partners)(void *arg);
 
     /* on the storage thread; NULL where the role has no such effect */
     /* Checks and reads for EFFECT_PREPARE. May replace record->body, to add what was read. */

@@ -33,6 +33,7 @@
 #define CONN_REFUSAL_LINGER_MS 1000u
 /* in one tick: more than pings, and less than any link that is worth having carries */
 #define CONN_SPEAKS_BYTES 1024u
+#define CONN_TICK_GROUPS  5u
 
 static void conn_flush(struct conn *c);
 
@@ -299,6 +300,23 @@ static bool conn_heard(struct conn *c)
     return heard;
 }
 
+void conn_peer_lived(struct conn *c, uint64_t at_ms)
+{
+    c->silent_ticks = 0;
+    if (at_ms > c->heard_ms)
+        c->heard_ms = at_ms;
+}
+
+static void on_tick(uv_timer_t *timer);
+
+/* A little early, if need be, so that the loop wakes once for the ticks of many connections. */
+static void conn_await_tick(struct conn *c)
+{
+    const struct conn_group *g = c->group;
+    uint32_t apart_ms = (g->tick_ms + CONN_TICK_GROUPS - 1) / CONN_TICK_GROUPS;
+    uv_timer_start(&c->timer, on_tick, g->tick_ms - uv_now(g->loop) % apart_ms, 0);
+}
+
 /* Every tick: a peer that neither speaks nor reads is lost. Ticks are counted rather than time:
  * when this process itself stood still, the bytes that came meanwhile are read before the next
  * tick. */
@@ -307,6 +325,7 @@ static void on_tick(uv_timer_t *timer)
     struct conn *c = timer->data;
     struct conn_group *g = c->group;
     size_t unwritten = c->tcp.write_queue_size;
+    conn_await_tick(c);
     c->stalled_ticks = unwritten > 0 && unwritten == c->unwritten ? c->stalled_ticks + 1 : 0;
     c->unwritten = unwritten;
     c->silent_ticks = conn_heard(c) ? 1 : c->silent_ticks + 1;
@@ -341,7 +360,7 @@ static void conn_opened(struct conn *c)
         return;
     }
     c->state = CONN_OPEN;
-    uv_timer_start(&c->timer, on_tick, g->tick_ms, g->tick_ms);
+    conn_await_tick(c);
     g->open(c);
 }
 

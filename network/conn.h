@@ -97,6 +97,8 @@ void conn_accept(struct conn *c, struct conn_group *g, uv_stream_t *listener,
 /* Encodes the message into the queue. ASSENT_OVERLOADED and ASSENT_TOO_LARGE: nothing was queued.
  * ASSENT_UNREACHABLE: not open. */
 assent_status conn_send(struct conn *c, const struct msg *m);
+/* As good as if the peer had spoken then, by the loop's clock. */
+void conn_peer_lived(struct conn *c, uint64_t at_ms);
 /* Bytes that were queued and have not left, sealed ones included. */
 size_t conn_unsent(const struct conn *c);
 

@@ -472,6 +472,7 @@ static void contact_pong(struct contact *s, const struct msg *ping)
     struct msg *m = msg_new(MSG_PONG, NULL);
     m->ping.token = ping->ping.token;
     m->ping.wall_ms = s->t->config.wall_ms();
+    pings_compare(&s->pings, &ping->ping, m->ping.wall_ms, &s->peer);
     contact_send(s, m);
     msg_unref(m);
 }
@@ -500,6 +501,30 @@ static bool contact_head_fits(struct contact *s, const struct msg *m)
     return false;
 }
 
+static void contact_vouch(struct contact *s, uint64_t at_ms)
+{
+    if (s != NULL && pings_vouch(&s->pings, at_ms))
+        conn_peer_lived(&s->conn, at_ms);
+}
+
+/* Its sender lives, and so did those whom it names: members a moment ago, coordinators a round
+ * ago. */
+static void contact_roll(struct contact *s, const struct msg *m)
+{
+    struct transport *t = s->t;
+    uint64_t now_ms = uv_now(t->loop), ago_ms = m->type == MSG_ROLL ? 0 : LEASE_ASK_US / 1000;
+    contact_vouch(s, now_ms);
+    for (int i = 0; i < m->roll.nodes.n && m->type != MSG_ROLL_LEASES; i++)
+        contact_vouch(t->by_node[m->roll.nodes.id[i]], now_ms - ago_ms);
+}
+
+static void contact_deliver(struct contact *s, struct msg *m)
+{
+    if (msg_is_of_roll(m->type))
+        contact_roll(s, m);
+    s->t->handlers.message(s->t->handlers.arg, &s->peer, m);
+}
+
 static void contact_frame(struct conn *c, struct bytes body)
 {
     struct contact *s = contact_of(c);
@@ -517,13 +542,16 @@ static void contact_frame(struct conn *c, struct bytes body)
     else if (m->type == MSG_PONG)
         pings_hear(&s->pings, &m->ping, uv_hrtime(), t->config.wall_ms(), &s->peer);
     else if (!msg_has_head(m->type) || contact_head_fits(s, m))
-        t->handlers.message(t->handlers.arg, &s->peer, m);
+        contact_deliver(s, m);
     msg_unref(m);
 }
 
 static void contact_tick(struct conn *c)
 {
-    contact_ping(contact_of(c));
+    struct contact *s = contact_of(c);
+    struct transport *t = s->t;
+    if (pings_due(&s->pings, uv_now(t->loop), t->config.wall_ms(), prng_u64(&t->prng)))
+        contact_ping(s);
 }
 
 /* ---- dialling ---- */

@@ -237,8 +237,19 @@ enum core_timer {
     TIMER_WATCH,
     TIMER_SECOND,
     TIMER_LEASE,
+    TIMER_ROLL,
     TIMER_FILL,
     TIMER_MERGE,
+};
+
+/* One round of a caller. */
+struct roll {
+    uint64_t called_us;
+    uint64_t awaited;                   /* a mask of members */
+    uint64_t here_us[PARTICIPANTS_MAX]; /* of each one's ROLL_HERE, by its clock; 0: none came */
+    hlc_ts ceiling;                     /* the greatest that they want */
+    uint64_t sent_us;                   /* of ROLL; 0: members may still answer */
+    struct msg_roll answer[COORDINATORS_MAX];
 };
 
 struct participant {
@@ -280,10 +291,16 @@ struct participant {
     bool silent[NODES_MAX + 1]; /* connected, but not heard for PEER_AWAY_MS */
     struct clocks clocks;
     struct map *map;
+    int holds;                     /* so many of its prefixes are here, in whatever state */
+    uint16_t held[PLACEMENTS_MAX]; /* which, ascending */
     struct lease lease[COORDINATORS_MAX];
     hlc_ts ceiling_asked;
-    bool leased; /* durably: it never starts without leases again */
-    struct timer lease_timer, fill_timer;
+    bool leased;                 /* durably: it never starts without leases again */
+    uint64_t lease_asked_us;     /* last */
+    bool lease_by_roll;          /* that was through its caller */
+    struct node_set knows_rolls; /* by their builds */
+    struct roll roll;
+    struct timer lease_timer, roll_timer, fill_timer;
     TAILQ_HEAD(, early) early;
     struct fill *fill; /* one for each prefix; NULL: none was ever copied */
     TAILQ_HEAD(, donation) donations;
@@ -436,10 +453,25 @@ uint64_t lease_gap_us(const struct participant *p);
 void lease_want(struct participant *p, hlc_ts ts);
 void lease_ask(struct participant *p);
 void lease_message(struct participant *p, const struct event *e);
+void lease_call_message(struct participant *p, const struct event *e);
+/* It asks by itself only if the next round of its caller, or its own, is late. */
+void lease_await_roll(struct participant *p);
+/* Takes over the map in the place of the present one, and no more than that. */
+void lease_set_map(struct participant *p, struct map *m);
+void lease_delta_message(struct participant *p, const struct event *e);
+/* -1: it is none. */
+int participant_coordinator_index(const struct participant *p, node_id node);
 /* Takes over a later map, and works by it. */
 void lease_adopt(struct participant *p, struct map *m);
 void lease_map_message(struct participant *p, const struct event *e);
 bool lease_restore_map(struct participant *p, const struct record *record);
+
+/* roll.c */
+void roll_map_came(struct participant *p);
+void roll_timer(struct participant *p);
+void roll_peer_down(struct participant *p, node_id node);
+void roll_here_message(struct participant *p, const struct event *e);
+void roll_leases_message(struct participant *p, const struct event *e);
 
 /* fill.c */
 void fill_init(struct participant *p);

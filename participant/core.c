@@ -221,12 +221,13 @@ struct participant *participant_new(const struct participant_config *config,
                              CHANGES_BYTES_MAX);
     p->second.kind = TIMER_SECOND;
     p->lease_timer.kind = TIMER_LEASE;
+    p->roll_timer.kind = TIMER_ROLL;
     p->fill_timer.kind = TIMER_FILL;
     TAILQ_INIT(&p->early);
     TAILQ_INIT(&p->donations);
     TAILQ_INIT(&p->masters);
     p->merge_timer.kind = TIMER_MERGE;
-    p->map = config->map == NULL ? map_new(0) : map_copy(config->map);
+    lease_set_map(p, config->map == NULL ? map_new(0) : map_copy(config->map));
     p->config.map = NULL;
     fill_init(p);
     return p;
@@ -335,6 +336,7 @@ void participant_start(struct participant *p, uint64_t now_us, uint64_t wall_ms,
     timer_set(&p->timers, &p->second, now_us + SECOND_US);
     force_start(p);
     lease_start(p);
+    roll_map_came(p);
     fill_map_came(p);
     merge_map_came(p);
     p->effects = NULL;
@@ -413,6 +415,14 @@ static void on_message(struct participant *p, const struct event *e)
 {
     if (e->msg->type == MSG_LEASE) {
         lease_message(p, e);
+    } else if (e->msg->type == MSG_ROLL_CALL) {
+        lease_call_message(p, e);
+    } else if (e->msg->type == MSG_ROLL_HERE) {
+        roll_here_message(p, e);
+    } else if (e->msg->type == MSG_ROLL_LEASES) {
+        roll_leases_message(p, e);
+    } else if (e->msg->type == MSG_MAP_DELTA) {
+        lease_delta_message(p, e);
     } else if (e->msg->type == MSG_MAP_CHOSEN) {
         lease_map_message(p, e);
     } else if (e->msg->type == MSG_FILL_ASK) {
@@ -488,6 +498,7 @@ static void on_peer_up(struct participant *p, const struct event_peer *peer)
     struct branch *b, *next;
     p->up[peer->node] = peer->incarnation;
     p->silent[peer->node] = false;
+    node_set_put(&p->knows_rolls, peer->node, (peer->understands & UNDERSTANDS_ROLLS) != 0);
     lease_ask(p);
     TAILQ_FOREACH_SAFE (b, &p->open, link, next) {
         if (b->state == BRANCH_PREPARED)
@@ -521,6 +532,9 @@ static void on_timer(struct participant *p, struct timer *timer)
         break;
     case TIMER_LEASE:
         lease_ask(p);
+        break;
+    case TIMER_ROLL:
+        roll_timer(p);
         break;
     case TIMER_FILL:
         fill_timer(p);
@@ -560,6 +574,7 @@ void participant_step(struct participant *p, const struct event *e, struct effec
     case EVENT_PEER_DOWN:
         p->up[e->peer.node] = 0;
         fill_peer_down(p, e->peer.node);
+        roll_peer_down(p, e->peer.node);
         merge_peer_down(p, e->peer.node);
         break;
     case EVENT_PEER_CLOCK:

@@ -12,8 +12,9 @@ struct map;
 /* What a new cluster file may change of the configuration. */
 struct participant_terms {
     int coordinators;
-    const node_id *coordinator; /* ascending */
-    node_id near_coordinator;   /* in this datacenter, or 0 */
+    const node_id *coordinator;  /* ascending */
+    node_id near_coordinator;    /* in this datacenter, or 0 */
+    struct participants members; /* as in the configuration */
     uint32_t in_doubt_timeout_ms, clock_ahead_ms, txid_skew_ms, retention_ms, lease_ms;
 };
 
@@ -35,6 +36,7 @@ struct participant_config {
     int coordinators;                      /* 2F+1 */
     node_id coordinator[COORDINATORS_MAX]; /* ascending */
     node_id near_coordinator;              /* in this datacenter, or 0 */
+    struct participants members;           /* whose leases it renews, as their caller */
     uint32_t in_doubt_timeout_ms;
     uint32_t retention_ms;
     uint32_t clock_ahead_ms;

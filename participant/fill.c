@@ -81,7 +81,8 @@ static bool fills(const struct participant *p, int placement)
 struct blob *fill_stages(const struct participant *p)
 {
     struct writer w = {0};
-    for (int i = 0; i < p->map->placements; i++) {
+    for (int k = 0; k < p->holds; k++) {
+        int i = p->held[k];
         if (!fills(p, i))
             continue;
         writer_u16(&w, (uint16_t)i);
@@ -219,7 +220,8 @@ void fill_timer(struct participant *p)
 {
     bool any = false, waits = in_doubt(p);
     uint64_t followed = 0;
-    for (int i = 0; i < p->map->placements; i++) {
+    for (int k = 0; k < p->holds; k++) {
+        int i = p->held[k];
         struct fill *f = &p->fill[i];
         if (!fills(p, i) || f->stage == COPY_WHOLE)
             continue;

@@ -13,16 +13,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ASK_US     300000u
-#define CEILING_MS 1000u /* how far ahead of the wall clock a ceiling is asked for */
-#define TICKS_MS   10u   /* and of the own timestamps, which then go on tick by tick */
+#include "common/delta.h"
+
+#define ROLL_LATE_US 100000u
+#define CEILING_MS   1000u /* how far ahead of the wall clock a ceiling is asked for */
+#define TICKS_MS     10u   /* and of the own timestamps, which then go on tick by tick */
 
 static bool leases_on(const struct participant *p)
 {
     return p->config.lease_ms > 0;
 }
 
-static int coordinator_index(const struct participant *p, node_id node)
+int participant_coordinator_index(const struct participant *p, node_id node)
 {
     for (int i = 0; i < p->config.coordinators; i++)
         if (p->config.coordinator[i] == node)
@@ -105,6 +107,8 @@ void lease_ask(struct participant *p)
     if (!leases_on(p) || !p->leased)
         return;
     p->ceiling_asked = next_ceiling(p);
+    p->lease_asked_us = p->now_us;
+    p->lease_by_roll = false;
     for (int i = 0; i < p->config.coordinators; i++) {
         node_id node = p->config.coordinator[i];
         if (p->up[node] == 0)
@@ -116,13 +120,12 @@ void lease_ask(struct participant *p)
         m->lease_ask.copies = fill_stages(p);
         participant_send(p, node, m);
     }
-    timer_set(&p->timers, &p->lease_timer, p->now_us + ASK_US);
+    timer_set(&p->timers, &p->lease_timer, p->now_us + LEASE_ASK_US);
 }
 
-void lease_message(struct participant *p, const struct event *e)
+static void take_grant(struct participant *p, node_id from, const struct msg_lease *m)
 {
-    const struct msg_lease *m = &e->msg->lease;
-    int i = coordinator_index(p, e->from.node);
+    int i = participant_coordinator_index(p, from);
     if (i < 0 || m->map != p->map->number || m->sent_us > p->now_us)
         return;
     uint64_t from_us = m->sent_us;
@@ -140,7 +143,65 @@ void lease_message(struct participant *p, const struct event *e)
     fill_donate(p);
 }
 
+void lease_message(struct participant *p, const struct event *e)
+{
+    take_grant(p, e->from.node, &e->msg->lease);
+}
+
+/* ---- as a member of a roll (roll.c) ---- */
+
+void lease_await_roll(struct participant *p)
+{
+    timer_set(&p->timers, &p->lease_timer, p->now_us + LEASE_ASK_US + ROLL_LATE_US);
+}
+
+/* Whether every connected coordinator has granted what was asked last, by whichever way. Then the
+ * lease outlasts a round that fails, and the question that follows it. */
+static bool all_is_well(const struct participant *p)
+{
+    for (int i = 0; i < p->config.coordinators; i++) {
+        node_id node = p->config.coordinator[i];
+        if (p->up[node] != 0 &&
+            (p->lease[i].asked_us < p->lease_asked_us || !node_set_has(&p->knows_rolls, node)))
+            return false;
+    }
+    return lease_held(p);
+}
+
+void lease_call_message(struct participant *p, const struct event *e)
+{
+    const struct msg_roll *call = &e->msg->roll;
+    if (!leases_on(p) || !p->leased || call->lease.map != p->map->number)
+        return;
+    for (int i = 0; i < call->nodes.n; i++)
+        take_grant(p, call->nodes.id[i], &call->lease);
+    struct blob *copies = fill_stages(p); /* a roll has no room for them */
+    struct msg *m = msg_new(MSG_ROLL_HERE, NULL);
+    m->roll.lease.map = p->map->number;
+    if (copies == NULL && all_is_well(p)) {
+        m->roll.lease.sent_us = p->now_us;
+        m->roll.lease.ceiling = next_ceiling(p);
+        p->lease_asked_us = p->now_us;
+        p->lease_by_roll = true;
+    } else {
+        lease_ask(p);
+    }
+    participant_send(p, e->from.node, m);
+    blob_unref(copies);
+    lease_await_roll(p);
+}
+
 /* ---- a new map ---- */
+
+void lease_set_map(struct participant *p, struct map *m)
+{
+    map_free(p->map);
+    p->map = m;
+    p->holds = 0;
+    for (int i = 0; i < m->placements; i++)
+        if (map_replica(m, i, p->config.self) != NULL)
+            p->held[p->holds++] = (uint16_t)i;
+}
 
 /* Leases and ceilings of the ones before count for nothing. */
 static void take_coordinators(struct participant *p, const struct participant_terms *terms)
@@ -170,11 +231,10 @@ static void ask_about_doubts(struct participant *p)
 static bool work_by(struct participant *p, struct map *m, char *why, size_t why_size)
 {
     const struct participant_files *files = p->config.files;
-    struct participant_terms terms;
+    struct participant_terms terms = {0};
     bool described = m->described != p->map->described && files != NULL, good = true;
     int before = p->map->placements;
-    map_free(p->map);
-    p->map = m;
+    lease_set_map(p, m);
     if (!described)
         return true;
     int *from = xcalloc((size_t)m->placements + 1, sizeof *from);
@@ -186,6 +246,7 @@ static bool work_by(struct participant *p, struct map *m, char *why, size_t why_
         p->config.txid_skew_ms = terms.txid_skew_ms;
         p->config.retention_ms = terms.retention_ms;
         p->config.lease_ms = terms.lease_ms;
+        p->config.members = terms.members;
         fill_moved(p, before, from);
     }
     free(from);
@@ -206,6 +267,7 @@ void lease_adopt(struct participant *p, struct map *m)
     for (int i = 0; i < COORDINATORS_MAX; i++)
         p->lease[i].until_us = 0;
     lease_ask(p);
+    roll_map_came(p);
     ask_about_doubts(p);
     read_map_came(p);
     watch_map_came(p);
@@ -220,13 +282,32 @@ static bool fits(const struct map *now, const struct map *m)
     return m->described != now->described || m->placements == now->placements;
 }
 
-void lease_map_message(struct participant *p, const struct event *e)
+static void take_map(struct participant *p, const struct blob *body)
 {
-    struct map *m = map_decode(blob_bytes(e->msg->map.body));
+    struct map *m = map_decode(blob_bytes(body));
     if (m != NULL && m->number > p->map->number && fits(p->map, m))
         lease_adopt(p, m);
     else
         map_free(m);
+}
+
+void lease_map_message(struct participant *p, const struct event *e)
+{
+    take_map(p, e->msg->map.body);
+}
+
+/* Where it does not fit the map that is here, a later LEASE_ASK brings the whole. */
+void lease_delta_message(struct participant *p, const struct event *e)
+{
+    struct reader r = reader_of(blob_bytes(e->msg->map.body));
+    if (reader_u32(&r) <= p->map->number)
+        return;
+    struct blob *before = map_encode(p->map, false);
+    struct blob *body = delta_apply(blob_bytes(before), r.rest, MAP_BYTES_MAX);
+    if (body != NULL)
+        take_map(p, body);
+    blob_unref(before);
+    blob_unref(body);
 }
 
 bool lease_restore_map(struct participant *p, const struct record *record)

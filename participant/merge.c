@@ -422,9 +422,11 @@ void merge_map_came(struct participant *p)
     struct master *m, *next;
     if (p->resource->merged_with == NULL)
         return;
+    struct node_set sharers = map_sharers(p->map, p->config.self);
+    node_set_drop(&sharers, p->config.self);
     for (node_id node = 1; node <= NODES_MAX; node++) {
         struct blob *ranges =
-            node == p->config.self ? NULL : p->resource->merged_with(p->resource->arg, node);
+            !node_set_has(&sharers, node) ? NULL : p->resource->merged_with(p->resource->arg, node);
         if (ranges != NULL)
             master_open(p, node, 0, ranges);
         TAILQ_FOREACH_SAFE (m, &p->masters, link, next)

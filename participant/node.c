@@ -13,6 +13,7 @@
 #include "wire/ops_codec.h"
 
 struct participant_node {
+    bool roll_forced;
     node_id self;
     const struct cluster *cluster; /* in force */
     struct cluster_files files;
@@ -209,6 +210,7 @@ static bool describe(void *arg, const struct map *map, struct participant_terms 
     *terms = (struct participant_terms){.coordinators = next->coordinators,
                                         .coordinator = next->coordinator,
                                         .near_coordinator = near_coordinator(next, n),
+                                        .members = cluster_roll(next, n->self, n->roll_forced),
                                         .in_doubt_timeout_ms = next->in_doubt_timeout_ms,
                                         .clock_ahead_ms = next->clock_ahead_ms,
                                         .retention_ms = next->retention_ms,
@@ -254,6 +256,8 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self->id;
     config.near_coordinator = near_coordinator(cluster, n);
+    n->roll_forced = start->roll_forced;
+    config.members = cluster_roll(cluster, n->self, n->roll_forced);
     n->database_key = sql_key_of(start->self->name);
     policy.database_key = n->database.restore == NULL ? NULL : n->database_key.text;
     n->resource = kv_resource_new(&policy);
@@ -454,13 +458,17 @@ static void say_master(void *arg, node_id node, hlc_ts settled)
     writer_raw(arg, line, (size_t)n);
 }
 
-static bool shares_keys(void *arg, node_id a, node_id b)
+/* A replica copies from the others: from those, too, that the cluster file names no more. */
+static struct node_set partners(void *arg)
 {
-    const struct map *map = participant_map(((struct participant_node *)arg)->core);
-    bool shares = false;
-    for (int i = 0; i < map->placements; i++)
-        shares |= map_replica(map, i, a) != NULL && map_replica(map, i, b) != NULL;
-    return shares;
+    const struct participant_node *n = arg;
+    const struct participants members = cluster_roll(n->cluster, n->self, n->roll_forced);
+    struct node_set all = {0};
+    if (n->cluster->lease_ms > 0)
+        all = map_sharers(participant_map(n->core), n->self);
+    for (int i = 0; i < members.n; i++)
+        node_set_add(&all, members.id[i]);
+    return all;
 }
 
 static void status(void *arg, uint64_t now_us, struct writer *text)
@@ -548,7 +556,7 @@ struct node_role participant_node_role(struct participant_node *n)
                               .idle = idle,
                               .status = status,
                               .cluster = cluster,
-                              .shares_keys = shares_keys,
+                              .partners = partners,
                               .check = check,
                               .durable = durable,
                               .read = read_keys,

@@ -352,6 +352,8 @@ static void in_doubt(struct participant *p, struct branch *b)
         if (p->config.coordinator[i] == b->head.home.node)
             home = i;
     vote_prepared(p, b, true);
+    if (p->lease_by_roll) /* its own ways to the coordinators may be cut */
+        lease_ask(p);
     for (int tried = 0; tried < 2 * n; tried++) {
         node_id to = p->config.coordinator[((uint32_t)home + b->inquiries++) % (uint32_t)n];
         if (p->up[to] == 0 || (tried < n && p->silent[to]))

@@ -18,7 +18,8 @@ hlc_ts takeover_keeps(const struct participant *p)
 {
     const hlc_ts back = hlc_from_ms(p->config.retention_ms / FAILOVER_BACK_PART);
     hlc_ts first = UINT64_MAX;
-    for (int i = 0; i < p->map->placements; i++) {
+    for (int k = 0; k < p->holds; k++) {
+        int i = p->held[k];
         struct followed f;
         const struct map_replica *r = map_replica(p->map, i, p->config.self);
         hlc_ts from = UINT64_MAX;
@@ -54,9 +55,9 @@ void takeover_begin(struct participant *p, int i)
 
 static int being_read(const struct participant *p, uint64_t token)
 {
-    for (int i = 0; i < p->map->placements; i++)
-        if (p->fill[i].token == token)
-            return i;
+    for (int k = 0; k < p->holds; k++)
+        if (p->fill[p->held[k]].token == token)
+            return p->held[k];
     return -1;
 }
 

@@ -624,23 +624,44 @@ static void lease_ask_unpack(struct unpack *u, struct msg *m)
     c->copies = unpack_blob_or_nil(u, COPIES_BYTES_MAX, "copies");
 }
 
-static void lease_pack(struct pack *p, const struct msg *m)
+static void grant_pack(struct pack *p, const struct msg_lease *c)
 {
-    const struct msg_lease *c = &m->lease;
-    message_pack(p, m, 4);
     pack_uint(p, c->map);
     pack_uint(p, c->sent_us);
     pack_uint(p, c->lease_us);
     pack_uint(p, c->ceiling);
 }
 
-static void lease_unpack(struct unpack *u, struct msg *m)
+static void grant_unpack(struct unpack *u, struct msg_lease *c)
 {
-    struct msg_lease *c = &m->lease;
     c->map = u32_unpack(u, "map");
     c->sent_us = u64_unpack(u, "sent_us");
     c->lease_us = u32_unpack(u, "lease_us");
     c->ceiling = u64_unpack(u, "ceiling");
+}
+
+static void lease_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 4);
+    grant_pack(p, &m->lease);
+}
+
+static void lease_unpack(struct unpack *u, struct msg *m)
+{
+    grant_unpack(u, &m->lease);
+}
+
+static void roll_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 5);
+    grant_pack(p, &m->roll.lease);
+    participants_pack(p, &m->roll.nodes);
+}
+
+static void roll_unpack(struct unpack *u, struct msg *m)
+{
+    grant_unpack(u, &m->roll.lease);
+    m->roll.nodes = participants_unpack(u, 0);
 }
 
 static void fill_ask_pack(struct pack *p, const struct msg *m)
@@ -880,6 +901,11 @@ static void doubts_unpack(struct unpack *u, struct msg *m)
     X(MAP_GET, map_get)                                                                            \
     X(LEASE_ASK, lease_ask)                                                                        \
     X(LEASE, lease)                                                                                \
+    X(ROLL_CALL, roll)                                                                             \
+    X(ROLL_HERE, roll)                                                                             \
+    X(ROLL, roll)                                                                                  \
+    X(ROLL_LEASES, roll)                                                                           \
+    X(MAP_DELTA, map)                                                                              \
     X(FILL_ASK, fill_ask)                                                                          \
     X(FILL, fill)                                                                                  \
     X(MAP_ORDER, map_order)                                                                        \

@@ -6,6 +6,7 @@
 
 #include <sqlite3.h>
 
+#include "common/delta.h"
 #include "common/map.h"
 #include "participant/kv_fill.h"
 #include "participant/record.h"
@@ -40,6 +41,19 @@ static void fuzz_map(struct bytes body)
     map_follow_fault(map, back);
     map_free(map);
     map_free(back);
+}
+
+/* Its second half as a delta of the first; and as what a delta must make of the first. */
+static void fuzz_delta(struct bytes body)
+{
+    struct bytes before = bytes_of(body.data, body.len / 2);
+    struct bytes after = bytes_of(body.data + before.len, body.len - before.len);
+    struct writer delta = {0};
+    blob_unref(delta_apply(before, after, body.len));
+    delta_write(&delta, before, after);
+    require_same(blob_new(after), delta_apply(before, writer_view(&delta), after.len),
+                 "a delta gives something else");
+    writer_free(&delta);
 }
 
 static void fuzz_ask(struct bytes body)
@@ -108,6 +122,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes body = bytes_of(data, size);
     fuzz_map(body);
+    fuzz_delta(body);
     fuzz_ask(body);
     fuzz_promise(body);
     fuzz_record(body);

@@ -163,6 +163,16 @@ static const char *replicas_difference(const struct msg *a, const struct msg *b)
         SAME(lease.lease_us);
         SAME(lease.ceiling);
         break;
+    case MSG_ROLL_CALL:
+    case MSG_ROLL_HERE:
+    case MSG_ROLL:
+    case MSG_ROLL_LEASES:
+        SAME(roll.lease.map);
+        SAME(roll.lease.sent_us);
+        SAME(roll.lease.lease_us);
+        SAME(roll.lease.ceiling);
+        SAME_WITH(participants_equal, roll.nodes);
+        break;
     case MSG_FILL_ASK:
         SAME(fill_ask.request);
         SAME(fill_ask.map);
@@ -205,6 +215,7 @@ static const char *map_difference(const struct msg *a, const struct msg *b)
 {
     switch (a->type) {
     case MSG_MAP_ASK:
+    case MSG_MAP_DELTA:
     case MSG_MAP_PROMISE:
     case MSG_MAP_PROPOSE:
     case MSG_MAP_CHOSEN:

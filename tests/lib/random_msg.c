@@ -213,6 +213,7 @@ static void fill_maps(struct prng *p, struct msg *m)
 {
     switch (m->type) {
     case MSG_MAP_ASK:
+    case MSG_MAP_DELTA:
     case MSG_MAP_PROMISE:
         m->map.body = blob(p);
         break;
@@ -252,6 +253,13 @@ static void fill_maps(struct prng *p, struct msg *m)
         break;
     case MSG_LEASE:
         m->lease = (struct msg_lease){number32(p), number(p), number32(p), number(p)};
+        break;
+    case MSG_ROLL_CALL:
+    case MSG_ROLL_HERE:
+    case MSG_ROLL:
+    case MSG_ROLL_LEASES:
+        m->roll =
+            (struct msg_roll){{number32(p), number(p), number32(p), number(p)}, participants(p, 0)};
         break;
     case MSG_FILL_ASK:
         m->fill_ask = (struct msg_fill_ask){

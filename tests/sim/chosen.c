@@ -236,9 +236,9 @@ void chosen_used(struct chosen *c, const struct machine *m, uint32_t number)
 
 void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *msg)
 {
-    struct reader r =
-        reader_of(msg->type == MSG_MAP_CHOSEN ? blob_bytes(msg->map.body) : (struct bytes){0});
-    if (msg->type == MSG_MAP_CHOSEN)
+    bool map = msg->type == MSG_MAP_CHOSEN || msg->type == MSG_MAP_DELTA;
+    struct reader r = reader_of(map ? blob_bytes(msg->map.body) : (struct bytes){0});
+    if (map)
         chosen_used(c, m, reader_u32(&r));
     if (msg->type == MSG_LEASE_ASK)
         c->said[m->self->id] = msg->lease_ask.map;

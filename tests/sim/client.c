@@ -413,19 +413,10 @@ static bool concerns(const struct call *call, const struct msg *m)
            txid_equal(&call->pursuit.config.head.txid, &m->head.txid);
 }
 
-/* As roster_follow() of the library. */
 static void roster_follow(struct client *c)
 {
     const struct view *view = c->views.newest;
-    for (int id = 1; id <= c->roster.highest; id++)
-        c->roster.node[id].role = ROLE_NONE;
-    for (int i = 0; i < view->cluster->nodes; i++) {
-        const struct cluster_node *node = &view->cluster->node[i];
-        c->roster.node[node->id].role = node->role;
-        c->roster.node[node->id].near = node->datacenter == view->datacenter;
-        if (node->id > c->roster.highest)
-            c->roster.highest = node->id;
-    }
+    roster_set_nodes(&c->roster, view->cluster, view->datacenter);
 }
 
 static void dial_coordinators(struct client *c)

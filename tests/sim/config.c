@@ -107,11 +107,12 @@ static void draw_masters(struct sim_config *c, uint64_t seed)
 }
 
 /* In some of the runs with leases, from a source of its own. */
-static void draw_followers(struct sim_config *c, uint64_t seed)
+static void draw_followers_and_roll(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0xf0110f0110f0110));
     c->followers = c->lease_ms > 0 && one_in(&prng, 2);
+    c->roll = c->lease_ms > 0 && one_in(&prng, c->followers ? 6 : 2);
 }
 
 /* In some of all runs, likewise. */
@@ -161,7 +162,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     draw_orders(c, seed);
     draw_spares(c, seed);
     draw_masters(c, seed);
-    draw_followers(c, seed);
+    draw_followers_and_roll(c, seed);
     draw_backups(c, seed);
 }
 
@@ -317,6 +318,8 @@ void sim_config_say(const struct sim_config *c, struct sim *sim)
         sim_say(sim, "%d clients write a prefix with several masters", c->masters);
     if (c->spares > 0)
         sim_say(sim, "coordinators come and go");
+    if (c->roll)
+        sim_say(sim, "leases are renewed through p1");
     if (c->followers)
         sim_say(sim, "prefixes have followers");
     if (c->backups)

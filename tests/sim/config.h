@@ -39,6 +39,7 @@ struct sim_config {
     uint64_t order_every_us; /* on average somebody orders a cluster file; 0: nobody does */
     int masters;             /* clients of a prefix with several masters, SIM_MASTERS at most */
     int spares;              /* SIM_SPARES: coordinators come and go; 0: they do not */
+    bool roll;               /* the first participant renews the leases of the others */
     bool followers;          /* somebody follows each prefix that not all hold */
     bool backups;            /* the last client of the cluster file makes them */
     uint64_t later_us;    /* between the end and the last questions, without restarts; 0: drawn */

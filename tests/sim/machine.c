@@ -264,12 +264,12 @@ static void on_message(void *arg, const struct net_peer *peer, struct msg *msg)
 static void dial_peers(struct machine *m)
 {
     const struct cluster *cluster = m->end.cluster;
-    bool copies = cluster->lease_ms > 0; /* and so participants dial each other */
+    const struct node_set dials = driver_dials(&m->driver, m->self->id);
+    bool all = cluster->lease_ms > 0 && !m->dials_few;
     for (int i = 0; i < cluster->nodes; i++) {
         const struct cluster_node *node = &cluster->node[i];
-        if (machine_is_coordinator(m)
-                ? node->role == ROLE_PARTICIPANT || node->id > m->self->id
-                : copies && node->role == ROLE_PARTICIPANT && node->id > m->self->id)
+        if (node_set_has(&dials, node->id) ||
+            (all && node->role == ROLE_PARTICIPANT && node->id > m->self->id))
             net_dial(&m->end, node->id);
     }
 }
@@ -479,7 +479,8 @@ void machine_start(struct machine *m)
         return;
     node_new(m);
     m->why[0] = '\0';
-    m->start = (struct node_start){.cluster = m->cluster, .self = m->self};
+    m->start =
+        (struct node_start){.cluster = m->cluster, .self = m->self, .roll_forced = m->roll_forced};
     if (m->self->replaced)
         m->start.incarnations_before = (uint32_t)m->starts;
     assent_status status = driver_open(&m->role, disks_disk(m->disks), m->dir, m->self->key[0],

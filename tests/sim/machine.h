@@ -47,6 +47,8 @@ struct machine {
     int32_t rate_ppm;
     uint64_t base_us, base_at_us; /* monotonic at the last change of rate */
 
+    bool roll_forced;      /* as in struct node_start */
+    bool dials_few;        /* as the daemon does; else all participants dial each other */
     uint32_t sync_us;      /* about how long a sync takes */
     uint32_t apply_step;   /* as in struct storage_host */
     bool all_long;         /* kv_store_all_long */

@@ -61,9 +61,14 @@ static void say_of(const struct net_end *a, const char *what, const struct net_e
 
 /* ---- links ---- */
 
+static bool may_fail(int from, int to)
+{
+    return from < NET_ENDS_MAX && to < NET_ENDS_MAX;
+}
+
 static bool is_cut(const struct net *n, int from, int to)
 {
-    return n->cut[from][to] != 0;
+    return may_fail(from, to) && n->cut[from][to] != 0;
 }
 
 static uint64_t latency(struct net *n, int from, int to)
@@ -71,7 +76,7 @@ static uint64_t latency(struct net *n, int from, int to)
     uint32_t base = n->latency_us[n->end[from]->datacenter][n->end[to]->datacenter];
     uint64_t us = base > 0 ? base : LOCAL_LATENCY_US;
     us += sim_below(n->sim, n->jitter_us + 1);
-    return us << n->slow[from][to];
+    return may_fail(from, to) ? us << n->slow[from][to] : us;
 }
 
 static uint64_t round_trip(const struct net *n, int a, int b)
@@ -138,6 +143,8 @@ static void side_leave(struct conn_side *s)
     if (s->end == NULL)
         return;
     LIST_REMOVE(s, link);
+    if (s->end->to_node[s->other.node] == s)
+        s->end->to_node[s->other.node] = NULL;
     s->end = NULL;
     s->up = false;
     inbox_empty(s);
@@ -164,8 +171,10 @@ static void side_down(struct conn_side *s, bool tell)
 static struct conn_side *side_to(const struct net_end *e, struct addr to)
 {
     struct conn_side *s;
+    if (to.node != 0)
+        return e->to_node[to.node];
     LIST_FOREACH (s, &e->conns, link)
-        if (s->up && (to.node != 0 ? s->other.node == to.node : s->other.conn == to.conn))
+        if (s->up && s->other.conn == to.conn)
             return s;
     return NULL;
 }
@@ -180,6 +189,7 @@ static void side_up(struct conn_side *s)
         side_down(old, true);
     }
     s->up = true;
+    e->to_node[s->other.node] = s;
     say_of(e, "connected to", e->net->end[s->conn->from[s == &s->conn->side[0] ? 1 : 0]]);
     e->handlers.up(e->arg, &s->other);
 }
@@ -401,6 +411,8 @@ void net_add(struct net *n, struct net_end *e)
     e->index = n->ends;
     LIST_INIT(&e->conns);
     n->end[n->ends++] = e;
+    if (n->of_node[e->node] == NULL)
+        n->of_node[e->node] = e;
 }
 
 void net_start(struct net_end *e, uint32_t incarnation, const struct cluster *cluster)
@@ -463,9 +475,8 @@ bool net_silent(const struct net_end *e, node_id node)
 
 struct net_end *net_end_of(const struct net *n, node_id node)
 {
-    for (int i = 0; i < n->ends; i++)
-        if (n->end[i]->node == node)
-            return n->end[i];
+    if (node <= NODES_MAX && n->of_node[node] != NULL)
+        return n->of_node[node];
     fprintf(stderr, "sim: node %u is not on the network\n", (unsigned)node);
     abort();
 }

@@ -11,8 +11,9 @@
 #include "common/msg.h"
 #include "tests/sim/sim.h"
 
+/* Faults of links are among the first so many processes; tests/scale has more. */
 #define NET_ENDS_MAX        48
-#define NET_DATACENTERS_MAX 8
+#define NET_DATACENTERS_MAX DATACENTERS_MAX
 
 struct net_peer {
     node_id node; /* 0: a client */
@@ -52,6 +53,7 @@ struct net_end {
     const struct cluster *cluster; /* by which it goes */
     uint64_t last_conn;
     LIST_HEAD(, conn_side) conns;
+    struct conn_side *to_node[NODES_MAX + 1]; /* of these, those that are up */
     struct net_dial *dials;
 };
 
@@ -59,7 +61,8 @@ struct net {
     struct sim *sim;
     bool coded; /* every message goes through the wire codec */
     int ends;
-    struct net_end *end[NET_ENDS_MAX];
+    struct net_end *end[NODES_MAX + NET_ENDS_MAX];
+    struct net_end *of_node[NODES_MAX + 1];
     uint32_t latency_us[NET_DATACENTERS_MAX][NET_DATACENTERS_MAX]; /* one way */
     uint32_t jitter_us;
     uint64_t silent_us; /* a connection whose link was cut for so long is given up */

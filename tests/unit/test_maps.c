@@ -27,6 +27,7 @@ static struct {
     struct record disk[RECORDS];
     int records;
     uint64_t passed_ms;
+    uint32_t lease_ms;
     int coordinators; /* 3 or 5 */
     const struct coordinator_files *files;
 } r;
@@ -79,7 +80,7 @@ static void start(void)
                                               .retention_ms = 3600000,
                                               .txid_skew_ms = 300000,
                                               .clock_ahead_ms = 5000,
-                                              .lease_ms = 1200,
+                                              .lease_ms = r.lease_ms,
                                               .map = map,
                                               .files = r.files,
                                               .seed = 1};
@@ -108,6 +109,7 @@ static int setup(void **state)
     (void)state;
     r.coordinators = 3;
     r.files = NULL;
+    r.lease_ms = 1200;
     return 0;
 }
 
@@ -885,6 +887,59 @@ static void a_clock_gets_into_ceilings_when_others_bear_it_out(void **state)
     assert_true(ceiling_for(hlc_from_ms(BASE_MS + 1000)) > hlc_from_ms(BASE_MS + ahead_ms));
 }
 
+/* ---- leases ---- */
+
+static struct msg_lease lease_of(node_id node, hlc_ts ceiling)
+{
+    struct msg *m = msg_new(MSG_LEASE_ASK, NULL);
+    m->lease_ask = (struct msg_lease_ask){.map = 1, .ceiling = ceiling};
+    step(&(struct event){.kind = EVENT_PEER_UP, .peer = {.node = node, .incarnation = 1}});
+    receive(node, m);
+    return sent(MSG_LEASE) == NULL ? (struct msg_lease){0} : must_send(MSG_LEASE)->lease;
+}
+
+static bool roll_renews(node_id node)
+{
+    struct msg *m = msg_new(MSG_ROLL, NULL);
+    m->roll = (struct msg_roll){.lease = {.map = 1}, .nodes = {1, {node}}};
+    receive(P2, m);
+    return must_send(MSG_ROLL_LEASES)->roll.nodes.n == 1;
+}
+
+static void a_roll_renews_only_leases_that_were_asked_for_and_may_go_on(void **state)
+{
+    (void)state;
+    start();
+    assert_false(roll_renews(P1));
+    lease_of(P1, 0);
+    for (int i = 0; i < 3; i++) {
+        r.passed_ms += 1000;
+        assert_true(roll_renews(P1));
+    }
+    ask(2, first);
+    assert_false(roll_renews(P1));
+}
+
+static void a_promise_counts_a_lease_that_a_roll_has_renewed(void **state)
+{
+    (void)state;
+    struct map_ask a = {.number = 2, .ballot = first, .lost = true};
+    struct msg *m = msg_new(MSG_MAP_ASK, NULL);
+    r.lease_ms = 5000;
+    start();
+    lease_of(P1, 0);
+    r.passed_ms += 1000;
+    assert_true(roll_renews(P1));
+    r.passed_ms += 2000;
+    node_set_add(&a.close, P1);
+    m->map.body = map_ask_encode(&a);
+    receive(2, m);
+    store(RECORD_MAP_PROMISE);
+    struct map_promise p = promised();
+    assert_int_equal(p.lease_left_us, 3 * SECOND);
+    map_promise_free(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -906,6 +961,8 @@ int main(void)
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
+        MAP_TEST(a_roll_renews_only_leases_that_were_asked_for_and_may_go_on),
+        MAP_TEST(a_promise_counts_a_lease_that_a_roll_has_renewed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

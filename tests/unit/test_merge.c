@@ -165,8 +165,12 @@ static int setup(void **state)
                                              .decided = decided,
                                              .release = release,
                                              .granted = granted};
+    struct map_placement shared = {
+        .replicas = 2, .replica = {{SELF, .state = REPLICA_FULL}, {OTHER, .state = REPLICA_FULL}}};
+    const struct map map = {.placements = 1, .placement = &shared};
     const struct participant_config config = {.self = SELF,
                                               .incarnation = INCARNATION,
+                                              .map = &map,
                                               .coordinators = 1,
                                               .coordinator = {HOME},
                                               .in_doubt_timeout_ms = 1000,

@@ -25,7 +25,7 @@ static int setup(void **state)
     struct world *w = xcalloc(1, sizeof *w);
     w->text = blob_new(bytes_of_text("cluster: ..."));
     w->now_us = 50 * SECOND;
-    w->roster.highest = 4;
+    w->roster = (struct roster){.highest = 4, .coordinators = 3, .coordinator = {1, 2, 3}};
     for (node_id id = 1; id <= 4; id++)
         w->roster.node[id].role = id == 4 ? ROLE_PARTICIPANT : ROLE_COORDINATOR;
     *state = w;

@@ -83,6 +83,49 @@ static void of_many_lines_a_few_are_written_and_the_rest_is_counted(void **state
     assert_false(limiter_pass(&once, 101, &skipped));
 }
 
+/* So many ticks, before each of which a roll vouches for the peer: the pings of these. */
+static int vouched_ticks(struct pings *p, struct peer *peer, uint64_t *now_ms, int ticks)
+{
+    uint64_t before = p->sent;
+    for (; ticks > 0; ticks--, *now_ms += PING_INTERVAL_MS) {
+        assert_true(pings_vouch(p, *now_ms));
+        if (pings_due(p, *now_ms, WALL_MS + *now_ms, 20))
+            ping(p, peer, 2000, 0);
+    }
+    return (int)(p->sent - before);
+}
+
+static void pings_rest_while_rolls_vouch_and_no_clock_steps(void **state)
+{
+    (void)state;
+    struct pings p = {0}, other;
+    struct peer peer = {0};
+    uint64_t now_ms = 5000;
+    assert_int_equal(vouched_ticks(&p, &peer, &now_ms, 10), 4);
+    assert_int_equal(vouched_ticks(&p, &peer, &now_ms, 200), 2);
+    other = p;
+    assert_true(pings_due(&other, now_ms + 1000, WALL_MS + now_ms + 1000, 0));
+    other = p;
+    assert_true(pings_due(&other, now_ms, WALL_MS + now_ms - 1000, 0));
+    pings_compare(&p, &(struct msg_ping){.wall_ms = WALL_MS}, WALL_MS, &peer);
+    assert_int_equal(vouched_ticks(&p, &peer, &now_ms, 1), 0);
+    pings_compare(&p, &(struct msg_ping){.wall_ms = WALL_MS + 1000}, WALL_MS, &peer);
+    assert_int_equal(vouched_ticks(&p, &peer, &now_ms, 1), 1);
+}
+
+static void no_roll_vouches_for_who_leaves_pings_unanswered(void **state)
+{
+    (void)state;
+    struct pings p = {0};
+    struct peer peer = {0};
+    uint64_t now_ms = 5000;
+    vouched_ticks(&p, &peer, &now_ms, 10);
+    pings_send(&p, 1000);
+    assert_true(pings_due(&p, now_ms, WALL_MS + now_ms, 0));
+    pings_send(&p, 2000);
+    assert_false(pings_vouch(&p, now_ms));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -90,6 +133,8 @@ int main(void)
         cmocka_unit_test(a_clock_is_read_from_samples_that_are_not_much_slower),
         cmocka_unit_test(answers_to_no_ping_that_waits_tell_nothing),
         cmocka_unit_test(of_many_lines_a_few_are_written_and_the_rest_is_counted),
+        cmocka_unit_test(pings_rest_while_rolls_vouch_and_no_clock_steps),
+        cmocka_unit_test(no_roll_vouches_for_who_leaves_pings_unanswered),
     };
     return cmocka_run_group_tests_name("pings", tests, NULL, NULL);
 }

@@ -34,6 +34,7 @@ static int make_world(void **state)
     for (node_id i = 1; i <= 3; i++) {
         w->roster.node[i] = (struct roster_node){
             .role = ROLE_COORDINATOR, .near = i == 1, .rtt_us = i * 10000u - 10000u};
+        w->roster.coordinator[w->roster.coordinators++] = i;
         w->roster.node[i + 10] = (struct roster_node){
             .role = ROLE_PARTICIPANT, .near = i == 1, .rtt_us = i * 10000u - 10000u};
     }
