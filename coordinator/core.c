@@ -262,6 +262,9 @@ bool coordinator_restore(struct coordinator *c, const struct record *record)
         return restore_acceptor(c, record);
     case RECORD_FINISHED:
         return restore_finished(c, record);
+    case RECORD_CEILING:
+        c->maps.ceiling = record->ts;
+        return true;
     case RECORD_LEASED:
         c->maps.leased = true;
         return true;
@@ -560,6 +563,10 @@ static void on_stored(struct coordinator *c, const struct event_stored *s)
 {
     if (s->kind == RECORD_WATERMARK) {
         past_advanced(&c->past);
+        return;
+    }
+    if (s->kind == RECORD_CEILING) {
+        leases_ceiling_stored(c);
         return;
     }
     if (s->kind == RECORD_LEASED)

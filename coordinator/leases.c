@@ -82,6 +82,12 @@ uint64_t leases_left_us(const struct coordinator *c, const struct node_set *node
     return until_us > c->now_us ? until_us - c->now_us : 0;
 }
 
+static void await_ceilings(struct maps *s)
+{
+    s->ceiling_next = s->ceiling;
+    s->ceilings_awaited = s->ceilings;
+}
+
 /* A map brings the ceiling into all clocks: the own one counts when others bear it out, which they
  * cannot just after a start. */
 static struct effect *cover(struct coordinator *c, hlc_ts ts)
@@ -90,9 +96,13 @@ static struct effect *cover(struct coordinator *c, hlc_ts ts)
     bool believed = c->f == 0 || clocks_passed(&c->clocks) != 0;
     if (ts <= s->ceiling || c->config.lease_ms == 0)
         return NULL;
+    if (s->ceilings++ == 0)
+        s->ceiling_durable = s->ceiling;
     s->ceiling = ts + hlc_from_ms(CEILING_STEP_MS);
     if (believed && s->ceiling < hlc_from_ms(c->wall_ms + CEILING_MS))
         s->ceiling = hlc_from_ms(c->wall_ms + CEILING_MS);
+    if (s->ceilings == 1)
+        await_ceilings(s);
     return effect_persist(c->effects, RECORD_CEILING, NULL, s->ceiling, NULL);
 }
 
@@ -109,6 +119,32 @@ static bool may_grant(const struct coordinator *c, node_id node, uint32_t map)
     return map == s->map->number && !node_set_has(&s->frozen, node);
 }
 
+static hlc_ts durable_ceiling(const struct maps *s)
+{
+    return s->ceilings == 0 ? s->ceiling : s->ceiling_durable;
+}
+
+void leases_ceiling_stored(struct coordinator *c)
+{
+    struct maps *s = &c->maps;
+    s->ceilings--;
+    if (--s->ceilings_awaited > 0)
+        return;
+    s->ceiling_durable = s->ceiling_next;
+    await_ceilings(s);
+    if (node_set_empty(&s->short_of_ceiling))
+        return;
+    for (node_id node = 1; node <= NODES_MAX; node++) {
+        if (!node_set_has(&s->short_of_ceiling, node) || !may_grant(c, node, s->has_map[node]))
+            continue;
+        struct msg *m = msg_new(MSG_LEASE, NULL);
+        m->lease = (struct msg_lease){.map = s->map->number, .ceiling = durable_ceiling(s)};
+        effect_send(c->effects, addr_node(node), m);
+    }
+    if (s->ceilings == 0)
+        s->short_of_ceiling = (struct node_set){0};
+}
+
 static void grant(struct coordinator *c, node_id node)
 {
     uint64_t until_us = c->now_us + c->config.lease_ms * UINT64_C(1000);
@@ -117,13 +153,16 @@ static void grant(struct coordinator *c, node_id node)
 }
 
 /* Takes over m, of which `lease` is a part. It waits for a new ceiling to be durable, and so for
- * all that was emitted before it. */
+ * all that was emitted before it. It does not wait for one that is on its way already, lest a slow
+ * disk end all leases: that ceiling follows by itself. */
 static void send_grant(struct coordinator *c, struct addr to, struct msg *m,
                        struct msg_lease *lease, hlc_ts wanted)
 {
     struct effect *persist = cover(c, wanted);
     lease->lease_us = c->config.lease_ms * 1000;
-    lease->ceiling = c->maps.ceiling;
+    lease->ceiling = persist != NULL ? c->maps.ceiling : durable_ceiling(&c->maps);
+    if (lease->ceiling < wanted)
+        node_set_add(&c->maps.short_of_ceiling, to.node);
     if (persist != NULL)
         effect_then_send(persist, to, m);
     else

@@ -120,6 +120,11 @@ struct maps {
     uint32_t has_map[NODES_MAX + 1];
     struct blob *copies[NODES_MAX + 1];
     hlc_ts ceiling; /* emitted: at or above all that was granted or accepted */
+    hlc_ts ceiling_durable;
+    uint32_t ceilings;         /* records on their way to the disk */
+    uint32_t ceilings_awaited; /* after so many of these `ceiling_next` is durable */
+    hlc_ts ceiling_next;
+    struct node_set short_of_ceiling; /* who has asked for more than was durable */
 
     struct node_set outdated;    /* whose build, when they were last met, knew no maps */
     struct node_set unfollowing; /* or no followers */
@@ -203,6 +208,7 @@ void failover_end(struct coordinator *c, assent_status status, const char *why);
 
 /*leases.c */
 void leases_ask(struct coordinator *c, const struct event *e);
+void leases_ceiling_stored(struct coordinator *c);
 void leases_roll(struct coordinator *c, const struct event *e);
 /* How far the node is with its copy of a prefix, as it said last. */
 struct copied {

@@ -199,11 +199,13 @@ static assent_status load(struct coordinator_node *n, const struct node_start *s
 {
     struct sqlite3 *db = log_store_db(start->store);
     const struct record watermark = {.kind = RECORD_WATERMARK, .ts = start->recovered.watermark};
+    const struct record ceiling = {.kind = RECORD_CEILING, .ts = start->recovered.ceiling};
     uint64_t newest_ms;
     assent_status status = coordinator_store_newest_ms(n->store, db, &newest_ms);
     if (status != ASSENT_OK)
         return status;
     coordinator_restore(n->core, &watermark);
+    coordinator_restore(n->core, &ceiling);
     coordinator_restored_until(n->core, newest_ms);
     return coordinator_store_each(n->store, db, restore, n);
 }

@@ -12,6 +12,13 @@ struct step {
     const struct cluster *file; /* in force by it */
 };
 
+/* The greatest ceilings that a coordinator has granted. */
+struct granted {
+    uint8_t key[NOISE_KEY_BYTES]; /* another one may take its id */
+    uint64_t start;
+    hlc_ts ever, before_start;
+};
+
 struct chosen {
     struct sim *sim;
     const struct net *net;
@@ -20,6 +27,7 @@ struct chosen {
     struct cluster_files files;
     uint32_t durable[IDS_MAX]; /* the newest map that a node has durably */
     uint32_t said[IDS_MAX];    /* and the one by which a participant says that it works */
+    struct granted granted[IDS_MAX];
     struct chosen_stats stats;
 };
 
@@ -234,12 +242,37 @@ void chosen_used(struct chosen *c, const struct machine *m, uint32_t number)
                  number);
 }
 
+/* A promise covers all that was granted, whatever restarts came between. */
+static void check_ceiling(struct chosen *c, const struct machine *m, const struct msg *msg)
+{
+    struct granted *g = &c->granted[m->self->id];
+    struct map_promise p;
+    if (g->start != m->starts) {
+        bool same = memcmp(g->key, m->self->key[0], sizeof g->key) == 0;
+        g->before_start = g->ever = same ? g->ever : 0;
+        g->start = m->starts;
+        memcpy(g->key, m->self->key[0], sizeof g->key);
+    }
+    hlc_ts ceiling = msg->type == MSG_LEASE         ? msg->lease.ceiling
+                     : msg->type == MSG_ROLL_LEASES ? msg->roll.lease.ceiling
+                                                    : 0;
+    if (ceiling > g->ever)
+        g->ever = ceiling;
+    if (msg->type != MSG_MAP_PROMISE || !map_promise_decode(blob_bytes(msg->map.body), &p))
+        return;
+    if (!p.refused && p.ceiling < g->before_start)
+        sim_fail(c->sim, "ceiling", "%s promises map %u below a ceiling that it has granted",
+                 m->self->name, p.number);
+    map_promise_free(&p);
+}
+
 void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *msg)
 {
     bool map = msg->type == MSG_MAP_CHOSEN || msg->type == MSG_MAP_DELTA;
     struct reader r = reader_of(map ? blob_bytes(msg->map.body) : (struct bytes){0});
     if (map)
         chosen_used(c, m, reader_u32(&r));
+    check_ceiling(c, m, msg);
     if (msg->type == MSG_LEASE_ASK)
         c->said[m->self->id] = msg->lease_ask.map;
 }

@@ -898,6 +898,20 @@ static struct msg_lease lease_of(node_id node, hlc_ts ceiling)
     return sent(MSG_LEASE) == NULL ? (struct msg_lease){0} : must_send(MSG_LEASE)->lease;
 }
 
+static void no_ceiling_is_granted_before_it_is_durable(void **state)
+{
+    (void)state;
+    const hlc_ts wanted = hlc_from_ms(BASE_MS + 1000);
+    start();
+    assert_true(lease_of(P1, wanted).ceiling < wanted);
+    struct msg_lease second = lease_of(P2, wanted);
+    assert_true(second.lease_us > 0 && second.ceiling < wanted);
+    effects_free(&r.effects);
+    effects_init(&r.effects);
+    step(&(struct event){.kind = EVENT_STORED, .stored = {.kind = RECORD_CEILING}});
+    assert_true(must_send(MSG_LEASE)->lease.ceiling >= wanted);
+}
+
 static bool roll_renews(node_id node)
 {
     struct msg *m = msg_new(MSG_ROLL, NULL);
@@ -961,6 +975,7 @@ int main(void)
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
+        MAP_TEST(no_ceiling_is_granted_before_it_is_durable),
         MAP_TEST(a_roll_renews_only_leases_that_were_asked_for_and_may_go_on),
         MAP_TEST(a_promise_counts_a_lease_that_a_roll_has_renewed),
     };
