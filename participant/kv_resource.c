@@ -235,6 +235,13 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
         return misplaced(a->resource);
     }
     assent_status status = ask_state(a, op, own);
+    /* A copy of all keys does not tell of those that were made and deleted meanwhile. */
+    if (status == ASSENT_OK && op->kind == OP_READ_CHANGED && op->version.ts != 0 &&
+        op->version.ts < own->ts) {
+        kv_say(&a->say, "%s: this replica was filled later than that timestamp",
+               subject_of(op, &s));
+        return ASSENT_PRUNED;
+    }
     const struct kv_policy *policy = &a->resource->policy;
     if (status == ASSENT_OK && policy->merges != NULL && policy->merges(policy->arg, op->key))
         return ask_merge(a, op);
