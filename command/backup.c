@@ -282,7 +282,7 @@ const struct command command_backup = {
     .detail = "DIR holds the backups of a cluster, each in a directory that is named after its "
               "time; it is made if it is not there. Nothing stops meanwhile. A backup that was "
               "interrupted goes on when the same command is run again. 'assent restore DIR' loads "
-              "the newest.",
+              "the newest. Without --timeout a read is tried for a minute.",
     .connects = true,
     .options = options,
     .option = option,
