@@ -1,5 +1,6 @@
 /* tests/sim/disks: the storage code on simulated disks loses nothing that it acknowledged, and the
  * disks lose what was not synced. */
+#include "storage/store_wal.h"
 #include "tests/unit/log_store_fixture.h"
 
 #include <errno.h>
@@ -258,14 +259,17 @@ enum clean_up { KEEP, REMOVE, FLIP_EARLY, FLIP_LATE };
 
 static void clean_up(struct bench *b, enum clean_up how)
 {
-    const struct disk_node *wal = disks_find(b->disks, WAL);
+    struct store_wal wal = {0}; /* behind its frames the file has room that is not in use */
     static const char *const path[] = {DATABASE, WAL, TAIL, MACHINE};
     for (size_t i = 0; i < sizeof path / sizeof path[0]; i++)
         assert_int_equal(b->disk->sync(b->disk->arg, path[i]), 0);
     if (how == REMOVE)
         disks_lose(b->disks, WAL);
-    if (how >= FLIP_EARLY && wal != NULL && wal->size > 0)
-        disks_flip_at(b->disks, WAL, wal->size * (how == FLIP_EARLY ? 1 : 7) / 8, 3);
+    if (how >= FLIP_EARLY)
+        assert_int_equal(store_wal_renew(b->disk, WAL, &wal), 0);
+    if (wal.frames > 0)
+        disks_flip_at(b->disks, WAL,
+                      store_wal_bytes((int)wal.frames) * (how == FLIP_EARLY ? 1 : 7) / 8, 3);
 }
 
 /* So that the file does not grow for a while: its length tells of a broken checkpoint, too. */
@@ -338,14 +342,24 @@ static void a_checkpoint_that_was_broken_off_needs_its_write_ahead_log(void **st
     }
 }
 
-/* Until a batch had to wait for a checkpoint, which has cut the write-ahead log; the sync that
+static bool wal_is_wiped(struct bench *b)
+{
+    uint8_t header[STORE_WAL_HEADER_BYTES];
+    struct disk_file *file;
+    size_t got;
+    assert_int_equal(b->disk->open(b->disk->arg, WAL, DISK_READ, &file), 0);
+    assert_int_equal(b->disk->read(b->disk->arg, file, header, sizeof header, 0, &got), 0);
+    b->disk->close(b->disk->arg, file);
+    return got == sizeof header && store_wal_salt(header) == 0;
+}
+
+/* Until a batch had to wait for a checkpoint, which has emptied the write-ahead log; the sync that
  * makes that durable comes with the next apply. */
 static void work_until_cut(struct bench *b)
 {
-    const struct disk_node *wal = disks_find(b->disks, WAL);
     uint64_t left = 0;
     assert_int_equal(commit_some(b, 1), ASSENT_OK);
-    for (int i = 0; !wal->truncated || wal->size > 0; i++) {
+    for (int i = 0; !wal_is_wiped(b); i++) {
         assert_true(i < 1000);
         assert_int_equal(log_store_apply(b->store, 1000, &left), ASSENT_OK);
         assert_int_equal(commit_some(b, 1), ASSENT_OK);
