@@ -298,12 +298,13 @@ $(BUILD)/bench/fill_writes: bench/fill_writes.c $(LIB)
 	@echo "  LINK  $@"
 	$(Q)$(CC) $(CFLAGS) $< -L$(BUILD) -lassent -Wl,-rpath,$(abspath $(BUILD)) -lpthread -o $@
 
-fill: all $(BUILD)/bench/fill_writes ## how fast a replica is filled beside writes, and is back after a minute; MIB=200 VALUE=1024 CLIENTS=1 AWAY=60 KILL=1
-	bench/fill $(BUILD) $(if $(MIB),--mib $(MIB)) $(if $(VALUE),--value $(VALUE)) \
+fill: all $(BUILD)/bench/fill_writes ## how fast a replica is filled beside writes, and is back after a minute; MIB=200 VALUE=1024 CLIENTS=1 RTT=100 AWAY=60 KILL=1
+	bench/fill $(BUILD) $(if $(RTT),--rtt $(RTT)) $(if $(MIB),--mib $(MIB)) $(if $(VALUE),--value $(VALUE)) \
 	  $(if $(CLIENTS),--clients $(CLIENTS)) $(if $(AWAY),--away $(AWAY)) $(if $(KILL),--kill 1)
 
-bench-backup: all $(BUILD)/bench/fill_writes ## how fast a backup is, and what writes lose by it; MIB=200 VALUE=1024 CLIENTS=1
-	bench/backup $(BUILD) $(if $(MIB),--mib $(MIB)) $(if $(VALUE),--value $(VALUE)) $(if $(CLIENTS),--clients $(CLIENTS))
+bench-backup: all $(BUILD)/bench/fill_writes ## how fast a backup is, and what writes lose by it; MIB=200 VALUE=1024 CLIENTS=1 RTT=100
+	bench/backup $(BUILD) $(if $(RTT),--rtt $(RTT)) \
+	  $(if $(MIB),--mib $(MIB)) $(if $(VALUE),--value $(VALUE)) $(if $(CLIENTS),--clients $(CLIENTS))
 
 latency: all ## commit latency between datacenters beside the round trip; COORDINATORS=1 or 3
 	@rm -rf demo-cluster

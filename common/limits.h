@@ -71,8 +71,8 @@
 /* as a rule it ends with the one that reaches this */
 #define FILL_PIECE_BYTES (128u * 1024u)
 /* so many of these on their way to the disk, or larger ones with as many bytes: what 100 ms take at
- * 35 MiB/s, and what the storage takes as one batch without a detour (storage/store_tail.h) */
-#define FILL_AHEAD 28u
+ * 100 MiB/s, as who takes them also stops for its checkpoints */
+#define FILL_AHEAD 80u
 /* txids in one FORGET, SETTLE_ASK or SETTLED */
 #define FORGET_MAX 1024u
 

@@ -32,6 +32,9 @@
 #define PATIENT_BYTES_EACH_US 42
 #define PATIENT_KEPT_US       200000
 
+/* Of jobs that say their bytes: more than this in a batch could be too much for the tail. */
+#define BATCH_BYTES (1024u * 1024u)
+
 /* When an apply begins. The more rows, the fewer pages each of them writes. */
 #define APPLY_ROWS    16384
 #define APPLY_BYTES   (4u * 1024 * 1024)
@@ -331,10 +334,12 @@ static void move_first(struct storage_jobs *from, struct storage_jobs *to)
 static void take_batch(struct storage *s, struct storage_jobs *batch, bool waiting)
 {
     uint32_t taken = 0;
+    uint64_t bytes = 0;
     bool hold = waiting && !TAILQ_EMPTY(&s->kept);
     for (; !hold && taken < STORAGE_BATCH_MAX && !TAILQ_EMPTY(&s->kept); taken++)
         move_first(&s->kept, batch);
-    for (; taken < STORAGE_BATCH_MAX && !TAILQ_EMPTY(&s->queue); taken++) {
+    for (; taken < STORAGE_BATCH_MAX && bytes < BATCH_BYTES && !TAILQ_EMPTY(&s->queue); taken++) {
+        bytes += TAILQ_FIRST(&s->queue)->bytes;
         bool keep = hold && !TAILQ_FIRST(&s->queue)->refusable;
         s->urgent -= !TAILQ_FIRST(&s->queue)->lazy;
         move_first(&s->queue, keep ? &s->kept : batch);

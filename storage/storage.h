@@ -38,7 +38,7 @@ struct storage_job {
      * time, or more of the time between them if that reads too little. It overtakes nobody, but
      * comes back in no order with others. */
     bool patient;
-    uint64_t bytes; /* that a patient job has read; set by run() */
+    uint64_t bytes; /* that a patient job has read, set by run(); or of a copy to be written */
 };
 
 TAILQ_HEAD(storage_jobs, storage_job);

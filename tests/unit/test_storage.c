@@ -374,6 +374,20 @@ static void a_patient_job_has_a_fifth_of_the_time_while_others_are_queued(void *
     assert_int_equal(job[0].runs, 1);
 }
 
+static void a_batch_ends_with_a_mib_of_copied_pieces(void **state)
+{
+    struct bench b;
+    bench_start_turns(&b, *state);
+    struct job job[] = {reader_of_bench(&b), reader_of_bench(&b), reader_of_bench(&b)};
+    for (int i = 0; i < 3; i++) {
+        job[i].base.bytes = 512 * 1024;
+        submit(&b, &job[i]);
+    }
+    storage_turn(b.storage);
+    assert_int_equal(storage_queued(b.storage), 1);
+    storage_stop(b.storage);
+}
+
 static void a_slow_patient_job_reads_40_mib_a_second_between_others(void **state)
 {
     struct bench b;
@@ -760,6 +774,7 @@ int main(void)
         STORE_TEST(while_the_disk_is_full_refusable_jobs_fail_without_a_try),
         STORE_TEST(jobs_are_done_in_the_order_of_their_submission),
         STORE_TEST(a_patient_job_has_a_fifth_of_the_time_while_others_are_queued),
+        STORE_TEST(a_batch_ends_with_a_mib_of_copied_pieces),
         STORE_TEST(a_slow_patient_job_reads_40_mib_a_second_between_others),
         STORE_TEST(queued_jobs_share_one_sync),
         STORE_TEST(batches_that_only_read_do_not_sync),
