@@ -248,6 +248,9 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
     }
     if (p->participants.n > 0 && !txn_participants(t, &p->participants))
         return;
+    /* Again: whether a map has closed it depends on its participants, which may be news here. */
+    if (maps_closed(c, t))
+        return;
     t->promised = p->ballot;
     leader_higher_ballot(c, t, p->ballot);
     cover_votes(c, p->participants.n, p->votes);
