@@ -236,8 +236,12 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
         send_decide(c, t, from);
         return;
     }
-    if (acceptor_forgotten(c, t) || acceptor_is_blind(c, t) || maps_freeze(c, t) ||
-        maps_closed(c, t))
+    if (acceptor_forgotten(c, t) || acceptor_is_blind(c, t))
+        return;
+    /* First: whether a map closes it depends on its participants, which may be news here. */
+    if (p->participants.n > 0 && !txn_participants(t, &p->participants))
+        return;
+    if (maps_freeze(c, t) || maps_closed(c, t))
         return;
     bool late = ballot_compare(p->ballot, t->promised) < 0;
     if (MUTANT(ACCEPTS_BELOW_PROMISE))
@@ -246,11 +250,6 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
         reject(c, t, from, p->ballot);
         return;
     }
-    if (p->participants.n > 0 && !txn_participants(t, &p->participants))
-        return;
-    /* Again: whether a map has closed it depends on its participants, which may be news here. */
-    if (maps_closed(c, t))
-        return;
     t->promised = p->ballot;
     leader_higher_ballot(c, t, p->ballot);
     cover_votes(c, p->participants.n, p->votes);

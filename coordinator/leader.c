@@ -136,7 +136,7 @@ static bool admit_quorum(struct coordinator *c, const struct event *e)
 /* What a map will close that is being decided is not begun. */
 static bool admit_map(struct coordinator *c, const struct event *e)
 {
-    if (!c->maps.freezes)
+    if (!c->maps.freezes && c->maps.adopting == NULL)
         return true;
     const struct txn closed = {.head = {.txid = e->msg->head.txid, .epoch = c->maps.map->number},
                                .participants = e->msg->commit.participants};

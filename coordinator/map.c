@@ -222,9 +222,12 @@ void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands)
 bool maps_freeze(const struct coordinator *c, const struct txn *t)
 {
     const struct maps *s = &c->maps;
-    if (!s->freezes || txid_route(&t->head.txid) != 0 || t->head.epoch > s->map->number)
+    if (txid_route(&t->head.txid) != 0 || t->head.epoch > s->map->number)
         return false;
-    if (MUTANT(MAP_DOES_NOT_FREEZE))
+    /* Promised or not: what is behind that map in the log counts among its coordinators. */
+    if (s->adopting != NULL && s->adopting->set.at > s->map->number)
+        return true;
+    if (!s->freezes || MUTANT(MAP_DOES_NOT_FREEZE))
         return false;
     for (int i = 0; i < t->participants.n; i++)
         if (node_set_has(&s->frozen, t->participants.id[i]))

@@ -151,6 +151,15 @@ static void tell(enum msg_type type, uint32_t number, struct ballot ballot)
     receive(2, m);
 }
 
+/* Takes over `map`. */
+static void tell_chosen(struct map *map)
+{
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    m->map.body = map_encode(map, true);
+    map_free(map);
+    receive(2, m);
+}
+
 /* What is sent at once, or only when a record is durable. */
 static const struct msg *sent(enum msg_type type)
 {
@@ -286,6 +295,40 @@ static void who_has_promised_accepts_no_vote_that_the_map_closes(void **state)
     restart();
     vote(3);
     assert_false(accepts());
+}
+
+static void who_writes_a_map_with_other_coordinators_accepts_nothing_behind_it(void **state)
+{
+    (void)state;
+    struct map *map = map_of(2);
+    map->set = (struct map_set){2, BASE_MS, 2};
+    start();
+    tell_chosen(map);
+    vote(1);
+    assert_false(accepts());
+}
+
+static void propose(uint64_t number, uint32_t epoch)
+{
+    struct tx_head head = {.txid = txid_make(BASE_MS, 0, number), .home = {2, 1}, .epoch = epoch};
+    struct msg *m = msg_new(MSG_PROPOSE, &head);
+    m->propose.ballot = first;
+    m->propose.participants = (struct participants){2, {P1, P2}};
+    for (int i = 0; i < 2; i++)
+        m->propose.votes[i] = (struct vote){VOTE_PREPARED, hlc_from_ms(BASE_MS), ASSENT_OK};
+    receive(2, m);
+}
+
+static void a_proposal_is_not_accepted_if_a_map_has_closed_its_participants(void **state)
+{
+    (void)state;
+    start();
+    tell_chosen(map_of(2));
+    store(RECORD_MAP_CHOSEN);
+    propose(1, 1);
+    assert_false(accepts());
+    propose(2, 2);
+    assert_true(accepts());
 }
 
 static void who_has_missed_two_maps_gets_both(void **state)
@@ -771,28 +814,32 @@ static void a_later_map_decides_what_one_has_left_open(void **state)
 }
 
 /* Who is cut off has not heard that leases are shorter. */
-static void a_restart_counts_the_longest_lease_that_there_has_been(void **state)
+/* What it says of the lease of `lost` when it promises this map. */
+static uint64_t lease_left_us(uint32_t number, node_id lost)
 {
-    (void)state;
-    struct map_ask a = {.number = 3, .ballot = first, .lost = true};
-    struct map *map = map_of(2);
-    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
-    start();
-    map->earlier.lease_ms_max = 30000;
-    m->map.body = map_encode(map, true);
-    map_free(map);
-    receive(2, m);
-    store(RECORD_MAP_CHOSEN);
-    restart();
-    r.passed_ms += 2000;
-    node_set_add(&a.close, P2);
-    m = msg_new(MSG_MAP_ASK, NULL);
+    struct map_ask a = {.number = number, .ballot = first, .lost = true};
+    struct msg *m = msg_new(MSG_MAP_ASK, NULL);
+    node_set_add(&a.close, lost);
     m->map.body = map_ask_encode(&a);
     receive(2, m);
     store(RECORD_MAP_PROMISE);
     struct map_promise p = promised();
-    assert_int_equal(p.lease_left_us, 28 * SECOND);
+    uint64_t left_us = p.lease_left_us;
     map_promise_free(&p);
+    return left_us;
+}
+
+static void a_restart_counts_the_longest_lease_that_there_has_been(void **state)
+{
+    (void)state;
+    struct map *map = map_of(2);
+    start();
+    map->earlier.lease_ms_max = 30000;
+    tell_chosen(map);
+    store(RECORD_MAP_CHOSEN);
+    restart();
+    r.passed_ms += 2000;
+    assert_int_equal(lease_left_us(3, P2), 28 * SECOND);
 }
 
 /* ---- fewer coordinators ---- */
@@ -937,21 +984,13 @@ static void a_roll_renews_only_leases_that_were_asked_for_and_may_go_on(void **s
 static void a_promise_counts_a_lease_that_a_roll_has_renewed(void **state)
 {
     (void)state;
-    struct map_ask a = {.number = 2, .ballot = first, .lost = true};
-    struct msg *m = msg_new(MSG_MAP_ASK, NULL);
     r.lease_ms = 5000;
     start();
     lease_of(P1, 0);
     r.passed_ms += 1000;
     assert_true(roll_renews(P1));
     r.passed_ms += 2000;
-    node_set_add(&a.close, P1);
-    m->map.body = map_ask_encode(&a);
-    receive(2, m);
-    store(RECORD_MAP_PROMISE);
-    struct map_promise p = promised();
-    assert_int_equal(p.lease_left_us, 3 * SECOND);
-    map_promise_free(&p);
+    assert_int_equal(lease_left_us(2, P1), 3 * SECOND);
 }
 
 int main(void)
@@ -959,6 +998,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         MAP_TEST(a_restart_forgets_neither_promise_nor_acceptance_nor_map),
         MAP_TEST(who_has_promised_accepts_no_vote_that_the_map_closes),
+        MAP_TEST(who_writes_a_map_with_other_coordinators_accepts_nothing_behind_it),
+        MAP_TEST(a_proposal_is_not_accepted_if_a_map_has_closed_its_participants),
         MAP_TEST(who_has_missed_two_maps_gets_both),
         MAP_TEST(who_asks_for_an_outcome_does_not_say_under_which_map_it_began),
         MAP_TEST(who_comes_back_gets_the_map_before_all_that_goes_by_it),
