@@ -173,6 +173,14 @@ void read_ceiling_durable(struct participant *p)
             read_go(p, r);
 }
 
+/* A 32nd more than was measured: as for leases, this clock may be so much slower than another. */
+static uint32_t at_most_us(uint64_t measured_us)
+{
+    if (measured_us >= STALE_UNKNOWN || measured_us + measured_us / 32 >= STALE_UNKNOWN)
+        return STALE_UNKNOWN;
+    return (uint32_t)(measured_us + measured_us / 32);
+}
+
 uint32_t read_stale_us(const struct participant *p, const struct branch *writer)
 {
     if (MUTANT(AGE_UNDERSTATED))
@@ -181,8 +189,7 @@ uint32_t read_stale_us(const struct participant *p, const struct branch *writer)
         return 0;
     if (writer->fresh_us == 0) /* from before a restart */
         return STALE_UNKNOWN;
-    uint64_t age_us = p->now_us - writer->fresh_us;
-    return age_us < STALE_UNKNOWN ? (uint32_t)age_us : STALE_UNKNOWN;
+    return at_most_us(p->now_us - writer->fresh_us);
 }
 
 /* The timestamp of a read that is not strong. False: it is refused, and gone. */
@@ -198,8 +205,8 @@ static bool choose_point(struct participant *p, struct read *r, const struct msg
     hlc_ts free_ts = oldest == NULL ? hlc_now(&p->clock, p->stamp_ms) : oldest->prepare_ts - 1;
     r->stale_us = read_stale_us(p, oldest);
     if (shared && !lease_held(p)) {
-        uint64_t gap_us = lease_gap_us(p);
-        bool known = gap_us < STALE_UNKNOWN && gap_us + r->stale_us < STALE_UNKNOWN;
+        uint64_t gap_us = at_most_us(lease_gap_us(p));
+        bool known = gap_us + r->stale_us < STALE_UNKNOWN;
         r->stale_us = known ? (uint32_t)gap_us + r->stale_us : STALE_UNKNOWN;
         free_ts = free_ts < lease_ceiling(p) ? free_ts : lease_ceiling(p);
     }
@@ -246,11 +253,10 @@ static void refuse_followed(struct participant *p, struct read *r, const struct 
 static void read_followed(struct participant *p, struct read *r, const struct followed *f,
                           const struct msg_read *m)
 {
-    uint64_t age_us = f->fresh_us == 0 ? STALE_UNKNOWN : p->now_us - f->fresh_us;
     bool exact = m->level == READ_SNAPSHOT, ahead = m->at > f->upto;
     if (MUTANT(FOLLOWER_ANSWERS_ANY))
         ahead = false;
-    r->stale_us = age_us < STALE_UNKNOWN ? (uint32_t)age_us : STALE_UNKNOWN;
+    r->stale_us = f->fresh_us == 0 ? STALE_UNKNOWN : at_most_us(p->now_us - f->fresh_us);
     if (MUTANT(FOLLOWER_IS_YOUNG))
         r->stale_us = 0;
     r->point.at = exact ? m->at : f->upto;
