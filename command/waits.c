@@ -239,6 +239,35 @@ static void find_no_donor(struct seen *s, int placement, bool *said)
     }
 }
 
+/* Silent, and no coordinator that answers has ever been asked for a lease by it. */
+static bool is_unleased(const struct seen *s, node_id node)
+{
+    const struct cluster *c = s->view->cluster;
+    char name[32];
+    uint64_t one;
+    bool unleased = s->silent_ms[node] != 0;
+    snprintf(name, sizeof name, "unleased.%u", (unsigned)node);
+    for (int i = 0; i < c->coordinators && unleased; i++)
+        unleased = !is_reachable(s, c->coordinator[i]) ||
+                   command_node_number(s->by_id[c->coordinator[i]]->text, name, &one);
+    return unleased;
+}
+
+static void find_unleased(struct seen *s)
+{
+    const struct cluster *c = s->view->cluster;
+    for (int i = 0; i < c->nodes; i++) {
+        if (!is_unleased(s, c->node[i].id))
+            continue;
+        struct wait *w = add(s);
+        w->node = c->node[i].name;
+        put(w,
+            "no lost replica is dropped until %s has asked for a lease once: start it with the "
+            "cluster file that has 'lease'",
+            w->node);
+    }
+}
+
 /* It runs, and those who decide do not hear it. */
 static void find_unheard(struct seen *s)
 {
@@ -293,6 +322,7 @@ struct wait *waits_find(const struct view *view, const assent_node *nodes, size_
         find_doubts(s, p, said + view->map->placements);
         find_no_donor(s, p, said + view->map->placements + NODES_MAX + 1);
     }
+    find_unleased(s);
     find_unheard(s);
     struct wait *list = s->list;
     free(said);

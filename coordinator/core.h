@@ -92,6 +92,8 @@ void coordinator_stats(const struct coordinator *c, struct coordinator_stats *ou
 const struct map *coordinator_map(const struct coordinator *c);
 /* For how long nothing was heard of a participant; 0: it is there, or nobody asks for leases. */
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us);
+/* The participants that have never asked for a lease, where all must before the map can change. */
+struct node_set coordinator_unleased(const struct coordinator *c);
 
 /* Calls back for every transaction in memory, for status and invariant checks. */
 struct coordinator_view {

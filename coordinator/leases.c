@@ -55,6 +55,11 @@ struct node_set leases_missing(const struct coordinator *c)
     return missing;
 }
 
+struct node_set coordinator_unleased(const struct coordinator *c)
+{
+    return c->config.lease_ms > 0 ? leases_missing(c) : (struct node_set){0};
+}
+
 static void note_leased(struct coordinator *c)
 {
     const struct node_set missing = leases_missing(c);

@@ -294,6 +294,16 @@ static void say_silent(const struct coordinator_node *n, uint64_t now_us, struct
     }
 }
 
+/* "unleased.NODE 1" for each participant that keeps the map from changing. */
+static void say_unleased(const struct coordinator_node *n, struct writer *text)
+{
+    const struct node_set unleased = coordinator_unleased(n->core);
+    char line[32];
+    for (unsigned id = 1; id <= NODES_MAX; id++)
+        if (node_set_has(&unleased, (node_id)id))
+            writer_raw(text, line, (size_t)snprintf(line, sizeof line, "unleased.%u 1\n", id));
+}
+
 static void status(void *arg, uint64_t now_us, struct writer *text)
 {
     struct coordinator_stats s;
@@ -309,6 +319,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
                      (unsigned long long)hlc_to_ms(s.watermark), s.map, s.replicas_away);
     writer_raw(text, line, (size_t)n);
     say_silent(arg, now_us, text);
+    say_unleased(arg, text);
 }
 
 static void durable(void *arg, const struct record *record)

@@ -280,10 +280,15 @@ start() {
     pid[$node]=$!
 }
 
+# Until every participant has asked for a lease no replica is dropped.
+all_leased() {
+    ! status_lines | grep -q '"unleased\.'
+}
+
 start_all() {
     local node
     for node in "${nodes[@]}"; do start "$node"; done
-    connected
+    connected && eventually all_leased
 }
 
 coordinators() {

@@ -476,8 +476,15 @@ check 'the map is known while a coordinator runs' 69 '' 'map: no coordinator of'
 # ---- a map that changes ----
 
 sed -i 's/^times:/times:\n  lease: 1200ms/' c/cluster.yaml
+start_up --only dc1-c --only dc1-p --only dc2-c --only dc2-p
+soon 'status says for whom dropping waits' \
+    sh -c "'$bin/assent' status | grep -q 'no lost replica is dropped until dc3-p'"
+kill -TERM "$up_pid"
+wait "$up_pid"
 start_up
 soon 'up starts nodes that drop lost replicas' grep -q 'ready: 6 nodes' up.log
+leased() { "$bin/assent" status -o json >out && ! grep -qE '"reachable":false|"unleased\.' out; }
+soon 'once all participants have asked for a lease' leased
 check 'before any change the map is that of the cluster file' 0 '^map 1: as the cluster file says' '' map
 verdict 'with all replicas full' "$(grep -qE "^'' +dc1-p full, dc2-p full, dc3-p full$" out; echo $?)" "$(cat out)"
 kill -KILL "$(pids_of dc3-p)"

@@ -122,6 +122,19 @@ static void a_silent_node_that_alone_has_keys_is_waited_for(void **state)
     assert_waits("'', 'a/', 'b/': only p1", "is silent since 20");
 }
 
+static void who_has_never_asked_for_a_lease_is_waited_for(void **state)
+{
+    (void)state;
+    w.node[4].reachable = false;
+    for (int i = 0; i < 3; i++)
+        says(i, "silent.5 7000");
+    says(0, "unleased.5 1");
+    says(1, "unleased.5 1");
+    assert_waits(NULL, NULL); /* the third one can drop it */
+    says(2, "unleased.5 1");
+    assert_waits("no lost replica is dropped until p2 has asked for a lease once", "start it");
+}
+
 static void who_runs_and_is_not_heard_should_look_at_its_log(void **state)
 {
     (void)state;
@@ -172,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WAITS_TEST(a_majority_of_coordinators_is_waited_for),
         WAITS_TEST(a_silent_node_that_alone_has_keys_is_waited_for),
+        WAITS_TEST(who_has_never_asked_for_a_lease_is_waited_for),
         WAITS_TEST(who_runs_and_is_not_heard_should_look_at_its_log),
         WAITS_TEST(a_copy_waits_for_what_is_in_doubt_at_its_donor),
         WAITS_TEST(a_copy_waits_for_somebody_who_gives),
