@@ -81,6 +81,9 @@ struct segment_writer *segment_create(const char *path)
     if (w->zstd == NULL)
         abort();
     ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_compressionLevel, LEVEL);
+    /* Compresses while the next page is read. A libzstd without threads refuses this, and works. */
+    ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_nbWorkers, 1);
+    ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_jobSize, WRITE_OUT_BYTES / 2);
     if (put(w, bytes_of(magic, MAGIC_BYTES), ZSTD_e_continue))
         return w;
     int error = errno;

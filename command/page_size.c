@@ -9,7 +9,7 @@
 #define BYTES_EACH_US 64u           /* the rate that a round trip must not spoil */
 #define FIRST_KEYS    64u
 #define TIMEOUT_MS    1000u
-/* What a participant has for others between two pages: half as long as it took for the last, which
+/* What a participant has for others between two pages: a quarter of what it took for the last, which
  * may also have waited for a transaction. */
 #define REST_US_MAX 20000u
 
@@ -48,7 +48,7 @@ void page_size_learn(struct page_size *p, const assent_list *page)
     uint64_t bytes = 1, n = assent_list_size(page), now_us = clock_now_us();
     uint64_t away_us = rtt_us(p, assent_list_info(page)->participant);
     uint64_t took_us = now_us - p->asked_us;
-    uint64_t rest_us = took_us > away_us ? (took_us - away_us) / 2 : 0;
+    uint64_t rest_us = took_us > away_us ? (took_us - away_us) / 4 : 0;
     p->next_us = now_us + (rest_us < REST_US_MAX ? rest_us : REST_US_MAX);
     for (size_t i = 0; i < n; i++) {
         const assent_entry *entry = assent_list_entry(page, i);
