@@ -175,6 +175,7 @@ static int pages_truncate(sqlite3_file *file, sqlite3_int64 size)
 static int pages_sync(sqlite3_file *file, int flags)
 {
     int rc = flush(of(file));
+    of(file)->unsynced_bytes = 0;
     return rc == SQLITE_OK ? real(file)->pMethods->xSync(real(file), flags) : rc;
 }
 
@@ -234,7 +235,11 @@ static int pages_write(sqlite3_file *file, const void *data, int len, sqlite3_in
     memcpy(page + SALT_AT, f->salt, SALT_BYTES);
     page_sum(page, number, page + SUM_AT);
     f->ahead_len += len;
-    return SQLITE_OK;
+    f->unsynced_bytes += STORE_PAGES_BYTES;
+    if (f->unsynced_bytes < STORE_SLICE_BYTES || f->slices == NULL || !f->slices->wanted)
+        return SQLITE_OK;
+    f->slices->syncs++;
+    return pages_sync(file, SQLITE_SYNC_NORMAL);
 }
 
 static int pages_lock(sqlite3_file *file, int level)
@@ -498,6 +503,13 @@ void store_pages_keep_room(struct sqlite3 *db, bool keep)
     sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
     if (wal != NULL && wal->pMethods == &wal_methods)
         of(wal)->keeps_room = keep;
+}
+
+void store_pages_slice(struct sqlite3 *db, struct store_slices *slices)
+{
+    struct pages_file *f = file_of(db);
+    if (f != NULL)
+        f->slices = slices;
 }
 
 int store_pages_check(struct sqlite3 *db, uint32_t pages)

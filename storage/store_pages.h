@@ -10,12 +10,21 @@
 #ifndef STORAGE_STORE_PAGES_H
 #define STORAGE_STORE_PAGES_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #define STORE_PAGES_BYTES 4096 /* of a page; no other size is read or written */
 /* A number with two bits set: one that flips does not make it 0, which means no checksums. */
 #define STORE_PAGES_RESERVED 24
+
+/* A commit's sync waits for all that the disk was given before it: this much takes a millisecond. */
+#define STORE_SLICE_BYTES (256 * 1024)
+
+struct store_slices {
+    atomic_bool wanted; /* any thread may change it */
+    uint32_t syncs;     /* counted by the connection's thread */
+};
 
 struct sqlite3;
 
@@ -33,6 +42,9 @@ int store_pages_check(struct sqlite3 *db, uint32_t pages);
  * instead, which means the same to SQLite. To free the blocks, and get them anew for the next
  * frames, stops a node for tens of milliseconds. */
 void store_pages_keep_room(struct sqlite3 *db, bool keep);
+/* While slices are wanted, this connection syncs the database file after each one that it has
+ * written. `slices` must outlive the connection. */
+void store_pages_slice(struct sqlite3 *db, struct store_slices *slices);
 /* The first damage that this connection has met, or NULL: a sentence without an end, of less than
  * 256 bytes, valid until the connection is closed. What SQLite made of it is an error like any
  * other; this tells it apart. NULL is fine for `db`. */

@@ -28,6 +28,9 @@ struct pages_file {
     uint8_t *ahead;
     int ahead_len;
     sqlite3_int64 ahead_at;
+    /* of the database */
+    struct store_slices *slices; /* or NULL */
+    uint64_t unsynced_bytes;
     /* of the write-ahead log */
     bool keeps_room;   /* store_pages_keep_room */
     sqlite3_int64 end; /* behind the last byte since the log's header was written */

@@ -274,6 +274,25 @@ static void a_page_in_the_place_of_another_is_found(void **state)
     assert_int_equal(open_in(f, f->dir), ASSENT_OK);
 }
 
+static void a_checkpoint_syncs_in_slices_while_they_are_wanted(void **state)
+{
+    static const char sql[] = "INSERT INTO seen (ts, body) VALUES (0, zeroblob(1048576));"
+                              "PRAGMA wal_checkpoint(TRUNCATE)";
+    struct fixture *f = *state;
+    struct store_slices slices = {.wanted = true};
+    char damage[256];
+    create_full(f);
+    sqlite3 *db = connect(f->dir);
+    store_pages_slice(db, &slices);
+    assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(slices.syncs, 1048576 / STORE_SLICE_BYTES);
+    slices = (struct store_slices){.wanted = false};
+    assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(slices.syncs, 0);
+    sqlite3_close(db);
+    assert_int_equal(check_all(f->dir, damage), SQLITE_OK);
+}
+
 static void a_page_of_another_database_is_found(void **state)
 {
     struct fixture *f = *state;
@@ -602,6 +621,7 @@ int main(void)
         STORE_TEST(a_mapped_file_is_checked_all_the_same),
         STORE_TEST(a_part_of_a_page_is_read_only_if_all_of_it_fits),
         STORE_TEST(a_page_in_the_place_of_another_is_found),
+        STORE_TEST(a_checkpoint_syncs_in_slices_while_they_are_wanted),
         STORE_TEST(a_page_of_another_database_is_found),
         STORE_TEST(a_page_of_zeros_and_one_that_is_gone_are_found),
         STORE_TEST(pages_that_another_program_wrote_are_refused),
