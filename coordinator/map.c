@@ -172,12 +172,18 @@ void maps_free(struct coordinator *c)
     map_free(s->first);
 }
 
-static void send_map(struct coordinator *c, struct addr to, const struct map *map, bool list)
+/* Whether it may be taken without those before it. */
+static bool is_oldest(const struct coordinator *c, const struct map *map)
 {
     const struct kept_map *oldest = TAILQ_FIRST(&c->maps.kept);
+    return (oldest != NULL && oldest->map == map) || map_is_rescue(map);
+}
+
+static void send_map(struct coordinator *c, struct addr to, const struct map *map, bool list)
+{
     struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
     m->map.body = map_encode(map, list);
-    m->map.oldest = (oldest != NULL && oldest->map == map) || map_is_rescue(map);
+    m->map.oldest = is_oldest(c, map);
     effect_send(c->effects, to, m);
 }
 
@@ -192,12 +198,17 @@ void maps_tell_client(struct coordinator *c, struct addr to)
         maps_tell(c, to, false);
 }
 
+/* Who was no coordinator for a while has missed some. What is behind such a gap is not sent: the
+ * other one could not take it, and would ask again for each. */
 static void send_maps_from(struct coordinator *c, uint32_t number, node_id to)
 {
     const struct kept_map *k;
-    TAILQ_FOREACH (k, &c->maps.kept, link)
-        if (k->map->number >= number)
-            send_map(c, addr_node(to), k->map, true);
+    TAILQ_FOREACH (k, &c->maps.kept, link) {
+        if (k->map->number < number || (k->map->number > number && !is_oldest(c, k->map)))
+            continue;
+        send_map(c, addr_node(to), k->map, true);
+        number = k->map->number + 1;
+    }
 }
 
 static void get_maps(struct coordinator *c, node_id from)

@@ -273,11 +273,11 @@ static void vote(uint64_t number)
     receive(P2, m);
 }
 
-static bool accepts(void)
+static bool writes(enum record_kind kind)
 {
     const struct effect *effect;
     TAILQ_FOREACH (effect, &r.effects, link)
-        if (effect->kind == EFFECT_PERSIST && effect->record.kind == RECORD_ACCEPT)
+        if (effect->kind == EFFECT_PERSIST && effect->record.kind == kind)
             return true;
     return false;
 }
@@ -287,14 +287,14 @@ static void who_has_promised_accepts_no_vote_that_the_map_closes(void **state)
     (void)state;
     start();
     vote(1);
-    assert_true(accepts());
+    assert_true(writes(RECORD_ACCEPT));
     ask(2, first);
     store(RECORD_MAP_PROMISE);
     vote(2);
-    assert_false(accepts());
+    assert_false(writes(RECORD_ACCEPT));
     restart();
     vote(3);
-    assert_false(accepts());
+    assert_false(writes(RECORD_ACCEPT));
 }
 
 static void who_writes_a_map_with_other_coordinators_accepts_nothing_behind_it(void **state)
@@ -305,7 +305,7 @@ static void who_writes_a_map_with_other_coordinators_accepts_nothing_behind_it(v
     start();
     tell_chosen(map);
     vote(1);
-    assert_false(accepts());
+    assert_false(writes(RECORD_ACCEPT));
 }
 
 static void propose(uint64_t number, uint32_t epoch)
@@ -326,9 +326,9 @@ static void a_proposal_is_not_accepted_if_a_map_has_closed_its_participants(void
     tell_chosen(map_of(2));
     store(RECORD_MAP_CHOSEN);
     propose(1, 1);
-    assert_false(accepts());
+    assert_false(writes(RECORD_ACCEPT));
     propose(2, 2);
-    assert_true(accepts());
+    assert_true(writes(RECORD_ACCEPT));
 }
 
 static void who_has_missed_two_maps_gets_both(void **state)
@@ -644,6 +644,39 @@ static struct map_ask wait_for_ask(void)
     return a;
 }
 
+static void promise_holding(node_id from, struct ballot ballot, struct map_held *held)
+{
+    struct msg *m = msg_new(MSG_MAP_PROMISE, NULL);
+    m->map.body = map_promise_encode(
+        &(struct map_promise){.number = 2, .ballot = ballot, .held = held, .n = held != NULL});
+    receive(from, m);
+}
+
+/* Coordinator 2 has both votes; 3, which tells only when asked, has accepted an abort since. */
+static void a_map_hears_all_who_promised_and_takes_the_highest_ballot(void **state)
+{
+    (void)state;
+    const struct vote prepared = {VOTE_PREPARED, hlc_from_ms(BASE_MS), ASSENT_OK};
+    struct accepted votes[2] = {{.vote = prepared}, {.vote = prepared}};
+    struct map_held held = {.head = head_of(1), .participants = both, .accepted = votes};
+    r.coordinators = 5;
+    start();
+    struct map_ask a = wait_for_ask();
+    store(RECORD_MAP_PROMISE);
+    promise_holding(2, a.ballot, &held);
+    promise_holding(3, a.ballot, NULL);
+    assert_null(sent(MSG_MAP_PROPOSE));
+    must_send(MSG_MAP_ASK);
+    store(RECORD_MAP_PROMISE);
+    votes[0] = (struct accepted){first, {VOTE_ABORTED, 0, ASSENT_RECOVERED}};
+    promise_holding(3, a.ballot, &held);
+    struct map *map = map_decode(blob_bytes(must_send(MSG_MAP_PROPOSE)->map.body));
+    assert_int_equal(map->listed, 1);
+    assert_int_equal(map->list[0].outcome.kind, OUTCOME_ABORTED);
+    map_free(map);
+    map_ask_free(&a);
+}
+
 /* Coordinator 1 has one vote of transaction 1, and both of 2; coordinator 2 has forgotten, or never
  * known, either. */
 static void what_one_has_forgotten_is_closed_or_stays_open(void **state)
@@ -885,6 +918,46 @@ static void votes_from_when_there_were_more_are_no_decision_of_the_last_one(void
     assert_int_equal(stats.committed, 0);
 }
 
+static void who_lacks_the_map_that_is_asked_for_sends_no_later_one(void **state)
+{
+    (void)state;
+    for (uint32_t number = 2; number <= 5; number += 3) {
+        struct map *map = map_of(number);
+        r.disk[r.records++] =
+            (struct record){.kind = RECORD_MAP_CHOSEN, .body = map_encode(map, true)};
+        map_free(map);
+    }
+    start();
+    for (uint32_t number = 2; number <= 5; number++) {
+        struct msg *m = msg_new(MSG_MAP_GET, NULL);
+        m->map_get.number = number;
+        receive(2, m);
+        assert_int_equal(sent(MSG_MAP_CHOSEN) != NULL, number == 2 || number == 5);
+    }
+}
+
+static bool promises(uint32_t epoch)
+{
+    struct tx_head head = head_of(epoch);
+    head.epoch = epoch;
+    struct msg *m = msg_new(MSG_PROMISE_ASK, &head);
+    m->promise_ask.ballot = first;
+    receive(2, m);
+    return writes(RECORD_PROMISE);
+}
+
+static void who_took_the_place_of_another_promises_nothing_about_its_time(void **state)
+{
+    (void)state;
+    struct map *map = map_of(2);
+    map_bear(map, 1, 2, BASE_MS);
+    start();
+    tell_chosen(map);
+    store(RECORD_MAP_CHOSEN);
+    assert_false(promises(1));
+    assert_true(promises(2));
+}
+
 static void who_is_no_coordinator_any_more_leads_nothing(void **state)
 {
     const struct tx_head head = {.txid = txid_make(BASE_MS, P1, 1), .home = {1, 1}, .epoch = 1};
@@ -1005,6 +1078,7 @@ int main(void)
         MAP_TEST(who_comes_back_gets_the_map_before_all_that_goes_by_it),
         MAP_TEST(what_a_map_has_decided_is_known_until_all_have_settled),
         MAP_TEST(what_a_map_has_closed_is_not_committed_by_the_next_one),
+        MAP_TEST(a_map_hears_all_who_promised_and_takes_the_highest_ballot),
         MAP_TEST(what_one_has_forgotten_is_closed_or_stays_open),
         MAP_TEST(a_map_that_closed_everybody_speaks_for_all_before_it),
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
@@ -1014,6 +1088,8 @@ int main(void)
         MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_restart_counts_the_longest_lease_that_there_has_been),
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
+        MAP_TEST(who_lacks_the_map_that_is_asked_for_sends_no_later_one),
+        MAP_TEST(who_took_the_place_of_another_promises_nothing_about_its_time),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
         MAP_TEST(no_ceiling_is_granted_before_it_is_durable),
