@@ -223,7 +223,7 @@ scenario: $(BUILD)/tests/scenario/scenario ## run the scenario scripts; TEST=com
 sim: $(SIM) ## simulate whole clusters: SEEDS=n of them (default 2000), or SEED=s with its trace
 	$(SIM) $(if $(SEED),--seed $(SEED),--seeds $(or $(SEEDS),2000) --jobs $(JOBS)) --scale $(or $(SCALE),1)
 
-mutants: ## plant protocol bugs, one at a time; the simulator must find each: MUTANTS="NAME ..." for some
+mutants: ## plant protocol bugs, one at a time; each must be found: MUTANTS="NAME ..." for some
 	tests/sim/mutants --jobs $(JOBS) $(MUTANTS)
 
 sim-long: $(SIM) ## the same for long: all small worlds, 50,000 seeds, 2,000 long ones

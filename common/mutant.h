@@ -1,4 +1,5 @@
-/* Planted bugs, by which the simulator is tested (tests/sim/mutants): each must make it fail.
+/* Planted bugs, by which the simulator is tested (tests/sim/mutants): each must make it fail, or
+ * the unit test that is named for it there.
  *
  * MUTANT(NAME) stands where the bug is, and is the constant 0 unless the build has
  * -DASSENT_MUTANTS: programs have no trace of it. */
@@ -73,6 +74,14 @@
     X(LEAVES_UNAWARE, "a leaving replica is taken out before it knows that it leaves")             \
     X(MAP_TOLD_EARLY, "a coordinator tells a new map before it is durable there")                  \
     X(PLACED_BEFORE_IS_GOOD, "who was placed before a replica was written is taken without it")    \
+    X(OLD_GRANTS_COUNT, "a lease that was granted under an older map counts")                      \
+    X(LEASE_LOOKED_AT_EARLY, "a read is answered by the lease as it was before the read came")     \
+    X(DELETIONS_NOT_FILLED, "a copy leaves out the keys that were deleted")                        \
+    X(PIECE_COUNTS_EARLY, "a copy counts as far as a piece that is not durable")                   \
+    X(FILLED_ABOVE_CEILING, "a donor tells a round that ends above its granted ceiling")           \
+    X(MAP_BEHIND_PREPARE, "who connects gets the map behind what goes by it")                      \
+    X(MAP_LEAVES_OUT_FINISHED, "a promise for a map does not tell what has finished there")        \
+    X(PREPARING_NOT_COUNTED, "a copy passes what is being prepared")                               \
     X(FILLS_MIXED_UP, "after a new cluster file a copy goes on where another prefix had got to")   \
     /* the participant */                                                                          \
     X(FOLLOWER_GETS_THE_LAST, "a follower gets of several versions of a key only the last")        \

@@ -599,7 +599,8 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
     struct txn *t, *next;
     bool coordinator = coordinator_index(c, peer->node) >= 0;
     c->up[peer->node] = peer->incarnation;
-    maps_peer_up(c, peer->node, peer->understands); /* ahead of all that goes by the map */
+    if (!MUTANT(MAP_BEHIND_PREPARE) || !c->member)
+        maps_peer_up(c, peer->node, peer->understands); /* ahead of all that goes by the map */
     leader_meets(c, peer->node, peer->incarnation);
     if (!c->member)
         return; /* others see to what is open */
@@ -613,6 +614,8 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
     }
     if (coordinator)
         forget_peer_up(c, peer->node);
+    if (MUTANT(MAP_BEHIND_PREPARE))
+        maps_peer_up(c, peer->node, peer->understands);
 }
 
 static void on_peer_down(struct coordinator *c, const struct event_peer *peer)

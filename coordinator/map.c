@@ -497,6 +497,8 @@ static void fill_held(struct coordinator *c, const struct map_ask *ask, struct m
             p->held[p->n++] = hold(c, t);
     for (uint32_t i = 0; i < ask->n; i++) {
         t = txn_find(c, &ask->named[i].txid);
+        if (MUTANT(MAP_LEAVES_OUT_FINISHED) && t != NULL && t->state == TXN_FINISHED)
+            t = NULL;
         if (t != NULL && !is_over(c, t)) {
             p->held[p->n++] = hold(c, t);
         } else {

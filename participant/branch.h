@@ -442,6 +442,7 @@ hlc_ts pins_first(struct participant *p);
 void lease_start(struct participant *p);
 /* Leave of F+1 coordinators to tell the newest of keys that others hold, too. */
 bool lease_held(const struct participant *p);
+bool lease_held_at(const struct participant *p, uint64_t now_us);
 /* Whether the claim is about such keys. */
 bool lease_needed(const struct participant *p, const struct claim *claim);
 /* Up to this timestamp it may be told without a lease. */

@@ -550,7 +550,8 @@ static void on_timer(struct participant *p, struct timer *timer)
 
 void participant_step(struct participant *p, const struct event *e, struct effects *effects)
 {
-    set_time(p, e->now_us, e->wall_ms);
+    if (!MUTANT(LEASE_LOOKED_AT_EARLY) || e->kind != EVENT_MESSAGE || e->msg->type != MSG_READ)
+        set_time(p, e->now_us, e->wall_ms);
     p->effects = effects;
     switch (e->kind) {
     case EVENT_MESSAGE:
@@ -603,7 +604,7 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     struct branch *b, *next;
     *out = p->stats;
     out->floor = p->past.watermark;
-    out->has_lease = lease_held(p);
+    out->has_lease = lease_held_at(p, now_us);
     out->reads_waiting = p->reads_n;
     out->watches = p->watches_n;
     out->changes = changes_kept(p->changes);

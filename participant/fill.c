@@ -402,6 +402,8 @@ void fill_message(struct participant *p, const struct event *e)
     store_piece(p, i, m);
     if (fill_place_move(&f->at, &head, f->to))
         f->request = m->request;
+    if (MUTANT(PIECE_COUNTS_EARLY))
+        f->reached = f->at.from;
     f->pieces++;
 }
 

@@ -43,6 +43,8 @@ static int row_write(struct reading *r, const struct kv_cell *cell)
 {
     struct writer *w = &r->rows;
     struct kv_cell loaded = *cell;
+    if (MUTANT(DELETIONS_NOT_FILLED) && !cell->live)
+        return SQLITE_OK;
     int rc = kv_tables_load(r->view->tables, &loaded);
     writer_bytes(w, cell->key);
     writer_u8(w, cell->live);

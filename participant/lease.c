@@ -32,14 +32,19 @@ int participant_coordinator_index(const struct participant *p, node_id node)
     return -1;
 }
 
-bool lease_held(const struct participant *p)
+bool lease_held_at(const struct participant *p, uint64_t now_us)
 {
     int n = 0;
     if (MUTANT(LEASE_NOT_NEEDED))
         return true;
     for (int i = 0; i < p->config.coordinators; i++)
-        n += p->lease[i].until_us > p->now_us;
+        n += p->lease[i].until_us > now_us;
     return !leases_on(p) || n > p->f;
+}
+
+bool lease_held(const struct participant *p)
+{
+    return lease_held_at(p, p->now_us);
 }
 
 /* The greatest that F+1 coordinators have granted. */
@@ -264,7 +269,7 @@ void lease_adopt(struct participant *p, struct map *m)
     effect_persist(p->effects, RECORD_MAP_CHOSEN, NULL, m->ceiling, map_encode(m, false));
     /* whatever is prepared from here on is above all that was committed under the maps before */
     hlc_merge(&p->clock, m->ceiling);
-    for (int i = 0; i < COORDINATORS_MAX; i++)
+    for (int i = 0; i < COORDINATORS_MAX && !MUTANT(OLD_GRANTS_COUNT); i++)
         p->lease[i].until_us = 0;
     lease_ask(p);
     roll_map_came(p);

@@ -157,6 +157,20 @@ static void check_leaving(struct chosen *c, const struct map *before, const stru
     }
 }
 
+/* V5. A stale read shows it only if somebody reads there at that moment. */
+static void check_leases_over(struct chosen *c, const struct map *before, const struct map *map)
+{
+    for (int i = 0; i < map->placements; i++)
+        for (int k = 0; k < map->placement[i].replicas; k++) {
+            const struct map_replica *r = &map->placement[i].replica[k];
+            const struct net_end *end = net_end_of(c->net, r->node);
+            if (before->placement[i].replica[k].state == REPLICA_FULL && r->state == REPLICA_OUT &&
+                machine_status(end->arg, "has_lease") == 1)
+                sim_fail(c->sim, "lease", "map %u drops %s, which has a lease", map->number,
+                         end->name);
+        }
+}
+
 /* One line for each prefix that is not held as the file says, or of which something changes. */
 static void say(struct chosen *c, const struct step *before, const struct step *now)
 {
@@ -201,8 +215,10 @@ static void follow(struct chosen *c, struct map *map)
     count(c, before->map, map);
     say(c, before, now);
     check_kept(c, before, now);
-    if (map->described == before->map->described)
-        check_leaving(c, before->map, map);
+    if (map->described != before->map->described)
+        return;
+    check_leaving(c, before->map, map);
+    check_leases_over(c, before->map, map);
 }
 
 /* ---- what is heard ---- */

@@ -28,9 +28,11 @@ static struct {
     struct participant *p;
     struct effects effects;
     uint64_t now_us;
+    bool locked;  /* the next claim waits until one is released */
+    void *waiter; /* its owner */
 } r;
 
-/* ---- a resource that grants everything ---- */
+/* ---- a resource that refuses nothing ---- */
 
 struct claim {
     int unused;
@@ -42,10 +44,34 @@ static enum claim_state claim(void *arg, const struct tx_head *head, const struc
     (void)arg;
     (void)head;
     (void)m;
-    (void)owner;
     (void)refusal;
     *out = xcalloc(1, sizeof **out);
-    return CLAIM_HELD;
+    if (!r.locked)
+        return CLAIM_HELD;
+    r.locked = false;
+    r.waiter = owner;
+    return CLAIM_WAITING;
+}
+
+static enum claim_state claim_read(void *arg, const struct client_name *client,
+                                   const struct msg_read *m, void *owner, struct claim **out,
+                                   struct refusal *refusal)
+{
+    (void)client, (void)m;
+    return claim(arg, NULL, NULL, owner, out, refusal);
+}
+
+static bool shared(void *arg, const struct claim *c)
+{
+    (void)arg, (void)c;
+    return true;
+}
+
+static bool placed(void *arg, struct claim *c, const struct participants *participants,
+                   uint32_t map)
+{
+    (void)arg, (void)c, (void)participants;
+    return map == participant_map(r.p)->number;
 }
 
 static void written(void *arg, const struct claim *c,
@@ -85,8 +111,10 @@ static void release(void *arg, struct claim *c)
 
 static void *granted(void *arg)
 {
+    void *waiter = r.waiter;
     (void)arg;
-    return NULL;
+    r.waiter = NULL;
+    return waiter;
 }
 
 /* ---- events ---- */
@@ -184,6 +212,9 @@ static void adopt(uint32_t number, enum replica_state self, enum replica_state o
 static void begin(enum replica_state self, enum replica_state other)
 {
     static const struct resource resource = {.claim = claim,
+                                             .claim_read = claim_read,
+                                             .shared = shared,
+                                             .placed = placed,
                                              .written = written,
                                              .part = part,
                                              .is_piece = is_piece,
@@ -213,6 +244,15 @@ static void begin(enum replica_state self, enum replica_state other)
     }
     store_all();
     clear();
+}
+
+static void commit(const struct tx_head *head)
+{
+    struct msg *m = msg_new(MSG_DECIDE, head);
+    m->decide.outcome = (struct outcome){OUTCOME_COMMITTED, hlc_from_ms(BASE_MS + 2000), ASSENT_OK};
+    m->decide.participants = (struct participants){2, {SELF, OTHER}};
+    receive(HOME, m);
+    store_all();
 }
 
 static int teardown(void **state)
@@ -557,11 +597,7 @@ static void a_follower_is_given_every_version(void **state)
     begin(REPLICA_FULL, REPLICA_OUT);
     struct tx_head head = prepare(1, 1);
     adopt(2, REPLICA_FULL, REPLICA_FOLLOWING);
-    struct msg *m = msg_new(MSG_DECIDE, &head);
-    m->decide.outcome = (struct outcome){OUTCOME_COMMITTED, hlc_from_ms(BASE_MS + 2000), ASSENT_OK};
-    m->decide.participants = (struct participants){2, {SELF, OTHER}};
-    receive(HOME, m);
-    store_all();
+    commit(&head);
     ask_for(7, 0);
     const struct effect *read = emitted(EFFECT_READ, MSG_FILL);
     assert_true(read != NULL && read->point.versions);
@@ -584,6 +620,66 @@ static void a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead(void **st
     receive(HOME, m);
     assert_false(ts_refused(r.p, ahead, why, sizeof why));
     assert_true(ts_refused(r.p, ahead + 1, why, sizeof why));
+}
+
+/* With a lease of 1.2 s that was asked for a second ago. */
+static void begin_leased(enum replica_state other)
+{
+    struct msg *m = msg_new(MSG_LEASE, NULL);
+    r.lease_ms = 1200;
+    begin(REPLICA_FULL, other);
+    r.lease_ms = 0;
+    m->lease = (struct msg_lease){
+        .map = 1, .sent_us = r.now_us, .lease_us = 1200000, .ceiling = hlc_from_ms(BASE_MS + 3000)};
+    r.now_us += SECOND;
+    receive(HOME, m);
+}
+
+static bool reads_strongly(void)
+{
+    struct event e = {.kind = EVENT_MESSAGE,
+                      .from.conn = 1,
+                      .client = &(struct client_name){"app"},
+                      .msg = msg_new(MSG_READ, NULL)};
+    e.msg->read.level = READ_STRONG;
+    e.msg->read.timeout_ms = 1000;
+    clear();
+    step(&e);
+    msg_unref(e.msg);
+    return emitted(EFFECT_READ, MSG_READ) != NULL;
+}
+
+static void a_lease_counts_from_when_it_was_asked_for(void **state)
+{
+    (void)state;
+    begin_leased(REPLICA_FULL);
+    assert_true(reads_strongly());
+    r.now_us += SECOND / 5; /* the process stood still: no timer has run */
+    assert_false(reads_strongly());
+}
+
+static void a_new_map_ends_a_lease(void **state)
+{
+    (void)state;
+    begin_leased(REPLICA_FULL);
+    adopt(2, REPLICA_FULL, REPLICA_OUT);
+    store_all();
+    assert_false(reads_strongly());
+}
+
+static void no_round_is_given_above_the_granted_ceiling(void **state)
+{
+    (void)state;
+    begin_leased(REPLICA_COPYING);
+    for (uint64_t ms = 3000; ms <= 3001; ms++) {
+        struct msg *m = msg_new(MSG_FILL_ASK, NULL);
+        m->fill_ask =
+            (struct msg_fill_ask){.request = ms, .map = 1, .to = hlc_from_ms(BASE_MS + ms)};
+        clear();
+        receive(OTHER, m);
+        store_all();
+        assert_int_equal(emitted(EFFECT_READ, MSG_FILL) != NULL, ms == 3000);
+    }
 }
 
 static void a_new_map_ends_what_is_given(void **state)
@@ -613,7 +709,7 @@ static struct tx_head prepare(uint64_t number, uint32_t map)
     m->prepare.ops = blob_new(bytes_of_text("ops"));
     receive(HOME, m);
     store_all();
-    assert_non_null(emitted(EFFECT_SEND, MSG_VOTE));
+    assert_int_equal(emitted(EFFECT_SEND, MSG_VOTE) != NULL, r.waiter == NULL);
     clear();
     return head;
 }
@@ -642,12 +738,36 @@ static void a_round_of_another_donor_waits_for_what_is_in_doubt(void **state)
     receive(OTHER, m);
     store_all();
     assert_null(emitted(EFFECT_READ, MSG_FILL));
-    m = msg_new(MSG_DECIDE, &head);
-    m->decide.outcome = (struct outcome){OUTCOME_COMMITTED, hlc_from_ms(BASE_MS + 2000), ASSENT_OK};
-    m->decide.participants = (struct participants){2, {SELF, OTHER}};
-    receive(HOME, m);
-    store_all();
+    commit(&head);
     assert_non_null(emitted(EFFECT_READ, MSG_FILL));
+}
+
+static void who_waited_for_locks_is_judged_by_the_map_that_came_meanwhile(void **state)
+{
+    (void)state;
+    begin(REPLICA_FULL, REPLICA_OUT);
+    struct tx_head holder = prepare(1, 1);
+    r.locked = true;
+    prepare(2, 1);
+    adopt(2, REPLICA_FULL, REPLICA_JOINING);
+    clear();
+    commit(&holder);
+    const struct effect *vote = emitted(EFFECT_SEND, MSG_VOTE);
+    assert_true(vote != NULL && vote->msg->vote.vote.reason == ASSENT_MAP_CHANGED);
+}
+
+static void a_new_prefix_is_not_copied_from_where_another_had_got_to(void **state)
+{
+    (void)state;
+    const int same = 0, none = -1;
+    begin(REPLICA_OUT, REPLICA_FULL);
+    adopt(2, REPLICA_COPYING, REPLICA_FULL);
+    give_piece(asks()->request, 1, hlc_from_ms(BASE_MS), "next");
+    store_all();
+    fill_moved(r.p, 1, &same);
+    assert_non_null(r.p->fill[0].at.key);
+    fill_moved(r.p, 1, &none);
+    assert_null(r.p->fill[0].at.key);
 }
 
 /* The other one takes part in both: in the older one for other keys, as it held none of these. */
@@ -659,11 +779,7 @@ static void the_last_part_waits_for_what_began_under_an_older_map(void **state)
     adopt(2, REPLICA_FULL, REPLICA_JOINING);
     prepare(2, 2);
     assert_false(gives_last_part());
-    struct msg *m = msg_new(MSG_DECIDE, &older);
-    m->decide.outcome = (struct outcome){OUTCOME_COMMITTED, hlc_from_ms(BASE_MS + 2000), ASSENT_OK};
-    m->decide.participants = (struct participants){2, {SELF, OTHER}};
-    receive(HOME, m);
-    store_all();
+    commit(&older);
     assert_true(gives_last_part());
 }
 
@@ -682,8 +798,15 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_is_given_every_version, teardown),
         cmocka_unit_test_teardown(a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead,
                                   teardown),
+        cmocka_unit_test_teardown(a_lease_counts_from_when_it_was_asked_for, teardown),
+        cmocka_unit_test_teardown(a_new_map_ends_a_lease, teardown),
+        cmocka_unit_test_teardown(no_round_is_given_above_the_granted_ceiling, teardown),
         cmocka_unit_test_teardown(a_new_map_ends_what_is_given, teardown),
         cmocka_unit_test_teardown(a_round_of_another_donor_waits_for_what_is_in_doubt, teardown),
+        cmocka_unit_test_teardown(who_waited_for_locks_is_judged_by_the_map_that_came_meanwhile,
+                                  teardown),
+        cmocka_unit_test_teardown(a_new_prefix_is_not_copied_from_where_another_had_got_to,
+                                  teardown),
         cmocka_unit_test_teardown(the_last_part_waits_for_what_began_under_an_older_map, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -575,6 +575,32 @@ static void inquire(node_id from, uint64_t number)
         step(&none);
 }
 
+static void all_have_committed(uint64_t number)
+{
+    for (node_id node = P1; node <= P2; node++) {
+        const struct tx_head head = head_of(number);
+        struct msg *m = msg_new(MSG_DECIDED, &head);
+        m->decided.outcome = OUTCOME_COMMITTED;
+        receive(node, m);
+    }
+}
+
+static void a_promise_tells_the_outcome_of_what_has_finished(void **state)
+{
+    (void)state;
+    struct coordinator_stats stats;
+    start();
+    learn_list(1);
+    all_have_committed(1);
+    store_all();
+    coordinator_stats(r.c, &stats);
+    assert_int_equal(stats.unsettled, 0);
+    struct map_promise p = promise_three(1);
+    assert_int_equal(p.n, 1);
+    assert_int_equal(p.held[0].outcome.kind, OUTCOME_COMMITTED);
+    map_promise_free(&p);
+}
+
 /* It has no other record of the transaction than the map. */
 static void what_a_map_has_decided_is_known_until_all_have_settled(void **state)
 {
@@ -592,12 +618,7 @@ static void what_a_map_has_decided_is_known_until_all_have_settled(void **state)
     inquire(P1, 2); /* closed, and not listed */
     assert_true(outcome_expired(&must_send(MSG_DECIDE)->decide.outcome));
 
-    for (node_id node = P1; node <= P2; node++) {
-        const struct tx_head head = head_of(1);
-        struct msg *m = msg_new(MSG_DECIDED, &head);
-        m->decided.outcome = OUTCOME_COMMITTED;
-        receive(node, m);
-    }
+    all_have_committed(1);
     pass_hours(4);
     inquire(P1, 2); /* which list had it, if any, nobody knows here any more */
     assert_null(sent(MSG_DECIDE));
@@ -1076,6 +1097,7 @@ int main(void)
         MAP_TEST(who_has_missed_two_maps_gets_both),
         MAP_TEST(who_asks_for_an_outcome_does_not_say_under_which_map_it_began),
         MAP_TEST(who_comes_back_gets_the_map_before_all_that_goes_by_it),
+        MAP_TEST(a_promise_tells_the_outcome_of_what_has_finished),
         MAP_TEST(what_a_map_has_decided_is_known_until_all_have_settled),
         MAP_TEST(what_a_map_has_closed_is_not_committed_by_the_next_one),
         MAP_TEST(a_map_hears_all_who_promised_and_takes_the_highest_ballot),
