@@ -1,10 +1,13 @@
-/* The map at a coordinator (docs/protocol.md, "The map"), shared by its three parts:
+/* The map at a coordinator (docs/protocol.md, "The map"), shared by its parts:
  *
- *   map.c    acceptor of the next map; learning one that was chosen, and what that decides
- *   drive.c  has a new map decided, with a ballot of its own
- *   order.c  cluster files that somebody wants to be in force
- * failover.c  followers that take over what is lost
- *  leases.c  who was heard; leave to answer for replicated keys
+ *   map.c           learning one that was chosen, and what that decides
+ *   map_acceptor.c  promises and acceptances for the next one
+ *   wanted.c        what the next one should be
+ *   drive.c         has it decided, with a ballot of its own
+ *   carry.c         what a map has left open
+ *   order.c         cluster files that somebody wants to be in force
+ *   failover.c      followers that take over what is lost
+ *   leases.c        who was heard; leave to answer for replicated keys
  *
  * With leases switched off nothing of this ever happens: the map stays the cluster file's. */
 #ifndef COORDINATOR_MAPS_H
@@ -148,7 +151,6 @@ void maps_message(struct coordinator *c, const struct event *e);
 bool maps_is_message(enum msg_type type);
 bool maps_is_record(enum record_kind kind);
 void maps_stored(struct coordinator *c, const struct event_stored *s);
-void maps_loaded(struct coordinator *c, const struct txid *txid);
 void maps_timer(struct coordinator *c);
 void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands);
 /* A new map is being decided that closes the transaction: nothing may be accepted or promised for
@@ -172,9 +174,22 @@ void maps_learn(struct coordinator *c, const struct map *m, bool oldest);
 void maps_tell(struct coordinator *c, struct addr to, bool list);
 /* The same, unless it is still the cluster file's. */
 void maps_tell_client(struct coordinator *c, struct addr to);
+/* An earlier map has closed it and did not list it: whoever was in doubt may have been told to
+ * abort. Votes that came here before that map was known commit nothing any more. */
+bool maps_over(const struct coordinator *c, const struct txn *t);
+/* False: one of the two is behind, and gets the maps that it lacks. */
+bool maps_is_next(struct coordinator *c, uint32_t number, node_id from);
+
+/* map_acceptor.c */
+void maps_loaded(struct coordinator *c, const struct txid *txid);
+void maps_try_promise(struct coordinator *c);
+void maps_forget_asks(struct maps *s);
 /* Takes over what the question holds. */
 void maps_ask(struct coordinator *c, struct map_ask *ask, node_id from);
 void maps_propose(struct coordinator *c, struct ballot b, const struct map *m, node_id from);
+
+/* wanted.c: the caller's, and whom it closes; NULL: nothing should change. */
+struct map *wanted_map(struct coordinator *c, struct node_set *close);
 
 /* drive.c */
 void drive_tick(struct coordinator *c);
@@ -206,7 +221,7 @@ struct map *failover_map(struct coordinator *c);
 void failover_map_came(struct coordinator *c);
 void failover_end(struct coordinator *c, assent_status status, const char *why);
 
-/*leases.c */
+/* leases.c */
 void leases_ask(struct coordinator *c, const struct event *e);
 void leases_ceiling_stored(struct coordinator *c);
 void leases_roll(struct coordinator *c, const struct event *e);
@@ -226,8 +241,7 @@ uint64_t leases_left_us(const struct coordinator *c, const struct node_set *node
 /* Nothing at or below ts is committed under a later map. Emits a new ceiling where it is needed. */
 void leases_cover(struct coordinator *c, hlc_ts ts);
 
-/* ---- carry.c ---- */
-
+/* carry.c */
 /* Asks the participants of what the map leaves open whether they have settled; and their answer. */
 void carry_ask(struct coordinator *c);
 void carry_settled(struct coordinator *c, const struct txid *txid, node_id from);
