@@ -136,11 +136,11 @@ static int move_on(struct kv_written *w, int rows, bool *moved)
 static int delete_between(struct kv_written *w, struct bytes after, struct bytes upto, hlc_ts ts)
 {
     sqlite3_stmt *s = NULL;
-    int rc =
-        sqlite3_prepare_v2(w->db,
-                           "DELETE FROM kv_written WHERE key > ?1 AND (?2 IS NULL OR key <= ?2)"
-                           " AND ts <= ?3",
-                           -1, &s, NULL);
+    /* Two texts: with an OR in one, SQLite would read on to the end of the table. */
+    const char *sql = upto.len > 0
+                          ? "DELETE FROM kv_written WHERE key > ?1 AND key <= ?2 AND ts <= ?3"
+                          : "DELETE FROM kv_written WHERE key > ?1 AND ts <= ?3";
+    int rc = sqlite3_prepare_v2(w->db, sql, -1, &s, NULL);
     if (rc != SQLITE_OK)
         return rc;
     sqlite3_bind_blob64(s, 1, after.data, after.len, SQLITE_STATIC);

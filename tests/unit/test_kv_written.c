@@ -139,29 +139,56 @@ static void nothing_that_has_changed_is_missing(void **state)
     assert_true(answered > 300);
 }
 
-static void a_list_that_is_half_forgotten_answers_no_older_backup(void **state)
+static int count_step(void *steps)
 {
-    (void)state;
+    ++*(int *)steps;
+    return 0;
+}
+
+/* Opens the rig with a list of so many keys, and forgets the first: SQLite's steps for that. */
+static int begin_to_forget(int keys)
+{
     struct results results;
     char key[16];
     bool more;
+    int steps = 0;
     rig_open(&rig);
     now = 1000;
     assert_int_equal(ask(0, now, "k", 1, &results), ASSENT_OK);
     results_free(&results);
-    for (int i = 0; i < 3000; i++) {
-        snprintf(key, sizeof key, "k%04d", i);
+    for (int i = 0; i < keys; i++) {
+        snprintf(key, sizeof key, "k%05d", i);
         rig_put(&rig, ++now, key, "v");
-        rig_apply(&rig, 1000, true);
+        if (i % 100 == 99)
+            rig_apply(&rig, 1000, true);
     }
     assert_int_equal(ask(now, now, "k", 1, &results), ASSENT_OK);
     results_free(&results);
     rig_watermark(&rig, 1);
+    sqlite3_progress_handler(rig.db, 1, count_step, &steps);
     assert_int_equal(rig.role.prune(rig.role.arg, &more), SQLITE_OK);
     assert_true(more);
+    sqlite3_progress_handler(rig.db, 0, NULL, NULL);
+    return steps;
+}
+
+static void a_list_that_is_half_forgotten_answers_no_older_backup(void **state)
+{
+    (void)state;
+    struct results results;
+    begin_to_forget(3000);
     assert_int_equal(ask(1000, now, "k", 1, &results), ASSENT_PRUNED);
     rig_restart(&rig);
     assert_int_equal(ask(1000, now, "k", 1, &results), ASSENT_PRUNED);
+    rig_close(&rig);
+}
+
+static void a_step_of_forgetting_costs_the_same_in_a_long_list(void **state)
+{
+    (void)state;
+    int steps = begin_to_forget(3000);
+    rig_close(&rig);
+    assert_in_range(begin_to_forget(30000), 1, 2 * steps);
     rig_close(&rig);
 }
 
@@ -200,6 +227,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_that_has_changed_is_missing),
         cmocka_unit_test(a_list_that_is_half_forgotten_answers_no_older_backup),
+        cmocka_unit_test(a_step_of_forgetting_costs_the_same_in_a_long_list),
         cmocka_unit_test(a_list_for_which_nobody_asks_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
