@@ -213,9 +213,10 @@ $(LIB): $(LIB_OBJECTS) client/libassent.map
 
 $(BUILD)/tests/unit/test_backup $(BUILD)/tests/fuzz/fuzz_backup: LDLIBS += -lzstd
 $(BUILD)/tests/unit/test_redis_address: $(BUILD)/sinks/redis_address.o
+$(BUILD)/tests/unit/test_database_pool: $(BUILD)/database/pool.o $(BUILD)/database/job.o
 $(BUILD)/tests/unit/%: $(BUILD)/tests/unit/%.o $(TEST_LIB) $(ARCHIVE)
 	@echo "  LINK  $@"
-	$(Q)$(CC) $(LDFLAGS) $^ $(LDLIBS) -lcmocka -o $@
+	$(Q)$(CC) $(LDFLAGS) $(filter %.o,$^) $(filter-out %.o,$^) $(LDLIBS) -lcmocka -o $@
 
 scenario: $(BUILD)/tests/scenario/scenario ## run the scenario scripts; TEST=commit_f1 for one; REWRITE=1 writes what they print
 	$< $(if $(filter 1,$(REWRITE)),--rewrite) $(if $(TEST),$(filter %$(TEST).txt,$(SCENARIOS)),$(SCENARIOS))

@@ -345,7 +345,7 @@ static void step_back(struct worker *w)
     job_rewind(job);
     TAILQ_INSERT_HEAD(queue_of(p, job), job, link);
     hand_out_all(p);
-    await_call(w, REFUSED_S);
+    await_call(w, w->lost ? 1 : REFUSED_S); /* its old session must be ended */
     TAILQ_INSERT_TAIL(&p->idle, w, link);
     hand_out_all(p);
 }
@@ -359,7 +359,7 @@ static void work(struct worker *w)
     if (reached)
         do_job(w, job);
     pthread_mutex_lock(&p->mutex);
-    if (!reached && !w->lost && !w->cut && has_connections(p)) {
+    if (!reached && !w->cut && has_connections(p)) {
         step_back(w);
     } else if (job_ends(w)) {
         pthread_mutex_unlock(&p->mutex); /* who is woken needs it */
