@@ -4,15 +4,23 @@
 
 #define SLOTS_FIRST 16u
 
+static uint64_t secret;
+
+void index_seed(uint64_t seed)
+{
+    secret = seed;
+}
+
+/* With both halves of the product, what a changed bit does to the result depends on the secret. */
 static uint64_t mix(uint64_t hash, uint64_t word)
 {
-    hash = (hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);
-    return hash ^ hash >> 32;
+    const __uint128_t product = (__uint128_t)(hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
 uint32_t index_hash(struct bytes key)
 {
-    uint64_t hash = key.len, word;
+    uint64_t hash = mix(secret, key.len), word;
     size_t at = 0;
     for (; at + sizeof word <= key.len; at += sizeof word) {
         memcpy(&word, key.data + at, sizeof word);

@@ -29,6 +29,9 @@ static inline void *index_find(const struct index *x, uint32_t hash,
     return NULL;
 }
 
+/* Once in a process, before any index has an item: with random bits, who chooses keys cannot
+ * choose which of them collide. */
+void index_seed(uint64_t seed);
 /* A hash for it: quick, and not the same on all machines. */
 uint32_t index_hash(struct bytes key);
 void index_add(struct index *x, uint32_t hash, void *item);

@@ -21,6 +21,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "common/index.h"
 #include "daemon/crashpoint.h"
 #include "daemon/daemon_args.h"
 #include "daemon/disk_probe.h"
@@ -671,6 +672,7 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
     process_fill_standard();
     daemon_args_parse(&d.args, role->program, role->summary, argc, argv);
     process_signals();
+    index_seed(random_bits());
     logger_open(d.args.node, d.args.level);
     log_queue_open();
     const char *mistake = crashpoint_open();

@@ -15,6 +15,22 @@ static bool is_same(const void *item, const void *key)
     return item == key;
 }
 
+static void keys_that_collide_with_one_seed_do_not_with_another(void **state)
+{
+    (void)state;
+    uint32_t collide = 0, again = 0;
+    for (uint64_t key = 0; key < 25600; key++) {
+        index_seed(1);
+        if (index_hash(bytes_of(&key, sizeof key)) % 256 != 0)
+            continue;
+        index_seed(2);
+        collide++;
+        again += index_hash(bytes_of(&key, sizeof key)) % 256 == 0;
+    }
+    assert_in_range(collide, 50, 150);
+    assert_in_range(again, 0, 5);
+}
+
 /* Few hashes, on both sides of the array's end. */
 static void what_was_added_and_not_removed_is_found_among_collisions(void **state)
 {
@@ -44,6 +60,7 @@ static void what_was_added_and_not_removed_is_found_among_collisions(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_that_collide_with_one_seed_do_not_with_another),
         cmocka_unit_test(what_was_added_and_not_removed_is_found_among_collisions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
