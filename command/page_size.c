@@ -9,8 +9,8 @@
 #define BYTES_EACH_US 64u           /* the rate that a round trip must not spoil */
 #define FIRST_KEYS    64u
 #define TIMEOUT_MS    1000u
-/* What a participant has for others between two pages: a quarter of what it took for the last, which
- * may also have waited for a transaction. */
+/* What a participant has for others between two pages: a quarter of what it took for the last,
+ * which may also have waited for a transaction. */
 #define REST_US_MAX 20000u
 
 void page_size_begin(struct page_size *p, assent *db)

@@ -218,7 +218,9 @@ bool maps_freeze(const struct coordinator *c, const struct txn *t)
     /* Promised or not: what is behind that map in the log counts among its coordinators. */
     if (s->adopting != NULL && s->adopting->set.at > s->map->number)
         return true;
-    if (!s->freezes || MUTANT(MAP_DOES_NOT_FREEZE))
+    if (!s->freezes)
+        return false;
+    if (MUTANT(MAP_DOES_NOT_FREEZE))
         return false;
     for (int i = 0; i < t->participants.n; i++)
         if (node_set_has(&s->frozen, t->participants.id[i]))

@@ -130,7 +130,9 @@ static hlc_ts latest(struct participant *p, uint32_t *stale_us)
     const struct branch *b, *oldest = NULL;
     hlc_ts ts = hlc_now(&p->clock, p->stamp_ms);
     TAILQ_FOREACH (b, &p->unsettled, unsettled_link) {
-        if (b->prepare_ts > ts || (MUTANT(PREPARING_NOT_COUNTED) && b->state == BRANCH_PREPARING))
+        if (MUTANT(PREPARING_NOT_COUNTED) && b->state == BRANCH_PREPARING)
+            continue;
+        if (b->prepare_ts > ts)
             continue;
         ts = b->prepare_ts - 1;
         oldest = b;
@@ -157,8 +159,9 @@ static bool is_ready(struct participant *p, struct donation *d)
     }
     hlc_merge(&p->clock, d->to);
     cover_ts(p, d->to);
-    return d->to <= p->ceiling_durable &&
-           (d->to <= lease_ceiling(p) || MUTANT(FILLED_ABOVE_CEILING));
+    if (MUTANT(FILLED_ABOVE_CEILING))
+        return d->to <= p->ceiling_durable;
+    return d->to <= p->ceiling_durable && d->to <= lease_ceiling(p);
 }
 
 static bool may_give(const struct participant *p, const struct msg_fill_ask *ask)

@@ -269,8 +269,9 @@ void lease_adopt(struct participant *p, struct map *m)
     effect_persist(p->effects, RECORD_MAP_CHOSEN, NULL, m->ceiling, map_encode(m, false));
     /* whatever is prepared from here on is above all that was committed under the maps before */
     hlc_merge(&p->clock, m->ceiling);
-    for (int i = 0; i < COORDINATORS_MAX && !MUTANT(OLD_GRANTS_COUNT); i++)
-        p->lease[i].until_us = 0;
+    for (int i = 0; i < COORDINATORS_MAX; i++)
+        if (!MUTANT(OLD_GRANTS_COUNT))
+            p->lease[i].until_us = 0;
     lease_ask(p);
     roll_map_came(p);
     ask_about_doubts(p);

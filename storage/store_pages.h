@@ -18,7 +18,7 @@
 /* A number with two bits set: one that flips does not make it 0, which means no checksums. */
 #define STORE_PAGES_RESERVED 24
 
-/* A commit's sync waits for all that the disk was given before it: this much takes a millisecond. */
+/* A commit's sync waits for all that the disk was given before it: this much takes 1 ms. */
 #define STORE_SLICE_BYTES (256 * 1024)
 
 struct store_slices {
