@@ -189,6 +189,21 @@ static void send_ask(struct participant *p, int placement, uint32_t stored)
     participant_send(p, f->donor, m);
 }
 
+/* One that joins may have had the last part, and voted since: a restart or a new cluster file makes
+ * it ask again. An add that is in doubt here would then count twice, once in the copy. And a copy
+ * of all keys would drop those that are committed here and in doubt at the donor: for that it waits
+ * until a map lets it copy again. */
+static bool may_ask_last(const struct participant *p, int placement)
+{
+    const struct map_replica *r = map_replica(p->map, placement, p->config.self);
+    const uint32_t described = p->map->described;
+    const struct branch *b;
+    TAILQ_FOREACH (b, &p->unsettled, unsettled_link)
+        if (b->locked_us == 0 || (r->since <= described && b->head.epoch < described))
+            return false;
+    return p->fill[placement].at.from != 0;
+}
+
 /* A new request, while nothing is being stored: what is durable then belongs to it. */
 static void ask(struct participant *p, int placement)
 {
@@ -196,6 +211,8 @@ static void ask(struct participant *p, int placement)
     begin_anew_if_needed(p, placement);
     f->donor = donor(p, placement);
     if (f->donor == 0 || (own_state(p, placement) == REPLICA_FOLLOWING && f->stage == COPY_FAR))
+        return;
+    if (own_state(p, placement) == REPLICA_JOINING && !may_ask_last(p, placement))
         return;
     if (f->to == 0)
         f->begun_us = p->now_us;

@@ -770,6 +770,42 @@ static void a_new_prefix_is_not_copied_from_where_another_had_got_to(void **stat
     assert_null(r.p->fill[0].at.key);
 }
 
+static void who_has_voted_settles_before_it_asks_for_the_last_part_again(void **state)
+{
+    (void)state;
+    const int none = -1;
+    begin(REPLICA_OUT, REPLICA_FULL);
+    adopt(2, REPLICA_JOINING, REPLICA_FULL);
+    give(asks()->request, hlc_from_ms(BASE_MS));
+    store_all();
+    struct tx_head head = prepare(1, 2);
+    struct map *split = map_of(2, REPLICA_JOINING, REPLICA_FULL);
+    split->number = split->described = 3;
+    fill_moved(r.p, 1, &none);
+    r.p->effects = &r.effects;
+    lease_adopt(r.p, split);
+    wait_us(SECOND / 4);
+    assert_null(emitted(EFFECT_SEND, MSG_FILL_ASK));
+    commit(&head);
+    wait_us(SECOND / 4);
+    assert_true(asks()->last);
+}
+
+static void all_keys_are_never_the_last_part(void **state)
+{
+    (void)state;
+    struct msg *m = msg_new(MSG_FILL, NULL);
+    begin(REPLICA_OUT, REPLICA_FULL);
+    adopt(2, REPLICA_JOINING, REPLICA_FULL);
+    m->fill = (struct msg_fill){.request = asks()->request, .number = 1, .status = ASSENT_PRUNED};
+    clear();
+    receive(OTHER, m);
+    wait_us(SECOND);
+    assert_null(emitted(EFFECT_SEND, MSG_FILL_ASK));
+    adopt(3, REPLICA_COPYING, REPLICA_FULL);
+    assert_int_equal(asks()->from, 0);
+}
+
 /* The other one takes part in both: in the older one for other keys, as it held none of these. */
 static void the_last_part_waits_for_what_began_under_an_older_map(void **state)
 {
@@ -807,6 +843,9 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(a_new_prefix_is_not_copied_from_where_another_had_got_to,
                                   teardown),
+        cmocka_unit_test_teardown(who_has_voted_settles_before_it_asks_for_the_last_part_again,
+                                  teardown),
+        cmocka_unit_test_teardown(all_keys_are_never_the_last_part, teardown),
         cmocka_unit_test_teardown(the_last_part_waits_for_what_began_under_an_older_map, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
