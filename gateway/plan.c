@@ -146,7 +146,9 @@ static void take_fingerprint(struct plan *p)
 
 bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, struct refusal *no)
 {
-    if ((out->json = json_text_read(body, no)) == NULL || !member_only(out->json, "ops", no))
+    if ((out->json = json_text_read(body, no)) == NULL || !member_only(out->json, "ops nowait", no))
+        return false;
+    if (member_given(out->json, "nowait") && !member_flag(out->json, "nowait", &out->no_wait, no))
         return false;
     const json_t *ops = json_object_get(out->json, "ops");
     if (json_array_size(ops) == 0)
@@ -227,6 +229,8 @@ static assent_status build_step(const struct step *s, assent_txn *t)
 
 bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no)
 {
+    if (p->no_wait)
+        assent_txn_no_wait(t);
     for (size_t i = 0; i < p->steps; i++) {
         assent_status status = build_step(&p->step[i], t);
         if (status != ASSENT_OK) {

@@ -44,6 +44,7 @@ struct plan {
     char fingerprint[RECEIPT_FINGERPRINT_TEXT];
     size_t steps;
     struct step *step;
+    bool no_wait;
     bool has_sql; /* a statement or a branch */
     bool has_branch;
 };

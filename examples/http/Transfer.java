@@ -1,6 +1,6 @@
 // Moves 30 from alice to bob, at most once for the id. Exit status: 0 committed, 1 not, 2 unknown.
 //
-//     java Transfer.java http://127.0.0.1:7080 order-17
+//     java Transfer.java http://127.0.0.1:7080 order-23
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;

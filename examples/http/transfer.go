@@ -1,6 +1,6 @@
 // Moves 30 from alice to bob, at most once for the id. Exit status: 0 committed, 1 not, 2 unknown.
 //
-//	go run transfer.go http://127.0.0.1:7080 order-17
+//	go run transfer.go http://127.0.0.1:7080 order-22
 package main
 
 import (

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Moves 30 from alice to bob, at most once for the id. Exit status: 0 committed, 1 not, 2 unknown.
 #
-#     sh transfer.sh http://127.0.0.1:7080 order-17
+#     sh transfer.sh http://127.0.0.1:7080 order-21
 answer=$(mktemp) || exit 2
 trap 'rm "$answer"' EXIT
 status=$(curl -sS --retry 10 --retry-all-errors --max-time 15 -o "$answer" -w '%{http_code}' \

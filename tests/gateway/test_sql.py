@@ -1,5 +1,6 @@
 """SQL in transactions, with the servers of tests/integration/databases.sh."""
 
+import json
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -37,6 +38,12 @@ def has_committed(name: str) -> bool:
 class Sql(Case):
     def branch_name(self) -> str:
         return self.one.call("POST", "/v1/branches/ledger").body["branch"]
+
+    def test_nowait_does_not_ask_the_databases(self) -> None:
+        name = self.branch_name()
+        answer = self.one.txn(json.dumps({"ops": [prepare(name)], "nowait": True}))
+        self.assertEqual((answer.code, answer.body["databases"], has_committed(name)), (200, "unconfirmed", True))
+        self.fails(self.one.txn(json.dumps({"ops": transfer(1), "nowait": "yes"})), 400, "nowait")
 
     def test_a_branch_commits_once_or_is_rolled_back_with_the_keys(self) -> None:
         db, key = assent.Client(self.one.url, timeout=DEADLINE), fresh()
