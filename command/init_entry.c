@@ -224,6 +224,8 @@ static void print_node(const struct command_call *call, const struct entry_call 
         printf("  assent apply %s    # makes it a part of the cluster\n", own->file);
     else
         printf("and start all other nodes and programs anew with %s\n", own->file);
+    if (own->cluster->lease_ms > 0 && cluster_node_named(own->cluster, own->name)->replaced)
+        printf("  assent rescue %s    # instead, if most coordinators are lost\n", own->file);
 }
 
 /* For `assent up`, on a machine that has no other node. */

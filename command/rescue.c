@@ -11,8 +11,9 @@
 #include "common/map_history.h"
 #include "system/file.h"
 
-#define TURN_MS 100u
-#define WAIT_US 60000000u
+#define TURN_MS  100u
+#define WAIT_US  60000000u
+#define START_US 5000000u
 
 enum { OPTION_CONFIRM = 0x100 };
 
@@ -90,6 +91,26 @@ static int look(const struct command_call *call)
     if (rc == 0 && own->newest == NULL)
         return command_fail(EX_UNAVAILABLE, "rescue: no node answers; %s: %s",
                             own->nodes.node[0].name, own->nodes.node[0].why);
+    return rc;
+}
+
+static bool lacks_coordinator(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->n; i++)
+        if (nodes->cluster->node[i].role == ROLE_COORDINATOR &&
+            nodes->answer[i].status != ASSENT_OK)
+            return true;
+    return false;
+}
+
+/* The new coordinators may have been started a moment ago. */
+static int look_first(const struct command_call *call)
+{
+    const struct rescue_call *own = call->own;
+    uint64_t end_us = clock_now_us() + START_US;
+    int rc;
+    while ((rc = look(call)) == 0 && lacks_coordinator(&own->nodes) && clock_now_us() < end_us)
+        uv_sleep(TURN_MS);
     return rc;
 }
 
@@ -315,7 +336,7 @@ static int rescue(const struct command_call *call)
     if (rc == 0)
         rc = open_next(call, &own->next);
     if (rc == 0)
-        rc = look(call);
+        rc = look_first(call);
     if (rc != 0)
         return rc;
     if (map_era(own->newest->number) > 0 &&

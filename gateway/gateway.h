@@ -5,6 +5,7 @@
 
 #include <assent/uv.h>
 
+#include "client/engine.h"
 #include "gateway/options.h"
 
 #define GATEWAY_CODES 600
@@ -23,6 +24,7 @@ struct gateway {
     struct gateway_counts counts;
     struct access *access;
     struct monitor *monitor;
+    struct nodes_call ready_call; /* health.c's */
     struct server *server;
     struct sweeper *sweeper;
     struct watchers *watchers;

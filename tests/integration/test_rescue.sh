@@ -38,6 +38,8 @@ ok 'two transactions are in doubt' eventually in_doubt 2
 
 # ---- the alarm
 gateway_start
+idle_url=$gateway_url idle_pid=$gateway_pid
+gateway_start
 page 'the live page is open' open "$gateway_url/"
 page 'and raises the alarm' shows '#alarms' 'The majority of coordinators is lost' 'Transactions are in doubt'
 ok 'status warns' eventually says 'WARNING: dc2-p has had a transaction in doubt' assent status
@@ -98,6 +100,8 @@ fails 'what a stale file would take back is shown first' 1 '^! .*client guest' a
 like 'the cluster is rescued' "$(at_terminal "$(written 'assent rescue')" 'to do it: ' 'local\n')" \
     'dc2-c is replaced' 'dc3-c is replaced' 'done: '
 ok 'that can be repeated' step 'assent rescue'
+ok 'a gateway that nobody uses is ready again' eventually curl -sf -o /dev/null "$idle_url/readyz"
+gateway_pid=$idle_pid gateway_stop
 ok 'a program with the earlier file commits' eventually commits put dc1/c 1 , put dc3/c 1
 cp local/cluster.yaml lost/
 step mv
