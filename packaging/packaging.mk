@@ -14,7 +14,8 @@ RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb)))
 UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
 DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples gateway/openapi.json \
-            $(wildcard monitoring tests/*/README.md clients/*/README.md)
+            $(wildcard monitoring tests/*/README.md) \
+            $(addprefix clients/python/,pyproject.toml assent) $(addprefix clients/javascript/,package.json src types)
 FILL      = sed 's|@prefix@|$(prefix)|; s|@bindir@|$(bindir)|; s|@libdir@|$(libdir)|; s|@includedir@|$(includedir)|; \
               s|@datadir@|$(datadir)|; s|@version@|$(VERSION)|; s|@programs@|$(notdir $(INSTALLED))|'
 PUT       = install -D -m 644 /dev/stdin
