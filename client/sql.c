@@ -13,7 +13,7 @@ static const struct cluster_node *database_named(const struct cluster *c, const 
         return node;
     error_set(ASSENT_INVALID,
               "the cluster file has no participant \"%.40s\" with a database; for one that was "
-              "added since, take the file that 'assent map' prints",
+              "added since, take the file that 'assent map --save FILE' writes",
               name == NULL ? "" : name);
     return NULL;
 }

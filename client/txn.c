@@ -658,7 +658,7 @@ assent_status assent_txn_read_status(const assent_txn *t)
         return ASSENT_OK;
     case ASSENT_UNKNOWN:
         return error_set(ASSENT_UNKNOWN, "committed, but what its reads found was lost on the way: "
-                                         "read again");
+                                         "read again, and do not repeat its writes");
     default:
         return error_set(t->results_status, "a participant's read results could not be decoded");
     }

@@ -4,6 +4,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "command/status_databases.h"
+
 #define ANSWER_MS 3000u
 
 uint32_t doubt_timeout_ms(const struct command_call *call)
@@ -86,12 +88,25 @@ static const char *told_word(const struct forced *f)
 
 /* ---- for people ---- */
 
-static void print_locks(const struct doubt_account *a)
+static bool is_database(const struct doubts *d, node_id node)
+{
+    const struct cluster_node *found = cluster_node(d->cluster, node);
+    return found != NULL && found->database.dialect != SQL_NONE;
+}
+
+static void print_locks(const struct doubt_account *a, bool database)
 {
     char txid[TXID_TEXT_BYTES];
     for (uint32_t i = 0; i < a->locks_told; i++) {
         const struct doubt_lock *lock = &a->lock[i];
-        printf("    %s ", lock->writes ? "writes" : lock->range ? "reads from" : "reads");
+        if (database && !lock->writes) { /* the key that stands for the database */
+            puts("    holds its locks in the database");
+            continue;
+        }
+        printf("    %s ", database       ? "guards"
+                          : lock->writes ? "writes"
+                          : lock->range  ? "reads from"
+                                         : "reads");
         command_print_bytes(stdout, lock->key);
         puts(lock->cut ? "..." : "");
     }
@@ -121,7 +136,7 @@ static void print_part(const struct doubts *d, const struct evidence_part *part)
     if (forced_is_mixed(f))
         printf("; the coordinators say %s", told_word(f));
     putchar('\n');
-    print_locks(&part->account);
+    print_locks(&part->account, is_database(d, part->node));
 }
 
 static void print_advice(const struct doubts *d, const struct evidence *e)
@@ -178,6 +193,20 @@ void doubt_print_silent(const struct doubts *d)
     if (d->coordinators <= d->cluster->coordinators / 2)
         printf("WARNING: %d of %d coordinators answer, which is no majority\n", d->coordinators,
                d->cluster->coordinators);
+}
+
+void doubt_print_databases(const struct command_call *call, assent *db, const struct doubts *d)
+{
+    assent_node *nodes;
+    size_t n;
+    bool any = false;
+    for (const struct evidence *e = d->txn; e < d->txn + d->n; e++)
+        for (int i = 0; i < e->parts; i++)
+            any |= e->in_doubt > 0 && is_database(d, e->part[i].node);
+    if (!any || assent_nodes(db, doubt_timeout_ms(call), &nodes, &n) != ASSENT_OK)
+        return;
+    status_databases_print(nodes, n);
+    assent_nodes_free(nodes);
 }
 
 /* ---- for programs ---- */

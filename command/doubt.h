@@ -22,6 +22,8 @@ const char *doubt_outcome_word(enum outcome_kind outcome);
 void doubt_print(const struct doubts *d, const struct evidence *e);
 /* A line for each node that has not answered, and one if that leaves no majority. */
 void doubt_print_silent(const struct doubts *d);
+/* Where a database has a part in doubt: what the databases warn of. */
+void doubt_print_databases(const struct command_call *call, assent *db, const struct doubts *d);
 json_t *doubt_json(const struct doubts *d, const struct evidence *e, bool keys);
 /* {"transactions", "more", "not_answering"} */
 json_t *doubt_json_all(const struct doubts *d, bool keys);

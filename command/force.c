@@ -121,6 +121,7 @@ static int run(struct command_call *call)
     if (rc == 0 && call->output != OUTPUT_JSON) {
         doubt_print(&own->doubts, own->doubts.txn);
         doubt_print_silent(&own->doubts);
+        doubt_print_databases(call, own->db, &own->doubts);
         command_output_flush();
     }
     if (rc == 0)

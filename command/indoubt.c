@@ -63,6 +63,8 @@ static int run(struct command_call *call)
         command_json_print(doubt_json_all(&d, true));
     else if (rc == 0)
         print(&d, query.topic);
+    if (rc == 0 && call->output != OUTPUT_JSON)
+        doubt_print_databases(call, db, &d);
     doubts_free(&d);
     assent_close(db);
     return rc;

@@ -60,6 +60,8 @@ bool txid_parse(const char *text, struct txid *out)
 {
     char hex[2 * TXID_BYTES + 1];
     int n = 0;
+    if (strlen(text) == 2 * TXID_BYTES) /* as in the names of prepared transactions */
+        return bytes_from_hex(text, out->b, TXID_BYTES) && txid_valid(out);
     if (strlen(text) != TXID_TEXT_BYTES - 1)
         return false;
     for (int i = 0; text[i] != '\0'; i++) {

@@ -66,6 +66,7 @@ struct part {
     struct effect *held;  /* the core's record; NULL: none */
     struct job *job;      /* NULL: none */
     struct blob *results; /* while STORING */
+    uint32_t missed;      /* by so many surveys in a row, while PREPARED */
     uint32_t failures;    /* of FINISHING */
     struct asker asker;   /* waits for the commit; request 0: nobody */
     struct timer timer;   /* the end of its job's time, or of a pause */

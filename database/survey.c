@@ -135,7 +135,10 @@ static void seen(struct liaison *l, node_id node, const struct txid *id)
 {
     const struct sql_name name = sql_name_of(l->config.cluster, node, id);
     const bool own = node == l->config.self;
-    if (own ? part_named(l, &name) != NULL : l->host.node_name(l->host.arg, node) != NULL)
+    struct part *part = own ? part_named(l, &name) : NULL;
+    if (part != NULL)
+        part->missed = 0;
+    if (own ? part != NULL : l->host.node_name(l->host.arg, node) != NULL)
         return;
     uint64_t wait_us = sql_is_branch(id) ? l->branch_timeout_ms * UINT64_C(1000) : 0;
     struct stray *s = stray_find(l, &name);
@@ -218,6 +221,8 @@ void survey_done(struct liaison *l)
     if (l->surveyed->status != ASSENT_OK)
         return;
     l->surveys++;
+    for (struct part *p = l->parts; p != NULL; p = p->hh.next)
+        p->missed += p->state == PART_PREPARED;
     for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {
         node_id node;
         struct txid id;
@@ -231,7 +236,7 @@ void survey_done(struct liaison *l)
 
 void survey_status(const struct liaison *l, struct writer *text, int *warnings)
 {
-    char problem[DETAIL_BYTES_MAX + 1];
+    char problem[DETAIL_BYTES_MAX + 1], txid[TXID_TEXT_BYTES];
     if (l->surveyed == NULL)
         return;
     if (l->surveyed->status != ASSENT_OK)
@@ -241,6 +246,12 @@ void survey_status(const struct liaison *l, struct writer *text, int *warnings)
     for (const struct stray *s = l->strays; s != NULL; s = s->hh.next)
         if (s->why != NULL)
             liaison_warning(text, warnings, "%s", s->why);
+    for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
+        if (p->state == PART_PREPARED && p->missed > 1) /* one survey may be older than the part */
+            liaison_warning(text, warnings,
+                            "transaction %s is in doubt, and '%s' is not prepared any more: if "
+                            "somebody has finished it by hand, force only that outcome",
+                            txid_text(&p->head.txid, txid), p->name.text);
 }
 
 void survey_free(struct liaison *l)

@@ -162,6 +162,16 @@ transfer_ends
 ok 'committed by hand against an abort' eventually warns "ledger: transaction $txid is aborted .* has committed its part"
 ledger "${take/-/+}"
 
+transfer_until dc1-c before-store:ACCEPT statements
+kill9 dc1-c
+by_hand ledger ROLLBACK
+in_doubt_says() { "$ASSENT" indoubt | grep "$1" >/dev/null; }
+ok 'finished by hand while in doubt: who would force it is warned' eventually in_doubt_says 'ledger: .* is not prepared any more'
+ok 'and sees that a database holds locks' eventually in_doubt_says 'holds its locks in the database'
+start dc1-c
+transfer_ends
+[ "$answer" != committed ] || ledger "$take"
+
 # ---- a replica that has the prepare and not the commit takes over; the same as a restore ----
 
 transfer_until ledger before-database:COMMIT statements

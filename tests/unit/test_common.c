@@ -54,6 +54,7 @@ static void txid_keeps_time_and_route_and_parses_back(void **state)
     assert_true(txid_equal(&id, &back));
     text[14] = '4';
     assert_false(txid_parse(text, &back));
+    assert_true(txid_parse("0123456789ab73ffbfffffffffffffff", &back));
     assert_false(txid_parse("01234567-89ab-73ff-bfff-fffffffffff", &back));
     assert_false(txid_parse("0123456789ab-73ff-bfff--ffffffffffff", &back));
 }
