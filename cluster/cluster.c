@@ -312,3 +312,17 @@ bool cluster_granted_range(const struct cluster *c, const char *client, struct b
         key = bytes_of(after, n);
     }
 }
+
+void cluster_origins(const struct cluster *before, const struct cluster *next, int *from)
+{
+    for (int i = 0; i < next->placements; i++) {
+        const struct placement *was = cluster_place(before, next->placement[i].prefix);
+        bool same = was != NULL && bytes_equal(was->prefix, next->placement[i].prefix);
+        from[i] = same ? (int)(was - before->placement) : -1;
+    }
+    for (int i = 0; i < before->placements; i++) {
+        const struct placement *is = cluster_place(next, before->placement[i].prefix);
+        if (is != NULL && !bytes_equal(is->prefix, before->placement[i].prefix))
+            from[is - next->placement] = -1;
+    }
+}

@@ -139,6 +139,9 @@ const char *cluster_reach(const struct cluster_node *node, const char *name, con
 struct participants cluster_roll(const struct cluster *c, node_id caller, bool forced);
 /* The placement of a key, or NULL: no prefix covers it. */
 const struct placement *cluster_place(const struct cluster *c, struct bytes key);
+/* For each placement i of `next`, from[i]: the one of `before` with its prefix, if that had all of
+ * its keys; else -1. */
+void cluster_origins(const struct cluster *before, const struct cluster *next, int *from);
 /* The placement of every key of [key, end), or NULL if they have not all the same one. An empty end
  * means "no end"; where end is not after key, the range is empty and this is the placement of key.
  * Two placements are never the same, even with the same participants. */

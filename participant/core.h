@@ -22,7 +22,7 @@ struct participant_terms {
 struct participant_files {
     void *arg;
     /* From now on map->text counts, for the resource too; *terms are its times. from[i]: which
-     * prefix of the file before is the same as prefix i, or -1. False: this build cannot read
+     * prefix of the file before had all keys of prefix i, or -1. False: this build cannot read
      * it. */
     bool (*describe)(void *arg, const struct map *map, struct participant_terms *terms, int *from,
                      char *why, size_t why_size);

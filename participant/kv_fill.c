@@ -321,6 +321,14 @@ static bool is_apart(const struct filled_record *f, hlc_ts ts)
     return f->apart != 0 && ts > f->kept && ts <= f->apart;
 }
 
+/* The donor has all up to `to`. So a later version than its own was lost by a failover, even where
+ * the map does not say so: this replica had copied it, or has left the prefix since. */
+static bool is_unknown_there(const struct filled_record *f, const struct kv_cell *here,
+                             const struct kv_cell *there)
+{
+    return f->from == 0 && there->version.ts < here->version.ts && here->version.ts <= f->to;
+}
+
 /* What is here already, from a piece that came twice or a write of one's own, stays. */
 static int take_newer(struct kv_entry *entry, const struct kv_view *view,
                       const struct filled_record *f, struct gap *gap, const struct kv_cell *cell)
@@ -337,6 +345,8 @@ static int take_newer(struct kv_entry *entry, const struct kv_view *view,
         take(entry, cell)->back = f->kept;
     else if (rc == SQLITE_OK && here.version.ts < cell->version.ts)
         take(entry, cell)->fresh = fresh;
+    else if (rc == SQLITE_OK && is_unknown_there(f, &here, cell))
+        take(entry, cell)->back = cell->version.ts;
     return rc;
 }
 

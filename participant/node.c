@@ -202,11 +202,7 @@ static bool describe(void *arg, const struct map *map, struct participant_terms 
         cluster_files_take(&n->files, blob_bytes(map->text), why, why_size);
     if (next == NULL)
         return false;
-    for (int i = 0; i < next->placements; i++) {
-        const struct placement *was = cluster_place(before, next->placement[i].prefix);
-        bool same = was != NULL && bytes_equal(was->prefix, next->placement[i].prefix);
-        from[i] = same ? (int)(was - before->placement) : -1;
-    }
+    cluster_origins(before, next, from);
     *terms = (struct participant_terms){.coordinators = next->coordinators,
                                         .coordinator = next->coordinator,
                                         .near_coordinator = near_coordinator(next, n),

@@ -354,6 +354,20 @@ static void a_refusal_says_what_stands_against_it_and_what_to_do(void **state)
     }
 }
 
+static void a_prefix_that_takes_in_another_is_not_the_one_that_it_was(void **state)
+{
+    (void)state;
+    int from[3];
+    struct cluster *split = file("", "", "a/ p1, a/b/ p1, c/ p2");
+    struct cluster *joined = file("", "", "a/ p1, c/ p2");
+    cluster_origins(split, joined, from);
+    assert_true(from[0] == -1 && from[1] == 2);
+    cluster_origins(joined, split, from);
+    assert_true(from[0] == 0 && from[1] == -1 && from[2] == 1);
+    cluster_free(split);
+    cluster_free(joined);
+}
+
 /* p5 was in the file once: the map has closed it. */
 static void an_id_is_never_given_again(void **state)
 {
@@ -832,6 +846,7 @@ int main(void)
         cmocka_unit_test(followers_are_written_into_a_file),
         cmocka_unit_test(a_cluster_as_it_began_is_as_its_file_says),
         cmocka_unit_test(a_refusal_says_what_stands_against_it_and_what_to_do),
+        cmocka_unit_test(a_prefix_that_takes_in_another_is_not_the_one_that_it_was),
         cmocka_unit_test(an_id_is_never_given_again),
         cmocka_unit_test(replicas_that_leave_count),
         cmocka_unit_test(changes_are_said_in_few_words),

@@ -547,6 +547,18 @@ static void who_takes_over_finds_what_changed_by_itself(void **state)
     expect_holds("k2", NULL);
 }
 
+static void a_copy_of_all_keys_takes_back_what_the_donor_never_had(void **state)
+{
+    (void)state;
+    put_both(TS(1), "k1", "1");
+    put_both(TS(1), "k2", "1");
+    rig_put(&asker, TS(5), "k1", "lost");
+    rig_delete(&asker, TS(6), "k2");
+    copy_times("k", "l", 0, TS(20), 2);
+    expect_equal_throughout("k", "l", 2);
+    assert_int_equal(left("k1", "lost", TS(5)), 1);
+}
+
 /* The donor took over at TS(4), and the asker, which had more, copies all again. */
 static void who_was_lost_has_what_the_others_have_and_the_rest_apart(void **state)
 {
@@ -836,6 +848,7 @@ int main(void)
         TEST(who_takes_over_goes_back_and_keeps_the_rest_apart),
         TEST(long_values_are_kept_apart_as_others_are),
         TEST(who_takes_over_finds_what_changed_by_itself),
+        TEST(a_copy_of_all_keys_takes_back_what_the_donor_never_had),
         TEST(who_was_lost_has_what_the_others_have_and_the_rest_apart),
         TEST(what_an_older_program_has_committed_is_in_no_list),
         TEST(while_a_replica_copies_no_change_is_forgotten),
