@@ -197,6 +197,19 @@ static int check_pages(struct log_store *s)
     return store_pages_check(s->db, (uint32_t)pages);
 }
 
+/* Before the write-ahead log gets longer. Else a copy of both files as they are, put back later,
+ * would look like a whole node.db beside the rest of a log that it does not need. */
+static assent_status end_broken_checkpoint(struct log_store *s, char *why, size_t why_size)
+{
+    const struct store_need *need = &s->copy.need;
+    if (need->copied || need->wal.frames == 0)
+        return ASSENT_OK;
+    s->durable.seq = need->seq;
+    if (log_store_checkpoint(s) != ASSENT_OK)
+        return store_file_refuse(ASSENT_STORAGE, why, why_size, "%s", s->error);
+    return ASSENT_OK;
+}
+
 /* Rows that a killed process had written but not acknowledged are about to be acted upon, and the
  * tail begins anew: all of it must be durable first. The checkpoint also writes anew what of
  * node.db an earlier failed sync may have left in memory only. */
@@ -383,7 +396,9 @@ static assent_status open_all(struct log_store *s, char *why, size_t why_size)
     if (status != ASSENT_OK)
         return status;
     sqlite3_wal_hook(s->db, log_store_note_frames, s);
-    status = restore(s, why, why_size);
+    status = end_broken_checkpoint(s, why, why_size);
+    if (status == ASSENT_OK)
+        status = restore(s, why, why_size);
     if (status != ASSENT_OK)
         return status;
     s->index = store_file_reserve_index(s->disk, &s->paths);

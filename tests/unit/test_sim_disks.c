@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "storage/log_store_inner.h"
 #include "storage/store_tail.h"
 #include "tests/sim/disks_file.h"
 #include "wire/hash.h"
@@ -328,6 +329,33 @@ static int break_checkpoints_off(enum clean_up how, bool starts, enum disks_faul
         bench_end(&b);
     }
     return refused;
+}
+
+static void a_copy_from_a_broken_checkpoint_is_not_taken_for_a_whole_database(void **state)
+{
+    bool fired = true;
+    (void)state;
+    for (uint32_t n = 1; fired; n++) {
+        struct bench b;
+        bench_init(&b, n);
+        assert_int_equal(bench_open(&b), ASSENT_OK);
+        assert_true(work(&b, 30));
+        make_room(&b);
+        assert_int_equal(log_store_checkpoint(b.store), ASSENT_OK);
+        assert_true(work(&b, 20));
+        assert_int_equal(commit_rows_of(&b, 3, ROW_BYTES), ASSENT_OK); /* only the tail has these */
+        disks_arm(b.disks, MACHINE, DISKS_FAULT_WRITE_ERROR, n);
+        log_store_checkpoint(b.store);
+        fired = disks_fired(b.disks, MACHINE);
+        crash(&b, DISKS_LOSE_PROCESS);
+        struct disks_copy *copy = disks_save(b.disks, MACHINE);
+        assert_int_equal(bench_open(&b), ASSENT_OK);
+        crash(&b, DISKS_LOSE_PROCESS);
+        disks_load_but(b.disks, MACHINE, copy, TAIL);
+        disks_copy_free(copy);
+        reopen(&b);
+        bench_end(&b);
+    }
 }
 
 static void a_checkpoint_that_was_broken_off_needs_its_write_ahead_log(void **state)
@@ -1174,6 +1202,7 @@ int main(void)
         cmocka_unit_test(power_lost_in_any_commit_loses_nothing_acknowledged),
         cmocka_unit_test(power_lost_while_it_starts_loses_nothing),
         cmocka_unit_test(power_lost_in_a_checkpoint_loses_nothing_acknowledged),
+        cmocka_unit_test(a_copy_from_a_broken_checkpoint_is_not_taken_for_a_whole_database),
         cmocka_unit_test(a_checkpoint_that_was_broken_off_needs_its_write_ahead_log),
         cmocka_unit_test(power_lost_in_the_first_write_after_a_checkpoint_loses_nothing),
         cmocka_unit_test(while_another_makes_a_checkpoint_the_tail_forgets_only_what_is_synced),
