@@ -1,6 +1,7 @@
 #include "command/page_size.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "client/clock.h"
@@ -12,6 +13,10 @@
 /* What a participant has for others between two pages: a quarter of what it took for the last,
  * which may also have waited for a transaction. */
 #define REST_US_MAX 20000u
+/* But no rest makes it slower than 40 MiB/s, at which a short row counts as this long. */
+#define PACE_BYTES_EACH_US 42u
+#define KEY_COUNTS_BYTES   256u
+#define BEHIND_TIMES       4u /* larger pages, where small ones do not keep that pace */
 
 void page_size_begin(struct page_size *p, assent *db)
 {
@@ -37,6 +42,7 @@ static uint64_t rtt_us(const struct page_size *p, const char *participant)
 void page_size_wait(struct page_size *p)
 {
     uint64_t now_us = clock_now_us();
+    p->behind = p->due_us != 0 && now_us > p->due_us;
     if (now_us < p->next_us)
         usleep((useconds_t)(p->next_us - now_us));
     p->asked_us = clock_now_us();
@@ -49,14 +55,15 @@ void page_size_learn(struct page_size *p, const assent_list *page)
     uint64_t away_us = rtt_us(p, assent_list_info(page)->participant);
     uint64_t took_us = now_us - p->asked_us;
     uint64_t rest_us = took_us > away_us ? (took_us - away_us) / 4 : 0;
-    p->next_us = now_us + (rest_us < REST_US_MAX ? rest_us : REST_US_MAX);
     for (size_t i = 0; i < n; i++) {
         const assent_entry *entry = assent_list_entry(page, i);
         bytes += entry->key_len + entry->value_len;
     }
+    p->due_us = p->asked_us + MAX(bytes, n * KEY_COUNTS_BYTES) / PACE_BYTES_EACH_US;
+    p->next_us = MIN(now_us + MIN(rest_us, REST_US_MAX), p->due_us);
     if (n == 0)
         return;
-    uint64_t wanted = NEAR_BYTES + away_us * BYTES_EACH_US;
+    uint64_t wanted = NEAR_BYTES * (p->behind ? BEHIND_TIMES : 1) + away_us * BYTES_EACH_US;
     uint64_t keys = wanted * n / bytes;
     p->keys = keys == 0 ? 1 : keys > UINT32_MAX ? UINT32_MAX : (uint32_t)keys;
 }

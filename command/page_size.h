@@ -11,6 +11,8 @@ struct page_size {
     size_t n;
     uint32_t keys; /* of the next page */
     uint64_t asked_us, next_us;
+    uint64_t due_us; /* the next page, at the least pace */
+    bool behind;
 };
 
 void page_size_begin(struct page_size *p, assent *db);
