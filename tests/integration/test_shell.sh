@@ -299,8 +299,13 @@ see() {
     shows "$2" "${3-1}"
     report $? "$1" "$(shown)"
 }
+# While a command runs the terminal takes Ctrl-D for itself: a completion shows that the editor reads again.
 quit_terminal() {
-    keys '\004'
+    local completed
+    completed=$(shown | grep -cF 'savepoint ')
+    keys 'savep\t'
+    shows 'savepoint ' $((completed + 1))
+    keys '\025\004'
     wait "$terminal"
     is "$1" $? 0
     exec {keys}>&-

@@ -35,7 +35,7 @@ struct bench {
     struct fixture *f;
     struct storage *storage;
     sem_t woken;
-    uint64_t clock_us; /* instead of the real one, once it is set */
+    _Atomic uint64_t clock_us; /* instead of the real one, once it is set */
     int done;
     uint64_t done_ts[SEEN_MAX];
 };
