@@ -182,27 +182,43 @@ static assent_status restore(struct log_store *s, char *why, size_t why_size)
                              s->full ? "; free space on its disk and start again" : "");
 }
 
+static int count_pages(struct log_store *s, sqlite3_int64 *pages)
+{
+    sqlite3_stmt *stmt = NULL;
+    int rc = sqlite3_prepare_v2(s->db, "PRAGMA page_count", -1, &stmt, NULL);
+    if (rc == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW)
+        *pages = sqlite3_column_int64(stmt, 0);
+    return sqlite3_finalize(stmt);
+}
+
 /* Every page of a file that is not too large for it. What a reader keeps in the write-ahead log may
  * be torn in the file: then, too, pages are checked only as they are read. */
 static int check_pages(struct log_store *s)
 {
-    sqlite3_stmt *stmt = NULL;
     sqlite3_int64 pages = 0;
-    int rc = sqlite3_prepare_v2(s->db, "PRAGMA page_count", -1, &stmt, NULL);
-    if (rc == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW)
-        pages = sqlite3_column_int64(stmt, 0);
-    rc = sqlite3_finalize(stmt);
+    int rc = count_pages(s, &pages);
     if (rc != SQLITE_OK || !s->copy.whole || pages > CHECK_PAGES_MAX)
         return rc;
     return store_pages_check(s->db, (uint32_t)pages);
 }
 
+static bool has_full_length(struct log_store *s)
+{
+    sqlite3_file *file = NULL;
+    sqlite3_int64 pages = 0, bytes = 0;
+    return count_pages(s, &pages) == SQLITE_OK &&
+           sqlite3_file_control(s->db, "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK &&
+           file->pMethods->xFileSize(file, &bytes) == SQLITE_OK &&
+           bytes >= pages * STORE_PAGES_BYTES;
+}
+
 /* Before the write-ahead log gets longer. Else a copy of both files as they are, put back later,
- * would look like a whole node.db beside the rest of a log that it does not need. */
+ * would look like a whole node.db beside the rest of a log that it does not need. Not where
+ * node.db must grow: that could take the last room, which the rows of the tail need. */
 static assent_status end_broken_checkpoint(struct log_store *s, char *why, size_t why_size)
 {
     const struct store_need *need = &s->copy.need;
-    if (need->copied || need->wal.frames == 0)
+    if (need->copied || need->wal.frames == 0 || !has_full_length(s))
         return ASSENT_OK;
     s->durable.seq = need->seq;
     if (log_store_checkpoint(s) != ASSENT_OK)

@@ -358,6 +358,23 @@ static void a_copy_from_a_broken_checkpoint_is_not_taken_for_a_whole_database(vo
     }
 }
 
+static void a_start_needs_no_room_for_the_checkpoint_that_filled_the_disk(void **state)
+{
+    struct bench b;
+    (void)state;
+    bench_init(&b, 1);
+    assert_int_equal(bench_open(&b), ASSENT_OK);
+    make_room(&b);
+    assert_int_equal(commit_rows_of(&b, 3, ROW_BYTES), ASSENT_OK);
+    disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE));
+    assert_int_equal(log_store_checkpoint(b.store), ASSENT_OK);
+    crash(&b, DISKS_LOSE_PROCESS);
+    disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE) + 65536);
+    assert_int_equal(bench_open(&b), ASSENT_OK);
+    assert_whole(&b);
+    bench_end(&b);
+}
+
 static void a_checkpoint_that_was_broken_off_needs_its_write_ahead_log(void **state)
 {
     static const enum disks_fault faults[] = {DISKS_FAULT_POWER, DISKS_FAULT_WRITE_ERROR};
@@ -1203,6 +1220,7 @@ int main(void)
         cmocka_unit_test(power_lost_while_it_starts_loses_nothing),
         cmocka_unit_test(power_lost_in_a_checkpoint_loses_nothing_acknowledged),
         cmocka_unit_test(a_copy_from_a_broken_checkpoint_is_not_taken_for_a_whole_database),
+        cmocka_unit_test(a_start_needs_no_room_for_the_checkpoint_that_filled_the_disk),
         cmocka_unit_test(a_checkpoint_that_was_broken_off_needs_its_write_ahead_log),
         cmocka_unit_test(power_lost_in_the_first_write_after_a_checkpoint_loses_nothing),
         cmocka_unit_test(while_another_makes_a_checkpoint_the_tail_forgets_only_what_is_synced),
