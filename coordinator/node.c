@@ -298,10 +298,9 @@ static void say_silent(const struct coordinator_node *n, uint64_t now_us, struct
 static void say_unleased(const struct coordinator_node *n, struct writer *text)
 {
     const struct node_set unleased = coordinator_unleased(n->core);
-    char line[32];
     for (unsigned id = 1; id <= NODES_MAX; id++)
         if (node_set_has(&unleased, (node_id)id))
-            writer_raw(text, line, (size_t)snprintf(line, sizeof line, "unleased.%u 1\n", id));
+            writer_format(text, "unleased.%u 1\n", id);
 }
 
 static void status(void *arg, uint64_t now_us, struct writer *text)

@@ -27,7 +27,7 @@ struct store_checkpoint {
  * a failed write to every descriptor that was open, so to SQLite's as well as to this one. */
 static void write_out_wal(struct store_checkpoint *c)
 {
-    const off_t end = (off_t)c->copy.frames * STORE_PAGES_BYTES;
+    const off_t end = (off_t)store_wal_bytes((int)c->copy.frames);
     int fd = open(c->paths.wal, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return;
