@@ -53,8 +53,8 @@ assent_status assent_open_uv(assent **out, uv_loop_t *loop, const assent_options
     assent_status status = handle_open(&db, options, &keys);
     if (status != ASSENT_OK)
         return status;
-    struct engine_config config = {db->cluster,    keys,      db->client,
-                                   db->datacenter, db->place, &db->clock};
+    struct engine_config config = {db->cluster, keys,       db->client, db->datacenter,
+                                   db->place,   &db->clock, false};
     keypair_wipe(&keys);
     db->engine = engine_new(loop, &config);
     keypair_wipe(&config.keys);

@@ -124,7 +124,7 @@ static assent_status open_loop(assent *db)
     return ASSENT_OK;
 }
 
-assent_status assent_open(assent **out, const assent_options *options)
+static assent_status open_threaded(assent **out, const assent_options *options, bool stays)
 {
     struct noise_keypair keys = {0};
     assent *db;
@@ -144,8 +144,8 @@ assent_status assent_open(assent **out, const assent_options *options)
     TAILQ_INIT(&db->queue);
     if (uv_mutex_init(&db->mutex) != 0 || uv_cond_init(&db->changed) != 0)
         abort(); /* these fail only for attributes that are not used here */
-    struct engine_config config = {db->cluster,    keys,      db->client,
-                                   db->datacenter, db->place, &db->clock};
+    struct engine_config config = {db->cluster, keys,       db->client, db->datacenter,
+                                   db->place,   &db->clock, stays};
     keypair_wipe(&keys);
     db->engine = engine_new(&db->loop, &config);
     keypair_wipe(&config.keys);
@@ -154,6 +154,16 @@ assent_status assent_open(assent **out, const assent_options *options)
         return open_failed(db, uv_strerror(failed));
     *out = db;
     return ASSENT_OK;
+}
+
+assent_status assent_open(assent **out, const assent_options *options)
+{
+    return open_threaded(out, options, false);
+}
+
+assent_status handle_open_as_written(assent **out, const assent_options *options)
+{
+    return open_threaded(out, options, true);
 }
 
 void assent_close(assent *db)

@@ -38,6 +38,7 @@ struct engine {
     struct views views;
     uint32_t epoch;    /* of the file as opened, as the hello says; */
     uint64_t set_hash; /* so is this */
+    bool stays;        /* follows no map */
     struct transport *transport;
     struct roster roster;
     char *why[NODES_MAX + 1]; /* why a node is not connected */
@@ -432,7 +433,7 @@ static void roster_follow(struct engine *e)
 static void engine_hear_map(struct engine *e, const struct msg *m)
 {
     const struct cluster *before = cluster_of(e);
-    if (!views_hear(&e->views, m))
+    if (e->stays || !views_hear(&e->views, m))
         return;
     if (cluster_of(e) != before) {
         roster_follow(e);
@@ -525,6 +526,7 @@ struct engine *engine_new(uv_loop_t *loop, const struct engine_config *config)
     e->host_clock = config->clock;
     e->epoch = cluster->epoch;
     e->set_hash = cluster->set_hash;
+    e->stays = config->stays;
     views_open(&e->views, cluster, config->datacenter);
     timers_init(&e->timers);
     TAILQ_INIT(&e->active);

@@ -83,6 +83,7 @@ struct engine_config {
     int datacenter;                /* index in the cluster file */
     const char *place;             /* the datacenter that the program has named, or NULL */
     struct host_clock *clock;      /* kept up to date; outlives the engine */
+    bool stays;                    /* with `cluster`, whatever file is in force */
 };
 
 /* The cluster by the newest map that was heard of. Lives until engine_free(). Any thread. */

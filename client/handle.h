@@ -45,6 +45,9 @@ struct assent {
 /* Reads and checks what the options name; starts nothing. The keys are the caller's to wipe. */
 assent_status handle_open(assent **out, const assent_options *options, struct noise_keypair *keys);
 void handle_free(assent *db);
+/* As assent_open(), but it keeps to that file when it hears of the one in force: to ask nodes that
+ * the cluster does not have yet. */
+assent_status handle_open_as_written(assent **out, const assent_options *options);
 /* ASSENT_INVALID, with its sentence, in a forked child of the process that opened it. */
 assent_status handle_check_process(const assent *db);
 

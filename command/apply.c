@@ -386,23 +386,30 @@ static bool adds_coordinators(const struct apply_call *own)
     return adds;
 }
 
-/* Names of those that the cluster does not have yet and that do not answer; how many. */
-static int silent_newcomers(const struct apply_call *own, assent *db, char *names, size_t size)
+static bool answers(const assent_node *nodes, size_t n, const char *name)
+{
+    bool reachable = false;
+    for (size_t i = 0; i < n; i++)
+        reachable |= nodes[i].reachable && strcmp(nodes[i].name, name) == 0;
+    return reachable;
+}
+
+/* Names of the file's coordinators that do not answer, be they new or not; how many. */
+static int silent_coordinators(const struct apply_call *own, assent *db, char *names, size_t size)
 {
     assent_node *nodes = NULL;
     size_t n = 0, len = 0;
     int silent = 0;
     *names = '\0';
     if (assent_nodes(db, LOOK_TIMEOUT_MS, &nodes, &n) != ASSENT_OK)
-        return 0; /* said by whatever comes next */
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(nodes[i].role, "coordinator") != 0 || nodes[i].reachable ||
-            cluster_node_named(own->before, nodes[i].name) != NULL)
+        n = 0;
+    for (int i = 0; i < own->next->coordinators; i++) {
+        const char *name = cluster_node(own->next, own->next->coordinator[i])->name;
+        if (answers(nodes, n, name) || answers(own->said, own->nodes, name))
             continue;
         silent++;
         if (len < size - 48)
-            len += (size_t)snprintf(names + len, size - len, "%s%s", len == 0 ? "" : ", ",
-                                    nodes[i].name);
+            len += (size_t)snprintf(names + len, size - len, "%s%s", len == 0 ? "" : ", ", name);
     }
     assent_nodes_free(nodes);
     return silent;
@@ -423,12 +430,12 @@ static int ask_coordinators(const struct command_call *call)
         return 0;
     int rc = command_options(call, &opened);
     opened.cluster_file = own->file;
-    if (rc != 0 || assent_open(&db, &opened) != ASSENT_OK)
+    if (rc != 0 || handle_open_as_written(&db, &opened) != ASSENT_OK)
         return rc == 0 ? command_fail(EX_CONFIG, "apply: %s: %s", own->file, assent_error()) : rc;
     for (int i = 0; i < START_LOOKS && silent > (all - 1) / 2; i++) { /* they may have just begun */
         if (i > 0)
             nanosleep(&turn, NULL);
-        silent = silent_newcomers(own, db, names, sizeof names);
+        silent = silent_coordinators(own, db, names, sizeof names);
     }
     assent_close(db);
     return silent <= (all - 1) / 2

@@ -78,6 +78,12 @@ kill9 dc2-c
 kill9 dc3-c
 ok 'one coordinator decides alone' commits 4
 is 'and knows what was committed before' "$(outcome_of "$told")" committed
+"$ASSENT" map --save "$next" >/dev/null
+{ entry 33 dc2 $((base_port + 13)) && entry 34 dc3 $((base_port + 14)); } | sed 's/-c"/-c2"/' >"$WORK/entries"
+sed -i "/^nodes:/r $WORK/entries" "$next"
+for name in dc2-c2 dc3-c2; do "$ASSENT" node init --cluster "$next" "$name" >/dev/null; done
+fails 'also after other changes new ones must run first' 69 'dc2-c2, dc3-c2: no answer.*start the new ones first' \
+    timeout 20 "$ASSENT" apply "$next" --yes
 kill "$load"
 wait "$load"
 children=()
