@@ -357,7 +357,8 @@ static void note_apart(const struct map *before, struct map *m)
 
 /* A full replica that is dropped has taken part in all that is below the map's ceiling, and in
  * nothing above it; one that becomes full lacks older versions. So does one that begins to follow;
- * when it stops, it knows itself how far it is. */
+ * when it stops, it knows itself how far it is. One that has joined in vain follows again from
+ * where it was (wanted.c). */
 static void note_ts(const struct map *before, struct map *m)
 {
     if (m->described != before->described)
@@ -370,6 +371,8 @@ static void note_ts(const struct map *before, struct map *m)
         for (int i = 0; i < m->placement[p].replicas; i++) {
             struct map_replica *r = &m->placement[p].replica[i];
             enum replica_state was = before->placement[p].replica[i].state;
+            if (was == REPLICA_JOINING && r->state == REPLICA_FOLLOWING)
+                continue;
             if ((was == REPLICA_FULL) != (r->state == REPLICA_FULL))
                 r->ts = m->ceiling;
             else if ((was == REPLICA_FOLLOWING) != (r->state == REPLICA_FOLLOWING))

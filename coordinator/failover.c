@@ -80,7 +80,8 @@ static struct failover_prefix look_at(const struct coordinator *c, const struct 
         hlc_ts upto = complete_to(c, who, placement, &p->replica[i]);
         if (upto != 0 && (f.upto == 0 || upto < f.upto))
             f.upto = upto;
-        if (node_set_has(who->to, p->replica[i].node) && p->replica[i].follows)
+        bool follows = p->replica[i].follows || p->replica[i].state == REPLICA_FOLLOWING;
+        if (node_set_has(who->to, p->replica[i].node) && follows)
             f.kind = FAILOVER_NOT_COMPLETE;
     }
     f.kind = f.upto != 0 ? FAILOVER_TAKES_OVER : f.kind;

@@ -100,6 +100,28 @@ static enum replica_state wanted_of_follower(const struct coordinator *c, const 
     }
 }
 
+static bool hears_a_full_one(const struct coordinator *c, const struct map_placement *p)
+{
+    for (int i = 0; i < p->replicas; i++)
+        if (p->replica[i].state == REPLICA_FULL && !leases_lost(c, p->replica[i].node))
+            return true;
+    return false;
+}
+
+/* Of a follower that the cluster file has as a participant. Only as a follower can it take over, so
+ * it stays one until the last part can be had: a full replica is heard, and has given it a round
+ * since it began to follow, or went back to that. */
+static enum replica_state wanted_of_promoted(const struct coordinator *c, const struct map *m,
+                                             int placement, int i)
+{
+    const struct map_replica *r = &m->placement[placement].replica[i];
+    const struct copied copied = leases_copied(c, r->node, placement);
+    if (copied.stage != COPY_FOLLOWS)
+        return REPLICA_COPYING;
+    return copied.upto > r->ts && hears_a_full_one(c, &m->placement[placement]) ? REPLICA_JOINING
+                                                                                : REPLICA_FOLLOWING;
+}
+
 static enum replica_state wanted(const struct coordinator *c, const struct map *m, int placement,
                                  int i)
 {
@@ -123,9 +145,11 @@ static enum replica_state wanted(const struct coordinator *c, const struct map *
             return REPLICA_OUT;
         if (stage == COPY_WHOLE)
             return REPLICA_FULL;
-        return knows && c->now_us - s->adopted_us > JOINING_US ? REPLICA_COPYING : REPLICA_JOINING;
-    case REPLICA_FOLLOWING: /* the cluster file has it as a participant */
-        return lost ? REPLICA_FOLLOWING : stage == COPY_FOLLOWS ? REPLICA_JOINING : REPLICA_COPYING;
+        if (!knows || c->now_us - s->adopted_us <= JOINING_US)
+            return REPLICA_JOINING;
+        return stage == COPY_FOLLOWS ? REPLICA_FOLLOWING : REPLICA_COPYING;
+    case REPLICA_FOLLOWING:
+        return lost || !knows ? REPLICA_FOLLOWING : wanted_of_promoted(c, m, placement, i);
     case REPLICA_FULL:
     case REPLICA_LEAVING: /* the cluster file has it again, and it has missed nothing */
         break;
@@ -171,6 +195,8 @@ static struct map *change_of(const struct coordinator *c, bool lost, struct node
             if (m == NULL)
                 m = map_copy(now);
             m->placement[p].replica[i].state = state;
+            if (r->state == REPLICA_JOINING && state == REPLICA_FOLLOWING)
+                m->placement[p].replica[i].ts = leases_copied(c, r->node, p).upto;
             if (!replica_written(r->state) && replica_written(state))
                 m->placement[p].replica[i].since = now->number + 1;
             if (replica_written(r->state) && !replica_written(state))

@@ -172,6 +172,8 @@ struct fill {
     hlc_ts reached;    /* it is complete up to then, durably */
     uint64_t fresh_us; /* and has all that any client was told of before; 0: not known */
     uint32_t stale_us; /* of this round, as the donor says */
+    bool promoted;     /* it joins, and has followed until then */
+    bool gaps;         /* the last piece was of a last part, which has not every version */
     /* of one that takes over */
     uint64_t token; /* of the read that is under way; 0: none is */
     hlc_ts back;    /* up to there it has taken back what others do not have */

@@ -78,6 +78,12 @@ static bool fills(const struct participant *p, int placement)
     return state == REPLICA_COPYING || state == REPLICA_JOINING || state == REPLICA_FOLLOWING;
 }
 
+/* A follower that joins can go back to following until something of the last part has come. */
+static enum copy_stage stage_told(const struct fill *f)
+{
+    return f->promoted && !f->gaps && !f->anew ? COPY_FOLLOWS : f->stage;
+}
+
 struct blob *fill_stages(const struct participant *p)
 {
     struct writer w = {0};
@@ -86,8 +92,8 @@ struct blob *fill_stages(const struct participant *p)
         if (!fills(p, i))
             continue;
         writer_u16(&w, (uint16_t)i);
-        writer_u8(&w, (uint8_t)p->fill[i].stage);
-        if (p->fill[i].stage == COPY_FOLLOWS)
+        writer_u8(&w, (uint8_t)stage_told(&p->fill[i]));
+        if (stage_told(&p->fill[i]) == COPY_FOLLOWS)
             writer_u64(&w, p->fill[i].reached);
     }
     struct blob *stages = w.len == 0 ? NULL : blob_new(writer_view(&w));
@@ -260,7 +266,8 @@ void fill_timer(struct participant *p)
         timer_set(&p->timers, &p->fill_timer, p->now_us + AGAIN_US + followed * EACH_US);
 }
 
-/* It goes on where the copy was. Only one that had to copy all again has nowhere to go on from. */
+/* It goes on where the copy was. Only one that had to copy all again has nowhere to go on from, or
+ * one that has got some of a last part (J4). */
 static void follow_map_came(struct fill *f)
 {
     if (f->at.key != NULL)
@@ -269,7 +276,7 @@ static void follow_map_came(struct fill *f)
         begin_round(f, f->reached);
     if (f->storing == 0)
         f->reached = f->at.from;
-    f->stage = f->anew || f->at.from == 0 ? COPY_FAR : COPY_FOLLOWS;
+    f->stage = f->anew || f->gaps || f->at.from == 0 ? COPY_FAR : COPY_FOLLOWS;
 }
 
 /* Where a follower took over that was not as far, what is here beside that goes, and all is copied
@@ -290,6 +297,8 @@ void fill_map_came(struct participant *p)
         const struct map_replica *r = map_replica(p->map, i, p->config.self);
         struct fill *f = &p->fill[i];
         f->request = 0;
+        f->promoted = r != NULL && r->state == REPLICA_JOINING && r->apart == 0 &&
+                      (f->promoted || f->stage == COPY_FOLLOWS);
         if (r == NULL || r->state == REPLICA_FULL || r->state == REPLICA_LEAVING) {
             f->anew = false;
             f->stage = COPY_FAR;
@@ -366,6 +375,7 @@ static void store_piece(struct participant *p, int i, const struct msg_fill *m)
     const struct txid id = record_id((uint32_t)i);
     effect_persist(p->effects, RECORD_FILLED, &id, m->to, filled_record_encode(&record));
     blob_unref(covers);
+    f->gaps = record.last;
     f->storing++;
     f->bytes += m->rows->len;
     f->round += m->rows->len;
@@ -497,6 +507,7 @@ bool fill_restore(struct participant *p, const struct record *record)
         return true; /* a prefix of another cluster file */
     struct fill *f = &p->fill[r.placement];
     begin_round(f, r.from);
+    f->gaps = r.last;
     if (fill_place_move(&f->at, &head, r.to)) {
         f->to = r.to;
         f->anew = r.from == 0;

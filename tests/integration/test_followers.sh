@@ -98,6 +98,22 @@ followed() {
 }
 ok 'and followed here' eventually followed_is dc1/b 3
 
+# ---- a switch when the participant is lost: the follower can still take over ----
+
+kill9 dc2-p
+"$ASSENT" apply --client app --yes "$cluster/next.yaml" >"$WORK/apply" 2>&1 3>&- &
+applying=$!
+children+=("$applying")
+advised() { "$ASSENT" status --client app | grep -q "only dc2-p has all.*'assent failover dc1'"; }
+ok 'the follower is still named as the way out' eventually advised
+take_over() { "$ASSENT" failover --client app --yes dc1 dc1/; }
+ok 'it takes over' eventually take_over
+is 'with all that it had' "$(value_of dc1/b dc1-p)" 3
+start dc2-p
+ok 'and the change is done' eventually state_is dc2-p following
+ok 'as apply says' wait "$applying"
+children=()
+
 # ---- files that cannot be ----
 
 sed '/^  lease:/d' "$cluster/switched.yaml" >"$cluster/bad.yaml"

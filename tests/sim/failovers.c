@@ -1,27 +1,30 @@
 /* Participants 1 and 4 hold a prefix each, in datacenter 1; 2 and 5 follow them, in datacenter 2.
- * Each transaction writes its number to both prefixes, under a key of its own. */
+ * Each transaction writes its number to both prefixes, under a key of its own. In some runs a file
+ * has them change places, and the first datacenter is lost before the last part has left it. */
 #include "tests/sim/failovers.h"
 
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/cluster_write.h"
 #include "common/failover.h"
 #include "tests/sim/machine.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/replicas.h"
 #include "tests/sim/trace.h"
 
-#define MACHINES   8
-#define TXNS       150
-#define FOLLOW_US  UINT64_C(20000000)
-#define NOTED_US   1500000u /* then a restart knows how far it is by a clock that is believed */
-#define LOST_US    2500000u
-#define SETTLE_US  UINT64_C(120000000)
-#define TIMEOUT_US 3000000u
-#define PREFIXES   2
-#define LOOK_US    100000u
-#define AGAIN_US   200000u
+#define MACHINES     8
+#define TXNS         150
+#define FOLLOW_US    UINT64_C(20000000)
+#define NOTED_US     1500000u /* then a restart knows how far it is by a clock that is believed */
+#define LOST_US      2500000u
+#define SETTLE_US    UINT64_C(120000000)
+#define TIMEOUT_US   3000000u
+#define PREFIXES     2
+#define LOOK_US      100000u
+#define AGAIN_US     200000u
+#define SWITCH_SEEDS 3
 
 static const struct {
     const char *prefix;
@@ -50,6 +53,7 @@ struct over {
     hlc_ts cut;
     hlc_ts taken; /* what was committed after the cut and up to here is lost */
     bool ordering, done;
+    bool switches;     /* holders and followers shall change places */
     struct blob *both; /* prefixes */
 };
 
@@ -140,10 +144,12 @@ static const struct map_replica *follower(struct over *o, int part)
 static bool all_follow(struct over *o)
 {
     for (int i = 0; i < PREFIXES; i++) {
-        const struct machine *m = participant(o, parts[i].follows);
+        int number = o->switches && o->done ? parts[i].holds : parts[i].follows;
+        const struct machine *m = participant(o, number);
         uint64_t upto = machine_status(m, "follows_upto");
-        if (follower(o, i)->state != REPLICA_FOLLOWING || machine_status(m, "follows_far") != 0 ||
-            upto == UINT64_MAX || upto < hlc_from_ms(MACHINE_WALL_START_MS))
+        if (replica_of(o, i, number)->state != REPLICA_FOLLOWING ||
+            machine_status(m, "follows_far") != 0 || upto == UINT64_MAX ||
+            upto < hlc_from_ms(MACHINE_WALL_START_MS))
             return false;
     }
     return true;
@@ -355,6 +361,41 @@ static void lose(struct over *o)
         machine_crash(participant(o, parts[i].holds), DISKS_LOSE_POWER);
 }
 
+static void order_switch(struct over *o)
+{
+    struct cluster file = *o->cluster;
+    struct writer text = {0};
+    size_t size = (size_t)file.placements * sizeof *file.placement;
+    file.placement = memcpy(xmalloc(size), o->cluster->placement, size);
+    for (int i = 0; i < PREFIXES; i++) {
+        file.placement[i].replica[0] = participant(o, parts[i].follows)->self->id;
+        file.placement[i].follower[0] = participant(o, parts[i].holds)->self->id;
+    }
+    cluster_text(&file, &text);
+    client_order(&o->client, writer_blob(&text), client_view(&o->client), TIMEOUT_US, on_written,
+                 o);
+    free(file.placement);
+}
+
+/* Up to the step in which the file is chosen, or in which a follower begins to join. */
+static void begin_switch(struct over *o)
+{
+    const uint64_t until_us = o->sim.now_us + FOLLOW_US;
+    const bool joins = sim_one_in(&o->sim, 2);
+    order_switch(o);
+    while (!o->sim.failed && sim_step(&o->sim, until_us))
+        if (joins ? follower(o, 0)->state == REPLICA_JOINING ||
+                        follower(o, 1)->state == REPLICA_JOINING
+                  : !follower(o, 0)->follows)
+            return;
+    sim_fail(&o->sim, "failover", "the switch does not begin");
+}
+
+static bool none_joins(struct over *o)
+{
+    return follower(o, 0)->state != REPLICA_JOINING && follower(o, 1)->state != REPLICA_JOINING;
+}
+
 /* Who was lost is not asked. */
 static bool all_settled(struct over *o)
 {
@@ -386,10 +427,17 @@ static void run(struct over *o)
     run_until(o, NOTED_US, NULL);
     o->writes = true;
     on_write(o);
-    sim_at(&o->sim, &o->upset, o->sim.now_us + sim_below(&o->sim, 4000000));
+    if (!o->switches)
+        sim_at(&o->sim, &o->upset, o->sim.now_us + sim_below(&o->sim, 4000000));
     run_until(o, sim_between(&o->sim, 300000, 4000000), NULL);
+    if (o->switches)
+        begin_switch(o);
     lose(o);
     run_until(o, LOST_US, NULL);
+    if (o->switches) { /* one that is upset while it joins copies again */
+        run_until(o, FOLLOW_US, none_joins);
+        sim_at(&o->sim, &o->upset, o->sim.now_us + NOTED_US);
+    }
     o->writes = false;
     on_order(o);
     if (!run_until(o, SETTLE_US, all_took_over))
@@ -418,6 +466,7 @@ void failover_seed(uint64_t seed, FILE *out, unsigned recent, struct run_result 
 {
     struct over *o = xcalloc(1, sizeof *o);
     begin(o, seed, out);
+    o->switches = seed % SWITCH_SEEDS == 0;
     run(o);
     if (o->sim.failed) {
         result->failed = true;

@@ -27,6 +27,7 @@ static struct {
     bool speaks[NODES];
     enum copy_stage stage[NODES];
     uint32_t knows[NODES]; /* the map; 0: the newest */
+    uint64_t reached_us;   /* how far a follower is; 0: up to now */
     uint32_t described;
     struct blob *history;        /* as it was told last */
     uint32_t shown;              /* the newest map that the client was told of */
@@ -55,6 +56,7 @@ static struct map *fake_plan(void *arg, const struct client_name *by, const stru
         return NULL;
     }
     *to = now->placement[0];
+    to->replica[0].follows &= !names(text, P1);
     for (node_id node = P1; node <= P3; node++) {
         int i = 0;
         while (i < to->replicas && to->replica[i].node != node)
@@ -151,7 +153,8 @@ static void speak(node_id node)
     writer_u16(&copies, 0);
     writer_u8(&copies, (uint8_t)r.stage[node]);
     if (r.stage[node] == COPY_FOLLOWS)
-        writer_u64(&copies, hlc_from_ms(BASE_MS + r.now_us / 1000));
+        writer_u64(&copies,
+                   hlc_from_ms(BASE_MS + (r.reached_us != 0 ? r.reached_us : r.now_us) / 1000));
     m->lease_ask.map = r.knows[node] != 0 ? r.knows[node] : coordinator_map(r.c)->number;
     m->lease_ask.ceiling = hlc_from_ms(BASE_MS + r.now_us / 1000);
     m->lease_ask.copies = blob_new(writer_view(&copies));
@@ -571,12 +574,74 @@ static void an_order_by_somebody_who_compared_with_an_older_file_is_refused(void
     assert_int_equal(r.described, 3);
 }
 
+/* ---- a follower that shall become a participant ---- */
+
+static void promote(void)
+{
+    static const struct client_name client = {"ops"};
+    struct msg *m = msg_new(MSG_MAP_ORDER, NULL);
+    struct event e = {.kind = EVENT_MESSAGE, .from = {.conn = 1}, .client = &client, .msg = m};
+    m->map_order.timeout_ms = 2000;
+    m->map_order.text = blob_new(bytes_of_text("a"));
+    step(&e);
+    msg_unref(m);
+    assert_false(coordinator_map(r.c)->placement[0].replica[0].follows);
+}
+
+static void lose_the_full_one(void)
+{
+    r.speaks[P2] = false;
+    r.reached_us = r.now_us;
+}
+
+static void a_follower_follows_while_nobody_has_the_last_part_for_it(void **state)
+{
+    (void)state;
+    start_following();
+    pass(2000000);
+    lose_the_full_one();
+    pass(1500000);
+    r.knows[P1] = coordinator_map(r.c)->number;
+    promote();
+    pass(500000);
+    assert_int_equal(state_of(0), REPLICA_FOLLOWING);
+    r.knows[P1] = 0;
+    pass(500000);
+    assert_int_equal(state_of(0), REPLICA_FOLLOWING);
+    assert_int_equal(fail_over(0, 0), hlc_from_ms(BASE_MS + r.reached_us / 1000));
+    r.speaks[P2] = true;
+    pass(500000);
+    assert_int_equal(state_of(0), REPLICA_JOINING);
+}
+
+static void a_follower_that_joins_in_vain_follows_again(void **state)
+{
+    (void)state;
+    start_following();
+    pass(2000000);
+    promote();
+    lose_the_full_one();
+    pass(500000);
+    assert_int_equal(state_of(0), REPLICA_JOINING);
+    pass(3000000);
+    assert_int_equal(state_of(0), REPLICA_FOLLOWING);
+    assert_int_equal(fail_over(0, 0), hlc_from_ms(BASE_MS + r.reached_us / 1000));
+    r.speaks[P2] = true; /* to the coordinator only: writes must not wait for it again and again */
+    pass(1000000);
+    assert_int_equal(state_of(0), REPLICA_FOLLOWING);
+    r.reached_us = 0;
+    pass(500000);
+    assert_int_equal(state_of(0), REPLICA_JOINING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(who_is_silent_is_dropped_and_comes_back, end),
         cmocka_unit_test_teardown(a_follower_copies_follows_and_stays, end),
         cmocka_unit_test_teardown(a_follower_takes_over_from_who_is_lost, end),
+        cmocka_unit_test_teardown(a_follower_follows_while_nobody_has_the_last_part_for_it, end),
+        cmocka_unit_test_teardown(a_follower_that_joins_in_vain_follows_again, end),
         cmocka_unit_test_teardown(who_is_lost_again_and_again_waits_longer, end),
         cmocka_unit_test_teardown(the_last_full_one_is_never_dropped, end),
         cmocka_unit_test_teardown(who_never_asked_for_a_lease_is_not_dropped, end),

@@ -507,6 +507,36 @@ static void a_follower_says_how_far_it_is_when_that_is_durable(void **state)
     assert_int_equal(followed().upto, hlc_from_ms(BASE_MS + 500));
 }
 
+static enum copy_stage stage_told(void)
+{
+    struct blob *stages = fill_stages(r.p);
+    struct reader told = reader_of(blob_bytes(stages));
+    assert_int_equal(reader_u16(&told), 0);
+    enum copy_stage stage = reader_u8(&told);
+    blob_unref(stages);
+    return stage;
+}
+
+static void a_follower_that_joins_can_go_back_until_it_has_some_of_the_last_part(void **state)
+{
+    (void)state;
+    give(begin_copy(), hlc_from_ms(BASE_MS));
+    store_all();
+    adopt(3, REPLICA_FOLLOWING, REPLICA_FULL);
+    adopt(4, REPLICA_JOINING, REPLICA_FULL);
+    assert_int_equal(stage_told(), COPY_FOLLOWS);
+    adopt(5, REPLICA_FOLLOWING, REPLICA_FULL);
+    assert_int_equal(followed().upto, hlc_from_ms(BASE_MS));
+    clear();
+    adopt(6, REPLICA_JOINING, REPLICA_FULL);
+    give_piece(asks()->request, 1, hlc_from_ms(BASE_MS + 300), "b");
+    assert_int_equal(stage_told(), COPY_FAR);
+    store_all();
+    adopt(7, REPLICA_FOLLOWING, REPLICA_FULL); /* by what it had said before */
+    assert_int_equal(followed().upto, 0);
+    assert_int_equal(stage_told(), COPY_FAR);
+}
+
 /* ---- a follower that takes over ---- */
 
 static void who_takes_over_goes_back_before_it_votes(void **state)
@@ -828,6 +858,8 @@ int main(void)
         cmocka_unit_test_teardown(a_round_is_over_when_all_up_to_its_time_has_come, teardown),
         cmocka_unit_test_teardown(what_is_no_piece_is_not_stored, teardown),
         cmocka_unit_test_teardown(a_follower_says_how_far_it_is_when_that_is_durable, teardown),
+        cmocka_unit_test_teardown(
+            a_follower_that_joins_can_go_back_until_it_has_some_of_the_last_part, teardown),
         cmocka_unit_test_teardown(who_takes_over_goes_back_before_it_votes, teardown),
         cmocka_unit_test_teardown(who_loses_its_donor_goes_on_with_the_next, teardown),
         cmocka_unit_test_teardown(so_many_pieces_are_given_ahead, teardown),
