@@ -25,6 +25,21 @@ static int missing(const struct map_placement *m)
     return count;
 }
 
+/* A follower that holds the prefix since a failover, or NULL. */
+static const char *taken_over_by(const struct view *view, const struct map_placement *m)
+{
+    const struct map_replica *full = NULL;
+    bool apart = false;
+    for (int i = 0; i < m->replicas; i++) {
+        const struct map_replica *r = &m->replica[i];
+        apart |= is_away(r) && r->apart != 0;
+        if (r->state == REPLICA_FULL && !r->follows && !r->going)
+            return NULL;
+        full = r->state == REPLICA_FULL && r->follows ? r : full;
+    }
+    return apart && full != NULL ? view_node_name(view, full->node) : NULL;
+}
+
 json_t *status_away_json(const struct view *view, const assent_node *nodes, size_t n)
 {
     json_t *all = json_array();
@@ -51,6 +66,9 @@ json_t *status_away_json(const struct view *view, const assent_node *nodes, size
                                             command_json_bytes(placement->prefix), "replicas",
                                             placement->replicas, "full",
                                             placement->replicas - missing(m), "missing", each));
+        if (taken_over_by(view, m) != NULL)
+            json_object_set_new(json_array_get(all, json_array_size(all) - 1), "taken_over_by",
+                                json_string(taken_over_by(view, m)));
         json_decref(each);
     }
     return all;
@@ -73,13 +91,16 @@ void status_away_print(const struct view *view, const assent_node *nodes, size_t
     for (int p = 0; p < view->map->placements; p++) {
         const struct placement *placement = &view->cluster->placement[p];
         const struct map_placement *m = &view->map->placement[p];
-        const char *between = "";
+        const char *between = "", *heir = taken_over_by(view, m);
         if (missing(m) == 0)
             continue;
         printf("WARNING: '");
         command_print_bytes(stdout, placement->prefix);
-        printf("' is held by %d of %d replicas: ", placement->replicas - missing(m),
-               placement->replicas);
+        if (heir != NULL)
+            printf("' is held by %s, which has taken over: ", heir);
+        else
+            printf("' is held by %d of %d replicas: ", placement->replicas - missing(m),
+                   placement->replicas);
         for (int i = 0; i < m->replicas; i++) {
             if (!is_away(&m->replica[i]))
                 continue;
@@ -88,7 +109,8 @@ void status_away_print(const struct view *view, const assent_node *nodes, size_t
             between = "; ";
         }
         for (int i = 0; i < m->replicas; i++)
-            if (m->replica[i].going && m->replica[i].state == REPLICA_FULL)
+            if ((m->replica[i].going || (m->replica[i].follows && heir == NULL)) &&
+                m->replica[i].state == REPLICA_FULL)
                 printf("; %s holds it until then", view_node_name(view, m->replica[i].node));
         printf("\n");
     }

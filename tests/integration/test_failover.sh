@@ -77,6 +77,8 @@ like 'with what will be lost' "$said" \
 cut=$(sed -nE 's/.*complete to ([^,]*),.*/\1/p' <<<"$said")
 ok 'the followers are full' state_is a/ dc2-p full
 ok 'both of them' state_is b/ dc2-p2 full
+like 'assent status says who has taken over' "$("$ASSENT" status --client app)" \
+    "^WARNING: 'b/' is held by dc2-p2, which has taken over: dc1-p2 is out since 20"
 fails 'a second one is told that there is nothing to do' 64 'no follower there can take over' \
     "$ASSENT" failover --client app dc3 --yes
 like 'the history has who did it' "$("$ASSENT" map --client app --history)" 'by app: followers took over' \
