@@ -9,10 +9,12 @@
 
 #include "client/handle.h"
 #include "cluster/cluster_write.h"
+#include "command/waits.h"
 #include "common/failover.h"
 #include "common/map.h"
 
 #define TIMEOUT_MS     10000u
+#define LOOK_MS        3000u /* at all nodes, of which some are lost */
 #define TURN_MS        100u
 #define TURNS          600 /* then it is said that it takes long */
 #define PREFIXES_NAMED 5
@@ -23,6 +25,7 @@ struct failover_call {
     bool yes, empty;
 
     assent *db;
+    const struct view *view; /* by which the words were read */
     struct blob *to, *prefixes;
     struct failover_plan plan;
     uint32_t map; /* by which the plan was made */
@@ -55,7 +58,7 @@ static uint32_t timeout_of(const struct command_call *call)
 static int choose_nodes(const struct command_call *call)
 {
     struct failover_call *own = call->own;
-    const struct cluster *c = handle_view(own->db)->cluster;
+    const struct cluster *c = own->view->cluster;
     struct writer w = {0};
     for (int i = 0; i < c->nodes; i++)
         if (c->node[i].role == ROLE_PARTICIPANT &&
@@ -72,7 +75,7 @@ static int choose_nodes(const struct command_call *call)
 static int choose_prefixes(const struct command_call *call)
 {
     struct failover_call *own = call->own;
-    const struct cluster *c = handle_view(own->db)->cluster;
+    const struct cluster *c = own->view->cluster;
     struct writer w = {0};
     int rc = 0;
     for (int i = 1; i < call->words && rc == 0; i++) {
@@ -88,14 +91,74 @@ static int choose_prefixes(const struct command_call *call)
     return rc;
 }
 
-/* The map is asked for by the answer; names mean what they mean by that one. */
+/* Names mean what they mean in the file in force, which comes ahead of any coordinator's answer. */
+static int choose(const struct command_call *call)
+{
+    struct failover_call *own = call->own;
+    struct blob *history = NULL;
+    assent_status status = handle_history(own->db, timeout_of(call), &history);
+    blob_unref(history);
+    if (status != ASSENT_OK)
+        return command_fail(EX_UNAVAILABLE,
+                            "failover: no coordinator says who holds what: see 'assent status'");
+    own->view = handle_view(own->db);
+    int rc = choose_nodes(call);
+    return rc == 0 ? choose_prefixes(call) : rc;
+}
+
+static bool is_chosen(const struct failover_call *own, int placement)
+{
+    struct reader r = reader_of(blob_bytes(own->prefixes));
+    bool chosen = own->prefixes == NULL;
+    while (r.rest.len > 0 && !chosen)
+        chosen = reader_u16(&r) == placement;
+    return chosen;
+}
+
+/* For each prefix; the caller frees them. */
+static struct way_out *ways_out(const struct command_call *call)
+{
+    const struct failover_call *own = call->own;
+    assent_node *nodes = NULL;
+    size_t n = 0;
+    if (assent_nodes(own->db, call->timeout_ms == 0 ? LOOK_MS : call->timeout_ms, &nodes, &n) !=
+        ASSENT_OK)
+        n = 0;
+    struct way_out *ways = waits_ways_out(own->view, nodes, n, call->word[0]);
+    assent_nodes_free(nodes);
+    return ways;
+}
+
+/* Says so if all that could take over are in other datacenters; else 0. */
+static int point_elsewhere(const struct command_call *call)
+{
+    const struct failover_call *own = call->own;
+    const struct cluster *c = own->view->cluster;
+    struct way_out *ways = ways_out(call);
+    int elsewhere = -1, rc = 0;
+    bool there = false;
+    for (int p = 0; p < c->placements; p++) {
+        if (!is_chosen(own, p) || !ways[p].lost || ways[p].follower == NULL)
+            continue;
+        there |= strcmp(ways[p].follower, call->word[0]) == 0;
+        elsewhere = elsewhere < 0 ? p : elsewhere;
+    }
+    if (elsewhere >= 0 && !there)
+        rc = command_fail(EX_USAGE,
+                          "failover: no follower in %s can take over. Name the datacenter that "
+                          "shall; the followers of %s are in %s: 'assent failover %s'",
+                          call->word[0], cluster_word_prefix(c->placement[elsewhere].prefix).text,
+                          ways[elsewhere].follower, ways[elsewhere].follower);
+    free(ways);
+    return rc;
+}
+
 static int look(const struct command_call *call)
 {
     struct failover_call *own = call->own;
     struct blob *plan = NULL;
-    int rc = choose_nodes(call);
-    if (rc == 0)
-        rc = choose_prefixes(call);
+    char why[ERROR_TEXT_MAX];
+    int rc = choose(call);
     if (rc != 0)
         return rc;
     const struct handle_failover ask = {.to = own->to, .prefixes = own->prefixes};
@@ -104,33 +167,64 @@ static int look(const struct command_call *call)
         status = ASSENT_MALFORMED;
     own->map = handle_view(own->db)->map->number;
     blob_unref(plan);
-    return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
+    if (status == ASSENT_OK)
+        return 0;
+    snprintf(why, sizeof why, "%s", assent_error());
+    rc = status == ASSENT_INVALID ? point_elsewhere(call) : 0;
+    return rc != 0 ? rc : command_fail_status(call, status, why);
 }
 
-/* Here there is nothing to ask about: all of the prefixes that are named. */
+/* What the coordinator would refuse the order for is said before anybody is asked; else 0. */
+static int refuse_empty(const struct command_call *call, struct bytes prefix, struct way_out way)
+{
+    const struct cluster_word word = cluster_word_prefix(prefix);
+    if (!way.lost)
+        return command_fail(EX_USAGE,
+                            "failover: nothing is lost of %s: a participant that has all of it is "
+                            "heard",
+                            word.text);
+    if (way.follower != NULL)
+        return command_fail(EX_USAGE,
+                            "failover: %s need not begin with nothing, a follower can take over: "
+                            "'assent failover %s'",
+                            word.text, way.follower);
+    if (way.empty == NULL)
+        return command_fail(EX_USAGE,
+                            "failover: nobody there can begin with nothing: no participant that "
+                            "runs is named for %s. Write one into the cluster file, start it, "
+                            "apply the file, and try again",
+                            word.text);
+    if (strcmp(way.empty, call->word[0]) != 0)
+        return command_fail(EX_USAGE,
+                            "failover: nobody there can begin with nothing: the participant that "
+                            "is named for %s is in %s: assent failover --empty %s %s",
+                            word.text, way.empty, way.empty, word.text);
+    return 0;
+}
+
+/* Here no coordinator has a plan to tell: all of the prefixes that are named. */
 static int look_at_nothing(const struct command_call *call)
 {
     struct failover_call *own = call->own;
-    assent_node *nodes = NULL;
-    size_t n = 0;
     if (call->words < 2)
         return command_fail(EX_USAGE, "failover: name the prefixes that shall begin with nothing");
-    if (assent_nodes(own->db, timeout_of(call), &nodes, &n) ==
-        ASSENT_OK) /* brings the newest map */
-        assent_nodes_free(nodes);
-    int rc = choose_nodes(call);
-    if (rc == 0)
-        rc = choose_prefixes(call);
+    int rc = choose(call);
     if (rc != 0)
         return rc;
+    struct way_out *ways = ways_out(call);
     struct reader r = reader_of(blob_bytes(own->prefixes));
-    own->map = handle_view(own->db)->map->number;
+    const struct view *newest = handle_view(own->db);
+    own->map = (newest->cluster == own->view->cluster ? newest : own->view)->map->number;
     own->plan.cut = FAILOVER_EMPTY;
     own->plan.prefix = xcalloc(r.rest.len / 2, sizeof *own->plan.prefix);
-    while (r.rest.len > 0)
+    while (r.rest.len > 0 && rc == 0) {
+        uint16_t p = reader_u16(&r);
         own->plan.prefix[own->plan.n++] =
-            (struct failover_prefix){reader_u16(&r), FAILOVER_TAKES_OVER, FAILOVER_EMPTY};
-    return 0;
+            (struct failover_prefix){p, FAILOVER_TAKES_OVER, FAILOVER_EMPTY};
+        rc = refuse_empty(call, own->view->cluster->placement[p].prefix, ways[p]);
+    }
+    free(ways);
+    return rc;
 }
 
 /* ---- telling ---- */

@@ -244,15 +244,18 @@ static int ask(const struct restore_call *own, const struct counts *there)
              there->more, there->other,
              there->other + there->more == COUNTED_MAX ? ", and perhaps more" : "", own->example);
     if (isatty(STDIN_FILENO) == 0 || own->load.call->output == OUTPUT_JSON)
-        return command_fail(EXIT_ABORTED,
-                            "restore: %s: nothing is changed: --as PREFIX puts the backup beside "
-                            "it, --replace makes it as it was",
-                            found);
+        return command_fail(
+            EXIT_ABORTED,
+            "restore: %s: nothing is changed: --prefix PREFIX restores only those keys, --as "
+            "PREFIX puts the backup beside it, --replace makes it as it was",
+            found);
     printf("%s\nmake it as it was in the backup? [y/N] ", found);
     command_output_flush();
     if (fgets(answer, sizeof answer, stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
         return 0;
-    return command_fail(EXIT_ABORTED, "restore: nothing is changed");
+    return command_fail(EXIT_ABORTED,
+                        "restore: nothing is changed: --prefix PREFIX restores only those keys, "
+                        "--as PREFIX puts the backup beside what is there");
 }
 
 /* ---- writing ---- */

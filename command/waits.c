@@ -130,18 +130,50 @@ static int lost_holders(const struct seen *s, int placement, node_id holder[REPL
     return n;
 }
 
-/* Where a follower could take over, or NULL. */
-static const char *follower_of(const struct seen *s, int placement)
+static struct way_out way_out_of(const struct seen *s, int placement, const char *preferred)
 {
     const struct map_placement *m = &s->view->map->placement[placement];
     const struct cluster *c = s->view->cluster;
+    node_id holder[REPLICAS_MAX];
+    struct way_out way = {.lost = lost_holders(s, placement, holder) > 0};
     for (int i = 0; i < m->replicas; i++) {
-        const struct cluster_node *node = cluster_node(c, m->replica[i].node);
-        if (m->replica[i].state == REPLICA_FOLLOWING && node != NULL &&
-            is_reachable(s, m->replica[i].node))
-            return c->datacenter[node->datacenter];
+        const struct map_replica *r = &m->replica[i];
+        const struct cluster_node *node = cluster_node(c, r->node);
+        if (node == NULL || !is_reachable(s, r->node))
+            continue;
+        const char *datacenter = c->datacenter[node->datacenter];
+        bool wins = strcmp(datacenter, preferred) == 0;
+        bool lacks = (r->state == REPLICA_OUT || r->state == REPLICA_COPYING) && !r->going;
+        way.joins |= r->state == REPLICA_JOINING;
+        if (r->state == REPLICA_FOLLOWING && (way.follower == NULL || wins))
+            way.follower = datacenter;
+        if (lacks && (way.empty == NULL || wins))
+            way.empty = datacenter;
     }
-    return NULL;
+    way.empty = way.follower == NULL ? way.empty : NULL;
+    return way;
+}
+
+/* The command for those of the prefixes that can begin in one datacenter. */
+static void put_giving_up(const struct seen *s, struct wait *w, const bool *which)
+{
+    const char *datacenter = NULL;
+    int named = 0;
+    for (int p = 0; p < s->view->map->placements && datacenter == NULL; p++)
+        datacenter = which[p] ? way_out_of(s, p, "").empty : NULL;
+    for (int p = 0; p < s->view->map->placements && named < PREFIXES_NAMED; p++) {
+        const struct way_out way = way_out_of(s, p, datacenter == NULL ? "" : datacenter);
+        if (!which[p] || way.joins || way.empty != datacenter)
+            continue;
+        if (named++ == 0)
+            put(w,
+                ": without that the keys are lost, and out of use until others begin with "
+                "nothing%s: assent failover --empty %s",
+                datacenter != NULL ? ""
+                                   : ". For that apply a file that names another participant, then",
+                datacenter != NULL ? datacenter : "DATACENTER");
+        put(w, " %s", cluster_word_prefix(s->view->cluster->placement[p].prefix).text);
+    }
 }
 
 static void find_holder(struct seen *s, int placement, bool *said)
@@ -153,9 +185,9 @@ static void find_holder(struct seen *s, int placement, bool *said)
     int n = said[placement] ? 0 : lost_holders(s, placement, holder);
     if (n == 0)
         return;
-    const char *follower = follower_of(s, placement);
+    const char *follower = way_out_of(s, placement, "").follower;
     for (int p = placement; p < map->placements; p++) { /* those with the same advice */
-        which[p] = lost_holders(s, p, other) == n && follower_of(s, p) == follower &&
+        which[p] = lost_holders(s, p, other) == n && way_out_of(s, p, "").follower == follower &&
                    memcmp(other, holder, sizeof holder) == 0;
         said[p] |= which[p];
         memset(other, 0, sizeof other);
@@ -174,8 +206,7 @@ static void find_holder(struct seen *s, int placement, bool *said)
     if (follower != NULL)
         put(w, ", or have the followers take over: 'assent failover %s'", follower);
     else
-        put(w, ": without that the keys are lost, and out of use until others begin with nothing, "
-               "'assent failover --empty'");
+        put_giving_up(s, w, which);
 }
 
 /* The oldest transaction that the participant has in doubt, if it is a while ago. */
@@ -305,17 +336,34 @@ assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, si
     return assent_nodes(db, timeout_ms, nodes, n);
 }
 
-struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
+static struct seen *see(const struct view *view, const assent_node *nodes, size_t n)
 {
     struct seen *s = xcalloc(1, sizeof *s);
-    bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
     s->view = view;
-    s->list = xcalloc(1, sizeof *s->list);
     for (int i = 0; i < view->cluster->nodes; i++)
         for (size_t k = 0; k < n; k++)
             if (strcmp(nodes[k].name, view->cluster->node[i].name) == 0)
                 s->by_id[view->cluster->node[i].id] = &nodes[k];
     look_at_silence(s);
+    return s;
+}
+
+struct way_out *waits_ways_out(const struct view *view, const assent_node *nodes, size_t n,
+                               const char *preferred)
+{
+    struct seen *s = see(view, nodes, n);
+    struct way_out *ways = xcalloc((size_t)view->map->placements + 1, sizeof *ways);
+    for (int p = 0; p < view->map->placements; p++)
+        ways[p] = way_out_of(s, p, preferred);
+    free(s);
+    return ways;
+}
+
+struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
+{
+    struct seen *s = see(view, nodes, n);
+    bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
+    s->list = xcalloc(1, sizeof *s->list);
     find_majority(s);
     for (int p = 0; s->coordinators > 0 && p < view->map->placements; p++) {
         find_holder(s, p, said);

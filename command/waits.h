@@ -14,10 +14,22 @@ struct wait {
     char since[COMMAND_TIME_TEXT]; /* "": not known */
 };
 
+/* What can be done about a prefix. Datacenters by their names; NULL: there is none. */
+struct way_out {
+    bool lost;            /* all its full replicas are silent */
+    bool joins;           /* somebody joins: in a moment that one is full, follows or copies */
+    const char *follower; /* where a follower can take over */
+    const char *empty;    /* else where a participant can begin with nothing */
+};
+
 /* As assent_nodes(); where the answers bring a newer cluster file, those that it has are asked. */
 assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, size_t *n);
 /* Ends with one whose text is empty; the caller frees it. */
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n);
+/* One for each prefix of the view; the caller frees them. Of several datacenters that would do it
+ * has the preferred one. */
+struct way_out *waits_ways_out(const struct view *view, const assent_node *nodes, size_t n,
+                               const char *preferred);
 /* [{"text", "node", "transaction", "since"}], with what there is of them */
 json_t *waits_json(const struct wait *wait);
 /* Whether they are for the same, whatever has become of it meanwhile. */

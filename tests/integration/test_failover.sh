@@ -18,6 +18,7 @@ for node in dc1-p2:dc1:13 dc2-p2:dc2:14; do
     keys: [new]" "$cluster/cluster.yaml"
     ok "a participant more, $name" "$ASSENT" node init --cluster "$cluster/cluster.yaml" "$name"
 done
+cp "$cluster/cluster.yaml" "$cluster/older.yaml"
 cat >>"$cluster/cluster.yaml" <<'END'
   - prefix: "a/"
     participants: ["dc1-p"]
@@ -41,6 +42,10 @@ fails 'nothing is lost: there is nothing to take over' 64 'nothing is lost: each
     "$ASSENT" failover --client app dc2 --yes
 fails 'a datacenter must be one' 64 'no participant is in a datacenter "dc9"' "$ASSENT" failover --client app dc9
 fails 'and a prefix one of the placement' 64 '"c/" is no prefix' "$ASSENT" failover --client app dc2 c/
+sed 's/in-doubt-timeout: .*/in-doubt-timeout: 210ms/' "$cluster/cluster.yaml" >"$cluster/next.yaml"
+ok 'another file comes into force' "$ASSENT" apply --client app --yes "$cluster/next.yaml"
+fails 'prefixes are those of that one, whatever file the command has' 64 'nothing is lost' \
+    "$ASSENT" failover --client app --cluster "$cluster/older.yaml" --yes dc2 b/
 
 # ---- pairs are written until a datacenter is lost ----
 
@@ -67,6 +72,8 @@ children=()
 
 says_so() { "$ASSENT" status --client app | grep -q "have the followers take over: 'assent failover dc"; }
 ok 'assent status says what to do' eventually says_so
+fails 'who names the lost datacenter is told the right one' 64 "followers of '[ab]/' are in dc2: 'assent failover dc2'" \
+    "$ASSENT" failover --client app dc1 --yes
 fails 'nobody can be asked here' 64 'say --yes' "$ASSENT" failover --client app dc2 </dev/null
 fails 'at a terminal it can be refused' 1 'nothing was changed' \
     at_terminal "$ASSENT failover --client app dc2" '[y/N]' 'n\n'

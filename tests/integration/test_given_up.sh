@@ -14,14 +14,15 @@ state_is() { # PREFIX PARTICIPANT STATE
     "$ASSENT" map --client app | grep -qE "^'$1' .*$2 $3(,|$)"
 }
 for i in 1 2 3; do "$ASSENT" put --client app "dc3/$i" "$i" >/dev/null; done
-ok 'a backup has its keys' "$ASSENT" backup --client app --prefix dc3/ "$WORK/backups"
+ok 'a backup has its keys' "$ASSENT" backup --client app "$WORK/backups"
+"$ASSENT" put --client app dc1/later 1 >/dev/null
 "$ASSENT" put --client app dc3/late 4 >/dev/null
 fails 'a prefix that somebody has is not given up' 64 'nothing is lost' \
     "$ASSENT" failover --client app --empty --yes dc2 dc3/
 
 kill9 dc3-p
-lost() { "$ASSENT" status --client app | grep -q "'assent failover --empty'"; }
-ok 'assent status says what can be done' eventually lost
+lost() { "$ASSENT" status --client app | grep -q "assent failover --empty $1 'dc3/'$"; }
+ok 'assent status says what can be done' eventually lost DATACENTER
 fails 'nobody begins who is not named for it' 64 'nobody there can begin with nothing' \
     "$ASSENT" failover --client app --empty --yes dc2 dc3/
 
@@ -38,12 +39,17 @@ applying=$!
 children+=("$applying")
 named() { "$ASSENT" map --client app | grep -qE "^'dc3/' .*dc2-p (out|copying)"; }
 ok 'another participant is named for the prefix' eventually named
+ok 'assent status has the whole command' eventually lost dc2
+fails 'another datacenter is refused before anybody is asked' 64 "assent failover --empty dc2 'dc3/'" \
+    "$ASSENT" failover --client app --empty dc1 dc3/ </dev/null
 fails 'the prefix must be named' 64 'name the prefixes' "$ASSENT" failover --client app --empty --yes dc2
 said=$(at_terminal "$give_up" '[y/N]' 'y\n')
 is 'it begins with nothing' $? 0
 like 'as it says' "$said" "^'dc3/': dc2 begins with nothing"
 ok 'it has the prefix' state_is dc3/ dc2-p full
 is 'nothing is there' "$("$ASSENT" scan --client app dc3/)" ''
+fails 'all of the backup is not restored over the other keys' 1 'other data.*--prefix' \
+    "$ASSENT" restore --client app "$WORK/backups" </dev/null
 ok 'the backup is restored' bash -c "cd '$WORK' && $restore"
 is 'and what it had is there' "$(value_of dc3/1)$(value_of dc3/2)$(value_of dc3/3)" 123
 
