@@ -4,17 +4,21 @@
 #include <stdlib.h>
 
 #include "client/handle.h"
+#include "command/status_masters.h"
+#include "command/waits.h"
 #include "command/walk.h"
 #include "wire/ops_codec.h"
+
+#define LOOK_TIMEOUT_MS 3000u /* as in status.c */
 
 struct conflicts_call {
     assent *db;
     const struct view *view;
     json_t *json; /* an array; NULL: text */
     int64_t shown;
-    struct writer key;     /* the last one, */
-    int64_t of_key, known; /* of which so many were shown, and are known */
-    bool merges;           /* some of the keys have several masters */
+    struct writer key;       /* the last one, */
+    int64_t of_key, known;   /* of which so many were shown, and are known */
+    struct node_set masters; /* of these keys */
 };
 
 static const char *master_name(const struct conflicts_call *own, const struct op *write)
@@ -125,8 +129,54 @@ static assent_status read_some(void *arg, struct bytes key, struct bytes end, ui
     const struct placement *placement = cluster_place(own->view->cluster, key);
     if (placement == NULL || !placement->merge)
         return ASSENT_OK;
-    own->merges = true;
+    for (int i = 0; i < placement->replicas; i++)
+        node_set_add(&own->masters, placement->replica[i]);
     return handle_conflicts(own->db, key, end, limit, out);
+}
+
+/* The names of the masters that do not answer, or of those that do and are behind another. */
+static json_t *masters_that(const struct conflicts_call *own, const assent_node *nodes, size_t n,
+                            bool answer)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < n; i++) {
+        const struct cluster_node *node = cluster_node_named(own->view->cluster, nodes[i].name);
+        if (node != NULL && node_set_has(&own->masters, node->id) &&
+            (answer ? status_masters_lacks(&nodes[i], &own->masters) : !nodes[i].reachable))
+            json_array_append_new(names, json_string(node->name));
+    }
+    return names;
+}
+
+static void warn(const json_t *names, const char *what)
+{
+    size_t n = json_array_size(names);
+    fflush(stdout);
+    for (size_t i = 0; i < n; i++)
+        fprintf(stderr, "%s%s", i == 0 ? "WARNING: " : ", ",
+                json_string_value(json_array_get(names, i)));
+    if (n > 0)
+        fprintf(stderr, " %s\n", what);
+}
+
+/* A conflict shows only where both writes have come. */
+static void print_end(const struct conflicts_call *own, const assent_node *nodes, size_t n)
+{
+    json_t *silent = masters_that(own, nodes, n, false),
+           *behind = masters_that(own, nodes, n, true);
+    if (own->json != NULL) {
+        command_json_print(json_pack("{s:O, s:o, s:o}", "conflicts", own->json, "not_reachable",
+                                     silent, "behind", behind));
+        return;
+    }
+    if (own->shown == 0)
+        puts(node_set_empty(&own->masters) ? "no conflicts: none of these keys has several masters"
+             : json_array_size(silent) > 0 ? "no conflicts so far"
+                                           : "no conflicts");
+    warn(silent, "could not be asked: writes there that no other master has heard of may conflict");
+    warn(behind, "may lack what another master has committed: 'assent status' says since when");
+    json_decref(silent);
+    json_decref(behind);
 }
 
 static int run(struct command_call *call)
@@ -137,6 +187,13 @@ static int run(struct command_call *call)
         json_decref(own.json);
         return rc;
     }
+    assent_node *nodes = NULL;
+    size_t n = 0;
+    uint32_t timeout_ms = call->timeout_ms == 0 ? LOOK_TIMEOUT_MS : call->timeout_ms;
+    if (waits_ask(own.db, timeout_ms, &nodes, &n) != ASSENT_OK) {
+        nodes = NULL; /* the reads say what is wrong */
+        n = 0;
+    }
     own.view = handle_view(own.db);
     struct command_walk walk = {.db = own.db, .read = read_some, .show = show, .arg = &own};
     command_walk_range(&walk, bytes_of_text(call->words > 0 ? call->word[0] : ""),
@@ -145,10 +202,9 @@ static int run(struct command_call *call)
     end_key(&own);
     if (status != ASSENT_OK)
         rc = command_fail_status(call, status, assent_error());
-    else if (own.json != NULL)
-        command_json_print(json_pack("{s:O}", "conflicts", own.json));
-    else if (own.shown == 0)
-        puts(own.merges ? "no conflicts" : "no conflicts: none of these keys has several masters");
+    else
+        print_end(&own, nodes, n);
+    assent_nodes_free(nodes);
     json_decref(own.json);
     writer_free(&own.key);
     command_walk_free(&walk);
@@ -164,7 +220,8 @@ const struct command command_conflicts = {
     .detail =
         "Where several masters write ('merge' in the cluster file) the later write of a key "
         "wins. Listed is what it has replaced though its master had not heard of it, the last "
-        "16 of each key, for as long as the cluster's retention time.",
+        "16 of each key, for as long as the cluster's retention time. Masters that do not answer, "
+        "or are behind, are named: more may show when they are back.",
     .connects = true,
     .tells_waiting = true,
     .run = run,

@@ -7,5 +7,7 @@
 
 /* A line for each pair that is far behind. */
 void status_masters_print(const struct view *view, const assent_node *nodes, size_t n);
+/* Whether the node says that it is far behind one of these masters. */
+bool status_masters_lacks(const assent_node *node, const struct node_set *masters);
 
 #endif

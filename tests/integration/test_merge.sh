@@ -81,6 +81,8 @@ converges 'the later write wins everywhere, and no add is lost' $'views/home\t'"
 
 for node in dc2-c dc2-p dc3-c dc3-p; do kill9 $node; done
 ok 'a datacenter that is alone commits' at dc1 put views/home alone --timeout 5s
+like 'of conflicts it says whom it could not ask' "$(at dc1 conflicts views/quiet 2>&1)" \
+    '^no conflicts so far$' 'dc2-p, dc3-p could not be asked'
 at dc1 add views/n 4 >/dev/null
 kill9 dc1-p
 for node in dc1-p dc2-c dc2-p dc3-c dc3-p; do start $node; done
@@ -153,6 +155,7 @@ warned() {
     at dc1 status | grep -q 'dc1-p has not heard what dc3-p has committed since'
 }
 ok 'the status says who lacks what a master has committed' eventually warned
+like 'so does the list of conflicts' "$(at dc1 conflicts views/quiet 2>&1)" 'dc1-p.* may lack what another master has committed'
 idle_ones_are_fine() { ! at dc1 status | grep -q 'has not heard what dc[12]-p'; }
 ok 'but nothing of those who only have not written' eventually idle_ones_are_fine
 sed 's/\[dc1-p, dc2-p, dc3-p\]/[dc1-p, dc2-p]/' "$cluster/cluster.yaml" >"$WORK/two.yaml"
