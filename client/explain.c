@@ -102,6 +102,11 @@ void explain_read(const struct explain *x, const struct read *r, char out[ERROR_
                   sizeof fault);
     if (r->status == ASSENT_OK)
         out[0] = '\0';
+    else if (r->status == ASSENT_INVALID && r->config.only_followers)
+        snprintf(out, ERROR_TEXT_MAX,
+                 "%s only follows these keys, and answers no strong read: read there at level "
+                 "eventual, bounded, session or snapshot, or read elsewhere",
+                 node_name(x, r->answered));
     else if (r->status == ASSENT_READ_TIMED_OUT && r->heard)
         snprintf(out, ERROR_TEXT_MAX, "nothing changed in time");
     else if (r->status == ASSENT_READ_TIMED_OUT)

@@ -68,6 +68,7 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
     config->merge = placement->merge;
     config->replicas = 0;
     config->not_full = 0;
+    config->only_followers = where != NULL && config->level == READ_STRONG && !config->watch.on;
     for (int i = 0; i < p->replicas; i++) {
         const struct cluster_node *node = cluster_node(c, p->replica[i].node);
         if (node == NULL || (named != NULL && node != named) ||
@@ -75,6 +76,8 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
             continue;
         if (!may_answer(p->replica[i].state, op, config))
             config->not_full |= UINT32_C(1) << config->replicas;
+        config->only_followers &= p->replica[i].follows && p->replica[i].state != REPLICA_FULL &&
+                                  p->replica[i].state != REPLICA_JOINING;
         config->replica[config->replicas++] = node->id;
     }
     snprintf(config->where, sizeof config->where, "%s", where == NULL ? "" : where);

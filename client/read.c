@@ -276,6 +276,11 @@ static void read_refused(struct read *r, const struct call_event *e, int i, asse
 {
     r->refusal = status;
     out->map = status == ASSENT_WRONG_PLACEMENT || status == ASSENT_MAP_CHANGED;
+    /* Not in the first round: the map may be old, and is asked for by then. */
+    if (status == ASSENT_MAP_CHANGED && r->config.only_followers && r->round > 0) {
+        read_finish(r, ASSENT_INVALID);
+        return;
+    }
     if (refusal_is_definite(status)) {
         read_finish(r, status);
         return;
@@ -319,6 +324,7 @@ void read_place_anew(struct read *r, const struct read_config *place)
     node_id asked = r->current < 0 ? 0 : r->config.replica[r->current];
     r->config.replicas = place->replicas;
     r->config.not_full = place->not_full;
+    r->config.only_followers = place->only_followers;
     memcpy(r->config.replica, place->replica, sizeof r->config.replica);
     r->current = asked == 0 ? -1 : replica_index(r, asked);
     if (r->current >= 0 && (r->config.not_full >> r->current & 1) != 0)

@@ -34,8 +34,9 @@ struct read_config {
     uint64_t seed;
     int replicas;
     node_id replica[REPLICAS_MAX];
-    uint32_t not_full; /* mask of replicas: by the map they cannot answer: asked last */
-    bool merge;        /* the keys have several masters: how old they are is unknown */
+    uint32_t not_full;   /* mask of replicas: by the map they cannot answer: asked last */
+    bool only_followers; /* it is strong, and all in `where` only follow: waiting does not help */
+    bool merge;          /* the keys have several masters: how old they are is unknown */
     char where[NAME_BYTES_MAX + 1]; /* as in place_read(); "": anywhere */
     struct blob *ops;               /* borrowed until the read is done */
     enum read_level level;

@@ -50,8 +50,8 @@ like 'assent status says so' "$("$ASSENT" status --client app)" \
 
 # ---- what it answers ----
 
-fails 'not strong reads' 69 'the replica here is following' \
-    "$ASSENT" get --client app --at dc2-p --timeout 500ms dc1/a
+fails 'not strong reads, as is said at once' 64 'dc2-p only follows these keys.*level eventual' \
+    timeout 10 "$ASSENT" get --client app --at dc2 --timeout 1m dc1/a
 ts=$("$ASSENT" put --client app -o json dc1/a 4 | grep -oE '"timestamp":[0-9]+' | cut -d: -f2)
 is 'a snapshot has what was committed by then, when that has come' \
     "$("$ASSENT" get --client app --at dc2-p --level "snapshot=$ts" dc1/a 2>/dev/null)" 4
