@@ -282,13 +282,15 @@ static void compare_placement(struct compare *c, const struct placement *was,
         tail(p, " %sat %s", is_new || less.n > 0 ? "" : "also ", more.text);
     if (less.n > 0)
         tail(p, " %s %s", more.n > 0 ? "instead of" : "no longer at", less.text);
+    if (!is_new && more.n + less.n > 0 && follow.n + stop.n > 0)
+        tail(p, ";");
     if (follow.n > 0)
         tail(p, " followed by %s", follow.text);
     if (stop.n > 0)
-        tail(p, "%s no longer followed by %s", follow.n > 0 ? "," : "", stop.text);
+        tail(p, " %s %s", follow.n > 0 ? "instead of" : "no longer followed by", stop.text);
     if (is->merge != merge)
         tail(p, "%s", is->merge ? " with several masters" : " without merge");
-    else if (is->least != least)
+    else if (!merge && is->least != least) /* of masters it is their number */
         tail(p, " with min-replicas %d instead of %d", is->least, least);
     tail_copies(p, was, is);
 }

@@ -87,7 +87,7 @@ ok 'and followed' eventually followed_is dc1/b 2
 awk -v prefix="'dc1/'" '/^  - prefix:/ { on = $3 == prefix } on && /"dc1-p"/ { sub("dc1-p", "dc2-p"); print; next }
     on && /"dc2-p"/ { sub("dc2-p", "dc1-p") } { print }' "$cluster/next.yaml" >"$cluster/switched.yaml"
 like 'participant and follower change places' "$("$ASSENT" apply --client app --yes "$cluster/switched.yaml")" \
-    "^  'dc1/' at dc2-p instead of dc1-p followed by dc1-p, no longer followed by dc2-p"
+    "^  'dc1/' at dc2-p instead of dc1-p; followed by dc1-p instead of dc2-p"
 is 'apply has waited until the follower could take over' "$("$ASSENT" status --client app | grep -c 'not complete')" 0
 ok 'one is full, the other follows' eventually state_is dc1-p following
 ok 'and so it stays' state_is dc2-p full

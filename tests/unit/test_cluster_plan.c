@@ -470,11 +470,13 @@ static const struct {
     {"- p1, a/ p1 then p2", "", "", "- p1 then p2 p3, a/ p1",
      "'' followed by p2, p3\n'a/' no longer followed by p2\n"},
     {"- p1 then p2", "", "", "- p1 then p3, a/ p1 then p2",
-     "'' followed by p3, no longer followed by p2\nadds prefix 'a/' at p1 followed by p2\n"},
+     "'' followed by p3 instead of p2\nadds prefix 'a/' at p1 followed by p2\n"},
     {"- p1 p2, a/ p1 p2 min 2", "", "", "- p1 p2 min 2, a/ p1 p2 p3",
      "'' with min-replicas 2 instead of 1\n'a/' also at p3 with min-replicas 1 instead of 2\n"},
     {"a/ p1 p2", "", "", "a/ p1 p2 merge, b/ p1 p2 merge",
      "'a/' with several masters\nadds prefix 'b/' at p1, p2 with several masters\n"},
+    {"a/ p1 p2 p3 merge", "", "", "a/ p1 p2 merge",
+     "! 'a/' no longer at p3: 2 replicas instead of 3\n"},
     /* clients and grants */
     {"- p1", "clients:\n",
      "clients:\n"
