@@ -52,7 +52,7 @@ static assent_status find_client(assent *db, const assent_options *options,
 {
     const struct cluster *cluster = db->cluster;
     if (options->client == NULL && cluster->clients != 1)
-        return error_set(ASSENT_INVALID, "%s lists %d clients: say which one this program is",
+        return error_set(ASSENT_INVALID, "%s lists %d clients: " HANDLE_WHICH_CLIENT,
                          options->cluster_file, cluster->clients);
     *out = options->client == NULL ? &cluster->client[0]
                                    : cluster_client_named(cluster, options->client);

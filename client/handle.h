@@ -42,6 +42,9 @@ struct assent {
     uint32_t callers; /* threads inside a call of this handle */
 };
 
+/* How the sentence ends if the options name no client, and must. */
+#define HANDLE_WHICH_CLIENT "say which one this program is"
+
 /* Reads and checks what the options name; starts nothing. The keys are the caller's to wipe. */
 assent_status handle_open(assent **out, const assent_options *options, struct noise_keypair *keys);
 void handle_free(assent *db);

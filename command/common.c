@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/clock.h"
+#include "client/handle.h"
 #include "client/retry.h"
 #include "client/sql.h"
 #include "client/txn.h"
@@ -114,6 +115,9 @@ int command_open(const struct command_call *call, assent **out)
     if (rc != 0)
         return rc;
     assent_status status = assent_open(out, &options);
+    if (status == ASSENT_INVALID && strstr(assent_error(), HANDLE_WHICH_CLIENT) != NULL)
+        return command_fail(EX_USAGE, "%s: %s: %s, with --client NAME or in ASSENT_CLIENT",
+                            call->command->name, assent_status_name(status), assent_error());
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
 }
 

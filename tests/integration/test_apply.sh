@@ -77,7 +77,7 @@ ok 'the command of the page makes its key' bash -c "$(commands_of '### Add a cli
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
 ok 'then it is' "$ASSENT" apply local/next.yaml --yes
 export ASSENT_CLUSTER=local/next.yaml
-fails 'with two clients it must be said who asks' 64 'say which one' "$ASSENT" map
+fails 'with two clients it must be said who asks' 64 'say which one.*--client.*ASSENT_CLIENT' "$ASSENT" map
 eval "$(sed -nE 's/.*`(export ASSENT_CLIENT=app)`.*/\1/p' "$PAGE")"
 is 'and reads what it may' "$("$ASSENT" get dc1/a --client reports 2>&1)" 1
 fails 'and nothing else' 1 DENIED "$ASSENT" get dc2/before --client reports

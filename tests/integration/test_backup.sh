@@ -69,7 +69,8 @@ block() {
         /^```/ { inside = on && $0 == fence; next } inside' "$ROOT/docs/operations.md" |
         sed "s|/etc/assent|$cluster|; s|/var/backups/assent|$WORK/clock|; s|/usr/local/bin|$BUILD|"
 }
-runs() { (cd / && env -i "PATH=$BUILD:/usr/bin:/bin" "$(block "$1" | grep -o 'ASSENT_CLUSTER=.*')" sh -ec "$2"); }
+setting() { block "$1" | grep -o "$2=.*"; }
+runs() { (cd / && env -i "PATH=$BUILD:/usr/bin:/bin" "$(setting "$1" ASSENT_CLUSTER)" "$(setting "$1" ASSENT_CLIENT)" sh -ec "$2"); }
 while read -r minute hour day month weekday user line; do
     like 'cron: a time, and a user' "$minute $hour $day $month $weekday $user" '^([0-9*]+ ){5}root$'
     like 'cron: it runs' "$(runs cron "$line" 2>&1)" "^$WORK/clock/20.* keys, "
