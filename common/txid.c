@@ -1,7 +1,6 @@
 #include "common/txid.h"
 
 #include <ctype.h>
-#include <endian.h>
 #include <string.h>
 
 #include "common/bytes.h"
@@ -20,26 +19,9 @@ struct txid txid_make(uint64_t unix_ms, uint16_t route, uint64_t random)
     return id;
 }
 
-uint64_t txid_ms(const struct txid *id)
-{
-    uint64_t word;
-    memcpy(&word, id->b, sizeof word);
-    return be64toh(word) >> 16;
-}
-
 uint16_t txid_route(const struct txid *id)
 {
     return (uint16_t)((id->b[6] & 0x0f) << 8 | id->b[7]);
-}
-
-int txid_compare(const struct txid *a, const struct txid *b)
-{
-    return memcmp(a->b, b->b, TXID_BYTES);
-}
-
-bool txid_equal(const struct txid *a, const struct txid *b)
-{
-    return txid_compare(a, b) == 0;
 }
 
 const char *txid_text(const struct txid *id, char *out)

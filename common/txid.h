@@ -13,8 +13,10 @@
 #ifndef COMMON_TXID_H
 #define COMMON_TXID_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #define TXID_BYTES      16
 #define TXID_TEXT_BYTES 37 /* 36 characters and the zero */
@@ -25,10 +27,34 @@ struct txid {
 
 /* An id of this millisecond and route; `random` gives 62 bits. */
 struct txid txid_make(uint64_t unix_ms, uint16_t route, uint64_t random);
-uint64_t txid_ms(const struct txid *id);
 uint16_t txid_route(const struct txid *id);
-int txid_compare(const struct txid *a, const struct txid *b);
-bool txid_equal(const struct txid *a, const struct txid *b);
+
+/* Its first eight bytes (0) or its last (1), as a number that has their order. */
+static inline uint64_t txid_half(const struct txid *id, size_t which)
+{
+    uint64_t word;
+    memcpy(&word, id->b + which * sizeof word, sizeof word);
+    return be64toh(word);
+}
+
+static inline uint64_t txid_ms(const struct txid *id)
+{
+    return txid_half(id, 0) >> 16;
+}
+
+/* The order of their bytes: <0, 0, >0. */
+static inline int txid_compare(const struct txid *a, const struct txid *b)
+{
+    size_t which = txid_half(a, 0) == txid_half(b, 0);
+    uint64_t x = txid_half(a, which), y = txid_half(b, which);
+    return (x > y) - (x < y);
+}
+
+static inline bool txid_equal(const struct txid *a, const struct txid *b)
+{
+    return memcmp(a->b, b->b, TXID_BYTES) == 0;
+}
+
 /* "0190a8d2-....": into out[TXID_TEXT_BYTES]; returns out. */
 const char *txid_text(const struct txid *id, char *out);
 /* False unless text is exactly one UUID of version 7. */

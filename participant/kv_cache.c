@@ -59,35 +59,52 @@ bool kv_cache_get(const struct kv_cache *c, struct bytes key, struct kv_row *out
     return true;
 }
 
+static bool is_kept(const struct kv_cell *cell)
+{
+    return cell->live && cell->value_id == 0 && cell->key.len + cell->value.len <= ROW_BYTES_MAX;
+}
+
+/* All but the key, into a copy that has the room for it. */
+static void fill(struct kv_cached *copy, const struct kv_row *row)
+{
+    const struct bytes value = row->cell.value;
+    copy->version = row->cell.version;
+    copy->versions = row->versions;
+    if (value.len > 0)
+        memcpy(copy->data + copy->key_len, value.data, value.len);
+    memcpy(copy->data + copy->key_len + value.len, row->links.id, row->links.n * sizeof(int64_t));
+}
+
 void kv_cache_add(struct kv_cache *c, const struct kv_row *row)
 {
     const struct bytes key = row->cell.key, value = row->cell.value;
-    if (!row->cell.live || row->cell.value_id != 0 || key.len + value.len > ROW_BYTES_MAX)
+    if (!is_kept(&row->cell))
         return;
     size_t size = size_of(key.len, value.len, row->links.n);
     while (c->bytes + size > KV_CACHE_BYTES)
         drop(c, TAILQ_FIRST(&c->rows));
     struct kv_cached *copy = xmalloc(size);
-    *copy = (struct kv_cached){.version = row->cell.version,
-                               .versions = row->versions,
-                               .hash = index_hash(key),
+    *copy = (struct kv_cached){.hash = index_hash(key),
                                .key_len = (uint8_t)key.len,
                                .value_len = (uint8_t)value.len,
                                .links = (uint8_t)row->links.n};
     memcpy(copy->data, key.data, key.len);
-    if (value.len > 0)
-        memcpy(copy->data + key.len, value.data, value.len);
-    memcpy(copy->data + key.len + value.len, row->links.id, row->links.n * sizeof(int64_t));
+    fill(copy, row);
     index_add(&c->by_key, copy->hash, copy);
     TAILQ_INSERT_TAIL(&c->rows, copy, link);
     c->bytes += size;
 }
 
-bool kv_cache_drop(struct kv_cache *c, struct bytes key)
+void kv_cache_replace(struct kv_cache *c, const struct kv_row *row)
 {
-    struct kv_cached *row = index_find(&c->by_key, index_hash(key), has_key, &key);
-    if (row == NULL)
-        return false;
-    drop(c, row);
-    return true;
+    const struct kv_cell *cell = &row->cell;
+    struct kv_cached *copy = index_find(&c->by_key, index_hash(cell->key), has_key, &cell->key);
+    if (copy == NULL)
+        return;
+    if (is_kept(cell) && copy->value_len == cell->value.len && copy->links == row->links.n) {
+        fill(copy, row);
+        return;
+    }
+    drop(c, copy);
+    kv_cache_add(c, row);
 }

@@ -22,7 +22,7 @@ bool kv_cache_get(const struct kv_cache *c, struct bytes key, struct kv_row *out
 /* A copy of a row that is not here. Long ones are left out, and deleted ones, as pruning takes
  * these away. */
 void kv_cache_add(struct kv_cache *c, const struct kv_row *row);
-/* Whether it was here. */
-bool kv_cache_drop(struct kv_cache *c, struct bytes key);
+/* If its key is here, the row takes the place of that one. */
+void kv_cache_replace(struct kv_cache *c, const struct kv_row *row);
 
 #endif

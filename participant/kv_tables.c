@@ -355,15 +355,17 @@ int kv_tables_put(struct kv_tables *t, const struct kv_row *row)
 {
     sqlite3_stmt *s = t->statement[STATEMENT_PUT];
     uint8_t skips[8 * KV_LINKS_MAX];
-    struct kv_cell cell = row->cell;
-    int rc = bind_cell(t, s, &cell);
+    struct kv_row stored = *row;
+    int rc = bind_cell(t, s, &stored.cell);
     if (rc != SQLITE_OK)
         return rc;
     bind_links(s, &row->links, skips);
     sqlite3_bind_int64(s, 8, (sqlite3_int64)row->versions);
     rc = run(s);
-    if (kv_cache_drop(&t->cache, row->cell.key) && rc == SQLITE_OK && cell.value_id == 0)
-        kv_cache_add(&t->cache, row);
+    if (rc == SQLITE_OK)
+        kv_cache_replace(&t->cache, &stored);
+    else
+        kv_cache_clear(&t->cache);
     return rc;
 }
 
