@@ -33,6 +33,7 @@
 #include "participant/kv_history.h"
 #include "participant/kv_left.h"
 #include "participant/kv_merge.h"
+#include "participant/kv_run.h"
 #include "participant/kv_writes.h"
 #include "participant/kv_written.h"
 #include "participant/record.h"
@@ -67,6 +68,7 @@ struct kv_store {
     struct kv_merge merge;
     struct kv_left left;
     struct kv_entry *flushed; /* the last of the open apply, NULL: none */
+    struct kv_run run;        /* its keys that are left */
     bool outcomes_due;        /* pruning has not reached the watermark yet */
     bool deleted_due;
     bool old_due;
@@ -102,6 +104,7 @@ void kv_store_free(struct kv_store *kv)
     kv_written_connect(&kv->written, NULL);
     kv_masters_connect(&kv->merge.tables, NULL);
     outcomes_close(&kv->outcomes);
+    kv_run_clear(&kv->run);
     kv_overlay_free(&kv->overlay);
     kv_pending_free(&kv->pending);
     store_notes_free(&kv->notes);
@@ -334,6 +337,7 @@ static void store_rolled_back(void *arg)
     kv_masters_rolled_back(&kv->merge.tables);
     kv_left_rolled_back(&kv->left);
     kv->flushed = NULL;
+    kv_run_clear(&kv->run);
     all_due(kv);
 }
 
@@ -419,34 +423,38 @@ static struct outcome_row outcome_of_entry(const struct kv_entry *entry)
     return outcome;
 }
 
-/* The keys that the entry is the first to write, with all that the others make of them. */
-static int flush_writes(struct kv_store *kv, const struct kv_entry *entry)
+/* A key with all that the open apply makes of it. */
+static int flush_key(struct kv_store *kv, struct kv_write *first, uint64_t *work)
 {
-    int rc = SQLITE_OK;
-    uint32_t i = 0;
-    if (MUTANT(HALF_APPLIED))
-        i = entry->n / 2;
-    for (; i < entry->n && rc == SQLITE_OK; i++) {
-        struct kv_write *write = entry->write[i];
-        if (write->older != NULL)
-            continue;
-        rc = kv_history_write(kv->tables, write, &kv->left);
-        const struct kv_write *last = write;
-        for (; rc == SQLITE_OK && write != NULL && write->entry->taken; write = write->newer) {
-            write->in_tables = true;
-            last = write;
-        }
-        /* what is taken back has changed just now, whatever it is */
-        hlc_ts changed = last->back != 0 ? last->entry->ts : last->version.ts;
-        if (rc == SQLITE_OK)
-            rc = kv_written_put(&kv->written, changed, kv_write_cell(last).key);
+    const struct kv_write *last = first;
+    int rc = kv_history_write(kv->tables, first, &kv->left);
+    if (rc != SQLITE_OK)
+        return rc;
+    for (struct kv_write *write = first; write != NULL && write->entry->taken;
+         write = write->newer) {
+        write->in_tables = true;
+        *work += 1 + blob_bytes(write->value).len / WORK_BYTES;
+        last = write;
     }
+    /* what is taken back has changed just now, whatever it is */
+    hlc_ts changed = last->back != 0 ? last->entry->ts : last->version.ts;
+    return kv_written_put(&kv->written, changed, kv_write_cell(last).key);
+}
+
+/* As many of the apply's keys as the entry has writes: so none is left after the last entry. */
+static int flush_keys(struct kv_store *kv, const struct kv_entry *entry, uint64_t *work)
+{
+    struct kv_write *first;
+    int rc = SQLITE_OK;
+    for (uint32_t i = 0; i < entry->n && rc == SQLITE_OK; i++)
+        if ((first = kv_run_next(&kv->run)) != NULL)
+            rc = flush_key(kv, first, work);
     return rc;
 }
 
-static int flush_decided(struct kv_store *kv, const struct kv_entry *entry)
+static int flush_decided(struct kv_store *kv, const struct kv_entry *entry, uint64_t *work)
 {
-    int rc = flush_writes(kv, entry);
+    int rc = flush_keys(kv, entry, work);
     if (rc == SQLITE_OK)
         rc = kv_merge_flush(&kv->merge, entry);
     if (MUTANT(PREPARED_STAYS_IN_TABLES))
@@ -617,14 +625,6 @@ static int store_apply(void *arg, const struct record *record)
     return rc;
 }
 
-static uint64_t work_of(const struct kv_entry *entry)
-{
-    uint64_t work = 1;
-    for (uint32_t i = 0; i < entry->n; i++)
-        work += 1 + blob_bytes(entry->write[i]->value).len / WORK_BYTES;
-    return work;
-}
-
 static int store_flush(void *arg, const struct store_step *step, bool *more)
 {
     struct kv_store *kv = arg;
@@ -636,14 +636,16 @@ static int store_flush(void *arg, const struct store_step *step, bool *more)
     int rc = kv->failed;
     if (rc != SQLITE_OK)
         return rc;
+    if (kv->flushed == NULL)
+        kv_run_begin(&kv->run, &kv->overlay);
     for (; entry != kv->overlay.cursor && (rows < step->rows || work < step->work); rows++) {
         bool prepared = entry->kind == RECORD_PREPARED;
-        rc = prepared ? flush_prepared(kv, entry) : flush_decided(kv, entry);
+        rc = prepared ? flush_prepared(kv, entry) : flush_decided(kv, entry, &work);
         if (rc != SQLITE_OK)
             return rc; /* and all may have been rolled back */
         decided += !prepared && entry->kind != RECORD_FILLED;
         writes += entry->n;
-        work += work_of(entry);
+        work++;
         kv->flushed = entry;
         entry = TAILQ_NEXT(entry, link);
     }
@@ -661,6 +663,7 @@ static void store_applied(void *arg, uint64_t seq)
     struct kv_store *kv = arg;
     (void)seq; /* rows and role records are counted by the overlay's cursor */
     kv->flushed = NULL;
+    kv_run_clear(&kv->run);
     kv_overlay_settle(&kv->overlay);
 }
 
