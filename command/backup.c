@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,6 +21,7 @@
 #include "command/waits.h"
 #include "system/progress.h"
 
+#define NICE    10 /* a tenth of a core that others want: it still ends */
 #define LOOK_MS 2000u
 
 enum { OPTION_PREFIX = 256, OPTION_SINCE };
@@ -247,6 +249,15 @@ static void say_waits(assent *db)
     assent_nodes_free(nodes);
 }
 
+/* To nodes on the same machine. Before there are other threads, which inherit it. */
+static void give_way(void)
+{
+    errno = 0;
+    int nice = getpriority(PRIO_PROCESS, 0);
+    if (errno == 0 && nice < NICE)
+        setpriority(PRIO_PROCESS, 0, NICE);
+}
+
 static int run(struct command_call *call)
 {
     struct backup_call *own = call->own;
@@ -256,6 +267,7 @@ static int run(struct command_call *call)
     own->copy.began_us = clock_now_us();
     call->timeout_ms = call->timeout_ms == 0 ? BACKUP_PATIENCE_MS : call->timeout_ms;
     backup_prefixes_sort(&own->prefixes);
+    give_way();
     int rc = open_shelf(own);
     if (rc == 0)
         rc = command_open(call, &own->copy.db);
