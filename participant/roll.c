@@ -12,15 +12,35 @@
  *   R3  and only for the members that it lists */
 #include "participant/branch.h"
 
+#include <sys/param.h>
+
 #define GATHER_US 100000u /* for members that are silent; the others answer at once */
+#define SLEW_US   10000u  /* by so much a round may be shorter or longer */
+
+/* Callers call at the same moments of the wall clock: to wake costs a coordinator more than to
+ * answer. How long after the last of these that is. */
+static uint64_t phase_us(const struct participant *p, uint64_t at_us)
+{
+    return (p->wall_ms * 1000 + at_us - p->now_us) % LEASE_ASK_US;
+}
+
+/* A round later, and nearer to such a moment. Leases count on the length of a round, whatever the
+ * wall clock does. */
+static uint64_t next_call_us(const struct participant *p)
+{
+    uint64_t at_us = p->roll.called_us + LEASE_ASK_US, late_us = phase_us(p, at_us);
+    if (late_us < LEASE_ASK_US / 2)
+        return at_us - MIN(late_us, SLEW_US);
+    return at_us + MIN(LEASE_ASK_US - late_us, SLEW_US);
+}
 
 void roll_map_came(struct participant *p)
 {
     p->roll = (struct roll){.sent_us = UINT64_MAX};
     if (p->config.members.n == 0)
         timer_clear(&p->timers, &p->roll_timer);
-    else /* all callers get a map at the same time */
-        timer_set(&p->timers, &p->roll_timer, p->now_us + prng_below(&p->prng, LEASE_ASK_US));
+    else
+        timer_set(&p->timers, &p->roll_timer, p->now_us + LEASE_ASK_US - phase_us(p, p->now_us));
 }
 
 /* Its next start has another clock. */
@@ -82,7 +102,7 @@ static void send_roll(struct participant *p)
     msg_unref(m);
     lease_ask(p); /* its own goes in the same packets */
     lease_await_roll(p);
-    timer_set(&p->timers, &p->roll_timer, r->called_us + LEASE_ASK_US);
+    timer_set(&p->timers, &p->roll_timer, next_call_us(p));
 }
 
 void roll_timer(struct participant *p)

@@ -18,7 +18,7 @@
 
 static struct {
     struct participant *p;
-    uint64_t now_us;
+    uint64_t now_us, stepped_ms;
     struct msg_roll last[SECOND + 1]; /* to each node */
     int calls;
 } r;
@@ -30,7 +30,7 @@ static void step(struct event e)
     struct effects effects;
     const struct effect *effect;
     e.now_us = r.now_us;
-    e.wall_ms = WALL_MS + r.now_us / 1000;
+    e.wall_ms = WALL_MS + r.stepped_ms + r.now_us / 1000;
     effects_init(&effects);
     participant_step(r.p, &e, &effects);
     TAILQ_FOREACH (effect, &effects, link) {
@@ -155,6 +155,26 @@ static void a_member_that_connects_anew_gets_nothing_from_before(void **state)
     assert_int_equal(r.last[SECOND].nodes.n, 1);
 }
 
+static uint64_t after_the_moment_ms(void)
+{
+    return (WALL_MS + r.stepped_ms + r.now_us / 1000 + 1) % (LEASE_ASK_US / 1000);
+}
+
+static void calls_keep_to_the_wall_clock_and_follow_a_step_of_it_slowly(void **state)
+{
+    (void)state;
+    assert_in_range(after_the_moment_ms(), 0, 2);
+    for (int steps = 0; steps < 3; steps++) {
+        r.stepped_ms += 5000 + 70 * (uint64_t)steps;
+        for (int round = 0; round < 20; round++) {
+            uint64_t last_us = r.now_us;
+            next_call();
+            assert_in_range(r.now_us - last_us, LEASE_ASK_US - 10000, LEASE_ASK_US + 10000);
+        }
+        assert_in_range(after_the_moment_ms(), 0, 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +182,7 @@ int main(void)
         ROLL_TEST(an_answer_after_the_roll_lengthens_no_lease),
         ROLL_TEST(leases_for_an_earlier_roll_do_not_count),
         ROLL_TEST(a_member_that_connects_anew_gets_nothing_from_before),
+        ROLL_TEST(calls_keep_to_the_wall_clock_and_follow_a_step_of_it_slowly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
