@@ -2,8 +2,9 @@
 #include "coordinator/txn.h"
 
 #define START_US 10000000u
-/* How long a replica that was dropped must be heard again; twice as long after each drop that is
- * remembered: writes stop for more than a second when it is lost once more. */
+/* How long a replica that was dropped must be heard again before it is written; twice as long after
+ * each drop that is remembered: writes stop for more than a second when it is lost once more. A copy
+ * stops nobody, and begins at the half. */
 #define RETURN_US      2000000u
 #define RETURN_DOUBLES 4
 #define JOINING_US     2000000u /* without the last part by then: it copies again */
@@ -60,11 +61,12 @@ static enum replica_state wanted_of_going(const struct coordinator *c,
     }
 }
 
-static bool has_returned(const struct coordinator *c, node_id node)
+/* Whether it was heard for one `part`th of the time that it must be. */
+static bool has_returned(const struct coordinator *c, node_id node, uint32_t part)
 {
     const struct maps *s = &c->maps;
     const struct kept_map *k;
-    uint64_t heard_us = c->now_us - s->since_us[node];
+    uint64_t heard_us = (c->now_us - s->since_us[node]) * part;
     uint32_t drops = 0;
     if (leases_lost(c, node) || s->has_map[node] != s->map->number || heard_us < RETURN_US)
         return false;
@@ -78,7 +80,14 @@ static bool has_returned(const struct coordinator *c, node_id node)
 static bool may_copy(const struct coordinator *c, const struct map_replica *r, bool lost,
                      bool knows)
 {
-    return r->ts == 0 ? !lost && knows : has_returned(c, r->node); /* a new one was not dropped */
+    return r->ts == 0 ? !lost && knows
+                      : has_returned(c, r->node, 2); /* a new one was not dropped */
+}
+
+static bool may_join(const struct coordinator *c, const struct map_replica *r,
+                     enum copy_stage stage)
+{
+    return stage == COPY_NEAR && (r->ts == 0 || has_returned(c, r->node, 1));
 }
 
 /* Nobody waits for a follower, so one that is lost stays as it is. One that says that it is far
@@ -139,7 +148,7 @@ static enum replica_state wanted(const struct coordinator *c, const struct map *
     case REPLICA_OUT:
         return may_copy(c, r, lost, knows) ? REPLICA_COPYING : REPLICA_OUT;
     case REPLICA_COPYING:
-        return lost ? REPLICA_OUT : stage == COPY_NEAR ? REPLICA_JOINING : REPLICA_COPYING;
+        return lost ? REPLICA_OUT : may_join(c, r, stage) ? REPLICA_JOINING : REPLICA_COPYING;
     case REPLICA_JOINING:
         if (lost)
             return REPLICA_OUT;

@@ -365,7 +365,7 @@ static void a_follower_takes_over_from_who_is_lost(void **state)
     assert_int_not_equal(coordinator_map(r.c)->placement[0].replica[1].apart, 0);
 }
 
-/* The time from when it speaks again. */
+/* The time from when it speaks again until it is written; it copies during the second half. */
 static uint64_t drop_and_wait(void)
 {
     r.speaks[P1] = false;
@@ -376,8 +376,12 @@ static uint64_t drop_and_wait(void)
     r.stage[P1] = COPY_FAR;
     while (state_of(0) == REPLICA_OUT)
         pass(STEP_US);
-    uint64_t took_us = r.now_us - begun_us;
+    uint64_t out_us = r.now_us - begun_us;
     r.stage[P1] = COPY_NEAR;
+    while (state_of(0) == REPLICA_COPYING)
+        pass(STEP_US);
+    uint64_t took_us = r.now_us - begun_us;
+    assert_in_range(out_us, took_us * 2 / 5, took_us * 2 / 3);
     pass(1000000);
     r.stage[P1] = COPY_WHOLE;
     pass(1000000);
