@@ -2,6 +2,10 @@
  * took over. It is no part of the data; somebody looks at it, and then has it forgotten. */
 #include "command/command.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "client/handle.h"
 
 #define TIMEOUT_MS 3000u
@@ -50,16 +54,20 @@ static void show(const struct command_call *call, const char *node, const assent
     command_print_entry(e);
 }
 
-/* All of one participant. */
-static assent_status ask(const struct command_call *call, assent *db, const char *node)
+static uint32_t timeout_ms(const struct command_call *call)
 {
-    const struct leftovers_call *own = call->own;
-    uint32_t timeout_ms = call->timeout_ms == 0 ? TIMEOUT_MS : call->timeout_ms;
+    return call->timeout_ms == 0 ? TIMEOUT_MS : call->timeout_ms;
+}
+
+/* All of one participant. *shown: up to where that is, if it is all. */
+static assent_status ask(const struct command_call *call, assent *db, const char *node,
+                         uint64_t *shown)
+{
     uint64_t last = 0;
     size_t n;
     do {
         assent_list *list = NULL;
-        assent_status status = handle_left(db, node, last, AT_A_TIME, timeout_ms, &list);
+        assent_status status = handle_left(db, node, last, AT_A_TIME, timeout_ms(call), &list);
         if (status != ASSENT_OK)
             return status;
         n = assent_list_size(list);
@@ -70,11 +78,37 @@ static assent_status ask(const struct command_call *call, assent *db, const char
         }
         assent_list_free(list);
     } while (n > 0);
-    assent_list *none = NULL;
-    assent_status status =
-        own->forget && last > 0 ? handle_left(db, node, last, 0, timeout_ms, &none) : ASSENT_OK;
-    assent_list_free(none);
-    return status;
+    *shown = last;
+    return ASSENT_OK;
+}
+
+/* What was printed is the only copy afterwards: it must have left this process, and in a file be on
+ * its disk. Pipes and terminals cannot be synced. */
+static bool is_delivered(void)
+{
+    return command_output_flush() &&
+           (fsync(STDOUT_FILENO) == 0 || errno == EINVAL || errno == EROFS);
+}
+
+static int forget(const struct command_call *call, assent *db, const struct cluster *c,
+                  const uint64_t *shown)
+{
+    int rc = 0;
+    if (!is_delivered())
+        return command_fail(EX_IOERR, "failover leftovers: standard output could not be written, "
+                                      "so nothing is forgotten: make room, or send it elsewhere");
+    for (int i = 0; i < c->nodes; i++) {
+        assent_list *none = NULL;
+        assent_status status =
+            shown[i] == 0 ? ASSENT_OK
+                          : handle_left(db, c->node[i].name, shown[i], 0, timeout_ms(call), &none);
+        assent_list_free(none);
+        if (status != ASSENT_OK)
+            rc = command_fail(command_exit_of(status),
+                              "failover leftovers: %s may not have forgotten: %s", c->node[i].name,
+                              assent_error());
+    }
+    return rc;
 }
 
 static int run(struct command_call *call)
@@ -86,21 +120,28 @@ static int run(struct command_call *call)
         return rc;
     const struct cluster *c = handle_view(db)->cluster;
     own->all = json_array();
+    uint64_t *shown = xcalloc((size_t)c->nodes, sizeof *shown);
     for (int i = 0; i < c->nodes; i++) {
         if (!cluster_holds_keys(&c->node[i]))
             continue;
-        assent_status status = ask(call, db, c->node[i].name);
+        assent_status status = ask(call, db, c->node[i].name, &shown[i]);
         if (status != ASSENT_OK)
             rc = command_fail(command_exit_of(status), "failover leftovers: %s is not asked: %s",
                               c->node[i].name, assent_error());
     }
+    if (call->output == OUTPUT_JSON) { /* its end is known after the forgetting */
+        fputs("{\"leftovers\":", stdout);
+        json_dumpf(own->all, stdout, JSON_COMPACT);
+    }
+    int forgot = own->forget ? forget(call, db, c, shown) : 0;
+    rc = forgot != 0 ? forgot : rc;
     if (call->output == OUTPUT_JSON)
-        command_json_print(
-            json_pack("{s:O, s:b}", "leftovers", own->all, "forgotten", rc == 0 && own->forget));
+        printf(",\"forgotten\":%s}\n", rc == 0 && own->forget ? "true" : "false");
     else if (own->n == 0 && rc == 0)
         printf("nothing is kept apart\n");
     else if (own->forget && rc == 0)
         printf("forgotten: %llu\n", (unsigned long long)own->n);
+    free(shown);
     json_decref(own->all);
     assent_close(db);
     return rc;

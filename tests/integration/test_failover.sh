@@ -121,9 +121,16 @@ like 'with its value, time and transaction' "$(cat "$WORK/left")" \
     "^dc1-p2  20[^ ]*Z  [0-9a-f-]{36}  b/$(head -n 1 "$WORK/lost") = $(head -n 1 "$WORK/lost")$"
 like 'programs get it, too' "$("$ASSENT" failover leftovers --client app -o json)" \
     '"participant":"dc1-p2","key":"b/[0-9]+","time"'
+for form in table json; do
+    fails "what cannot be shown as $form is not forgotten" 74 'nothing is forgotten' \
+        bash -c "'$ASSENT' failover leftovers --client app --forget -o $form >/dev/full"
+done
+is 'it is all there' "$("$ASSENT" failover leftovers --client app)" "$(cat "$WORK/left")"
 like 'when somebody has dealt with it' "$("$ASSENT" failover leftovers --client app --forget)" \
     "^forgotten: $(wc -l <"$WORK/left")$"
 is 'it is gone' "$("$ASSENT" failover leftovers --client app)" 'nothing is kept apart'
+is 'programs are told that it is forgotten' "$("$ASSENT" failover leftovers --client app --forget -o json)" \
+    '{"leftovers":[],"forgotten":true}'
 
 settled
 stop_all
