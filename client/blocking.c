@@ -543,6 +543,24 @@ assent_status handle_ask(assent *db, const struct nodes_question *question, uint
     return status;
 }
 
+bool handle_learn_map(assent *db, uint32_t timeout_ms)
+{
+    bool told = false, newer = true;
+    while (newer) { /* a newer file may have other coordinators, who know more */
+        struct nodes nodes;
+        if (handle_ask(db, &(struct nodes_question){.type = MSG_STATUS}, timeout_ms, &nodes) !=
+            ASSENT_OK) {
+            assent_nodes_free(nodes.node);
+            break;
+        }
+        for (size_t i = 0; i < nodes.n; i++)
+            told |= nodes.node[i].text[0] != '\0';
+        newer = nodes.cluster != handle_view(db)->cluster;
+        assent_nodes_free(nodes.node);
+    }
+    return told;
+}
+
 assent_status handle_doubts(assent *db, const struct doubts_query *query, struct doubts *out)
 {
     struct doubts_call c = {.query = *query};

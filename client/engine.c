@@ -232,6 +232,8 @@ static void nodes_call_begin(struct engine *e, struct nodes_call *c, struct call
     ev.kind = CALL_EVENT_UP;
     for (size_t i = 0; i < c->nodes.n && !c->call.done; i++) {
         ev.node = c->nodes.cluster->node[i].id;
+        if (c->nodes.settled[i])
+            continue;
         if (e->roster.node[ev.node].up)
             nodes_call_step(e, c, ev);
         else
@@ -650,7 +652,9 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
 {
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
-    if (question != NULL)
+    if (question != NULL && question->type == MSG_STATUS)
+        nodes_ask_map(&c->nodes);
+    else if (question != NULL)
         nodes_ask(&c->nodes, question);
     call_start(e, &c->call, CALL_NODES);
     timer_set(&e->timers, &c->call.timer, deadline_us);

@@ -51,6 +51,10 @@ assent_status handle_check_process(const assent *db);
 /* The cluster as it is, by the newest map that was heard of. It lives as long as the handle; the
  * next call may give a newer one. Any thread. */
 const struct view *handle_view(const assent *db);
+/* Asks the coordinators, so that handle_view() is by the map in force: a handle begins with its own
+ * file, and hears of a newer one only when it is in the way. False: none has answered. Blocks, for
+ * timeout_ms at each cluster file on the way. */
+bool handle_learn_map(assent *db, uint32_t timeout_ms);
 /* Orders a new cluster file for the whole cluster, and waits until it is in force, or refused with
  * the coordinator's sentence in assent_error(). `described`: that of the map whose file the program
  * has compared it with (handle_view()->map). If another one is in force by now: ASSENT_MAP_CHANGED,

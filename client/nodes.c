@@ -51,6 +51,15 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question)
     }
 }
 
+void nodes_ask_map(struct nodes *s)
+{
+    s->wanted = s->cluster->coordinators / 2 + 1;
+    for (size_t i = 0; i < s->n; i++) {
+        s->settled[i] = s->cluster->node[i].role != ROLE_COORDINATOR;
+        s->left -= s->settled[i];
+    }
+}
+
 void nodes_free_answers(struct nodes *s)
 {
     for (size_t i = 0; s->answer != NULL && i < s->n; i++)
@@ -88,6 +97,8 @@ static void take_answer(struct nodes *s, size_t i, const struct call_event *e)
     size_t len = gap == NULL ? strlen(all) : (size_t)(gap + 1 - all);
     memcpy(s->node[i].text, all, len < sizeof s->node[i].text ? len : sizeof s->node[i].text - 1);
     settle(s, i, e->roster, "");
+    if (s->wanted > 0 && --s->wanted == 0)
+        s->left = 0;
 }
 
 static void take_doubts(struct nodes *s, size_t i, const struct call_event *e)

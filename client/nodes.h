@@ -8,7 +8,7 @@
 #include "client/explain.h"
 #include "common/figures.h"
 
-/* Another question than STATUS: one that DOUBTS answers. */
+/* Another question than STATUS to all: one that DOUBTS answers, or MSG_STATUS for the map alone. */
 struct nodes_question {
     enum msg_type type;
     struct blob *body;
@@ -27,6 +27,7 @@ struct nodes {
     bool *settled;
     size_t n, left;
     size_t size, used; /* bytes at `node` */
+    int wanted;        /* so many more answers end it; 0: it waits for all */
     struct nodes_question question;
     struct node_answer *answer; /* to that; owned like `node`. NULL: STATUS is asked */
 };
@@ -44,6 +45,9 @@ void nodes_free(struct nodes *s);
 const char *nodes_figures(const assent_node *nodes, size_t n, size_t i);
 /* After nodes_init(). Shares the body. */
 void nodes_ask(struct nodes *s, const struct nodes_question *question);
+/* After nodes_init(): only coordinators are asked, who tell their map with the answer, and only
+ * until F+1 have. */
+void nodes_ask_map(struct nodes *s);
 void nodes_free_answers(struct nodes *s);
 
 #endif

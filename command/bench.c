@@ -16,7 +16,7 @@
 #include "command/bench.h"
 #include "command/zipf.h"
 #include "common/prng.h"
-#include "cluster/cluster.h"
+#include "client/handle.h"
 #include "wire/random.h"
 
 #define ZIPF_MOST     5.0
@@ -52,8 +52,8 @@ struct bench_client {
 struct bench_call {
     const struct command_call *call;
     struct bench_config config;
-    struct cluster *cluster;
-    assent *nodes; /* a second handle, to ask the nodes what they count */
+    const struct cluster *cluster; /* in force */
+    assent *nodes;                 /* a second handle, to ask the nodes what they count */
     assent *db;
     uv_loop_t loop;
     uv_timer_t end;
@@ -436,9 +436,9 @@ static void defaults(struct bench_config *c)
 static int run_opened(struct bench_call *b, const assent_options *how)
 {
     uint64_t before = 0, after;
+    command_learn_map(b->nodes);
+    b->cluster = handle_view(b->nodes)->cluster;
     int rc = choose_participants(b);
-    if (rc == 0)
-        rc = command_open(b->call, &b->nodes);
     if (rc != 0)
         return rc;
     bool counted = count_syncs(b, &before);
@@ -451,7 +451,6 @@ static int run_opened(struct bench_call *b, const assent_options *how)
             rc =
                 command_fail(EXIT_ABORTED, "bench: nothing committed: 'assent status' may say why");
     }
-    assent_close(b->nodes);
     return rc;
 }
 
@@ -459,17 +458,15 @@ static int run(struct command_call *call)
 {
     struct bench_call *b = call->own;
     assent_options how;
-    char why[512];
     b->call = call;
     defaults(&b->config);
     int rc = command_options(call, &how);
+    if (rc == 0)
+        rc = command_open(call, &b->nodes);
     if (rc != 0)
         return rc;
-    b->cluster = cluster_load(how.cluster_file, why, sizeof why);
-    if (b->cluster == NULL)
-        return command_fail(EX_CONFIG, "bench: %s", why);
     rc = run_opened(b, &how);
-    cluster_free(b->cluster);
+    assent_close(b->nodes);
     return rc;
 }
 

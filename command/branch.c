@@ -11,6 +11,8 @@ static int run_branch(struct command_call *call)
     if (rc != 0)
         return rc;
     assent_status status = assent_branch_name(db, call->word[0], name);
+    if (command_file_was_old(db, status))
+        status = assent_branch_name(db, call->word[0], name);
     if (status != ASSENT_OK)
         rc = command_fail_status(call, status, assent_error());
     else if (call->output == OUTPUT_JSON)
@@ -44,6 +46,8 @@ static int run_mended(struct command_call *call)
     if (rc != 0)
         return rc;
     assent_status status = handle_mended(db, call->word[0], &txid);
+    if (command_file_was_old(db, status))
+        status = handle_mended(db, call->word[0], &txid);
     if (status != ASSENT_OK)
         rc = command_fail_status(call, status, assent_error());
     assent_close(db);

@@ -85,6 +85,12 @@ const char *command_cluster_file(const struct command_call *call);
 /* 0, or an exit status after saying why. */
 int command_options(const struct command_call *call, assent_options *out);
 int command_open(const struct command_call *call, assent **out);
+/* For what walks nodes or prefixes: from here on handle_view() has those in force, which the
+ * command's own cluster file may be too old to know. False: no coordinator has told them. */
+bool command_learn_map(assent *db);
+/* For a call that has failed: whether that may be for a node or prefix which the command's own
+ * cluster file does not have, and a newer one is known now. Then it is worth another try. */
+bool command_file_was_old(assent *db, assent_status status);
 /* For numbers that options and words hold: 0, or EX_USAGE after naming `what`. */
 int command_number(const char *what, const char *text, int64_t least, int64_t most, int64_t *out);
 

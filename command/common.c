@@ -9,11 +9,14 @@
 #include <unistd.h>
 
 #include "client/clock.h"
+#include "client/handle.h"
 #include "client/retry.h"
 #include "client/sql.h"
 #include "client/txn.h"
 #include "command/interrupt.h"
 #include "wire/random.h"
+
+#define MAP_TIMEOUT_MS 3000u /* for handshakes across the world */
 
 const char *command_fail_prefix = "assent: ";
 
@@ -117,6 +120,18 @@ int command_open(const struct command_call *call, assent **out)
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
 }
 
+bool command_learn_map(assent *db)
+{
+    return handle_learn_map(db, db->timeout_ms < MAP_TIMEOUT_MS ? db->timeout_ms : MAP_TIMEOUT_MS);
+}
+
+bool command_file_was_old(assent *db, assent_status status)
+{
+    const struct cluster *before = handle_view(db)->cluster;
+    return (status == ASSENT_INVALID || status == ASSENT_WRONG_PLACEMENT) &&
+           command_learn_map(db) && handle_view(db)->cluster != before;
+}
+
 int command_number(const char *what, const char *text, int64_t least, int64_t most, int64_t *out)
 {
     char *end;
@@ -158,6 +173,10 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
             status = assent_commit_within(*t, (uint32_t)((left_us + 999) / 1000), info);
             interrupt_forget();
             priority_ms = (*t)->priority_ms; /* of the first attempt */
+        }
+        if (!sql_has_branch(*t) && command_file_was_old(db, status)) {
+            assent_txn_free(*t);
+            continue;
         }
         /* Who asks for the first time learns the present map by it: that is no conflict. */
         bool again = (!once && !sql_has_branch(*t)) || status == ASSENT_MAP_CHANGED;

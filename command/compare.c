@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "client/handle.h"
 #include "command/page_size.h"
 #include "command/range.h"
 
@@ -60,12 +61,15 @@ static assent_status there_read(struct there *t)
     assent_list_free(t->list);
     t->list = NULL;
     t->at = 0;
+    t->cluster = handle_view(t->db)->cluster;
     command_range_placed(t->cluster, key, writer_view(&t->end), &t->border);
     struct bytes border = writer_view(&t->border);
     if (cluster_place(t->cluster, key) != NULL) {
         page_size_wait(&t->page);
         assent_status status =
             assent_scan_with(t->db, key.data, key.len, border.data, border.len, &at, &t->list);
+        if (status == ASSENT_WRONG_PLACEMENT && handle_view(t->db)->cluster != t->cluster)
+            return ASSENT_OK; /* the rest is cut by the newer file */
         if (status != ASSENT_OK)
             return status;
         page_size_learn(&t->page, t->list);

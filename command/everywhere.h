@@ -14,7 +14,7 @@ struct everywhere {
 
 /* Reads a key at each, one after the other; `where` of the options is chosen here. Who does not
  * answer soon is left out. After a read at ASSENT_EVENTUAL assent_now() is not before anything that
- * was committed at those who did, and the handle knows the cluster file that is in force. */
+ * was committed at those who did. */
 void everywhere_read(assent *db, const struct everywhere *keys, const assent_read_options *options);
 /* From now on each of them remembers which keys are written, for handle_changes(). Those of earlier
  * versions do not. */

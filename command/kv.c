@@ -215,6 +215,8 @@ static int run_get(struct command_call *call)
         return rc;
     }
     assent_status status = assent_get_with(db, key, strlen(key), &own->level.options, &list);
+    if (command_file_was_old(db, status))
+        status = assent_get_with(db, key, strlen(key), &own->level.options, &list);
     if (status == ASSENT_OK || status == ASSENT_NOT_FOUND) {
         own->level.info = *assent_list_info(list);
         show_value(call, assent_list_entry(list, 0));

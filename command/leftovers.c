@@ -118,6 +118,11 @@ static int run(struct command_call *call)
     int rc = command_open(call, &db);
     if (rc != 0)
         return rc;
+    if (!command_learn_map(db))
+        command_fail(0,
+                     "failover leftovers: no coordinator answers: participants that were added "
+                     "after %s are not asked",
+                     command_cluster_file(call));
     const struct cluster *c = handle_view(db)->cluster;
     own->all = json_array();
     uint64_t *shown = xcalloc((size_t)c->nodes, sizeof *shown);

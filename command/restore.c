@@ -333,6 +333,7 @@ static int restore(struct restore_call *own)
         rc = command_open(own->load.call, &own->db);
     if (rc != 0)
         return rc;
+    command_learn_map(own->db);
     everywhere_read(own->db, &(struct everywhere){0},
                     &(assent_read_options){.level = ASSENT_EVENTUAL});
     rc = count(own, "comparing", &there);

@@ -167,6 +167,8 @@ static int run(struct command_call *call)
         assent_close(db);
         return rc;
     }
+    if (own->at != NULL) /* what it does not hold is left out without asking anybody */
+        command_learn_map(db);
     own->output = call->output;
     own->prefix = call->words > 0 ? call->word[0] : "";
     own->db = db;

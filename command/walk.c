@@ -87,6 +87,7 @@ assent_status command_walk(struct command_walk *w)
 {
     struct writer key = {0}, end = {0};
     assent_status status = ASSENT_OK;
+    bool asked = false;
     is_moved(w);
     bool last = !command_range_has(writer_view(&w->key), writer_view(&w->end));
     while (status == ASSENT_OK && !last && !w->more) {
@@ -99,9 +100,13 @@ assent_status command_walk(struct command_walk *w)
         last = w->descending ? bytes_equal(writer_view(&key), writer_view(&w->key))
                              : bytes_equal(writer_view(&end), writer_view(&w->end));
         replace(w->descending ? &w->end : &w->key, writer_view(w->descending ? &key : &end));
-        if (cluster_place(w->cluster, writer_view(&key)) != NULL)
+        bool placed = cluster_place(w->cluster, writer_view(&key)) != NULL;
+        if (placed)
             status = walk_placement(w, &key, &end);
-        if (status == ASSENT_OK || !is_moved(w))
+        else if (!asked) /* nobody would tell that a newer cluster file has a place for these */
+            command_learn_map(w->db);
+        asked |= !placed;
+        if ((placed && status == ASSENT_OK) || !is_moved(w))
             continue;
         replace(w->descending ? &w->end : &w->key, writer_view(w->descending ? &end : &key));
         status = ASSENT_OK;

@@ -123,6 +123,9 @@ static int run(struct command_call *call)
     }
     assent_status status = assent_watch_open(db, key.data, key.len, end.data, end.len,
                                              (assent_ts)own->since, own->at, &w);
+    if (command_file_was_old(db, status))
+        status = assent_watch_open(db, key.data, key.len, end.data, end.len, (assent_ts)own->since,
+                                   own->at, &w);
     writer_free(&end);
     if (status == ASSENT_OK) {
         status = watch(call, own, w);

@@ -11,6 +11,7 @@ leases=1 cluster_make local
 start_all
 report $? 'a cluster starts'
 cd "$WORK" || exit 1
+cp local/cluster.yaml local/first.yaml
 export ASSENT_CLUSTER=local/cluster.yaml
 
 # ---- the page ----
@@ -157,6 +158,16 @@ said=$(timeout 30 "$ASSENT" apply local/next.yaml --yes 2>&1)
 is 'a node takes the place of another one' $? 0
 like 'which has left' "$said" '^dc2-p may be switched off'
 is 'with all that it had alone' "$("$ASSENT" get dc2/after --at dc2-p3 --cluster local/next.yaml 2>&1)" 2
+
+# ---- commands that have the file of the start ----
+
+first() { "$ASSENT" "$@" --cluster local/first.yaml 2>&1; }
+is 'a key is read at a node that is newer' "$(first get dc2/after --at dc2-p3)" 2
+is 'and so is a range' "$(first scan dc2/after --at dc2-p3)" $'dc2/after\t2'
+fails 'a load goes by who holds what now' 64 ' 2 have ' first bench --seconds 1 --clients 1 --participants 3
+kill -STOP "${children[-1]}"
+fails 'leftovers are asked of a node that is newer' 69 'dc2-p3 is not asked' first failover leftovers --timeout 500ms
+kill -CONT "${children[-1]}"
 
 cluster_nodes
 ok 'everything is settled' settled

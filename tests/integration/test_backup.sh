@@ -147,6 +147,13 @@ done
 like 'one that was killed again and again goes on to its end' \
     "$("$ASSENT" restore backups --prefix row/ --as again/ 2>&1)" '^all 2999 keys are there'
 
+# ---- after a change that the command's cluster file does not have ----
+
+cp village/cluster.yaml next.yaml
+printf '  - {prefix: %s, participants: [only-p]}\n' t/ t/0/ >>next.yaml
+ok 'prefixes are added' "$ASSENT" apply next.yaml --yes
+like 'a backup is restored by those in force' "$("$ASSENT" restore backups --prefix dc1/a --as t/ 2>&1)" '^all 1 keys are there'
+
 # ---- longer than versions are kept ----
 
 ${CC:-gcc} -shared -fPIC -D_GNU_SOURCE "$ROOT/tests/integration/stalled_disk.c" -ldl -o stalled_disk.so
