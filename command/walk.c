@@ -106,7 +106,8 @@ assent_status command_walk(struct command_walk *w)
         else if (!asked) /* nobody would tell that a newer cluster file has a place for these */
             command_learn_map(w->db);
         asked |= !placed;
-        if ((placed && status == ASSENT_OK) || !is_moved(w))
+        /* A read that has waited has followed newer files meanwhile. */
+        if ((placed && status == ASSENT_OK) || status == ASSENT_READ_TIMED_OUT || !is_moved(w))
             continue;
         replace(w->descending ? &w->end : &w->key, writer_view(w->descending ? &end : &key));
         status = ASSENT_OK;

@@ -138,6 +138,9 @@ kill9 dc3-p
 sed -i "/^  - prefix: 'dc3\/'/,/^      -/s/dc3-p/dc1-p/" local/next.yaml
 alone="'dc3/': only dc3-p has all of these keys, and is silent since 20.*Z. Start it on its data directory"
 ok 'keys that only a lost node has are spoken of' eventually shows "^WARNING: $alone" "$ASSENT" status
+began=${EPOCHREALTIME/./}
+fails 'they cannot be scanned' 69 READ_TIMED_OUT "$ASSENT" scan dc3/ --timeout 1500ms --cluster local/first.yaml
+ok 'which is tried once, though the file of the command is old' test $((${EPOCHREALTIME/./} - began)) -lt 3000000
 "$ASSENT" apply local/next.yaml --yes >said 2>&1 &
 moves=$!
 ok 'and by who waits for them' eventually shows "^waiting: $alone" cat said
