@@ -16,6 +16,7 @@
 
 #include "client/clock.h"
 #include "client/handle.h"
+#include "client/list.h"
 #include "command/backup.h"
 #include "command/everywhere.h"
 #include "command/load.h"
@@ -39,6 +40,7 @@ struct restore_call {
     struct backup_prefixes prefixes;
     const char *as; /* NULL: the same prefix */
     bool replace;
+    bool keyless; /* the backup is of some prefixes, and they had no key */
 
     struct load load;
     struct shelf shelf;
@@ -48,7 +50,7 @@ struct restore_call {
     int ranges;
     assent *db;
     struct compare *compare; /* what is written */
-    uint64_t began_us, expected, looked, checked, to_check;
+    uint64_t began_us, expected, looked, deleted, checked, to_check;
     char example[256]; /* a key that would be changed */
 };
 
@@ -179,6 +181,33 @@ static int check_files(struct restore_call *own)
     return good ? 0 : command_fail(EX_DATAERR, "restore: %s: nothing is changed", why);
 }
 
+/* A prefix without keys is most likely mistyped, here or when the backup was made, and with
+ * --replace it would delete all that is there. */
+static int check_prefixes(struct restore_call *own)
+{
+    char why[1024], shown[KEY_TEXT_MAX];
+    own->keyless = chain_backup(own->chain, 0)->prefixes > 0;
+    for (int i = 0; i < own->ranges; i++) {
+        struct writer end = {0};
+        struct backup_row row;
+        struct bytes prefix = own->range[i].prefix;
+        command_range_after(prefix, &end);
+        chain_seek(own->chain, prefix, writer_view(&end));
+        enum segment_result got = chain_next(own->chain, &row, why, sizeof why);
+        writer_free(&end);
+        if (got == SEGMENT_BAD)
+            return command_fail(EX_DATAERR, "restore: %s: nothing is changed", why);
+        if (got == SEGMENT_END && own->prefixes.n > 0)
+            return command_fail(
+                EX_USAGE,
+                "restore: the backup %s has no key that begins with '%s': nothing is changed: mend "
+                "--prefix, or name the directory of another backup",
+                own->name, key_text(prefix, shown));
+        own->keyless &= got == SEGMENT_END;
+    }
+    return 0;
+}
+
 /* ---- beside the cluster ---- */
 
 static struct compare *compare_begin(struct restore_call *own)
@@ -236,18 +265,18 @@ static int count(struct restore_call *own, const char *what, struct counts *out)
 static int ask(const struct restore_call *own, const struct counts *there)
 {
     char answer[16] = "", found[512];
-    if (there->other + there->more == 0 || own->replace)
+    if (there->other + there->more == 0 || (own->replace && !own->keyless))
         return 0;
     snprintf(found, sizeof found,
-             "there is other data: %" PRIu64 " keys that the backup does not have, %" PRIu64
+             "%sthere is other data: %" PRIu64 " keys that the backup does not have, %" PRIu64
              " with other values%s, as '%s'",
-             there->more, there->other,
+             own->keyless ? "the backup has no keys at all, and " : "", there->more, there->other,
              there->other + there->more == COUNTED_MAX ? ", and perhaps more" : "", own->example);
     if (isatty(STDIN_FILENO) == 0 || own->load.call->output == OUTPUT_JSON)
-        return command_fail(EXIT_ABORTED,
-                            "restore: %s: nothing is changed: --as PREFIX puts the backup beside "
-                            "it, --replace makes it as it was",
-                            found);
+        return command_fail(
+            EXIT_ABORTED, "restore: %s: nothing is changed: %s", found,
+            own->keyless ? "name another backup, or say yes at a terminal to delete them"
+                         : "--as PREFIX puts the backup beside it, --replace makes it as it was");
     printf("%s\nmake it as it was in the backup? [y/N] ", found);
     command_output_flush();
     if (fgets(answer, sizeof answer, stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
@@ -269,6 +298,7 @@ static enum rows_result next_difference(struct load *l, struct row *row, char *w
     if (got >= COMPARE_END)
         return got == COMPARE_END ? ROWS_END : ROWS_ERROR;
     own->looked++;
+    own->deleted += got == COMPARE_MORE;
     *row = (struct row){.number = own->looked,
                         .key = blob_new(next.key),
                         .value = got == COMPARE_MORE ? NULL : blob_new(next.backup)};
@@ -314,14 +344,19 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                             "restore: %" PRIu64 " keys are as in the backup, and %" PRIu64
                             " are not: somebody writes there: the same command goes on",
                             now->same, differ);
-    if (own->load.call->output == OUTPUT_JSON)
-        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:f}", "backup", own->name, "time", time,
-                                     "keys", (json_int_t)now->same, "written",
-                                     (json_int_t)own->load.loaded, "seconds", seconds));
-    else
-        printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64
-               " were written, in %.1f s\n",
-               now->same, time, own->load.loaded, seconds);
+    uint64_t written = own->load.loaded - own->deleted;
+    if (own->load.call->output == OUTPUT_JSON) {
+        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f}", "backup", own->name, "time",
+                                     time, "keys", (json_int_t)now->same, "written",
+                                     (json_int_t)written, "deleted", (json_int_t)own->deleted,
+                                     "seconds", seconds));
+        return 0;
+    }
+    printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64 " were written",
+           now->same, time, written);
+    if (own->deleted > 0)
+        printf(" and %" PRIu64 " deleted", own->deleted);
+    printf(", in %.1f s\n", seconds);
     return 0;
 }
 
@@ -329,6 +364,8 @@ static int restore(struct restore_call *own)
 {
     struct counts there;
     int rc = check_files(own);
+    if (rc == 0)
+        rc = check_prefixes(own);
     if (rc == 0)
         rc = command_open(own->load.call, &own->db);
     if (rc != 0)

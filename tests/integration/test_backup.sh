@@ -132,7 +132,13 @@ is 'then it is as it was' "$("$ASSENT" get row/00007)" 'value 7'
 "$ASSENT" put row/00007 changed >/dev/null
 like 'beside it some keys come back' "$("$ASSENT" restore backups --prefix row/ --as beside/ 2>&1)" '^all 2999 keys are there'
 is 'under the other prefix' "$("$ASSENT" get beside/00007)" 'value 7'
-ok 'or all is made as it was' "$ASSENT" restore backups --prefix row/ --replace
+fails 'a prefix of which the backup has no key is a mistake' 64 "no key that begins with 'rwo/'.*nothing is changed" \
+    "$ASSENT" restore backups --prefix rwo/ --as beside/ --replace
+"$ASSENT" backup --prefix rwo/ empty >/dev/null
+fails 'nor does a backup without keys delete any unasked' 1 'the backup has no keys at all.*nothing is changed' \
+    "$ASSENT" restore empty --as beside/ --replace </dev/null
+is 'so all stays' "$("$ASSENT" get beside/00007)" 'value 7'
+fails 'or all is made as it was' 0 '; 1 were written and 1 deleted' "$ASSENT" restore backups --prefix row/ --replace
 is 'values' "$("$ASSENT" get row/00007)" 'value 7'
 "$ASSENT" get row/x >/dev/null 2>&1
 is 'and keys that were not there' $? 1
