@@ -139,6 +139,7 @@ assent_status handle_open(assent **out, const assent_options *options, struct no
         status = room_for_threads(db->cluster);
     if (status == ASSENT_OK) {
         db->clock.ahead_ms_max = db->cluster->clock_ahead_ms / 2;
+        memcpy(db->key, keys->public, sizeof db->key);
         *out = db;
     } else {
         keypair_wipe(keys);

@@ -18,6 +18,7 @@ struct assent {
     int datacenter;
     const char *place; /* that datacenter's name; NULL: the program did not say where it is */
     char client[NAME_BYTES_MAX + 1];
+    uint8_t key[NOISE_KEY_BYTES]; /* the public half of the one that it proves */
     uint32_t timeout_ms;
     struct engine *engine;
     struct host_clock clock;

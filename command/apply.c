@@ -337,6 +337,31 @@ static void print_end(const struct command_call *call)
 
 /* ---- the subcommand ---- */
 
+static bool has_key(const struct cluster_client *client, const uint8_t *key)
+{
+    bool has = false;
+    for (int i = 0; client != NULL && i < client->keys; i++)
+        has |= memcmp(client->key[i], key, NOISE_KEY_BYTES) == 0;
+    return has;
+}
+
+/* Whether anybody holds the key of another admin cannot be seen here: that this one is held can.
+ * Who is no admin now is refused by the coordinators. */
+static int check_stays_admin(const struct apply_call *own)
+{
+    const char *name = own->db->client;
+    const struct cluster_client *was = cluster_client_named(own->before, name);
+    const struct cluster_client *is = cluster_client_named(own->next, name);
+    if ((!own->blind && (was == NULL || !was->admin)) || (has_key(is, own->db->key) && is->admin))
+        return 0;
+    return command_fail(
+        EX_USAGE,
+        "apply: %s: with it the key of this command would be no admin's, and perhaps nobody could "
+        "change the cluster any more: to change the key of client %s, first apply a file with both "
+        "keys, then this one with the new key; or apply it as another admin (--client)",
+        own->file, name);
+}
+
 /* What would change, and that it can be done. */
 static int look(const struct command_call *call)
 {
@@ -352,7 +377,9 @@ static int look(const struct command_call *call)
     struct cluster *step = next_step(own, &text, why, sizeof why);
     struct map *plan =
         step == NULL ? NULL : cluster_plan(view->cluster, view->map, step, why, sizeof why);
-    bool told = plan != NULL && call->output != OUTPUT_JSON;
+    int rc = plan == NULL ? command_fail(EX_USAGE, "apply: %s: %s", own->file, why)
+                          : check_stays_admin(own);
+    bool told = rc == 0 && call->output != OUTPUT_JSON;
     if (told && own->differences > 0) {
         print_difference(own);
         print_copies(own, step, plan);
@@ -365,7 +392,6 @@ static int look(const struct command_call *call)
     } else if (told) {
         printf("nothing to change: the cluster file in force says the same as %s\n", own->file);
     }
-    int rc = plan == NULL ? command_fail(EX_USAGE, "apply: %s: %s", own->file, why) : 0;
     /* Else the coordinators say so, and what else is in the way. */
     if (rc == 0 && own->dry_run && view->cluster->lease_ms == 0 &&
         (own->differences > 0 || own->blind))

@@ -94,6 +94,9 @@ sed 's/epoch: 1/epoch: 2/' local/other.yaml >local/bad.yaml
 fails 'another epoch is refused' 64 'epoch is 2' "$ASSENT" apply local/bad.yaml --yes
 sed 's/^placement:/placement: [/' local/other.yaml >local/bad.yaml
 fails 'what is no cluster file is refused' 78 'bad.yaml:[0-9]+: ' "$ASSENT" apply local/bad.yaml --yes
+sed -E "/name: \"app\"/,/admin:/s/[0-9a-f]{64}/$(printf '%064d' 7)/" local/other.yaml >local/bad.yaml
+fails 'nobody locks itself out' 64 'the key of this command would be no admin.s.*both keys' \
+    timeout 10 "$ASSENT" apply local/bad.yaml --dry-run
 fails 'a file that is not there is refused' 66 'nowhere' "$ASSENT" apply nowhere --yes
 
 # ---- two people at a time ----
