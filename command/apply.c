@@ -362,6 +362,40 @@ static int check_stays_admin(const struct apply_call *own)
         own->file, name);
 }
 
+/* To how many nodes the client is connected with this key. */
+static int connected_to(const struct apply_call *own, const char *client, const char *key)
+{
+    char name[64];
+    uint64_t connections;
+    int nodes = 0;
+    snprintf(name, sizeof name, "client.%s.%s", client, key);
+    for (size_t i = 0; i < own->nodes; i++)
+        nodes += command_node_number(nodes_figures(own->said, own->nodes, i), name, &connections);
+    return nodes;
+}
+
+/* A warning more for each key that goes while programs are connected with it. */
+static void warn_of_connected(struct apply_call *own, const struct cluster_client *was)
+{
+    const struct cluster_client *is = cluster_client_named(own->next, was->name);
+    for (int i = 0; i < was->keys; i++) {
+        char key[2 * FIGURES_KEY_BYTES + 1];
+        bytes_hex(bytes_of(was->key[i], FIGURES_KEY_BYTES), key);
+        int nodes = has_key(is, was->key[i]) ? 0 : connected_to(own, was->name, key);
+        if (nodes == 0)
+            continue;
+        own->difference =
+            xrealloc(own->difference, ((size_t)own->differences + 1) * sizeof *own->difference);
+        struct cluster_difference *d = &own->difference[own->differences++];
+        d->warns = true;
+        snprintf(
+            d->text, sizeof d->text,
+            "client %s is connected with key %s... to %d node%s, and will be cut off: %s first",
+            was->name, key, nodes, nodes == 1 ? "" : "s",
+            is == NULL ? "stop its programs" : "start its programs with another key");
+    }
+}
+
 /* What would change, and that it can be done. */
 static int look(const struct command_call *call)
 {
@@ -374,6 +408,8 @@ static int look(const struct command_call *call)
     own->difference = cluster_compare(view->cluster, own->next);
     while (own->difference[own->differences].text[0] != '\0')
         own->differences++;
+    for (int i = 0; i < own->before->clients; i++)
+        warn_of_connected(own, &own->before->client[i]);
     struct cluster *step = next_step(own, &text, why, sizeof why);
     struct map *plan =
         step == NULL ? NULL : cluster_plan(view->cluster, view->map, step, why, sizeof why);

@@ -8,6 +8,8 @@
 /* In the request of a STATUS: the answer is to have the figures. Nodes that have none give the
  * number back as any other, and clients that know of none never count so far. */
 #define FIGURES_WANTED (UINT64_C(1) << 62)
+/* So much of a client's key stands in the line about its connections. */
+#define FIGURES_KEY_BYTES 4
 
 /* The upper bounds of a histogram's buckets; a last one has all that is longer. Part of the wire
  * format. */

@@ -226,6 +226,18 @@ static void say_clock(const struct daemon *d, struct writer *text)
     writer_raw(text, line, (size_t)n);
 }
 
+static void say_clients(const struct daemon *d, struct writer *text)
+{
+    size_t n;
+    struct transport_client *client = transport_clients(d->transport, &n);
+    for (size_t i = 0; i < n; i++) {
+        char hex[2 * FIGURES_KEY_BYTES + 1];
+        bytes_hex(bytes_of(client[i].key, FIGURES_KEY_BYTES), hex);
+        writer_format(text, "client.%s.%s %u\n", client[i].name.text, hex, client[i].connections);
+    }
+    free(client);
+}
+
 /* Behind an empty line, as many lines as a message has room for. */
 static void say_figures(const struct daemon *d, const struct transport_stats *net,
                         struct writer *text)
@@ -243,6 +255,7 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
                           peer->clock_ahead_ms);
     }
     figures_say(&d->figures, d->role->role, now_us(), text);
+    say_clients(d, text);
     while (text->len > STATUS_TEXT_BYTES_MAX || text->data[text->len - 1] != '\n')
         text->len--;
 }

@@ -913,6 +913,32 @@ void transport_close(struct transport *t, uint32_t drain_ms, void (*closed)(void
     transport_drained(t);
 }
 
+static int by_key(const void *a, const void *b)
+{
+    const struct transport_client *x = a, *y = b;
+    return memcmp(x->key, y->key, sizeof x->key);
+}
+
+struct transport_client *transport_clients(const struct transport *t, size_t *n)
+{
+    struct transport_client *all = xcalloc(HASH_COUNT(t->by_conn) + 1, sizeof *all);
+    size_t connections = 0;
+    for (const struct contact *s = t->by_conn; s != NULL; s = s->hh.next) {
+        if (s->conn.state != CONN_OPEN)
+            continue;
+        all[connections].name = s->peer.name;
+        memcpy(all[connections++].key, channel_peer_key(s->conn.channel), NOISE_KEY_BYTES);
+    }
+    qsort(all, connections, sizeof *all, by_key);
+    *n = 0;
+    for (size_t i = 0; i < connections; i++) {
+        if (*n == 0 || by_key(&all[*n - 1], &all[i]) != 0)
+            all[(*n)++] = all[i];
+        all[*n - 1].connections++;
+    }
+    return all;
+}
+
 void transport_stats(const struct transport *t, struct transport_stats *out)
 {
     *out = (struct transport_stats){.messages_in = t->messages_in,

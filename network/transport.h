@@ -97,6 +97,14 @@ bool transport_is_silent(const struct transport *t, node_id node);
  * more, and sends find nobody connected. May be called from a handler. */
 void transport_close(struct transport *t, uint32_t drain_ms, void (*closed)(void *arg), void *arg);
 
+/* The clients that are connected, once for each key that they have proved. The caller frees it. */
+struct transport_client {
+    uint8_t key[NOISE_KEY_BYTES];
+    struct client_name name;
+    uint32_t connections;
+};
+struct transport_client *transport_clients(const struct transport *t, size_t *n);
+
 /* Since transport_new, but `connections`: authenticated ones now. Bytes are those on the wire. */
 struct transport_stats {
     uint64_t messages_in, messages_out; /* pings included */

@@ -88,6 +88,16 @@ like 'a lost grant is marked' "$("$ASSENT" apply local/other.yaml --yes)" '^! cl
 is 'another one counts at once' "$("$ASSENT" get dc2/before --client reports 2>&1)" 1
 fails 'as does the one that is gone' 1 DENIED "$ASSENT" get dc1/a --client reports
 
+grep -v 'name: reports' local/other.yaml >local/bad.yaml
+is 'a client that is removed, and not connected, has one line' "$("$ASSENT" apply local/bad.yaml --dry-run | grep -c '^!')" 1
+"$ASSENT" watch dc2/never --client reports --timeout 1m >/dev/null 2>&1 3>&- &
+children+=($!)
+cuts_off() { "$ASSENT" apply local/bad.yaml --dry-run | grep -qE "^! client reports is connected $1"; }
+DEADLINE=10 ok 'one that is connected is told of' eventually cuts_off 'with .* to [1-9] nodes?, .*cut off: stop its programs'
+sed -E "/name: reports/s/[0-9a-f]{64}/$(printf '%064d' 7)/" local/other.yaml >local/bad.yaml
+ok 'and so is a key that is in use' cuts_off 'with key [0-9a-f]{8}.* another key'
+kill "${children[-1]}"
+
 # ---- files that cannot come into force ----
 
 sed 's/epoch: 1/epoch: 2/' local/other.yaml >local/bad.yaml
