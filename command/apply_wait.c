@@ -50,6 +50,7 @@ struct shown {
     double rate[NODES_MAX + 1]; /* bytes a second */
     struct seen_wait *wait;     /* what it waits for, or has waited for */
     size_t waits;
+    int lagging; /* turns in which all was done, but some node had an older file */
 };
 
 static bool is_reachable(const struct member *m)
@@ -136,6 +137,18 @@ static int know(const struct apply_wait *w, const struct cluster *cluster, const
             known += command_node_number(said[i].text, "map", &map) && map >= w->described;
     }
     return known;
+}
+
+/* Whether a node that answers still lets clients in by an older file. */
+static bool some_lag(const struct apply_wait *w, const assent_node *said, size_t n)
+{
+    bool lag = false;
+    for (size_t i = 0; i < n; i++) {
+        const char *name = strcmp(said[i].role, "coordinator") == 0 ? "map" : "file_of_map";
+        uint64_t map;
+        lag |= command_node_number(said[i].text, name, &map) && map < w->described;
+    }
+    return lag;
 }
 
 /* ---- showing ---- */
@@ -249,6 +262,8 @@ static bool look(const struct apply_wait *w, struct shown *shown, int *rc)
         snprintf(all.known, sizeof all.known, "%d of %d coordinators are there and know it", known,
                  coordinators);
         done = all.deciding && is_done(w, &all);
+        if (done && some_lag(w, said, n)) /* not for ever: it may be cut off from the others */
+            done = ++shown->lagging > WAIT_TURNS;
         if (!done)
             tell_waits(shown, view, said, n);
         show(shown, &all);

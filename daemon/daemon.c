@@ -65,7 +65,7 @@ struct daemon {
     struct storage *storage;
     uv_async_t stored;
     uv_prepare_t turn;
-    uv_timer_t deadline, beat, stopping, crash;
+    uv_timer_t deadline, beat, stopping, crash, follow;
     struct signals signals;
     struct figures figures;
     struct disk_probe disk;
@@ -164,6 +164,8 @@ static void submit(void *arg, struct storage_job *job)
     storage_queue(((struct daemon *)arg)->storage, job);
 }
 
+static void follow_cluster(uv_timer_t *timer);
+
 /* libuv runs the handle first that was started last: this one after the transport's, in which a
  * failed write is an event, too. */
 static void on_turn_over(uv_prepare_t *prepare)
@@ -171,6 +173,8 @@ static void on_turn_over(uv_prepare_t *prepare)
     struct daemon *d = prepare->data;
     if (d->storage != NULL)
         storage_wake(d->storage);
+    if (!d->closing && d->role->cluster(d->role->arg) != d->cluster)
+        uv_timer_start(&d->follow, follow_cluster, 0, 0);
 }
 
 static void halt(void *arg, const char *why)
@@ -320,11 +324,12 @@ static void say_taken_out(void)
 }
 
 /* A map has brought another cluster file. Not within the step that learnt it: who is cut off by it
- * is an event of its own. */
-static void follow_cluster(struct daemon *d)
+ * is an event of its own. But in the next turn: who was told of the map counts on it. */
+static void follow_cluster(uv_timer_t *timer)
 {
+    struct daemon *d = timer->data;
     const struct cluster *cluster = d->role->cluster(d->role->arg);
-    if (cluster == d->cluster)
+    if (d->closing || cluster == d->cluster)
         return;
     const struct cluster_node *self = cluster_node(cluster, d->self->id);
     d->cluster = cluster;
@@ -349,8 +354,6 @@ static void on_beat(uv_timer_t *timer)
     uint64_t now_ms = uv_now(&d->loop);
     bool stood_still = now_ms - d->beat_ms > 2 * BEAT_MS;
     d->beat_ms = now_ms;
-    if (!d->closing)
-        follow_cluster(d);
     if (!d->closing && second)
         disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
     for (int i = 0; i < d->cluster->coordinators; i++) {
@@ -589,6 +592,8 @@ static void init_handles(struct daemon *d)
     uv_timer_init(&d->loop, &d->beat);
     uv_timer_init(&d->loop, &d->stopping);
     uv_timer_init(&d->loop, &d->crash);
+    uv_timer_init(&d->loop, &d->follow);
+    d->follow.data = d;
     d->stored.data = d->turn.data = d->deadline.data = d->beat.data = d->stopping.data = d;
     d->reload = (struct reload){
         .path = d->args.cluster_file, .in_force = &d->cluster, .transport = &d->transport};

@@ -496,6 +496,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
         writer_raw(text, line, (size_t)len);
     }
     writer_format(text, "has_lease %d\n", s.has_lease);
+    writer_format(text, "file_of_map %u\n", participant_map(n->core)->described);
     say_copies(n->core, text);
     say_followed(n->core, now_us, text);
     say_pins(n->core, text);

@@ -77,6 +77,7 @@ ok 'the client of the page fits' insert clients '### Add a client or a grant'
 ok 'the command of the page makes its key' bash -c "$(commands_of '### Add a client or a grant')"
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
 ok 'then it is' "$ASSENT" apply local/next.yaml --yes
+is 'at once, by all nodes' "$("$ASSENT" status --client reports --cluster local/next.yaml 2>&1 | grep refused)" ''
 export ASSENT_CLUSTER=local/next.yaml
 fails 'with two clients it must be said who asks' 64 'say which one' "$ASSENT" map
 eval "$(sed -nE 's/.*`(export ASSENT_CLIENT=app)`.*/\1/p' "$PAGE")"
