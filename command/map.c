@@ -8,6 +8,7 @@
 #include "client/handle.h"
 #include "common/hlc.h"
 #include "command/map_history.h"
+#include "command/waits.h"
 #include "common/map.h"
 #include "system/file.h"
 
@@ -166,11 +167,6 @@ static int save(struct command_call *call, const struct map *map)
 static int show(struct command_call *call, assent *db, int coordinators, uint32_t timeout_ms)
 {
     const struct map_call *own = call->own;
-    if (coordinators == 0)
-        return command_fail(EX_UNAVAILABLE,
-                            "map: no coordinator of %s is reachable: start them, or look at their "
-                            "logs with 'assent status'",
-                            command_cluster_file(call));
     const struct view *view = handle_view(db);
     if (view->fault != NULL)
         return command_fail(EX_CONFIG, "map: %s: %s", command_cluster_file(call), view->fault);
@@ -196,7 +192,8 @@ static int run(struct command_call *call)
     if (status != ASSENT_OK) {
         rc = command_fail_status(call, status, assent_error());
     } else {
-        rc = show(call, db, answered(nodes, n), timeout_ms);
+        rc = answered(nodes, n) == 0 ? waits_fail_unanswered(call, nodes, n)
+                                     : show(call, db, answered(nodes, n), timeout_ms);
         assent_nodes_free(nodes);
     }
     assent_close(db);

@@ -305,6 +305,21 @@ assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, si
     return assent_nodes(db, timeout_ms, nodes, n);
 }
 
+int waits_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n)
+{
+    const char *name = call->command->name, *file = command_cluster_file(call);
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(nodes[i].role, "coordinator") == 0 &&
+            strstr(nodes[i].why, CHANNEL_REFUSED) != NULL)
+            return command_fail(EX_UNAVAILABLE,
+                                "%s: no coordinator of %s lets this client in: %s: %s", name, file,
+                                nodes[i].name, nodes[i].why);
+    return command_fail(
+        EX_UNAVAILABLE,
+        "%s: no coordinator of %s is reachable: start them; 'assent status' says why each is not",
+        name, file);
+}
+
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
 {
     struct seen *s = xcalloc(1, sizeof *s);

@@ -16,6 +16,8 @@ struct wait {
 
 /* As assent_nodes(); where the answers bring a newer cluster file, those that it has are asked. */
 assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, size_t *n);
+/* Says why none of the coordinators among these has answered; EX_UNAVAILABLE. */
+int waits_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n);
 /* Ends with one whose text is empty; the caller frees it. */
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n);
 /* [{"text", "node", "transaction", "since"}], with what there is of them */

@@ -462,9 +462,9 @@ static void fail_refused(struct channel *c, struct bytes sentence)
     struct writer text = {0};
     text_clean(sentence, DETAIL_BYTES_MAX, false, &text);
     if (text.len > 0)
-        channel_fail(c, "the peer refused: %.*s", (int)text.len, (const char *)text.data);
+        channel_fail(c, CHANNEL_REFUSED ": %.*s", (int)text.len, (const char *)text.data);
     else
-        channel_fail(c, "the peer refused without a reason");
+        channel_fail(c, CHANNEL_REFUSED " without a reason");
     writer_free(&text);
 }
 

@@ -21,6 +21,9 @@
 #include "common/protocol.h"
 #include "wire/noise.h"
 
+/* So begins the sentence of a channel whose peer was reached, and did not admit this side. */
+#define CHANNEL_REFUSED "the peer refused"
+
 #define CHANNEL_VERSION       2
 #define CHANNEL_VERSION_FIRST 1 /* still spoken */
 #define CHANNEL_REKEY_RECORDS 65536u

@@ -76,6 +76,10 @@ cp local/cluster.yaml local/next.yaml
 ok 'the client of the page fits' insert clients '### Add a client or a grant'
 ok 'the command of the page makes its key' bash -c "$(commands_of '### Add a client or a grant')"
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
+for words in map 'apply local/next.yaml'; do # shellcheck disable=SC2086
+    fails "${words% *} says that it is refused" 69 "refused: client 'reports' is not in" \
+        "$ASSENT" $words --client reports --cluster local/next.yaml
+done
 ok 'then it is' "$ASSENT" apply local/next.yaml --yes
 is 'at once, by all nodes' "$("$ASSENT" status --client reports --cluster local/next.yaml 2>&1 | grep refused)" ''
 export ASSENT_CLUSTER=local/next.yaml
