@@ -44,8 +44,9 @@ struct chain *chain_open(const struct shelf *s, const char *name, char *why, siz
         }
         good = good && shelf_has_files(s, next, &l->backup, said, sizeof said);
         if (!good) {
-            snprintf(why, why_size, "%s%s%s", said, above == NULL ? "" : ": it is needed by ",
-                     above == NULL ? "" : above->name);
+            snprintf(why, why_size, "%s%s%s%s", said, above == NULL ? "" : ": it is needed by ",
+                     above == NULL ? "" : above->name,
+                     above == NULL ? "" : ": bring it back from a copy, or do without both");
             chain_close(c);
             return NULL;
         }

@@ -38,6 +38,56 @@ static bool is_name(const char *name)
     return true;
 }
 
+bool shelf_is_segment(const char *name)
+{
+    return strlen(name) == 10 && strspn(name, "0123456789") == 6 && strcmp(name + 6, ".zst") == 0;
+}
+
+/* A link, such as `latest`, is only another way to a backup. */
+static bool is_stray(const char *shelf, const char *name)
+{
+    struct stat about;
+    char *path = join(shelf, name, "");
+    bool stray = lstat(path, &about) == 0 && S_ISDIR(about.st_mode) && is_there(path, MANIFEST, "");
+    free(path);
+    return stray;
+}
+
+/* Files of rows are made after manifest.part, and deleted before it: without that they are of a
+ * backup that was finished, though its manifest may be lost. */
+static bool was_finished(const char *path)
+{
+    struct dirent *file;
+    bool finished = is_there(path, MANIFEST, "");
+    DIR *directory = finished || is_there(path, PART, "") ? NULL : opendir(path);
+    if (directory == NULL)
+        return finished;
+    while (!finished && (file = readdir(directory)) != NULL)
+        finished = shelf_is_segment(file->d_name);
+    closedir(directory);
+    return finished;
+}
+
+static void shelf_add(struct shelf *s, const char *name)
+{
+    if (!is_name(name)) {
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || !is_stray(s->path, name))
+            return;
+        s->stray = xrealloc(s->stray, (s->strays + 1) * sizeof *s->stray);
+        s->stray[s->strays++] = xstrdup(name);
+        return;
+    }
+    char *path = join(s->path, name, "");
+    bool whole = was_finished(path);
+    free(path);
+    if (!whole && !is_there(s->path, name, PART))
+        return;
+    s->entry = xrealloc(s->entry, (s->n + 1) * sizeof *s->entry);
+    struct shelf_entry *entry = &s->entry[s->n++];
+    snprintf(entry->name, sizeof entry->name, "%.*s", UTC_TEXT - 1, name);
+    entry->whole = whole;
+}
+
 static int compare(const void *a, const void *b)
 {
     const struct shelf_entry *x = a, *y = b;
@@ -54,15 +104,8 @@ bool shelf_open(const char *path, struct shelf *out, char *why, size_t why_size)
         return false;
     }
     out->path = xstrdup(path);
-    while ((file = readdir(directory)) != NULL) {
-        bool whole = is_name(file->d_name) && is_there(path, file->d_name, MANIFEST);
-        if (!whole && (!is_name(file->d_name) || !is_there(path, file->d_name, PART)))
-            continue;
-        out->entry = xrealloc(out->entry, (out->n + 1) * sizeof *out->entry);
-        struct shelf_entry *entry = &out->entry[out->n++];
-        snprintf(entry->name, sizeof entry->name, "%.*s", UTC_TEXT - 1, file->d_name);
-        entry->whole = whole;
-    }
+    while ((file = readdir(directory)) != NULL)
+        shelf_add(out, file->d_name);
     closedir(directory);
     if (out->n > 0)
         qsort(out->entry, out->n, sizeof *out->entry, compare);
@@ -71,6 +114,9 @@ bool shelf_open(const char *path, struct shelf *out, char *why, size_t why_size)
 
 void shelf_close(struct shelf *s)
 {
+    for (size_t i = 0; i < s->strays; i++)
+        free(s->stray[i]);
+    free(s->stray);
     free(s->path);
     free(s->entry);
     *s = (struct shelf){0};
@@ -79,14 +125,12 @@ void shelf_close(struct shelf *s)
 bool shelf_find(const char *path, struct shelf *out, char *name, char *why, size_t why_size)
 {
     *name = '\0';
-    if (!is_there(path, MANIFEST, ""))
+    if (!was_finished(path))
         return shelf_open(path, out, why, why_size);
     char *real = realpath(path, NULL);
     char *slash = real == NULL ? NULL : strrchr(real, '/');
     if (slash == NULL || !is_name(slash + 1)) {
-        snprintf(why, why_size,
-                 "%s: the directory of a backup has its time as its name: rename it as it was",
-                 path);
+        snprintf(why, why_size, "%s: " SHELF_MISNAMED, path);
         free(real);
         return false;
     }
@@ -100,12 +144,22 @@ bool shelf_find(const char *path, struct shelf *out, char *name, char *why, size
 bool shelf_read(const struct shelf *s, const char *name, struct backup *out, char *why,
                 size_t why_size)
 {
-    char said[512];
+    char said[512], time[UTC_TEXT];
     struct writer text = {0};
     char *path = join(s->path, name, MANIFEST);
     bool good = file_read(path, MANIFEST_BYTES_MAX, "the manifest", &text, why, why_size);
+    if (!good && access(path, F_OK) != 0 && errno == ENOENT)
+        snprintf(why, why_size,
+                 is_there(s->path, name, "") ? "%s/%s/" MANIFEST " is lost" : "%s/%s is not there",
+                 s->path, name);
     if (good && !manifest_read(writer_view(&text), out, said, sizeof said)) {
         snprintf(why, why_size, "%s: %s", path, said);
+        good = false;
+    }
+    if (good && strcmp(name, utc_name(hlc_to_ms(out->ts), time)) != 0) {
+        snprintf(why, why_size, "%s/%s is a backup of another time: rename it to %s", s->path, name,
+                 time);
+        backup_free(out);
         good = false;
     }
     writer_free(&text);

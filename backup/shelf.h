@@ -14,13 +14,15 @@
 
 struct shelf_entry {
     char name[UTC_TEXT];
-    bool whole;
+    bool whole; /* it was finished, whatever has become of it since */
 };
 
 struct shelf {
     char *path;
     size_t n;
     struct shelf_entry *entry; /* ascending: the oldest first */
+    size_t strays;
+    char **stray; /* names of directories that have a manifest, and no time as their name */
 };
 
 /* False: `why` (512 bytes) says what is wrong with the directory. */
@@ -29,6 +31,8 @@ void shelf_close(struct shelf *s);
 /* The same of the shelf on which a backup stands, if the path is that of a backup: `name` (UTC_TEXT
  * bytes) is the backup's then, and else empty. */
 bool shelf_find(const char *path, struct shelf *out, char *name, char *why, size_t why_size);
+
+#define SHELF_MISNAMED "the directory of a backup has its time as its name: rename it as it was"
 
 /* The manifest of a backup that is whole. */
 bool shelf_read(const struct shelf *s, const char *name, struct backup *out, char *why,
@@ -39,6 +43,9 @@ bool shelf_has_files(const struct shelf *s, const char *name, const struct backu
 /* NULL: `why` says so. */
 struct segment_reader *shelf_segment(const struct shelf *s, const char *name,
                                      const struct segment *segment, char *why, size_t why_size);
+
+/* Whether a file of this name is one of rows. */
+bool shelf_is_segment(const char *name);
 
 /* ---- writing one ---- */
 

@@ -199,12 +199,7 @@ void backup_stop(struct backup_writer *w)
     free(w);
 }
 
-/* What a backup writes; the manifest goes last, so that it is known for one until then. */
-static bool is_ours(const char *name)
-{
-    return strlen(name) == 10 && strspn(name, "0123456789") == 6 && strcmp(name + 6, ".zst") == 0;
-}
-
+/* The manifest goes last, so that it is known for an unfinished one until then. */
 bool shelf_discard(const struct shelf *s, const char *name, char *why, size_t why_size)
 {
     struct dirent *file;
@@ -214,7 +209,7 @@ bool shelf_discard(const struct shelf *s, const char *name, char *why, size_t wh
     DIR *directory = opendir(path);
     bool good = directory != NULL;
     while (good && (file = readdir(directory)) != NULL)
-        good = !is_ours(file->d_name) || unlinkat(dirfd(directory), file->d_name, 0) == 0;
+        good = !shelf_is_segment(file->d_name) || unlinkat(dirfd(directory), file->d_name, 0) == 0;
     good = good && unlinkat(dirfd(directory), "manifest.part", 0) == 0;
     if (!good)
         failed(s->path, name, why, why_size);

@@ -100,11 +100,15 @@ static int find_base(struct backup_call *own)
     struct backup wanted = describe(own);
     bool last = own->since != NULL && strcmp(own->since, "last") == 0;
     char why[1024] = "there is no such backup";
+    bool damaged = false;
     for (size_t i = own->shelf.n; own->since != NULL && own->copy.base == NULL && i-- > 0;) {
         const struct shelf_entry *entry = &own->shelf.entry[i];
         if (!entry->whole || (!last && strcmp(own->since, entry->name) != 0))
             continue;
         own->copy.base = chain_open(&own->shelf, entry->name, why, sizeof why);
+        if (own->copy.base == NULL && last && !damaged) /* the newest of them is enough to tell */
+            command_fail(0, "backup: nothing can build on %s: %s", entry->name, why);
+        damaged |= own->copy.base == NULL;
         if (own->copy.base == NULL || backup_same_keys(chain_backup(own->copy.base, 0), &wanted))
             continue;
         snprintf(why, sizeof why, "it is of another cluster, or of other prefixes");
@@ -117,7 +121,8 @@ static int find_base(struct backup_call *own)
         return 0;
     if (!last)
         return command_fail(EX_USAGE, "backup: --since %.80s: %s", own->since, why);
-    return command_fail(0, "backup: there is no backup of these keys yet: all of them are written");
+    return command_fail(0, "backup: there is no %s: all of them are written",
+                        damaged ? "good backup of these keys" : "backup of these keys yet");
 }
 
 /* Goes on with the last one that was interrupted, if it is what is wanted, and clears the others

@@ -77,7 +77,8 @@ static void read_file_done(void *arg, uint64_t size)
 static void show_json(struct listing *l, const struct backup *b, const char *why)
 {
     char time[UTC_TEXT];
-    json_t *json = json_pack("{s:s, s:b}", "backup", l->name, "good", why == NULL);
+    json_t *json = json_pack("{s:o, s:b}", "backup", command_json_bytes(bytes_of_text(l->name)),
+                             "good", why == NULL);
     if (why != NULL)
         json_object_set_new(json, "why", json_string(why));
     if (b != NULL) {
@@ -157,6 +158,14 @@ static void look(struct listing *l, const struct shelf_entry *entry)
     chain_close(chain);
 }
 
+static void look_at_stray(struct listing *l, const char *name)
+{
+    l->name = name;
+    l->bad_ts = xrealloc(l->bad_ts, ((size_t)l->bad + 1) * sizeof *l->bad_ts);
+    l->bad_ts[l->bad++] = 0;
+    show(l, NULL, SHELF_MISNAMED);
+}
+
 static void end(struct listing *l)
 {
     char first[UTC_TEXT], last[UTC_TEXT];
@@ -189,6 +198,8 @@ static int list(struct command_call *call, bool verify)
     for (size_t i = 0; i < l.shelf.n; i++)
         if (*name == '\0' || strcmp(name, l.shelf.entry[i].name) == 0)
             look(&l, &l.shelf.entry[i]);
+    for (size_t i = 0; i < l.shelf.strays && *name == '\0'; i++)
+        look_at_stray(&l, l.shelf.stray[i]);
     end(&l);
     free(l.bad_ts);
     shelf_close(&l.shelf);

@@ -101,6 +101,11 @@ static bool has_all(const struct restore_call *own, const struct backup *b)
 static int choose_backup(struct restore_call *own)
 {
     char why[1024];
+    if (own->shelf.strays > 0)
+        return command_fail(EX_DATAERR,
+                            "restore: %s/%s: " SHELF_MISNAMED
+                            ", or name the directory of another backup",
+                            own->shelf.path, own->shelf.stray[0]);
     for (size_t i = own->shelf.n; i-- > 0;) {
         const struct shelf_entry *entry = &own->shelf.entry[i];
         struct backup b;

@@ -191,6 +191,23 @@ fails 'nothing of it is restored' 65 '000001.zst: it is.*nothing is changed' "$A
 rm "damaged/${backup#*/}/000001.zst"
 fails 'a missing file is seen at once' 1 '000001.zst: No such file' "$ASSENT" backup list damaged
 is 'nothing of these has come' "$("$ASSENT" scan damaged/)" ''
+newest=$(ls backups | tail -1)
+cp -r backups lost && rm "lost/$newest/manifest.jsonl"
+fails 'a lost manifest is named' 0 "^$newest .*manifest.jsonl is lost" "$ASSENT" backup list lost
+fails 'and is not good' 1 'manifest.jsonl is lost' "$ASSENT" backup verify lost
+fails 'an older backup is not restored in its place' 65 'manifest.jsonl is lost.*name the directory of another' \
+    "$ASSENT" restore lost --as damaged/
+cp -r backups renamed && mv "renamed/$newest" renamed/20200101T000000.000Z
+fails 'a name that is not the time is found' 1 "^20200101T000000.000Z .*rename it to $newest" "$ASSENT" backup verify renamed
+mv renamed/20200101T000000.000Z renamed/monday
+fails 'as is one that is no time' 1 '^monday .*rename it' "$ASSENT" backup verify renamed
+fails 'which restoring does not pass over' 65 'renamed/monday: .*rename it' "$ASSENT" restore renamed --as damaged/
+rm -r "lost/$first"
+fails 'a missing backup that others need has a remedy' 1 "$first is not there.* needed by .*bring it back" \
+    "$ASSENT" backup list lost
+echo x >>"other/$(ls other)/manifest.jsonl"
+fails 'a damaged one is not taken for none' 0 'nothing can build on .*manifest.jsonl' \
+    env ASSENT_CLUSTER="$source" "$ASSENT" backup --since last --prefix row/ other
 fails 'a directory without backups has none' 1 'there are no backups' "$ASSENT" backup list "$cluster"
 fails 'nor can it be restored' 66 'no finished backup' "$ASSENT" restore "$cluster"
 exec {held}<backups
