@@ -21,6 +21,7 @@
 #include "system/progress.h"
 
 #define LOOK_MS 2000u
+#define NAME_US 10000u /* between two looks whether time has moved on */
 
 enum { OPTION_PREFIX = 256, OPTION_SINCE };
 
@@ -200,12 +201,30 @@ static void say_done(const struct command_call *call, const struct backup_call *
                (double)b->size / (1 << 20), seconds);
 }
 
+/* A backup is named after its millisecond, and the last name is taken for the newest. After a
+ * change of the cluster timestamps are ahead of the clocks, and stand still until these have caught
+ * up. A name that is further ahead than any clock is believed is not waited for. */
+static bool needs_later_name(const struct backup_call *own)
+{
+    char now[UTC_TEXT], far[UTC_TEXT];
+    uint64_t ms = hlc_to_ms(assent_now(own->copy.db));
+    bool needs = false;
+    utc_name(ms, now);
+    utc_name(ms + handle_view(own->copy.db)->cluster->clock_ahead_ms, far);
+    for (size_t i = 0; i < own->shelf.n; i++)
+        needs |= strcmp(own->shelf.entry[i].name, now) >= 0 &&
+                 strcmp(own->shelf.entry[i].name, far) <= 0;
+    return needs;
+}
+
 /* As of now: not before what was committed anywhere until here. */
 static void choose_time(struct backup_call *own)
 {
     const struct everywhere all = {0}, keys = {own->prefixes.n, own->prefixes.prefix};
     everywhere_remember(own->copy.db, &keys); /* for the next one */
     everywhere_read(own->copy.db, &all, &(assent_read_options){.level = ASSENT_EVENTUAL});
+    while (needs_later_name(own))
+        usleep(NAME_US);
 }
 
 static int make(struct command_call *call)

@@ -158,6 +158,8 @@ like 'one that was killed again and again goes on to its end' \
 cp village/cluster.yaml next.yaml
 printf '  - {prefix: %s, participants: [only-p]}\n' t/ t/0/ >>next.yaml
 ok 'prefixes are added' "$ASSENT" apply next.yaml --yes
+quickly() { for _ in 1 2 3; do "$ASSENT" backup --prefix row/0000 quick || return; done; }
+ok 'backups that follow at once have names of their own' quickly
 like 'a backup is restored by those in force' "$("$ASSENT" restore backups --prefix dc1/a --as t/ 2>&1)" '^all 1 keys are there'
 
 # ---- longer than versions are kept ----
