@@ -27,7 +27,8 @@ enum { OPTION_PREFIX = 256, OPTION_SINCE };
 
 struct backup_call {
     struct backup_prefixes prefixes;
-    const char *since; /* NULL: all keys */
+    struct everywhere keys; /* of these */
+    const char *since;      /* NULL: all keys */
     const char *path;
     int lock;
     struct shelf shelf;
@@ -156,9 +157,8 @@ static int find_interrupted(struct backup_call *own, const struct backup *wanted
 static int write_backup(struct backup_call *own, const struct backup *b, assent_status *status)
 {
     struct backup_copy *copy = &own->copy;
-    const struct everywhere keys = {own->prefixes.n, own->prefixes.prefix};
     struct keeper *keeper = keeper_begin(
-        copy->db, &keys, copy->writer == NULL ? b->ts : backup_so_far(copy->writer)->ts);
+        copy->db, &own->keys, copy->writer == NULL ? b->ts : backup_so_far(copy->writer)->ts);
     if (copy->writer == NULL)
         copy->writer = backup_begin(&own->shelf, b, copy->why, sizeof copy->why);
     bool begun = copy->writer != NULL;
@@ -217,12 +217,11 @@ static bool needs_later_name(const struct backup_call *own)
     return needs;
 }
 
-/* As of now: not before what was committed anywhere until here. */
+/* As of now: not before what was committed to these keys until here. */
 static void choose_time(struct backup_call *own)
 {
-    const struct everywhere all = {0}, keys = {own->prefixes.n, own->prefixes.prefix};
-    everywhere_remember(own->copy.db, &keys); /* for the next one */
-    everywhere_read(own->copy.db, &all, &(assent_read_options){.level = ASSENT_EVENTUAL});
+    everywhere_remember(own->copy.db, &own->keys); /* for the next one */
+    everywhere_read(own->copy.db, &own->keys, &(assent_read_options){.level = ASSENT_EVENTUAL});
     while (needs_later_name(own))
         usleep(NAME_US);
 }
@@ -257,13 +256,20 @@ static int make(struct command_call *call)
 }
 
 /* Whom the backup may have to wait for is said before it does: who is silent, or in doubt. */
-static void say_waits(assent *db)
+static void say_waits(struct backup_call *own)
 {
+    assent *db = own->copy.db;
     assent_node *nodes;
     size_t n;
     if (waits_ask(db, LOOK_MS, &nodes, &n) != ASSENT_OK)
         return;
-    struct wait *waits = waits_find(handle_view(db), nodes, n);
+    const struct view *view = handle_view(db);
+    for (size_t i = 0; i < n; i++) {
+        const struct cluster_node *node = cluster_node_named(view->cluster, nodes[i].name);
+        if (node != NULL && !nodes[i].reachable)
+            node_set_add(&own->keys.away, node->id);
+    }
+    struct wait *waits = waits_find_for(view, nodes, n, &own->keys);
     for (const struct wait *w = waits; w->text[0] != '\0'; w++)
         if (w->since[0] != '\0')
             fprintf(stderr, "assent: backup: %s\n", w->text);
@@ -280,11 +286,12 @@ static int run(struct command_call *call)
     own->copy.began_us = clock_now_us();
     call->timeout_ms = call->timeout_ms == 0 ? BACKUP_PATIENCE_MS : call->timeout_ms;
     backup_prefixes_sort(&own->prefixes);
+    own->keys = (struct everywhere){.n = own->prefixes.n, .prefix = own->prefixes.prefix};
     int rc = open_shelf(own);
     if (rc == 0)
         rc = command_open(call, &own->copy.db);
     if (rc == 0) {
-        say_waits(own->copy.db);
+        say_waits(own);
         rc = make(call);
         assent_close(own->copy.db);
     }

@@ -22,19 +22,31 @@ static bool first_key(const struct cluster *c, int placement, struct bytes prefi
     return found;
 }
 
+static bool some_key(const struct cluster *c, int placement, const struct everywhere *keys,
+                     struct writer *out)
+{
+    bool found = keys->n == 0 && first_key(c, placement, bytes_of(NULL, 0), out);
+    for (int k = 0; k < keys->n && !found; k++)
+        found = first_key(c, placement, blob_bytes(keys->prefix[k]), out);
+    return found;
+}
+
+bool everywhere_has(const struct cluster *c, const struct everywhere *keys, int placement)
+{
+    struct writer key = {0};
+    bool has = some_key(c, placement, keys, &key);
+    writer_free(&key);
+    return has;
+}
+
 /* A key for which the participant can be asked: *out, or false if it holds none of these. */
 static bool key_at(const struct view *view, node_id node, const struct everywhere *keys,
                    struct writer *out)
 {
     for (int i = 0; i < view->map->placements; i++) {
         const struct map_replica *r = map_replica(view->map, i, node);
-        if (r == NULL || r->state != REPLICA_FULL)
-            continue;
-        if (keys->n == 0 && first_key(view->cluster, i, bytes_of(NULL, 0), out))
+        if (r != NULL && r->state == REPLICA_FULL && some_key(view->cluster, i, keys, out))
             return true;
-        for (int k = 0; k < keys->n; k++)
-            if (first_key(view->cluster, i, blob_bytes(keys->prefix[k]), out))
-                return true;
     }
     return false;
 }
@@ -51,7 +63,8 @@ static void ask_all(assent *db, const struct everywhere *keys, const assent_read
         const struct cluster_node *node = &view->cluster->node[i];
         assent_read_options at = *options;
         assent_list *list = NULL;
-        if (node->role != ROLE_PARTICIPANT || !key_at(view, node->id, keys, &key))
+        if (node->role != ROLE_PARTICIPANT || node_set_has(&keys->away, node->id) ||
+            !key_at(view, node->id, keys, &key))
             continue;
         at.where = node->name;
         at.timeout_ms = TIMEOUT_MS;

@@ -38,6 +38,7 @@ static void keep(void *arg)
         if (uv_cond_timedwait(&k->changed, &k->mutex, wait_ns) == 0 || k->over)
             continue;
         uv_mutex_unlock(&k->mutex);
+        k->keys.away = (struct node_set){0}; /* they may be back by now */
         keep_for(k, PIN_MS_MAX);
         uv_mutex_lock(&k->mutex);
     }

@@ -16,6 +16,7 @@
 
 struct seen {
     const struct view *view;
+    bool other[PLACEMENTS_MAX];              /* has none of the keys that are asked about */
     const assent_node *by_id[NODES_MAX + 1]; /* NULL: not in the cluster file */
     uint64_t silent_ms[NODES_MAX + 1];       /* to all coordinators that answer; 0: it is heard */
     int coordinators;                        /* that answer */
@@ -155,8 +156,8 @@ static void find_holder(struct seen *s, int placement, bool *said)
         return;
     const char *follower = follower_of(s, placement);
     for (int p = placement; p < map->placements; p++) { /* those with the same advice */
-        which[p] = lost_holders(s, p, other) == n && follower_of(s, p) == follower &&
-                   memcmp(other, holder, sizeof holder) == 0;
+        which[p] = !s->other[p] && lost_holders(s, p, other) == n &&
+                   follower_of(s, p) == follower && memcmp(other, holder, sizeof holder) == 0;
         said[p] |= which[p];
         memset(other, 0, sizeof other);
     }
@@ -322,6 +323,12 @@ int waits_fail_unanswered(const struct command_call *call, const assent_node *no
 
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
 {
+    return waits_find_for(view, nodes, n, &(struct everywhere){0});
+}
+
+struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
+                            const struct everywhere *keys)
+{
     struct seen *s = xcalloc(1, sizeof *s);
     bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
     s->view = view;
@@ -330,9 +337,13 @@ struct wait *waits_find(const struct view *view, const assent_node *nodes, size_
         for (size_t k = 0; k < n; k++)
             if (strcmp(nodes[k].name, view->cluster->node[i].name) == 0)
                 s->by_id[view->cluster->node[i].id] = &nodes[k];
+    for (int p = 0; keys->n > 0 && p < view->map->placements; p++)
+        s->other[p] = !everywhere_has(view->cluster, keys, p);
     look_at_silence(s);
     find_majority(s);
     for (int p = 0; s->coordinators > 0 && p < view->map->placements; p++) {
+        if (s->other[p])
+            continue;
         find_holder(s, p, said);
         find_doubts(s, p, said + view->map->placements);
         find_no_donor(s, p, said + view->map->placements + NODES_MAX + 1);

@@ -6,6 +6,7 @@
 
 #include "client/view.h"
 #include "command/command.h"
+#include "command/everywhere.h"
 
 struct wait {
     char text[1024];
@@ -20,6 +21,9 @@ assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, si
 int waits_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n);
 /* Ends with one whose text is empty; the caller frees it. */
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n);
+/* The same, leaving out what is only about placements that have none of these keys. */
+struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
+                            const struct everywhere *keys);
 /* [{"text", "node", "transaction", "since"}], with what there is of them */
 json_t *waits_json(const struct wait *wait);
 /* Whether they are for the same, whatever has become of it meanwhile. */

@@ -159,6 +159,7 @@ ok 'keys that only a lost node has are spoken of' eventually shows "^WARNING: $a
 began=${EPOCHREALTIME/./}
 fails 'they cannot be scanned' 69 READ_TIMED_OUT "$ASSENT" scan dc3/ --timeout 1500ms --cluster local/first.yaml
 ok 'which is tried once, though the file of the command is old' test $((${EPOCHREALTIME/./} - began)) -lt 3000000
+is 'a backup of other keys does not speak of them' "$("$ASSENT" backup --prefix dc1/a near 2>&1 >/dev/null)" ''
 "$ASSENT" apply local/next.yaml --yes >said 2>&1 &
 moves=$!
 ok 'and by who waits for them' eventually shows "^waiting: $alone" cat said
