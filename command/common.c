@@ -16,7 +16,8 @@
 #include "command/interrupt.h"
 #include "wire/random.h"
 
-#define MAP_TIMEOUT_MS 3000u /* for handshakes across the world */
+#define MAP_TIMEOUT_MS 3000u   /* for handshakes across the world */
+#define TELL_US        200000u /* nodes that have just started find each other sooner */
 
 const char *command_fail_prefix = "assent: ";
 
@@ -152,6 +153,19 @@ static void sleep_us(uint64_t us)
     nanosleep(&t, NULL);
 }
 
+/* A refusal for want of coordinators is repeated, as they may be restarting; but not in silence.
+ * Returns whether it was said. */
+static bool tell_no_majority(const struct command_call *call, const assent_txn *t,
+                             assent_status status, uint64_t waited_us, uint64_t left_us)
+{
+    if (!call->command->tells_waiting || status != ASSENT_UNREACHABLE || t->culprit != 0 ||
+        waited_us < TELL_US || left_us < 1000000)
+        return false;
+    command_fail(0, "%s: %s; trying again for %.0f s (--timeout)", call->command->name,
+                 assent_error(), (double)left_us / 1e6);
+    return true;
+}
+
 assent_status command_commit(const struct command_call *call, assent *db, assent_build build,
                              void *arg, bool once, assent_txn **t, assent_commit_info *info)
 {
@@ -159,6 +173,7 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
     uint64_t priority_ms = 0, began_us = clock_now_us(), wait_us;
     struct retry retry = {.deadline_us = began_us + ms * 1000};
     assent_status status;
+    bool told = false;
     prng_seed(&retry.prng, random_bits());
     for (;;) {
         uint64_t now_us = clock_now_us();
@@ -182,6 +197,7 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
         bool again = (!once && !sql_has_branch(*t)) || status == ASSENT_MAP_CHANGED;
         if (!built || !again || !retry_next(&retry, status, clock_now_us(), &wait_us))
             break;
+        told = told || tell_no_majority(call, *t, status, now_us - began_us, left_us);
         sleep_us(wait_us);
         assent_txn_free(*t);
     }

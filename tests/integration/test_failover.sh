@@ -133,6 +133,10 @@ is 'programs are told that it is forgotten' "$("$ASSENT" failover leftovers --cl
     '{"leftovers":[],"forgotten":true}'
 
 settled
+stop dc2-c && stop dc3-c
+fails 'without a majority a command says at once what it waits for, and how long' 124 \
+    '1 of 3 coordinators are there.*trying again for [0-9]+ s' timeout 2 "$ASSENT" put --client app hello x
+start dc2-c && start dc3-c && connected && settled
 stop_all
 report $? 'every node stops cleanly'
 ok 'no transaction has two outcomes on any disk, none is open' atomic
