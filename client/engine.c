@@ -106,7 +106,9 @@ static void topic_leave(struct engine *e, struct pursuit_call *c)
 
 static void call_finish(struct engine *e, struct call *call, assent_status status)
 {
-    const struct explain x = explain_of(e);
+    struct explain x = explain_of(e);
+    if (status == ASSENT_UNKNOWN)
+        x.now_ms = clock_stamp_ms(e->host_clock);
     call->done = true;
     call->status = status;
     timer_clear(&e->timers, &call->timer);

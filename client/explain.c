@@ -53,6 +53,22 @@ static void explain_fault(const struct explain *x, assent_status status, char *o
                  x->view->fault);
 }
 
+/* No coordinator takes a commit under such an id, nor decides about it before its time. */
+static bool explain_future(const struct explain *x, const struct pursuit *s, const char *id,
+                           char out[ERROR_TEXT_MAX])
+{
+    uint64_t ms = txid_ms(&s->config.head.txid);
+    if (!s->config.question || x->now_ms == 0 || ms <= x->now_ms + x->view->cluster->txid_skew_ms)
+        return false;
+    uint64_t ahead_s = (ms - x->now_ms) / 1000;
+    bool days = ahead_s >= 2 * 86400;
+    snprintf(out, ERROR_TEXT_MAX,
+             "the outcome of %s could not be learned: its time is %llu %s in the future: is the id "
+             "right, and the clock of who made it?",
+             id, (unsigned long long)(days ? ahead_s / 86400 : ahead_s), days ? "days" : "s");
+    return true;
+}
+
 void explain_pursuit(const struct explain *x, const struct pursuit *s, char out[ERROR_TEXT_MAX])
 {
     char id[TXID_TEXT_BYTES], nodes[600], more[600];
@@ -71,6 +87,8 @@ void explain_pursuit(const struct explain *x, const struct pursuit *s, char out[
                  "%s was not sent: no coordinator could be reached in time (%s)", id, nodes);
         break;
     case ASSENT_UNKNOWN:
+        if (explain_future(x, s, id, out))
+            break;
         snprintf(out, ERROR_TEXT_MAX,
                  "the outcome of %s could not be learned in time, it may have committed: ask "
                  "again for its outcome (%s)",

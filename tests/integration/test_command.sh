@@ -348,6 +348,8 @@ verdict 'but asks first whether it is the right one' \
     "$(head -1 out | grep -q '^never seen: .*is the id right, and the cluster'; echo $?)" "$(cat out)"
 check 'to programs it says so with a field' 1 '"status":"aborted","reason":"RECOVERED","seen":false' '' \
     outcome "$fresh" -o json
+check 'an id from the future is called so' 2 '^unknown' 'its time is [0-9]+ days in the future' \
+    outcome 01ffc0de-71f3-7000-9d41-6b0e52c7a9f8 --timeout 500ms
 # once the coordinators know each other's clocks; each question is about another one
 expired() { "$bin/assent" outcome "0190a8d2-0000-7000-8000-$(printf '%012x' $RANDOM)" >out; [ $? = 2 ]; }
 soon 'outcome of a very old transaction is no longer known' expired
