@@ -189,6 +189,22 @@ static void compare_majorities(struct compare *c)
             c->next->coordinators, now, c->now->coordinators);
 }
 
+/* Whoever connects anew goes by the file in force, and so does the command that could mend it. */
+static void compare_addresses(struct compare *c)
+{
+    int moved = 0;
+    for (int i = 0; i < c->next->coordinators; i++) {
+        const struct cluster_node *is = cluster_node(c->next, c->next->coordinator[i]);
+        const struct cluster_node *was = same_node(c->now, is);
+        moved += was != NULL && (was->port != is->port || strcmp(was->host, is->host) != 0);
+    }
+    if (moved > c->next->coordinators / 2)
+        say(c, true,
+            "%d of %d coordinators get another address: if these are wrong, no majority is found, "
+            "and nothing commits: check them, or change fewer at a time",
+            moved, c->next->coordinators);
+}
+
 static void compare_nodes(struct compare *c)
 {
     compare_datacenters(c, c->next, c->now, "adds");
@@ -205,6 +221,7 @@ static void compare_nodes(struct compare *c)
             say(c, false, "removes %s %s", role_name(c->now->node[i].role), c->now->node[i].name);
     compare_datacenters(c, c->now, c->next, "removes");
     compare_majorities(c);
+    compare_addresses(c);
 }
 
 /* ---- prefixes ---- */
@@ -462,17 +479,23 @@ static void compare_times(struct compare *c)
     const struct {
         const char *name;
         uint32_t was, is;
+        uint32_t short_ms; /* lowered to less than this, */
+        const char *harm;  /* it does that */
     } times[] = {
-        {"in-doubt-timeout", now->in_doubt_timeout_ms, next->in_doubt_timeout_ms},
-        {"retention", now->retention_ms, next->retention_ms},
-        {"clock-ahead", now->clock_ahead_ms, next->clock_ahead_ms},
-        {"txid-skew", now->txid_skew_ms, next->txid_skew_ms},
-        {"lease", now->lease_ms, next->lease_ms},
+        {"in-doubt-timeout", now->in_doubt_timeout_ms, next->in_doubt_timeout_ms, 0, ""},
+        {"retention", now->retention_ms, next->retention_ms, 60000,
+         ": outcomes and snapshots may be gone before programs ask for them"},
+        {"clock-ahead", now->clock_ahead_ms, next->clock_ahead_ms, 0, ""},
+        {"txid-skew", now->txid_skew_ms, next->txid_skew_ms, 1000,
+         ": commits that are longer on their way are refused"},
+        {"lease", now->lease_ms, next->lease_ms, 0, ""},
     };
-    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
+        bool warns = times[i].is < times[i].was && times[i].is < times[i].short_ms;
         if (times[i].was != times[i].is)
-            say(c, false, "%s %s instead of %s", times[i].name, time_word(times[i].is).text,
-                time_word(times[i].was).text);
+            say(c, warns, "%s %s instead of %s%s", times[i].name, time_word(times[i].is).text,
+                time_word(times[i].was).text, warns ? times[i].harm : "");
+    }
 }
 
 static void compare_identity(struct compare *c)

@@ -450,6 +450,10 @@ static const struct {
     {"- p1", "h:15", "[::1]:16", "- p1", "participant p5 at ::1 port 16 instead of h port 15\n"},
     {"- p1", "\"h:15\"", "\"h:15\", elsewhere: [{from: fra, address: 'g:15'}]", "- p1",
      "participant p5 at g port 15 from fra\n"},
+    {"- p1", "\"h:1\"", "\"h:2\"", "- p1",
+     "coordinator c1 at port 2 instead of 1\n! 1 of 1 coordinators get another address: if these "
+     "are wrong, no majority is found, and nothing commits: check them, or change fewer at a "
+     "time\n"},
     /* prefixes */
     {"- p1, a/ p1, b/ p1 p2", "", "", "- p1 p3, a/ p1 p3, b/ p2 p3",
      "'', 'a/' also at p3\n'b/' at p3 instead of p1\n"},
@@ -501,6 +505,9 @@ static const struct {
      "adds key 70000000... of participant p5\n! removes key 00000000... of participant p5\n"},
     {"- p1", "{retention: 2h, lease: 1200ms}", "{clock-ahead: 6s}", "- p1",
      "retention 1h instead of 2h\nclock-ahead 6s instead of 5s\nlease none instead of 1200ms\n"},
+    {"- p1", "retention: 2h", "retention: 8ms, txid-skew: 2ms", "- p1",
+     "! retention 8ms instead of 2h: outcomes and snapshots may be gone before programs ask for "
+     "them\n! txid-skew 2ms instead of 5m: commits that are longer on their way are refused\n"},
     {"- p1", "name: demo, epoch: 3", "name: live, epoch: 4", "- p1",
      "cluster name live instead of demo\nepoch 4 instead of 3\n"},
     {"- p1", "id: 0001", "id: ff01", "- p1", "another cluster id\n"},
