@@ -324,8 +324,7 @@ static void print_end(const struct command_call *call)
 {
     const struct apply_call *own = call->own;
     const char *file = command_cluster_file(call);
-    if (own->ordered)
-        printf("done: the cluster is as %s says\n", own->file);
+    printf("done: the cluster is as %s says\n", own->file);
     for (int i = 0; own->ordered && i < own->before->nodes; i++)
         if (is_gone(own, &own->before->node[i]))
             printf("%s may be switched off\n", own->before->node[i].name);

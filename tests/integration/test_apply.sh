@@ -59,7 +59,7 @@ bash -c "exec $start_it" </dev/null >new.log 2>&1 3>&- &
 children+=($!)
 said=$(at_terminal "$(step 'assent apply')")
 is 'the same command waits for the rest' $? 0
-like 'and says that there was nothing else to do' "$said" '^nothing to change'
+like 'and says that there was nothing else to do' "$said" '^nothing to change' 'done: the cluster is as'
 like 'a command that has the old file shows the new node' "$("$ASSENT" status)" '^dc2-p2 +dc2 +participant +1 '
 is 'the file is the one in force' "$("$ASSENT" map --save -)" "$(cat local/next.yaml)"
 bash -c "$(step mv)"
