@@ -55,6 +55,12 @@ static bool node_check(const struct cluster *cluster, const struct hello *self,
                        const struct hello *peer, const uint8_t *key, struct refusal *r)
 {
     const struct cluster_node *node = cluster_node(cluster, peer->node);
+    if (node == NULL && self->role != ROLE_CLIENT && (self->understands & FILE_CAME_WITH_MAP) != 0)
+        return refuse(r,
+                      "%s '%s' with id %u is not in this node's cluster file, the one in force: it "
+                      "was removed from the cluster, and may be switched off; or it is new, and "
+                      "waits for 'assent apply'",
+                      role_name(peer->role), peer->name, peer->node);
     if (node == NULL)
         return refuse(r, "%s '%s' with id %u is not in this node's cluster file; " SAME_FILE,
                       role_name(peer->role), peer->name, peer->node);

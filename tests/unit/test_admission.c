@@ -66,6 +66,9 @@ static void whoever_is_not_in_the_file_as_it_says_is_refused(void **state)
     struct hello peer = p1;
     peer.node = 7;
     refused(&a0, peer, 2, "participant 'p1' with id 7 is not in this node's cluster file");
+    struct hello changed = a0;
+    changed.understands = FILE_CAME_WITH_MAP;
+    refused(&changed, peer, 2, "it was removed from the cluster, and may be switched off");
     peer = p1;
     memcpy(peer.name, "p2", 3);
     refused(&a0, peer, 2, "name of node 2 differs: this node has 'p1', the peer has 'p2'");
