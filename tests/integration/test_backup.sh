@@ -25,8 +25,9 @@ report $? 'there are keys'
 
 # ---- as of one moment ----
 
-# Each of its transactions adds 1 in both datacenters.
-"$ASSENT" bench --add --seconds 3 --clients 4 --participants 2 >bench.json 2>&1 3>&- &
+# Each of its transactions adds 1 in both datacenters. Few keys: where a participant has to look at more
+# than 20,000 written ones, a backup of the changes also has the key at which its answer was cut.
+"$ASSENT" bench --add --keys 500 --seconds 3 --clients 4 --participants 2 >bench.json 2>&1 3>&- &
 load=$!
 both() { "$ASSENT" scan "$1/bench/" -o json 2>/dev/null | jq '[.entries[].value | tonumber] | add'; }
 moving() { [ "$(both dc1)" -gt 50 ] 2>/dev/null; }
