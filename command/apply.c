@@ -109,7 +109,7 @@ static int ask_for_map(struct command_call *call)
                             "cluster cannot change while it works: upgrade all nodes first");
     const char *file = command_cluster_file(call), *fault = handle_view(own->db)->fault;
     if (!told)
-        return waits_fail_unanswered(call, nodes, n);
+        return command_fail_unanswered(call, nodes, n);
     return fault == NULL ? 0 : command_fail(EX_CONFIG, "apply: %s: %s", file, fault);
 }
 

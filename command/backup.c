@@ -269,7 +269,10 @@ static void say_waits(struct backup_call *own)
         if (node != NULL && !nodes[i].reachable)
             node_set_add(&own->keys.away, node->id);
     }
-    struct wait *waits = waits_find_for(view, nodes, n, &own->keys);
+    bool other[PLACEMENTS_MAX];
+    for (int p = 0; p < view->map->placements; p++)
+        other[p] = own->keys.n > 0 && !everywhere_has(view->cluster, &own->keys, p);
+    struct wait *waits = waits_find_for(view, nodes, n, other);
     for (const struct wait *w = waits; w->text[0] != '\0'; w++)
         if (w->since[0] != '\0')
             fprintf(stderr, "assent: backup: %s\n", w->text);

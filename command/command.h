@@ -71,6 +71,8 @@ __attribute__((format(printf, 2, 3))) int command_fail(int code, const char *for
 /* The same, of a failed library call, with the exit status that belongs to it. `why` may be empty.
  */
 int command_fail_status(const struct command_call *call, assent_status status, const char *why);
+/* Says why none of the coordinators among these has answered; EX_UNAVAILABLE. */
+int command_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n);
 int command_exit_of(assent_status status);
 /* Only the packages' command knows the machine's cluster: one that is built for tests and trials
  * must not come upon it. */

@@ -99,6 +99,21 @@ const char *command_cluster_file(const struct command_call *call)
     return NULL;
 }
 
+int command_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n)
+{
+    const char *name = call->command->name, *file = command_cluster_file(call);
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(nodes[i].role, "coordinator") == 0 &&
+            strstr(nodes[i].why, CHANNEL_REFUSED) != NULL)
+            return command_fail(EX_UNAVAILABLE,
+                                "%s: no coordinator of %s lets this client in: %s: %s", name, file,
+                                nodes[i].name, nodes[i].why);
+    return command_fail(
+        EX_UNAVAILABLE,
+        "%s: no coordinator of %s is reachable: start them; 'assent status' says why each is not",
+        name, file);
+}
+
 int command_options(const struct command_call *call, assent_options *out)
 {
     *out = (assent_options){

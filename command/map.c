@@ -8,7 +8,6 @@
 #include "client/handle.h"
 #include "common/hlc.h"
 #include "command/map_history.h"
-#include "command/waits.h"
 #include "common/map.h"
 #include "system/file.h"
 
@@ -192,7 +191,7 @@ static int run(struct command_call *call)
     if (status != ASSENT_OK) {
         rc = command_fail_status(call, status, assent_error());
     } else {
-        rc = answered(nodes, n) == 0 ? waits_fail_unanswered(call, nodes, n)
+        rc = answered(nodes, n) == 0 ? command_fail_unanswered(call, nodes, n)
                                      : show(call, db, answered(nodes, n), timeout_ms);
         assent_nodes_free(nodes);
     }

@@ -306,28 +306,13 @@ assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, si
     return assent_nodes(db, timeout_ms, nodes, n);
 }
 
-int waits_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n)
-{
-    const char *name = call->command->name, *file = command_cluster_file(call);
-    for (size_t i = 0; i < n; i++)
-        if (strcmp(nodes[i].role, "coordinator") == 0 &&
-            strstr(nodes[i].why, CHANNEL_REFUSED) != NULL)
-            return command_fail(EX_UNAVAILABLE,
-                                "%s: no coordinator of %s lets this client in: %s: %s", name, file,
-                                nodes[i].name, nodes[i].why);
-    return command_fail(
-        EX_UNAVAILABLE,
-        "%s: no coordinator of %s is reachable: start them; 'assent status' says why each is not",
-        name, file);
-}
-
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
 {
-    return waits_find_for(view, nodes, n, &(struct everywhere){0});
+    return waits_find_for(view, nodes, n, NULL);
 }
 
 struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
-                            const struct everywhere *keys)
+                            const bool *other)
 {
     struct seen *s = xcalloc(1, sizeof *s);
     bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
@@ -337,8 +322,8 @@ struct wait *waits_find_for(const struct view *view, const assent_node *nodes, s
         for (size_t k = 0; k < n; k++)
             if (strcmp(nodes[k].name, view->cluster->node[i].name) == 0)
                 s->by_id[view->cluster->node[i].id] = &nodes[k];
-    for (int p = 0; keys->n > 0 && p < view->map->placements; p++)
-        s->other[p] = !everywhere_has(view->cluster, keys, p);
+    for (int p = 0; other != NULL && p < view->map->placements; p++)
+        s->other[p] = other[p];
     look_at_silence(s);
     find_majority(s);
     for (int p = 0; s->coordinators > 0 && p < view->map->placements; p++) {

@@ -6,7 +6,6 @@
 
 #include "client/view.h"
 #include "command/command.h"
-#include "command/everywhere.h"
 
 struct wait {
     char text[1024];
@@ -17,13 +16,11 @@ struct wait {
 
 /* As assent_nodes(); where the answers bring a newer cluster file, those that it has are asked. */
 assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, size_t *n);
-/* Says why none of the coordinators among these has answered; EX_UNAVAILABLE. */
-int waits_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n);
 /* Ends with one whose text is empty; the caller frees it. */
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n);
-/* The same, leaving out what is only about placements that have none of these keys. */
+/* The same, leaving out what is only about placements for which `other` is true; NULL: none. */
 struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
-                            const struct everywhere *keys);
+                            const bool *other);
 /* [{"text", "node", "transaction", "since"}], with what there is of them */
 json_t *waits_json(const struct wait *wait);
 /* Whether they are for the same, whatever has become of it meanwhile. */
