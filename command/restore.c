@@ -365,6 +365,19 @@ static int say_done(const struct restore_call *own, const struct counts *now)
     return 0;
 }
 
+/* From here on the handle reads all that was committed to the keys which are restored. */
+static void catch_up(const struct restore_call *own)
+{
+    struct blob **as = xcalloc((size_t)own->ranges, sizeof *as);
+    for (int i = 0; i < own->ranges; i++)
+        as[i] = blob_new(own->range[i].as);
+    everywhere_read(own->db, &(struct everywhere){.n = own->ranges, .prefix = as},
+                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    for (int i = 0; i < own->ranges; i++)
+        blob_unref(as[i]);
+    free(as);
+}
+
 static int restore(struct restore_call *own)
 {
     struct counts there;
@@ -376,16 +389,14 @@ static int restore(struct restore_call *own)
     if (rc != 0)
         return rc;
     command_learn_map(own->db);
-    everywhere_read(own->db, &(struct everywhere){0},
-                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    catch_up(own);
     rc = count(own, "comparing", &there);
     if (rc == 0)
         rc = ask(own, &there);
     if (rc == 0)
         rc = write_differences(own, &there);
     /* what the other handle has committed is seen by this one */
-    everywhere_read(own->db, &(struct everywhere){0},
-                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    catch_up(own);
     if (rc == 0)
         rc = count(own, "comparing again", &there);
     if (rc == 0)

@@ -160,6 +160,7 @@ began=${EPOCHREALTIME/./}
 fails 'they cannot be scanned' 69 READ_TIMED_OUT "$ASSENT" scan dc3/ --timeout 1500ms --cluster local/first.yaml
 ok 'which is tried once, though the file of the command is old' test $((${EPOCHREALTIME/./} - began)) -lt 3000000
 is 'a backup of other keys does not speak of them' "$("$ASSENT" backup --prefix dc1/a near 2>&1 >/dev/null)" ''
+like 'nor does restoring it wait for their node' "$("$ASSENT" restore near 2>&1)" '^all 1 keys .* in [0-3]\.[0-9] s$'
 "$ASSENT" apply local/next.yaml --yes >said 2>&1 &
 moves=$!
 ok 'and by who waits for them' eventually shows "^waiting: $alone" cat said
