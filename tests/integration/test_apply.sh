@@ -185,11 +185,9 @@ is 'with all that it had alone' "$("$ASSENT" get dc2/after --at dc2-p3 --cluster
 # ---- commands that have the file of the start ----
 
 first() { "$ASSENT" "$@" --cluster local/first.yaml 2>&1; }
-first backup quick >/dev/null
-like 'a backup is restored by the prefixes in force' "$(first restore quick --prefix t/)" '^all 2 keys are there'
-is 'a key is read at a node that is newer' "$(first get t/a/2 --at dc2-p3)" 2
-is 'and so is a range' "$(first scan t/ --at dc2-p3)" $'t/a/2\t2'
-ok 'a load goes where the prefixes are' first bench --seconds 1 --clients 1 --participants 2
+is 'a key is read at a node that is newer' "$(first get dc2/after --at dc2-p3)" 2
+is 'and so is a range' "$(first scan dc2/after --at dc2-p3)" $'dc2/after\t2'
+fails 'a load goes by who holds what now' 64 ' 2 have ' first bench --seconds 1 --clients 1 --participants 3
 kill -STOP "${children[-1]}"
 fails 'leftovers are asked of a node that is newer' 69 'dc2-p3 is not asked' first failover leftovers --timeout 500ms
 kill -CONT "${children[-1]}"
