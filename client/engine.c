@@ -107,7 +107,9 @@ static void topic_leave(struct engine *e, struct pursuit_call *c)
 
 static void call_finish(struct engine *e, struct call *call, assent_status status)
 {
-    const struct explain x = explain_of(e);
+    struct explain x = explain_of(e);
+    if (status == ASSENT_UNKNOWN)
+        x.now_ms = clock_stamp_ms(e->host_clock);
     call->done = true;
     call->status = status;
     timer_clear(&e->timers, &call->timer);
@@ -233,6 +235,8 @@ static void nodes_call_begin(struct engine *e, struct nodes_call *c, struct call
     ev.kind = CALL_EVENT_UP;
     for (size_t i = 0; i < c->nodes.n && !c->call.done; i++) {
         ev.node = c->nodes.cluster->node[i].id;
+        if (c->nodes.settled[i])
+            continue;
         if (e->roster.node[ev.node].up)
             nodes_call_step(e, c, ev);
         else
@@ -652,7 +656,9 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
 {
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
-    if (question != NULL)
+    if (question != NULL && question->type == MSG_STATUS)
+        nodes_ask_map(&c->nodes);
+    else if (question != NULL)
         nodes_ask(&c->nodes, question);
     call_start(e, &c->call, CALL_NODES);
     timer_set(&e->timers, &c->call.timer, deadline_us);

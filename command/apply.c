@@ -109,9 +109,7 @@ static int ask_for_map(struct command_call *call)
                             "cluster cannot change while it works: upgrade all nodes first");
     const char *file = command_cluster_file(call), *fault = handle_view(own->db)->fault;
     if (!told)
-        return command_fail(
-            EX_UNAVAILABLE,
-            "apply: no coordinator of %s is reachable: start them, or look at their logs", file);
+        return command_fail_unanswered(call, nodes, n);
     return fault == NULL ? 0 : command_fail(EX_CONFIG, "apply: %s: %s", file, fault);
 }
 
@@ -326,8 +324,7 @@ static void print_end(const struct command_call *call)
 {
     const struct apply_call *own = call->own;
     const char *file = command_cluster_file(call);
-    if (own->ordered)
-        printf("done: the cluster is as %s says\n", own->file);
+    printf("done: the cluster is as %s says\n", own->file);
     for (int i = 0; own->ordered && i < own->before->nodes; i++)
         if (is_gone(own, &own->before->node[i]))
             printf("%s may be switched off\n", own->before->node[i].name);
@@ -336,6 +333,65 @@ static void print_end(const struct command_call *call)
 }
 
 /* ---- the subcommand ---- */
+
+static bool has_key(const struct cluster_client *client, const uint8_t *key)
+{
+    bool has = false;
+    for (int i = 0; client != NULL && i < client->keys; i++)
+        has |= memcmp(client->key[i], key, NOISE_KEY_BYTES) == 0;
+    return has;
+}
+
+/* Whether anybody holds the key of another admin cannot be seen here: that this one is held can.
+ * Who is no admin now is refused by the coordinators. */
+static int check_stays_admin(const struct apply_call *own)
+{
+    const char *name = own->db->client;
+    const struct cluster_client *was = cluster_client_named(own->before, name);
+    const struct cluster_client *is = cluster_client_named(own->next, name);
+    if ((!own->blind && (was == NULL || !was->admin)) || (has_key(is, own->db->key) && is->admin))
+        return 0;
+    return command_fail(
+        EX_USAGE,
+        "apply: %s: with it the key of this command would be no admin's, and perhaps nobody could "
+        "change the cluster any more: to change the key of client %s, first apply a file with both "
+        "keys, then this one with the new key; or apply it as another admin (--client)",
+        own->file, name);
+}
+
+/* To how many nodes the client is connected with this key. */
+static int connected_to(const struct apply_call *own, const char *client, const char *key)
+{
+    char name[64];
+    uint64_t connections;
+    int nodes = 0;
+    snprintf(name, sizeof name, "client.%s.%s", client, key);
+    for (size_t i = 0; i < own->nodes; i++)
+        nodes += command_node_number(nodes_figures(own->said, own->nodes, i), name, &connections);
+    return nodes;
+}
+
+/* A warning more for each key that goes while programs are connected with it. */
+static void warn_of_connected(struct apply_call *own, const struct cluster_client *was)
+{
+    const struct cluster_client *is = cluster_client_named(own->next, was->name);
+    for (int i = 0; i < was->keys; i++) {
+        char key[2 * FIGURES_KEY_BYTES + 1];
+        bytes_hex(bytes_of(was->key[i], FIGURES_KEY_BYTES), key);
+        int nodes = has_key(is, was->key[i]) ? 0 : connected_to(own, was->name, key);
+        if (nodes == 0)
+            continue;
+        own->difference =
+            xrealloc(own->difference, ((size_t)own->differences + 1) * sizeof *own->difference);
+        struct cluster_difference *d = &own->difference[own->differences++];
+        d->warns = true;
+        snprintf(
+            d->text, sizeof d->text,
+            "client %s is connected with key %s... to %d node%s, and will be cut off: %s first",
+            was->name, key, nodes, nodes == 1 ? "" : "s",
+            is == NULL ? "stop its programs" : "start its programs with another key");
+    }
+}
 
 /* What would change, and that it can be done. */
 static int look(const struct command_call *call)
@@ -349,10 +405,14 @@ static int look(const struct command_call *call)
     own->difference = cluster_compare(view->cluster, own->next);
     while (own->difference[own->differences].text[0] != '\0')
         own->differences++;
+    for (int i = 0; i < own->before->clients; i++)
+        warn_of_connected(own, &own->before->client[i]);
     struct cluster *step = next_step(own, &text, why, sizeof why);
     struct map *plan =
         step == NULL ? NULL : cluster_plan(view->cluster, view->map, step, why, sizeof why);
-    bool told = plan != NULL && call->output != OUTPUT_JSON;
+    int rc = plan == NULL ? command_fail(EX_USAGE, "apply: %s: %s", own->file, why)
+                          : check_stays_admin(own);
+    bool told = rc == 0 && call->output != OUTPUT_JSON;
     if (told && own->differences > 0) {
         print_difference(own);
         print_copies(own, step, plan);
@@ -365,7 +425,6 @@ static int look(const struct command_call *call)
     } else if (told) {
         printf("nothing to change: the cluster file in force says the same as %s\n", own->file);
     }
-    int rc = plan == NULL ? command_fail(EX_USAGE, "apply: %s: %s", own->file, why) : 0;
     /* Else the coordinators say so, and what else is in the way. */
     if (rc == 0 && own->dry_run && view->cluster->lease_ms == 0 &&
         (own->differences > 0 || own->blind))

@@ -23,12 +23,14 @@
 
 #define NICE    10 /* a tenth of a core that others want: it still ends */
 #define LOOK_MS 2000u
+#define NAME_US 10000u /* between two looks whether time has moved on */
 
 enum { OPTION_PREFIX = 256, OPTION_SINCE };
 
 struct backup_call {
     struct backup_prefixes prefixes;
-    const char *since; /* NULL: all keys */
+    struct everywhere keys; /* of these */
+    const char *since;      /* NULL: all keys */
     const char *path;
     int lock;
     struct shelf shelf;
@@ -102,11 +104,15 @@ static int find_base(struct backup_call *own)
     struct backup wanted = describe(own);
     bool last = own->since != NULL && strcmp(own->since, "last") == 0;
     char why[1024] = "there is no such backup";
+    bool damaged = false;
     for (size_t i = own->shelf.n; own->since != NULL && own->copy.base == NULL && i-- > 0;) {
         const struct shelf_entry *entry = &own->shelf.entry[i];
         if (!entry->whole || (!last && strcmp(own->since, entry->name) != 0))
             continue;
         own->copy.base = chain_open(&own->shelf, entry->name, why, sizeof why);
+        if (own->copy.base == NULL && last && !damaged) /* the newest of them is enough to tell */
+            command_fail(0, "backup: nothing can build on %s: %s", entry->name, why);
+        damaged |= own->copy.base == NULL;
         if (own->copy.base == NULL || backup_same_keys(chain_backup(own->copy.base, 0), &wanted))
             continue;
         snprintf(why, sizeof why, "it is of another cluster, or of other prefixes");
@@ -119,7 +125,8 @@ static int find_base(struct backup_call *own)
         return 0;
     if (!last)
         return command_fail(EX_USAGE, "backup: --since %.80s: %s", own->since, why);
-    return command_fail(0, "backup: there is no backup of these keys yet: all of them are written");
+    return command_fail(0, "backup: there is no %s: all of them are written",
+                        damaged ? "good backup of these keys" : "backup of these keys yet");
 }
 
 /* Goes on with the last one that was interrupted, if it is what is wanted, and clears the others
@@ -152,9 +159,8 @@ static int find_interrupted(struct backup_call *own, const struct backup *wanted
 static int write_backup(struct backup_call *own, const struct backup *b, assent_status *status)
 {
     struct backup_copy *copy = &own->copy;
-    const struct everywhere keys = {own->prefixes.n, own->prefixes.prefix};
     struct keeper *keeper = keeper_begin(
-        copy->db, &keys, copy->writer == NULL ? b->ts : backup_so_far(copy->writer)->ts);
+        copy->db, &own->keys, copy->writer == NULL ? b->ts : backup_so_far(copy->writer)->ts);
     if (copy->writer == NULL)
         copy->writer = backup_begin(&own->shelf, b, copy->why, sizeof copy->why);
     bool begun = copy->writer != NULL;
@@ -197,12 +203,29 @@ static void say_done(const struct command_call *call, const struct backup_call *
                (double)b->size / (1 << 20), seconds);
 }
 
-/* As of now: not before what was committed anywhere until here. */
+/* A backup is named after its millisecond, and the last name is taken for the newest. After a
+ * change of the cluster timestamps are ahead of the clocks, and stand still until these have caught
+ * up. A name that is further ahead than any clock is believed is not waited for. */
+static bool needs_later_name(const struct backup_call *own)
+{
+    char now[UTC_TEXT], far[UTC_TEXT];
+    uint64_t ms = hlc_to_ms(assent_now(own->copy.db));
+    bool needs = false;
+    utc_name(ms, now);
+    utc_name(ms + handle_view(own->copy.db)->cluster->clock_ahead_ms, far);
+    for (size_t i = 0; i < own->shelf.n; i++)
+        needs |= strcmp(own->shelf.entry[i].name, now) >= 0 &&
+                 strcmp(own->shelf.entry[i].name, far) <= 0;
+    return needs;
+}
+
+/* As of now: not before what was committed to these keys until here. */
 static void choose_time(struct backup_call *own)
 {
-    const struct everywhere all = {0}, keys = {own->prefixes.n, own->prefixes.prefix};
-    everywhere_remember(own->copy.db, &keys); /* for the next one */
-    everywhere_read(own->copy.db, &all, &(assent_read_options){.level = ASSENT_EVENTUAL});
+    everywhere_remember(own->copy.db, &own->keys); /* for the next one */
+    everywhere_read(own->copy.db, &own->keys, &(assent_read_options){.level = ASSENT_EVENTUAL});
+    while (needs_later_name(own))
+        usleep(NAME_US);
 }
 
 static int make(struct command_call *call)
@@ -235,13 +258,23 @@ static int make(struct command_call *call)
 }
 
 /* Whom the backup may have to wait for is said before it does: who is silent, or in doubt. */
-static void say_waits(assent *db)
+static void say_waits(struct backup_call *own)
 {
+    assent *db = own->copy.db;
     assent_node *nodes;
     size_t n;
     if (waits_ask(db, LOOK_MS, &nodes, &n) != ASSENT_OK)
         return;
-    struct wait *waits = waits_find(handle_view(db), nodes, n);
+    const struct view *view = handle_view(db);
+    for (size_t i = 0; i < n; i++) {
+        const struct cluster_node *node = cluster_node_named(view->cluster, nodes[i].name);
+        if (node != NULL && !nodes[i].reachable)
+            node_set_add(&own->keys.away, node->id);
+    }
+    bool other[PLACEMENTS_MAX];
+    for (int p = 0; p < view->map->placements; p++)
+        other[p] = own->keys.n > 0 && !everywhere_has(view->cluster, &own->keys, p);
+    struct wait *waits = waits_find_for(view, nodes, n, other);
     for (const struct wait *w = waits; w->text[0] != '\0'; w++)
         if (w->since[0] != '\0')
             fprintf(stderr, "assent: backup: %s\n", w->text);
@@ -267,12 +300,13 @@ static int run(struct command_call *call)
     own->copy.began_us = clock_now_us();
     call->timeout_ms = call->timeout_ms == 0 ? BACKUP_PATIENCE_MS : call->timeout_ms;
     backup_prefixes_sort(&own->prefixes);
+    own->keys = (struct everywhere){.n = own->prefixes.n, .prefix = own->prefixes.prefix};
     give_way();
     int rc = open_shelf(own);
     if (rc == 0)
         rc = command_open(call, &own->copy.db);
     if (rc == 0) {
-        say_waits(own->copy.db);
+        say_waits(own);
         rc = make(call);
         assent_close(own->copy.db);
     }

@@ -71,6 +71,8 @@ __attribute__((format(printf, 2, 3))) int command_fail(int code, const char *for
 /* The same, of a failed library call, with the exit status that belongs to it. `why` may be empty.
  */
 int command_fail_status(const struct command_call *call, assent_status status, const char *why);
+/* Says why none of the coordinators among these has answered; EX_UNAVAILABLE. */
+int command_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n);
 int command_exit_of(assent_status status);
 /* Only the packages' command knows the machine's cluster: one that is built for tests and trials
  * must not come upon it. */
@@ -85,6 +87,12 @@ const char *command_cluster_file(const struct command_call *call);
 /* 0, or an exit status after saying why. */
 int command_options(const struct command_call *call, assent_options *out);
 int command_open(const struct command_call *call, assent **out);
+/* For what walks nodes or prefixes: from here on handle_view() has those in force, which the
+ * command's own cluster file may be too old to know. False: no coordinator has told them. */
+bool command_learn_map(assent *db);
+/* For a call that has failed: whether that may be for a node or prefix which the command's own
+ * cluster file does not have, and a newer one is known now. Then it is worth another try. */
+bool command_file_was_old(assent *db, assent_status status);
 /* For numbers that options and words hold: 0, or EX_USAGE after naming `what`. */
 int command_number(const char *what, const char *text, int64_t least, int64_t most, int64_t *out);
 

@@ -16,6 +16,9 @@
 #include "command/interrupt.h"
 #include "wire/random.h"
 
+#define MAP_TIMEOUT_MS 3000u   /* for handshakes across the world */
+#define TELL_US        200000u /* nodes that have just started find each other sooner */
+
 const char *command_fail_prefix = "assent: ";
 
 int command_fail(int code, const char *format, ...)
@@ -96,6 +99,21 @@ const char *command_cluster_file(const struct command_call *call)
     return NULL;
 }
 
+int command_fail_unanswered(const struct command_call *call, const assent_node *nodes, size_t n)
+{
+    const char *name = call->command->name, *file = command_cluster_file(call);
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(nodes[i].role, "coordinator") == 0 &&
+            strstr(nodes[i].why, CHANNEL_REFUSED) != NULL)
+            return command_fail(EX_UNAVAILABLE,
+                                "%s: no coordinator of %s lets this client in: %s: %s", name, file,
+                                nodes[i].name, nodes[i].why);
+    return command_fail(
+        EX_UNAVAILABLE,
+        "%s: no coordinator of %s is reachable: start them; 'assent status' says why each is not",
+        name, file);
+}
+
 int command_options(const struct command_call *call, assent_options *out)
 {
     *out = (assent_options){
@@ -121,6 +139,18 @@ int command_open(const struct command_call *call, assent **out)
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
 }
 
+bool command_learn_map(assent *db)
+{
+    return handle_learn_map(db, db->timeout_ms < MAP_TIMEOUT_MS ? db->timeout_ms : MAP_TIMEOUT_MS);
+}
+
+bool command_file_was_old(assent *db, assent_status status)
+{
+    const struct cluster *before = handle_view(db)->cluster;
+    return (status == ASSENT_INVALID || status == ASSENT_WRONG_PLACEMENT) &&
+           command_learn_map(db) && handle_view(db)->cluster != before;
+}
+
 int command_number(const char *what, const char *text, int64_t least, int64_t most, int64_t *out)
 {
     char *end;
@@ -141,6 +171,19 @@ static void sleep_us(uint64_t us)
     nanosleep(&t, NULL);
 }
 
+/* A refusal for want of coordinators is repeated, as they may be restarting; but not in silence.
+ * Returns whether it was said. */
+static bool tell_no_majority(const struct command_call *call, const assent_txn *t,
+                             assent_status status, uint64_t waited_us, uint64_t left_us)
+{
+    if (!call->command->tells_waiting || status != ASSENT_UNREACHABLE || t->culprit != 0 ||
+        waited_us < TELL_US || left_us < 1000000)
+        return false;
+    command_fail(0, "%s: %s; trying again for %.0f s (--timeout)", call->command->name,
+                 assent_error(), (double)left_us / 1e6);
+    return true;
+}
+
 assent_status command_commit(const struct command_call *call, assent *db, assent_build build,
                              void *arg, bool once, assent_txn **t, assent_commit_info *info)
 {
@@ -148,6 +191,7 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
     uint64_t priority_ms = 0, began_us = clock_now_us(), wait_us;
     struct retry retry = {.deadline_us = began_us + ms * 1000};
     assent_status status;
+    bool told = false;
     prng_seed(&retry.prng, random_bits());
     for (;;) {
         uint64_t now_us = clock_now_us();
@@ -163,10 +207,15 @@ assent_status command_commit(const struct command_call *call, assent *db, assent
             interrupt_forget();
             priority_ms = (*t)->priority_ms; /* of the first attempt */
         }
+        if (!sql_has_branch(*t) && command_file_was_old(db, status)) {
+            assent_txn_free(*t);
+            continue;
+        }
         /* Who asks for the first time learns the present map by it: that is no conflict. */
         bool again = (!once && !sql_has_branch(*t)) || status == ASSENT_MAP_CHANGED;
         if (!built || !again || !retry_next(&retry, status, clock_now_us(), &wait_us))
             break;
+        told = told || tell_no_majority(call, *t, status, now_us - began_us, left_us);
         sleep_us(wait_us);
         assent_txn_free(*t);
     }

@@ -16,6 +16,7 @@
 
 #include "client/clock.h"
 #include "client/handle.h"
+#include "client/list.h"
 #include "command/backup.h"
 #include "command/everywhere.h"
 #include "command/load.h"
@@ -39,6 +40,7 @@ struct restore_call {
     struct backup_prefixes prefixes;
     const char *as; /* NULL: the same prefix */
     bool replace;
+    bool keyless; /* the backup is of some prefixes, and they had no key */
 
     struct load load;
     struct shelf shelf;
@@ -48,7 +50,7 @@ struct restore_call {
     int ranges;
     assent *db;
     struct compare *compare; /* what is written */
-    uint64_t began_us, expected, looked, checked, to_check;
+    uint64_t began_us, expected, looked, deleted, checked, to_check;
     char example[256]; /* a key that would be changed */
 };
 
@@ -99,6 +101,11 @@ static bool has_all(const struct restore_call *own, const struct backup *b)
 static int choose_backup(struct restore_call *own)
 {
     char why[1024];
+    if (own->shelf.strays > 0)
+        return command_fail(EX_DATAERR,
+                            "restore: %s/%s: " SHELF_MISNAMED
+                            ", or name the directory of another backup",
+                            own->shelf.path, own->shelf.stray[0]);
     for (size_t i = own->shelf.n; i-- > 0;) {
         const struct shelf_entry *entry = &own->shelf.entry[i];
         struct backup b;
@@ -179,6 +186,33 @@ static int check_files(struct restore_call *own)
     return good ? 0 : command_fail(EX_DATAERR, "restore: %s: nothing is changed", why);
 }
 
+/* A prefix without keys is most likely mistyped, here or when the backup was made, and with
+ * --replace it would delete all that is there. */
+static int check_prefixes(struct restore_call *own)
+{
+    char why[1024], shown[KEY_TEXT_MAX];
+    own->keyless = chain_backup(own->chain, 0)->prefixes > 0;
+    for (int i = 0; i < own->ranges; i++) {
+        struct writer end = {0};
+        struct backup_row row;
+        struct bytes prefix = own->range[i].prefix;
+        command_range_after(prefix, &end);
+        chain_seek(own->chain, prefix, writer_view(&end));
+        enum segment_result got = chain_next(own->chain, &row, why, sizeof why);
+        writer_free(&end);
+        if (got == SEGMENT_BAD)
+            return command_fail(EX_DATAERR, "restore: %s: nothing is changed", why);
+        if (got == SEGMENT_END && own->prefixes.n > 0)
+            return command_fail(
+                EX_USAGE,
+                "restore: the backup %s has no key that begins with '%s': nothing is changed: mend "
+                "--prefix, or name the directory of another backup",
+                own->name, key_text(prefix, shown));
+        own->keyless &= got == SEGMENT_END;
+    }
+    return 0;
+}
+
 /* ---- beside the cluster ---- */
 
 static struct compare *compare_begin(struct restore_call *own)
@@ -236,19 +270,19 @@ static int count(struct restore_call *own, const char *what, struct counts *out)
 static int ask(const struct restore_call *own, const struct counts *there)
 {
     char answer[16] = "", found[512];
-    if (there->other + there->more == 0 || own->replace)
+    if (there->other + there->more == 0 || (own->replace && !own->keyless))
         return 0;
     snprintf(found, sizeof found,
-             "there is other data: %" PRIu64 " keys that the backup does not have, %" PRIu64
+             "%sthere is other data: %" PRIu64 " keys that the backup does not have, %" PRIu64
              " with other values%s, as '%s'",
-             there->more, there->other,
+             own->keyless ? "the backup has no keys at all, and " : "", there->more, there->other,
              there->other + there->more == COUNTED_MAX ? ", and perhaps more" : "", own->example);
     if (isatty(STDIN_FILENO) == 0 || own->load.call->output == OUTPUT_JSON)
-        return command_fail(
-            EXIT_ABORTED,
-            "restore: %s: nothing is changed: --prefix PREFIX restores only those keys, --as "
-            "PREFIX puts the backup beside it, --replace makes it as it was",
-            found);
+        return command_fail(EXIT_ABORTED, "restore: %s: nothing is changed: %s", found,
+                            own->keyless
+                                ? "name another backup, or say yes at a terminal to delete them"
+                                : "--prefix PREFIX restores only those keys, --as PREFIX puts the "
+                                  "backup beside it, --replace makes it as it was");
     printf("%s\nmake it as it was in the backup? [y/N] ", found);
     command_output_flush();
     if (fgets(answer, sizeof answer, stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
@@ -272,6 +306,7 @@ static enum rows_result next_difference(struct load *l, struct row *row, char *w
     if (got >= COMPARE_END)
         return got == COMPARE_END ? ROWS_END : ROWS_ERROR;
     own->looked++;
+    own->deleted += got == COMPARE_MORE;
     *row = (struct row){.number = own->looked,
                         .key = blob_new(next.key),
                         .value = got == COMPARE_MORE ? NULL : blob_new(next.backup)};
@@ -317,15 +352,33 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                             "restore: %" PRIu64 " keys are as in the backup, and %" PRIu64
                             " are not: somebody writes there: the same command goes on",
                             now->same, differ);
-    if (own->load.call->output == OUTPUT_JSON)
-        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:f}", "backup", own->name, "time", time,
-                                     "keys", (json_int_t)now->same, "written",
-                                     (json_int_t)own->load.loaded, "seconds", seconds));
-    else
-        printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64
-               " were written, in %.1f s\n",
-               now->same, time, own->load.loaded, seconds);
+    uint64_t written = own->load.loaded - own->deleted;
+    if (own->load.call->output == OUTPUT_JSON) {
+        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f}", "backup", own->name, "time",
+                                     time, "keys", (json_int_t)now->same, "written",
+                                     (json_int_t)written, "deleted", (json_int_t)own->deleted,
+                                     "seconds", seconds));
+        return 0;
+    }
+    printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64 " were written",
+           now->same, time, written);
+    if (own->deleted > 0)
+        printf(" and %" PRIu64 " deleted", own->deleted);
+    printf(", in %.1f s\n", seconds);
     return 0;
+}
+
+/* From here on the handle reads all that was committed to the keys which are restored. */
+static void catch_up(const struct restore_call *own)
+{
+    struct blob **as = xcalloc((size_t)own->ranges, sizeof *as);
+    for (int i = 0; i < own->ranges; i++)
+        as[i] = blob_new(own->range[i].as);
+    everywhere_read(own->db, &(struct everywhere){.n = own->ranges, .prefix = as},
+                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    for (int i = 0; i < own->ranges; i++)
+        blob_unref(as[i]);
+    free(as);
 }
 
 static int restore(struct restore_call *own)
@@ -333,19 +386,20 @@ static int restore(struct restore_call *own)
     struct counts there;
     int rc = check_files(own);
     if (rc == 0)
+        rc = check_prefixes(own);
+    if (rc == 0)
         rc = command_open(own->load.call, &own->db);
     if (rc != 0)
         return rc;
-    everywhere_read(own->db, &(struct everywhere){0},
-                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    command_learn_map(own->db);
+    catch_up(own);
     rc = count(own, "comparing", &there);
     if (rc == 0)
         rc = ask(own, &there);
     if (rc == 0)
         rc = write_differences(own, &there);
     /* what the other handle has committed is seen by this one */
-    everywhere_read(own->db, &(struct everywhere){0},
-                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    catch_up(own);
     if (rc == 0)
         rc = count(own, "comparing again", &there);
     if (rc == 0)

@@ -16,6 +16,7 @@
 
 struct seen {
     const struct view *view;
+    bool other[PLACEMENTS_MAX];              /* has none of the keys that are asked about */
     const assent_node *by_id[NODES_MAX + 1]; /* NULL: not in the cluster file */
     uint64_t silent_ms[NODES_MAX + 1];       /* to all coordinators that answer; 0: it is heard */
     int coordinators;                        /* that answer */
@@ -187,7 +188,8 @@ static void find_holder(struct seen *s, int placement, bool *said)
         return;
     const char *follower = way_out_of(s, placement, "").follower;
     for (int p = placement; p < map->placements; p++) { /* those with the same advice */
-        which[p] = lost_holders(s, p, other) == n && way_out_of(s, p, "").follower == follower &&
+        which[p] = !s->other[p] && lost_holders(s, p, other) == n &&
+                   way_out_of(s, p, "").follower == follower &&
                    memcmp(other, holder, sizeof holder) == 0;
         said[p] |= which[p];
         memset(other, 0, sizeof other);
@@ -361,11 +363,21 @@ struct way_out *waits_ways_out(const struct view *view, const assent_node *nodes
 
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n)
 {
+    return waits_find_for(view, nodes, n, NULL);
+}
+
+struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
+                            const bool *other)
+{
     struct seen *s = see(view, nodes, n);
+    for (int p = 0; other != NULL && p < view->map->placements; p++)
+        s->other[p] = other[p];
     bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
     s->list = xcalloc(1, sizeof *s->list);
     find_majority(s);
     for (int p = 0; s->coordinators > 0 && p < view->map->placements; p++) {
+        if (s->other[p])
+            continue;
         find_holder(s, p, said);
         find_doubts(s, p, said + view->map->placements);
         find_no_donor(s, p, said + view->map->placements + NODES_MAX + 1);

@@ -26,6 +26,9 @@ struct way_out {
 assent_status waits_ask(assent *db, uint32_t timeout_ms, assent_node **nodes, size_t *n);
 /* Ends with one whose text is empty; the caller frees it. */
 struct wait *waits_find(const struct view *view, const assent_node *nodes, size_t n);
+/* The same, leaving out what is only about placements for which `other` is true; NULL: none. */
+struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
+                            const bool *other);
 /* One for each prefix of the view; the caller frees them. Of several datacenters that would do it
  * has the preferred one. */
 struct way_out *waits_ways_out(const struct view *view, const assent_node *nodes, size_t n,

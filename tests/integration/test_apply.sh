@@ -11,6 +11,7 @@ leases=1 cluster_make local
 start_all
 report $? 'a cluster starts'
 cd "$WORK" || exit 1
+cp local/cluster.yaml local/first.yaml
 export ASSENT_CLUSTER=local/cluster.yaml
 
 # ---- the page ----
@@ -58,7 +59,7 @@ bash -c "exec $start_it" </dev/null >new.log 2>&1 3>&- &
 children+=($!)
 said=$(at_terminal "$(step 'assent apply')")
 is 'the same command waits for the rest' $? 0
-like 'and says that there was nothing else to do' "$said" '^nothing to change'
+like 'and says that there was nothing else to do' "$said" '^nothing to change' 'done: the cluster is as'
 like 'a command that has the old file shows the new node' "$("$ASSENT" status)" '^dc2-p2 +dc2 +participant +1 '
 is 'the file is the one in force' "$("$ASSENT" map --save -)" "$(cat local/next.yaml)"
 bash -c "$(step mv)"
@@ -75,7 +76,12 @@ cp local/cluster.yaml local/next.yaml
 ok 'the client of the page fits' insert clients '### Add a client or a grant'
 ok 'the command of the page makes its key' bash -c "$(commands_of '### Add a client or a grant')"
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
+for words in map 'apply local/next.yaml'; do # shellcheck disable=SC2086
+    fails "${words% *} says that it is refused" 69 "refused: client 'reports' is not in" \
+        "$ASSENT" $words --client reports --cluster local/next.yaml
+done
 ok 'then it is' "$ASSENT" apply local/next.yaml --yes
+is 'at once, by all nodes' "$("$ASSENT" status --client reports --cluster local/next.yaml 2>&1 | grep refused)" ''
 export ASSENT_CLUSTER=local/next.yaml
 fails 'with two clients it must be said who asks' 64 'say which one.*--client.*ASSENT_CLIENT' "$ASSENT" map
 eval "$(sed -nE 's/.*`(export ASSENT_CLIENT=app)`.*/\1/p' "$PAGE")"
@@ -87,12 +93,25 @@ like 'a lost grant is marked' "$("$ASSENT" apply local/other.yaml --yes)" '^! cl
 is 'another one counts at once' "$("$ASSENT" get dc2/before --client reports 2>&1)" 1
 fails 'as does the one that is gone' 1 DENIED "$ASSENT" get dc1/a --client reports
 
+grep -v 'name: reports' local/other.yaml >local/bad.yaml
+is 'a client that is removed, and not connected, has one line' "$("$ASSENT" apply local/bad.yaml --dry-run | grep -c '^!')" 1
+"$ASSENT" watch dc2/never --client reports --timeout 1m >/dev/null 2>&1 3>&- &
+children+=($!)
+cuts_off() { "$ASSENT" apply local/bad.yaml --dry-run | grep -qE "^! client reports is connected $1"; }
+DEADLINE=10 ok 'one that is connected is told of' eventually cuts_off 'with .* to [1-9] nodes?, .*cut off: stop its programs'
+sed -E "/name: reports/s/[0-9a-f]{64}/$(printf '%064d' 7)/" local/other.yaml >local/bad.yaml
+ok 'and so is a key that is in use' cuts_off 'with key [0-9a-f]{8}.* another key'
+kill "${children[-1]}"
+
 # ---- files that cannot come into force ----
 
 sed 's/epoch: 1/epoch: 2/' local/other.yaml >local/bad.yaml
 fails 'another epoch is refused' 64 'epoch is 2' "$ASSENT" apply local/bad.yaml --yes
 sed 's/^placement:/placement: [/' local/other.yaml >local/bad.yaml
 fails 'what is no cluster file is refused' 78 'bad.yaml:[0-9]+: ' "$ASSENT" apply local/bad.yaml --yes
+sed -E "/name: \"app\"/,/admin:/s/[0-9a-f]{64}/$(printf '%064d' 7)/" local/other.yaml >local/bad.yaml
+fails 'nobody locks itself out' 64 'the key of this command would be no admin.s.*both keys' \
+    timeout 10 "$ASSENT" apply local/bad.yaml --dry-run
 fails 'a file that is not there is refused' 66 'nowhere' "$ASSENT" apply nowhere --yes
 
 # ---- two people at a time ----
@@ -137,6 +156,11 @@ kill9 dc3-p
 sed -i "/^  - prefix: 'dc3\/'/,/^      -/s/dc3-p/dc1-p/" local/next.yaml
 alone="'dc3/': only dc3-p has all of these keys, and is silent since 20.*Z. Start it on its data directory"
 ok 'keys that only a lost node has are spoken of' eventually shows "^WARNING: $alone" "$ASSENT" status
+began=${EPOCHREALTIME/./}
+fails 'they cannot be scanned' 69 READ_TIMED_OUT "$ASSENT" scan dc3/ --timeout 1500ms --cluster local/first.yaml
+ok 'which is tried once, though the file of the command is old' test $((${EPOCHREALTIME/./} - began)) -lt 3000000
+is 'a backup of other keys does not speak of them' "$("$ASSENT" backup --prefix dc1/a near 2>&1 >/dev/null)" ''
+like 'nor does restoring it wait for their node' "$("$ASSENT" restore near 2>&1)" '^all 1 keys .* in [0-3]\.[0-9] s$'
 "$ASSENT" apply local/next.yaml --yes >said 2>&1 &
 moves=$!
 ok 'and by who waits for them' eventually shows "^waiting: $alone" cat said
@@ -157,6 +181,16 @@ said=$(timeout 30 "$ASSENT" apply local/next.yaml --yes 2>&1)
 is 'a node takes the place of another one' $? 0
 like 'which has left' "$said" '^dc2-p may be switched off'
 is 'with all that it had alone' "$("$ASSENT" get dc2/after --at dc2-p3 --cluster local/next.yaml 2>&1)" 2
+
+# ---- commands that have the file of the start ----
+
+first() { "$ASSENT" "$@" --cluster local/first.yaml 2>&1; }
+is 'a key is read at a node that is newer' "$(first get dc2/after --at dc2-p3)" 2
+is 'and so is a range' "$(first scan dc2/after --at dc2-p3)" $'dc2/after\t2'
+fails 'a load goes by who holds what now' 64 ' 2 have ' first bench --seconds 1 --clients 1 --participants 3
+kill -STOP "${children[-1]}"
+fails 'leftovers are asked of a node that is newer' 69 'dc2-p3 is not asked' first failover leftovers --timeout 500ms
+kill -CONT "${children[-1]}"
 
 cluster_nodes
 ok 'everything is settled' settled

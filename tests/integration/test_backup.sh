@@ -25,8 +25,9 @@ report $? 'there are keys'
 
 # ---- as of one moment ----
 
-# Each of its transactions adds 1 in both datacenters.
-"$ASSENT" bench --add --seconds 3 --clients 4 --participants 2 >bench.json 2>&1 3>&- &
+# Each of its transactions adds 1 in both datacenters. Few keys: where a participant has to look at more
+# than 20,000 written ones, a backup of the changes also has the key at which its answer was cut.
+"$ASSENT" bench --add --keys 500 --seconds 3 --clients 4 --participants 2 >bench.json 2>&1 3>&- &
 load=$!
 both() { "$ASSENT" scan "$1/bench/" -o json 2>/dev/null | jq '[.entries[].value | tonumber] | add'; }
 moving() { [ "$(both dc1)" -gt 50 ] 2>/dev/null; }
@@ -133,7 +134,13 @@ is 'then it is as it was' "$("$ASSENT" get row/00007)" 'value 7'
 "$ASSENT" put row/00007 changed >/dev/null
 like 'beside it some keys come back' "$("$ASSENT" restore backups --prefix row/ --as beside/ 2>&1)" '^all 2999 keys are there'
 is 'under the other prefix' "$("$ASSENT" get beside/00007)" 'value 7'
-ok 'or all is made as it was' "$ASSENT" restore backups --prefix row/ --replace
+fails 'a prefix of which the backup has no key is a mistake' 64 "no key that begins with 'rwo/'.*nothing is changed" \
+    "$ASSENT" restore backups --prefix rwo/ --as beside/ --replace
+"$ASSENT" backup --prefix rwo/ empty >/dev/null
+fails 'nor does a backup without keys delete any unasked' 1 'the backup has no keys at all.*nothing is changed' \
+    "$ASSENT" restore empty --as beside/ --replace </dev/null
+is 'so all stays' "$("$ASSENT" get beside/00007)" 'value 7'
+fails 'or all is made as it was' 0 '; 1 were written and 1 deleted' "$ASSENT" restore backups --prefix row/ --replace
 is 'values' "$("$ASSENT" get row/00007)" 'value 7'
 "$ASSENT" get row/x >/dev/null 2>&1
 is 'and keys that were not there' $? 1
@@ -147,6 +154,15 @@ for ms in 020 050 100 150; do
 done
 like 'one that was killed again and again goes on to its end' \
     "$("$ASSENT" restore backups --prefix row/ --as again/ 2>&1)" '^all 2999 keys are there'
+
+# ---- after a change that the command's cluster file does not have ----
+
+cp village/cluster.yaml next.yaml
+printf '  - {prefix: %s, participants: [only-p]}\n' t/ t/0/ >>next.yaml
+ok 'prefixes are added' "$ASSENT" apply next.yaml --yes
+quickly() { for _ in 1 2 3; do "$ASSENT" backup --prefix row/0000 quick || return; done; }
+ok 'backups that follow at once have names of their own' quickly
+like 'a backup is restored by those in force' "$("$ASSENT" restore backups --prefix dc1/a --as t/ 2>&1)" '^all 1 keys are there'
 
 # ---- longer than versions are kept ----
 
@@ -179,6 +195,23 @@ fails 'nothing of it is restored' 65 '000001.zst: it is.*nothing is changed' "$A
 rm "damaged/${backup#*/}/000001.zst"
 fails 'a missing file is seen at once' 1 '000001.zst: No such file' "$ASSENT" backup list damaged
 is 'nothing of these has come' "$("$ASSENT" scan damaged/)" ''
+newest=$(ls backups | tail -1)
+cp -r backups lost && rm "lost/$newest/manifest.jsonl"
+fails 'a lost manifest is named' 0 "^$newest .*manifest.jsonl is lost" "$ASSENT" backup list lost
+fails 'and is not good' 1 'manifest.jsonl is lost' "$ASSENT" backup verify lost
+fails 'an older backup is not restored in its place' 65 'manifest.jsonl is lost.*name the directory of another' \
+    "$ASSENT" restore lost --as damaged/
+cp -r backups renamed && mv "renamed/$newest" renamed/20200101T000000.000Z
+fails 'a name that is not the time is found' 1 "^20200101T000000.000Z .*rename it to $newest" "$ASSENT" backup verify renamed
+mv renamed/20200101T000000.000Z renamed/monday
+fails 'as is one that is no time' 1 '^monday .*rename it' "$ASSENT" backup verify renamed
+fails 'which restoring does not pass over' 65 'renamed/monday: .*rename it' "$ASSENT" restore renamed --as damaged/
+rm -r "lost/$first"
+fails 'a missing backup that others need has a remedy' 1 "$first is not there.* needed by .*bring it back" \
+    "$ASSENT" backup list lost
+echo x >>"other/$(ls other)/manifest.jsonl"
+fails 'a damaged one is not taken for none' 0 'nothing can build on .*manifest.jsonl' \
+    env ASSENT_CLUSTER="$source" "$ASSENT" backup --since last --prefix row/ other
 fails 'a directory without backups has none' 1 'there are no backups' "$ASSENT" backup list "$cluster"
 fails 'nor can it be restored' 66 'no finished backup' "$ASSENT" restore "$cluster"
 exec {held}<backups
