@@ -211,6 +211,43 @@ static void find_holder(struct seen *s, int placement, bool *said)
         put_giving_up(s, w, which);
 }
 
+/* A silent full replica that `min-replicas` keeps from being dropped, beside others; or 0. */
+static node_id kept_holder(const struct seen *s, int placement)
+{
+    const struct map_placement *m = &s->view->map->placement[placement];
+    node_id silent = 0;
+    int heard = 0;
+    for (int i = 0; i < m->replicas; i++) {
+        if (m->replica[i].state != REPLICA_FULL)
+            continue;
+        heard += s->silent_ms[m->replica[i].node] == 0;
+        if (silent == 0 && s->silent_ms[m->replica[i].node] != 0)
+            silent = m->replica[i].node;
+    }
+    bool kept = heard > 0 && heard < m->least && !s->view->cluster->placement[placement].merge;
+    return kept ? silent : 0;
+}
+
+static void find_too_few(struct seen *s, int placement, bool *said)
+{
+    bool which[PLACEMENTS_MAX] = {false};
+    node_id node = said[placement] ? 0 : kept_holder(s, placement);
+    if (node == 0)
+        return;
+    for (int p = placement; p < s->view->map->placements; p++) {
+        which[p] = !s->other[p] && kept_holder(s, p) == node;
+        said[p] |= which[p];
+    }
+    struct wait *w = add(s);
+    w->node = view_node_name(s->view, node);
+    since(w, s->silent_ms[node]);
+    put_prefixes(s, w, which);
+    put(w,
+        ": writes wait for %s, which is silent since %s, as fewer than min-replicas would be left "
+        "without it. Start it, or apply a cluster file with a lower min-replicas",
+        w->node, w->since);
+}
+
 /* The oldest transaction that the participant has in doubt, if it is a while ago. */
 static bool in_doubt(const struct seen *s, node_id node, uint64_t *ms, char txid[ASSENT_TXID_TEXT])
 {
@@ -379,6 +416,7 @@ struct wait *waits_find_for(const struct view *view, const assent_node *nodes, s
         if (s->other[p])
             continue;
         find_holder(s, p, said);
+        find_too_few(s, p, said);
         find_doubts(s, p, said + view->map->placements);
         find_no_donor(s, p, said + view->map->placements + NODES_MAX + 1);
     }

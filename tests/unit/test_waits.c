@@ -107,6 +107,17 @@ static void a_majority_of_coordinators_is_waited_for(void **state)
     assert_waits(NULL, NULL);
 }
 
+static void a_silent_node_that_min_replicas_keeps_is_waited_for(void **state)
+{
+    (void)state;
+    w.node[4].reachable = false;
+    for (int i = 0; i < 3; i++)
+        says(i, "silent.5 4000");
+    assert_waits(NULL, NULL);
+    w.map->placement[0].least = 2;
+    assert_waits("'': writes wait for p2, which is silent since", "a lower min-replicas");
+}
+
 static void a_silent_node_that_alone_has_keys_is_waited_for(void **state)
 {
     (void)state;
@@ -184,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WAITS_TEST(a_majority_of_coordinators_is_waited_for),
+        WAITS_TEST(a_silent_node_that_min_replicas_keeps_is_waited_for),
         WAITS_TEST(a_silent_node_that_alone_has_keys_is_waited_for),
         WAITS_TEST(who_has_never_asked_for_a_lease_is_waited_for),
         WAITS_TEST(who_runs_and_is_not_heard_should_look_at_its_log),
