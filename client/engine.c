@@ -108,7 +108,7 @@ static void topic_leave(struct engine *e, struct pursuit_call *c)
 static void call_finish(struct engine *e, struct call *call, assent_status status)
 {
     struct explain x = explain_of(e);
-    if (status == ASSENT_UNKNOWN)
+    if (status == ASSENT_UNKNOWN || status == ASSENT_EXPIRED)
         x.now_ms = clock_stamp_ms(e->host_clock);
     call->done = true;
     call->status = status;

@@ -69,6 +69,13 @@ static bool explain_future(const struct explain *x, const struct pursuit *s, con
     return true;
 }
 
+/* EXPIRED is also the answer where too few are left of the coordinators that could have decided. */
+static bool is_of_former_coordinators(const struct explain *x, const struct pursuit *s)
+{
+    return x->view->map->set.at != 0 &&
+           txid_ms(&s->config.head.txid) + x->view->cluster->retention_ms > x->now_ms;
+}
+
 void explain_pursuit(const struct explain *x, const struct pursuit *s, char out[ERROR_TEXT_MAX])
 {
     char id[TXID_TEXT_BYTES], nodes[600], more[600];
@@ -96,6 +103,9 @@ void explain_pursuit(const struct explain *x, const struct pursuit *s, char out[
         break;
     case ASSENT_PENDING:
     case ASSENT_EXPIRED:
+        if (s->status == ASSENT_EXPIRED && is_of_former_coordinators(x, s))
+            text = "only coordinators that have left could tell its outcome: 'assent indoubt' with "
+                   "this id asks the participants";
         snprintf(out, ERROR_TEXT_MAX, "%s: %s", id, text);
         break;
     case ASSENT_STALE_TXID:

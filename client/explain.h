@@ -15,7 +15,7 @@ struct explain {
     const struct roster *roster;
     char *const *why;  /* by node id: why it is not connected; NULL: it never was */
     int64_t behind_ms; /* this host's clock behind the coordinators'; 0: it is right */
-    uint64_t now_ms;   /* Unix time, for an outcome that is unknown; 0: not told */
+    uint64_t now_ms;   /* Unix time, for an outcome that is not known; 0: not told */
 };
 
 /* The state of the connection to a node. */
