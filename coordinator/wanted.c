@@ -3,8 +3,8 @@
 
 #define START_US 10000000u
 /* How long a replica that was dropped must be heard again before it is written; twice as long after
- * each drop that is remembered: writes stop for more than a second when it is lost once more. A copy
- * stops nobody, and begins at the half. */
+ * each drop that is remembered: writes stop for more than a second when it is lost once more. A
+ * copy stops nobody, and begins at the half. */
 #define RETURN_US      2000000u
 #define RETURN_DOUBLES 4
 #define JOINING_US     2000000u /* without the last part by then: it copies again */
