@@ -75,6 +75,17 @@ bool overdue_ask_settled(struct coordinator *c, const struct txid *txid, node_id
     return true;
 }
 
+/* The mask of its participants that were taken out of the cluster file: they answer no more. */
+static uint64_t gone(const struct coordinator *c, const struct txn *t)
+{
+    uint64_t mask = 0;
+    for (int i = 0; i < t->participants.n; i++) {
+        node_id id = t->participants.id[i];
+        mask |= (uint64_t)(!c->is_participant[id] && c->maps.map->closed_at[id] != 0) << i;
+    }
+    return mask;
+}
+
 void overdue_ask_participants(struct coordinator *c)
 {
     struct txn *t, *next;
@@ -96,9 +107,12 @@ void overdue_ask_participants(struct coordinator *c)
         }
         if (t->state == TXN_DECIDED && settle_gone(c, t))
             continue;
+        t->settled |= gone(c, t);
         for (int i = 0; i < t->participants.n; i++)
             if ((t->settled >> i & 1) == 0)
                 n += overdue_ask_settled(c, &t->head.txid, t->participants.id[i]);
+        if (t->settled == participants_all(&t->participants))
+            settle_finish_old(c, t);
     }
     carry_ask(c);
 }

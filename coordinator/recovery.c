@@ -381,7 +381,13 @@ void recovery_timer(struct coordinator *c, struct txn *t)
         back_off(c, t);
         break;
     case TXN_ONE_ASKING:
-        /* until somebody who waits for it has given up; a leader never does */
+        /* until somebody who waits for it has given up; a leader does only when the cluster file
+         * has that participant no more, so that nobody knows */
+        if (!c->is_participant[txid_route(&t->head.txid)]) {
+            answer_expired(c, t);
+            txn_remove(c, t);
+            break;
+        }
         if (t->lead == NULL && t->waiters_n == 0) {
             txn_remove(c, t);
             break;
