@@ -288,7 +288,7 @@ static void compare_placement(struct compare *c, const struct placement *was,
         tail(p, "%s no longer followed by %s", follow.n > 0 ? "," : "", stop.text);
     if (is->merge != merge)
         tail(p, "%s", is->merge ? " with several masters" : " without merge");
-    else if (is->least != least)
+    else if (is->least != least && !merge)
         tail(p, " with min-replicas %d instead of %d", is->least, least);
     tail_copies(p, was, is);
 }

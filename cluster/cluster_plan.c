@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/cluster_masters.h"
 #include "cluster/cluster_write.h"
 
 struct plan {
@@ -206,27 +207,17 @@ static struct map_placement source_of(const struct plan *p, const struct placeme
     return m;
 }
 
-/* What a master has committed comes to the others in an order of its own: a copy of the keys alone
- * does not make another one. One that goes tells the others the rest. */
 static bool merges_alike(struct plan *p, const struct placement *to)
 {
     const struct placement *from = cluster_place(p->now, to->prefix);
-    const struct cluster_word prefix = cluster_word_prefix(to->prefix);
-    if (from == NULL || (!from->merge && !to->merge))
+    if (from == NULL || from->merge == to->merge)
         return true;
-    if (from->merge != to->merge)
-        return refuse(p,
-                      "%s would be written %s: merge cannot be %s while the cluster works; leave "
-                      "it as it is, and restore a backup into a cluster that begins so",
-                      prefix.text, to->merge ? "at several masters" : "at all replicas together",
-                      to->merge ? "put in" : "taken out");
-    for (int i = 0; i < to->replicas; i++)
-        if (!is_among(from->replica, from->replicas, to->replica[i]))
-            return refuse(p,
-                          "%s has several masters, and %s is not one of those with which it began: "
-                          "no other can become one; take it out there",
-                          prefix.text, cluster_node(p->next, to->replica[i])->name);
-    return true;
+    return refuse(p,
+                  "%s would be written %s: merge cannot be %s while the cluster works; leave "
+                  "it as it is, and restore a backup into a cluster that begins so",
+                  cluster_word_prefix(to->prefix).text,
+                  to->merge ? "at several masters" : "at all replicas together",
+                  to->merge ? "put in" : "taken out");
 }
 
 static bool place(struct plan *p, int placement)
@@ -244,7 +235,8 @@ static bool place(struct plan *p, int placement)
         all[n].follows = is_among(to->follower, to->followers, all[n].node);
         all[n].going = !all[n].follows && !is_among(to->replica, to->replicas, all[n].node);
         full |= all[n].state == REPLICA_FULL;
-        n += !all[n].going || all[n].state != REPLICA_OUT;
+        n += !all[n].going || all[n].state != REPLICA_OUT ||
+             (to->merge && cluster_masters_remember(p->next, all[n].node));
     }
     for (int i = 0; i < to->replicas; i++)
         if (replica_of(&from, to->replica[i]) == NULL)
@@ -267,16 +259,41 @@ static bool place(struct plan *p, int placement)
     return true;
 }
 
-/* Whether all of both are full and stay, at the same nodes. */
-static bool alike(struct map_placement *a, const struct map_placement *b)
+/* Whether all of both are full and stay, at the same nodes; masters that have left aside. */
+static bool alike(struct map_placement *a, const struct map_placement *b, bool masters)
 {
+    int more = 0;
+    for (int i = 0; i < a->replicas; i++)
+        more += !masters || !replica_has_left(&a->replica[i]);
     for (int i = 0; i < b->replicas; i++) {
         const struct map_replica *x = &b->replica[i], *y = replica_of(a, x->node);
+        if (masters && replica_has_left(x))
+            continue;
+        more--;
         if (y == NULL || x->state != REPLICA_FULL || y->state != REPLICA_FULL || x->going ||
             y->going)
             return false;
     }
-    return a->replicas == b->replicas;
+    return more == 0;
+}
+
+/* The masters that have left a prefix are remembered by the one that takes in its keys. */
+static bool keep_who_left(struct plan *p, const struct map_placement *gone,
+                          const struct placement *to)
+{
+    struct map_placement *m = &p->made->placement[to - p->next->placement];
+    for (int i = 0; i < gone->replicas; i++) {
+        const struct map_replica *r = &gone->replica[i];
+        if (replica_of(m, r->node) != NULL || !cluster_masters_remember(p->next, r->node))
+            continue;
+        if (m->replicas == REPLICAS_MAX)
+            return refuse(p, "%s has had too many masters: take %s out of nodes",
+                          cluster_word_prefix(to->prefix).text,
+                          cluster_node(p->next, r->node)->name);
+        m->replica[m->replicas++] = *r;
+    }
+    qsort(m->replica, (size_t)m->replicas, sizeof *m->replica, by_node);
+    return true;
 }
 
 /* The keys of a prefix that the next file has no more. What is true since some map, or from some
@@ -302,7 +319,7 @@ static bool join(struct plan *p, int placement)
                       "the keys of %s would join those of %s, and one of the two has followers, "
                       "which could not follow both: take these out first",
                       cluster_word_prefix(prefix).text, cluster_word_prefix(to->prefix).text);
-    if (!alike(&from, gone)) {
+    if (!alike(&from, gone, to->merge)) {
         const struct cluster_word out = cluster_word_prefix(prefix);
         const struct cluster_word into = cluster_word_prefix(to->prefix);
         return refuse(p,
@@ -319,7 +336,7 @@ static bool join(struct plan *p, int placement)
         if (r != NULL && r->ts > into->ts)
             into->ts = r->ts;
     }
-    return true;
+    return !to->merge || keep_who_left(p, gone, to);
 }
 
 static bool somebody_is_admin(struct plan *p)
@@ -358,7 +375,8 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
         good = place(&p, i);
     for (int i = 0; i < now->placements && good; i++)
         good = join(&p, i);
-    if (!good || !who_goes_holds_nothing(&p)) {
+    if (!good || !who_goes_holds_nothing(&p) ||
+        !cluster_masters_may_come(now, map, next, p.made, why, why_size)) {
         map_free(p.made);
         return NULL;
     }

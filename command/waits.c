@@ -232,10 +232,13 @@ static void find_no_donor(struct seen *s, int placement, bool *said)
         said[node] = true;
         struct wait *w = add(s);
         w->node = view_node_name(s->view, node);
-        put(w,
-            "%s copies %s, and is connected to nobody who has all of these keys: its log says why "
-            "(peer.unreachable, peer.refused)",
-            w->node, cluster_word_prefix(s->view->cluster->placement[placement].prefix).text);
+        const struct placement *p = &s->view->cluster->placement[placement];
+        put(w, "%s copies %s, and %s: its log says why (peer.unreachable, peer.refused)", w->node,
+            cluster_word_prefix(p->prefix).text,
+            p->merge ? "has not heard every master that stays"
+                     : "is connected to nobody who has all of these keys");
+        if (p->merge)
+            put(w, ". Start who is away, or take it out of the prefix");
     }
 }
 

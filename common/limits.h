@@ -73,6 +73,8 @@
 /* so many of these on their way to the disk, or larger ones with as many bytes: what 100 ms take at
  * 100 MiB/s, as who takes them also stops for its checkpoints */
 #define FILL_AHEAD 80u
+/* Keys in a piece for a new master: its donor answers no other read meanwhile. */
+#define BASE_KEYS_MAX 4096u
 /* txids in one FORGET, SETTLE_ASK or SETTLED */
 #define FORGET_MAX 1024u
 

@@ -211,6 +211,15 @@ static inline bool replica_is_ready(const struct map_replica *r)
     return r->state == (r->follows ? REPLICA_FOLLOWING : REPLICA_FULL);
 }
 
+/* Whether a replica that stays, and is no follower, is not full. */
+static inline bool map_awaits(const struct map_placement *p)
+{
+    for (int i = 0; i < p->replicas; i++)
+        if (!p->replica[i].going && !p->replica[i].follows && p->replica[i].state != REPLICA_FULL)
+            return true;
+    return false;
+}
+
 /* The number of the last map that brought a new coordinator; 0: none did. */
 static inline uint32_t map_last_born_at(const struct map *m)
 {

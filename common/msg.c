@@ -52,6 +52,8 @@ static size_t msg_size(enum msg_type type)
         PART(FILL, fill);
         PART(MERGE_ASK, merge_ask);
         PART(MERGED, merged);
+        PART(BASE_ASK, base_ask);
+        PART(BASE, base);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
         PART(DOUBT_ASK, doubt_ask);
@@ -103,6 +105,12 @@ static void replicas_free(struct msg *m)
     case MSG_FILL:
     case MSG_FOLLOWED:
         blob_unref(m->fill.rows);
+        break;
+    case MSG_BASE_ASK:
+        blob_unref(m->base_ask.key);
+        break;
+    case MSG_BASE:
+        blob_unref(m->base.piece);
         break;
     case MSG_MERGED:
         blob_unref(m->merged.ops);
@@ -238,6 +246,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_FEED;
     if (type == MSG_MERGE_ASK || type == MSG_MERGED)
         return UNDERSTANDS_MERGE;
+    if (type == MSG_BASE_ASK || type == MSG_BASE)
+        return UNDERSTANDS_NEW_MASTERS;
     if (type >= MSG_DOUBT_ASK && type <= MSG_RESCUE)
         return UNDERSTANDS_DOUBTS;
     if (msg_is_of_roll(type))
@@ -285,6 +295,8 @@ bool msg_has_head(enum msg_type type)
     case MSG_FEED:
     case MSG_MERGE_ASK:
     case MSG_MERGED:
+    case MSG_BASE_ASK:
+    case MSG_BASE:
     case MSG_FEED_OLD:
     case MSG_FOLLOWED:
     case MSG_DOUBT_ASK:

@@ -66,7 +66,9 @@
     X(ROLL_HERE,   49, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(ROLL,        50, ROLE_PARTICIPANT,               ROLE_COORDINATOR)                           \
     X(ROLL_LEASES, 51, ROLE_COORDINATOR,               ROLE_PARTICIPANT)                           \
-    X(MAP_DELTA,   52, ROLE_COORDINATOR,               ROLE_PARTICIPANT)
+    X(MAP_DELTA,   52, ROLE_COORDINATOR,               ROLE_PARTICIPANT)                           \
+    X(BASE_ASK,    53, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(BASE,        54, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -408,6 +410,20 @@ struct msg_merged {
     struct blob *ops; /* MERGE operations, or NULL */
 };
 
+/* a new master -> a full one: what are the keys of this prefix? */
+struct msg_base_ask {
+    uint64_t request;
+    uint32_t map;
+    uint16_t placement;
+    uint32_t keys;    /* at most so many, BASE_KEYS_MAX or fewer */
+    struct blob *key; /* from this one on; NULL: from the first */
+};
+
+struct msg_base {
+    uint64_t request;
+    struct blob *piece; /* participant/record.h; NULL: ask another one, or later */
+};
+
 /* operator -> node. DOUBT_ASK and FORCE: as common/doubt.h says; RESCUE: a map. */
 struct msg_doubt_ask {
     uint64_t request;
@@ -467,6 +483,8 @@ struct msg {
         struct msg_map_ordered map_ordered;
         struct msg_merge_ask merge_ask;
         struct msg_merged merged;
+        struct msg_base_ask base_ask;
+        struct msg_base base;
         struct msg_failover failover;
         struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE too */
         struct msg_doubts doubts;

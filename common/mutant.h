@@ -143,6 +143,10 @@
     X(MASTER_ADDS_LOST, "what was added after a put is lost where that comes later")               \
     X(MASTER_FORGETS_EARLY, "a master forgets writes before all others have them")                 \
     X(MASTER_SKIPS_REFUSED, "what a master cannot take for locks counts as taken")                 \
+    X(BASE_HURRIES, "a new master stores a piece before it has the writes that are in it") \
+    X(BASE_ADDS_TWICE, "a new master adds to a piece what is in it already") \
+    X(BASE_ADDS_LOST, "a piece replaces what a new master has added since it was read") \
+    X(MASTER_DROPPED, "a silent master is dropped while one that leaves is there") \
     /* backups */                                                                                  \
     X(BACKUP_NOT_PINNED, "the snapshot of a backup is pruned while it is read")                    \
     X(BACKUP_MISSES_DELETES, "a deleted key is not among the changes since a backup")              \

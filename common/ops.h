@@ -130,6 +130,8 @@ struct read_point {
     /* For another master (participant/kv_merge.h): what this one has committed since, as MERGE
      * operations. */
     struct merge_point merge;
+    /* For a new master (participant/kv_base.h): a piece of at most so many keys; 0: none. */
+    uint32_t base;
 };
 
 /* How far a feed has come: it has all that was committed up to `ts`, and so many of the changes

@@ -18,17 +18,19 @@ enum role { ROLE_NONE = 0, ROLE_COORDINATOR = 1, ROLE_PARTICIPANT = 2, ROLE_CLIE
 const char *role_name(enum role role);
 
 /* What a build can do, as its hello says: a bit each, never given again. */
-#define UNDERSTANDS_MAPS      (1u << 0) /* maps that bring a cluster file, and leases */
-#define UNDERSTANDS_FEED      (1u << 1)
-#define UNDERSTANDS_FOLLOWERS (1u << 2) /* maps with replicas that follow */
-#define UNDERSTANDS_MERGE     (1u << 3) /* prefixes with several masters */
-#define UNDERSTANDS_FEED_OLD  (1u << 4)
-#define UNDERSTANDS_DOUBTS    (1u << 5) /* what is in doubt, forced outcomes, rescues */
-#define UNDERSTANDS_ROLLS     (1u << 6) /* leases that are renewed through a caller */
-#define UNDERSTANDS_DELTAS    (1u << 7) /* a map as its difference from the one before */
+#define UNDERSTANDS_MAPS        (1u << 0) /* maps that bring a cluster file, and leases */
+#define UNDERSTANDS_FEED        (1u << 1)
+#define UNDERSTANDS_FOLLOWERS   (1u << 2) /* maps with replicas that follow */
+#define UNDERSTANDS_MERGE       (1u << 3) /* prefixes with several masters */
+#define UNDERSTANDS_FEED_OLD    (1u << 4)
+#define UNDERSTANDS_DOUBTS      (1u << 5) /* what is in doubt, forced outcomes, rescues */
+#define UNDERSTANDS_ROLLS       (1u << 6) /* leases that are renewed through a caller */
+#define UNDERSTANDS_DELTAS      (1u << 7) /* a map as its difference from the one before */
+#define UNDERSTANDS_NEW_MASTERS (1u << 8) /* masters that are added while the cluster works */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS | UNDERSTANDS_MERGE |             \
-     UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS | UNDERSTANDS_DELTAS)
+     UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS | UNDERSTANDS_DELTAS |          \
+     UNDERSTANDS_NEW_MASTERS)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

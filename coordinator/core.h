@@ -26,6 +26,10 @@ struct coordinator_files {
     struct blob *(*history)(void *arg, const struct map *now, const struct map *next);
     /* Whether the client may change the cluster. */
     bool (*admin)(void *arg, const struct client_name *client);
+    /* Whether this prefix of the file in force has several masters. NULL: none has. */
+    bool (*merges)(void *arg, int placement);
+    /* Whether a map that plan() has made of `text` has a new master. NULL: none has. */
+    bool (*has_new_master)(const struct map *planned, struct bytes text);
 };
 
 struct coordinator_config {

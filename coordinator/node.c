@@ -53,6 +53,11 @@ static bool admin(void *arg, const struct client_name *name)
     return client != NULL && client->admin;
 }
 
+static bool merges(void *arg, int placement)
+{
+    return ((const struct coordinator_node *)arg)->cluster->placement[placement].merge;
+}
+
 static struct map *plan(void *arg, const struct client_name *by, const struct map *now,
                         struct bytes text, assent_status *status, char *why, size_t why_size)
 {
@@ -70,6 +75,18 @@ static struct map *plan(void *arg, const struct client_name *by, const struct ma
     struct map *m = next == NULL ? NULL : cluster_plan(n->cluster, now, next, why, why_size);
     cluster_free(next);
     return m;
+}
+
+static bool has_new_master(const struct map *planned, struct bytes text)
+{
+    char why[DETAIL_BYTES_MAX];
+    struct cluster *next =
+        cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
+    bool has = false;
+    for (int i = 0; next != NULL && i < next->placements; i++)
+        has |= next->placement[i].merge && map_awaits(&planned->placement[i]);
+    cluster_free(next);
+    return has;
 }
 
 static int participants_of(const struct cluster *cluster, node_id *out)
@@ -158,7 +175,8 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
-    n->ask = (struct coordinator_files){n, plan, describe, name, history, admin};
+    n->ask =
+        (struct coordinator_files){n, plan, describe, name, history, admin, merges, has_new_master};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;

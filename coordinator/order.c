@@ -143,8 +143,17 @@ void order_message(struct coordinator *c, const struct event *e)
 /* Whether a node that is there could not follow this map; `why` says which, and what to do. */
 static bool outdates(const struct coordinator *c, const struct map *m, char *why, size_t why_size)
 {
+    const struct coordinator_files *files = c->config.files;
     char names[NAMES_BYTES];
     bool follows = false;
+    if (files->has_new_master != NULL && say_names(c, &c->maps.unmastering, names, sizeof names) &&
+        files->has_new_master(m, blob_bytes(c->maps.order.text))) {
+        snprintf(why, why_size,
+                 "upgrade %s first: with the version of Assent that runs there no master can be "
+                 "added",
+                 names);
+        return true;
+    }
     for (int p = 0; p < m->placements; p++)
         for (int i = 0; i < m->placement[p].replicas; i++)
             follows |= m->placement[p].replica[i].follows;

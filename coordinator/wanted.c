@@ -100,6 +100,24 @@ static enum replica_state wanted_of_follower(const struct coordinator *c, const 
     }
 }
 
+static bool has_masters(const struct coordinator *c, int placement)
+{
+    const struct coordinator_files *files = c->config.files;
+    return files != NULL && files->merges != NULL && files->merges(files->arg, placement);
+}
+
+/* No master that stays is dropped. A new one does not join: nothing is written at it and others
+ * together. */
+static enum replica_state wanted_of_master(const struct map_replica *r, bool lost, bool knows,
+                                           enum copy_stage stage)
+{
+    if (r->state == REPLICA_OUT)
+        return !lost && knows ? REPLICA_COPYING : REPLICA_OUT;
+    if (r->state == REPLICA_FULL || (!lost && stage == COPY_WHOLE))
+        return REPLICA_FULL;
+    return REPLICA_COPYING;
+}
+
 static enum replica_state wanted(const struct coordinator *c, const struct map *m, int placement,
                                  int i)
 {
@@ -111,6 +129,11 @@ static enum replica_state wanted(const struct coordinator *c, const struct map *
         return stage == COPY_WHOLE ? REPLICA_FULL : REPLICA_JOINING;
     if (r->going)
         return wanted_of_going(c, &m->placement[placement], i, lost, knows);
+    bool master = has_masters(c, placement);
+    if (MUTANT(MASTER_DROPPED) && r->state == REPLICA_FULL)
+        master = false;
+    if (master)
+        return wanted_of_master(r, lost, knows, stage);
     if (r->follows)
         return wanted_of_follower(c, m, placement, i, lost, knows, stage);
     switch (r->state) {

@@ -13,6 +13,7 @@
  *   takeover.c a follower that takes the place of who was lost
  *   fill.c     copying a prefix that this participant lacks, or that another one does
  *   merge.c    what masters of the same prefix tell each other
+ *   base.c     a new master gets the keys; base_give.c is its donor
  *
  * States (one function moves: branch_move):
  *
@@ -208,6 +209,7 @@ struct master {
     uint64_t asked_us;
     uint64_t answered_us;
     bool drained;     /* its last answer had nothing */
+    bool answered;    /* since this start, and the clock here is as far as its own was */
     hlc_ts had_all;   /* when it last had nothing new; `settled` stands still while nobody writes */
     hlc_ts settled;   /* nothing that is not here will be from up to then */
     struct blob *ops; /* what has come and is not durable; NULL: nothing */
@@ -228,7 +230,20 @@ struct master {
     bool news;         /* there may be more */
     uint64_t token;    /* of the read; 0: none */
     hlc_ts told_settled;
-    hlc_ts heard; /* it has what all masters have committed up to then */
+    hlc_ts heard;                       /* it has what all masters have committed up to then */
+    uint64_t base_question, base_token; /* for a piece of its base, and the read of that */
+};
+
+/* A new master asks for one piece at a time. How far each prefix is, is in its struct fill. */
+struct base {
+    uint64_t request; /* 0: none */
+    int placement;
+    node_id donor;
+    uint32_t turn; /* chooses the donor */
+    uint32_t keys; /* that were asked for; 0: it begins with few */
+    uint64_t asked_us;
+    struct blob *piece; /* has come, and waits for the writes that are in it; NULL: none */
+    hlc_ts last;        /* no piece was stored later; 0: not looked at since the last one */
 };
 
 enum core_timer {
@@ -315,6 +330,8 @@ struct participant {
     struct blob *merges_alone; /* reads of what no other one is a master of; NULL: there are any, or
                                   nothing */
     struct timer merge_timer;
+    bool master_is_new; /* by the map one of them is not full yet, be it this one */
+    struct base base;
     uint32_t active; /* LOCKING to ABORTING */
     bool stopping;
     struct participant_stats stats;
@@ -509,6 +526,29 @@ void merge_read_done(struct participant *p, const struct event_read_done *d);
 void merge_applied(struct participant *p, const struct branch *b);
 /* What this participant answers to a PREPARE of its own. */
 void merge_voted(struct participant *p, const struct msg *vote);
+/* Whether this prefix of the cluster file has several masters. */
+bool merge_has_masters(const struct participant *p, int placement);
+/* NULL: it is none of those that share a prefix with this one. */
+struct master *merge_master(const struct participant *p, node_id node);
+bool merge_has_answered(const struct participant *p, node_id node);
+/* Whether writes of that node are asked for, of itself or of others. */
+bool merge_asks_for(const struct participant *p, node_id node);
+
+/* base.c */
+/* Forgets the question that is out, and the piece that is held. */
+void base_free(struct participant *p);
+/* Stores the piece that is held, and asks for the next one, as far as that can be. */
+void base_go(struct participant *p);
+void base_message(struct participant *p, const struct event *e);
+void base_peer_down(struct participant *p, node_id node);
+/* Whether the piece that is held waits for writes of that master. */
+bool base_lacks(const struct participant *p, node_id of);
+/* Who would be asked; 0: nobody can be. */
+node_id base_donor(const struct participant *p, int placement);
+
+/* base_give.c */
+void base_ask_message(struct participant *p, const struct event *e);
+void base_read_done(struct participant *p, const struct event_read_done *d);
 
 /* reached.c */
 /* Writes down how far followed prefixes are, if they have gone on: once a second, or at once. */

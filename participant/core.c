@@ -254,6 +254,7 @@ void participant_free(struct participant *p)
     force_free(p);
     fill_free(p);
     merge_free(p);
+    base_free(p);
     map_free(p->map);
     changes_free(p->changes);
     free(p);
@@ -433,6 +434,10 @@ static void on_message(struct participant *p, const struct event *e)
         merge_ask_message(p, e);
     } else if (e->msg->type == MSG_MERGED) {
         merge_message(p, e);
+    } else if (e->msg->type == MSG_BASE_ASK) {
+        base_ask_message(p, e);
+    } else if (e->msg->type == MSG_BASE) {
+        base_message(p, e);
     } else if (e->msg->type == MSG_READ) {
         read_message(p, e);
     } else if (e->msg->type == MSG_WATCH || e->msg->type == MSG_FEED ||
@@ -568,6 +573,7 @@ void participant_step(struct participant *p, const struct event *e, struct effec
         if (!takeover_read_done(p, &e->read_done))
             fill_read_done(p, &e->read_done);
         merge_read_done(p, &e->read_done);
+        base_read_done(p, &e->read_done);
         break;
     case EVENT_PEER_UP:
         on_peer_up(p, &e->peer);
@@ -577,6 +583,7 @@ void participant_step(struct participant *p, const struct event *e, struct effec
         fill_peer_down(p, e->peer.node);
         roll_peer_down(p, e->peer.node);
         merge_peer_down(p, e->peer.node);
+        base_peer_down(p, e->peer.node);
         break;
     case EVENT_PEER_CLOCK:
         on_peer_clock(p, &e->peer);

@@ -171,7 +171,7 @@ static node_id donor(const struct participant *p, int placement)
 
 bool participant_has_donor(const struct participant *p, int placement)
 {
-    return donor(p, placement) != 0;
+    return (merge_has_masters(p, placement) ? base_donor : donor)(p, placement) != 0;
 }
 
 static void send_ask(struct participant *p, int placement, uint32_t stored)
@@ -240,7 +240,7 @@ void fill_timer(struct participant *p)
     for (int k = 0; k < p->holds; k++) {
         int i = p->held[k];
         struct fill *f = &p->fill[i];
-        if (!fills(p, i) || f->stage == COPY_WHOLE)
+        if (!fills(p, i) || f->stage == COPY_WHOLE || merge_has_masters(p, i))
             continue;
         any = true;
         followed += f->stage == COPY_FOLLOWS;
@@ -296,6 +296,8 @@ void fill_map_came(struct participant *p)
             f->bytes = 0;
             continue;
         }
+        if (merge_has_masters(p, i))
+            continue; /* base.c copies it */
         if (r->state == REPLICA_FOLLOWING) {
             follow_map_came(f);
             any = true;

@@ -166,7 +166,8 @@ static bool is_ready(struct participant *p, struct donation *d)
 
 static bool may_give(const struct participant *p, const struct msg_fill_ask *ask)
 {
-    if (ask->map != p->map->number || ask->placement >= p->map->placements)
+    if (ask->map != p->map->number || ask->placement >= p->map->placements ||
+        merge_has_masters(p, ask->placement))
         return false;
     const struct map_replica *own = map_replica(p->map, ask->placement, p->config.self);
     return own == NULL || own->state == REPLICA_FULL;

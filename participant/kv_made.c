@@ -57,6 +57,21 @@ void kv_made_free(struct kv_made *of_entry)
     }
 }
 
+struct kv_raised *kv_raised_new(struct kv_made_all *all, size_t room)
+{
+    struct kv_raised *raised = xcalloc(1, sizeof *raised + room * sizeof raised->to[0]);
+    raised->all = all;
+    all->added++;
+    return raised;
+}
+
+void kv_raised_free(struct kv_raised *raised)
+{
+    if (raised != NULL)
+        raised->all->gone++;
+    free(raised);
+}
+
 void kv_made_rewind(struct kv_made *of_entry)
 {
     for (; of_entry != NULL; of_entry = of_entry->next)

@@ -23,6 +23,18 @@ struct kv_made_all {
     uint64_t added, gone; /* so many ever were; they go in the order in which they came */
 };
 
+/* How far a piece for a new master (kv_base.h) has brought the numbers of the masters. It is
+ * counted as a write is, and goes with its entry, too. */
+struct kv_raised {
+    struct kv_made_all *all;
+    uint32_t n;
+    struct merge_stamp to[]; /* node and number */
+};
+
+struct kv_raised *kv_raised_new(struct kv_made_all *all, size_t room);
+/* NULL is fine. */
+void kv_raised_free(struct kv_raised *raised);
+
 /* The order of all masters' writes: by timestamp and master; of one master by number. */
 int kv_merge_order(const struct merge_stamp *a, const struct merge_stamp *b);
 

@@ -22,6 +22,8 @@ static const char *const sql[MASTERS_STATEMENTS] = {
     [MASTERS_KEY] = "SELECT key FROM kv_merges WHERE adds = 0 AND key >= ?1 ORDER BY key LIMIT 1",
     [MASTERS_PUTS] = "SELECT node, number, key, ts, adds, value, delta, over FROM kv_merges"
                      " WHERE adds = 0 AND key = ?1 ORDER BY ts, node, number",
+    [MASTERS_BACK] = "SELECT node, number, key, ts, adds, value, delta, over FROM kv_merges"
+                     " WHERE adds = ?2 AND key = ?1 ORDER BY ts DESC, node DESC, number DESC",
     [MASTERS_LAST] = "SELECT ts FROM kv_merges WHERE key = ?1 AND adds = ?2"
                      " ORDER BY ts DESC LIMIT 1",
     [MASTERS_SCAN] = "SELECT node, number, key, ts, adds, value, delta, over FROM kv_merges"
@@ -265,6 +267,18 @@ int kv_masters_puts(struct kv_masters *m, struct bytes key,
     if (rc != SQLITE_OK)
         return found(rc);
     bind_bytes(s, 1, key);
+    return each_row(s, each, arg);
+}
+
+int kv_masters_back(struct kv_masters *m, struct bytes key, bool adds,
+                    bool (*each)(void *arg, const struct op *write), void *arg)
+{
+    sqlite3_stmt *s;
+    int rc = open_statement(m, MASTERS_BACK, &s);
+    if (rc != SQLITE_OK)
+        return found(rc);
+    bind_bytes(s, 1, key);
+    sqlite3_bind_int(s, 2, adds);
     return each_row(s, each, arg);
 }
 

@@ -25,6 +25,7 @@ enum masters_statement {
     MASTERS_ADDS,
     MASTERS_KEY,
     MASTERS_PUTS,
+    MASTERS_BACK,
     MASTERS_LAST,
     MASTERS_SCAN,
     MASTERS_FIRST,
@@ -69,6 +70,9 @@ int kv_masters_each(struct kv_masters *m, uint16_t node, uint64_t after,
                     bool (*each)(void *arg, const struct op *write), void *arg);
 /* Every put and deletion of a key, in the order in which they hold. */
 int kv_masters_puts(struct kv_masters *m, struct bytes key,
+                    bool (*each)(void *arg, const struct op *write), void *arg);
+/* Every add of a key, or every put and deletion, from the last one back. */
+int kv_masters_back(struct kv_masters *m, struct bytes key, bool adds,
                     bool (*each)(void *arg, const struct op *write), void *arg);
 /* The first key at or after this one that has any; empty: there is none. */
 int kv_masters_key_from(struct kv_masters *m, struct bytes key, struct writer *out);

@@ -101,8 +101,7 @@ static int open_write(struct merging *g, struct bytes key, struct kv_write **out
     return SQLITE_OK;
 }
 
-/* What is no number stays as it is. */
-static struct blob *add_up(const struct blob *value, uint64_t sum)
+struct blob *kv_merge_add_up(const struct blob *value, uint64_t sum)
 {
     char text[WIDE_TEXT_BYTES];
     int64_t number = 0;
@@ -135,7 +134,7 @@ static int hold(struct merging *g, const struct op *op)
     if (MUTANT(MASTER_ADDS_LOST) && op->kind != OP_ADD)
         adds.any = false;
     if (adds.any) {
-        struct blob *value = add_up(write->value, adds.sum);
+        struct blob *value = kv_merge_add_up(write->value, adds.sum);
         blob_unref(write->value);
         write->value = value;
     }
@@ -161,7 +160,7 @@ static void fold(struct op *into, struct blob **value, const struct op *op)
     } else if (into->kind == OP_ADD) {
         into->number = (int64_t)((uint64_t)into->number + (uint64_t)op->number);
     } else {
-        struct blob *sum = add_up(*value, (uint64_t)op->number);
+        struct blob *sum = kv_merge_add_up(*value, (uint64_t)op->number);
         blob_unref(*value);
         *value = sum;
         into->kind = OP_PUT;
@@ -245,6 +244,9 @@ int kv_merge_flush(struct kv_merge *m, const struct kv_entry *entry)
 {
     int rc = SQLITE_OK;
     uint64_t number = 0;
+    const struct kv_raised *raised = entry->raised;
+    for (uint32_t i = 0; raised != NULL && i < raised->n && rc == SQLITE_OK; i++)
+        rc = kv_masters_number(&m->tables, raised->to[i].node, raised->to[i].number);
     for (struct kv_made *made = entry->made; made != NULL && rc == SQLITE_OK; made = made->next) {
         rc = kv_masters_put(&m->tables, &made->op);
         made->in_tables = rc == SQLITE_OK;
@@ -385,6 +387,8 @@ assent_status kv_merge_read(struct kv_merge *m, const struct kv_overlay *overlay
     if (rc == SQLITE_OK && !t.full)
         tell_memory(&t, overlay, master, point->after);
     cut(&t);
+    if (!t.full && m->number[master] > t.reached) /* the last ones are forgotten */
+        t.reached = m->number[master];
     if (rc == SQLITE_OK && t.n > 0)
         *out = ops_encode(t.op, t.n);
     if (rc == SQLITE_OK && t.n > 0 && *out == NULL) {

@@ -37,6 +37,8 @@ int kv_merge_compute(struct kv_merge *m, struct kv_entry *entry, const struct kv
 /* Counts in what was added to a key after one write and before another. SQLITE_OK or an error. */
 int kv_merge_adds(struct kv_merge *m, struct bytes key, const struct merge_stamp *after,
                   const struct merge_stamp *before, struct kv_adds *adds);
+/* A value, or NULL for none, with a sum added; what is no number stays as it is. */
+struct blob *kv_merge_add_up(const struct blob *value, uint64_t sum);
 /* Inside an apply: what the entry made. */
 int kv_merge_flush(struct kv_merge *m, const struct kv_entry *entry);
 /* Deletes about so many rows that nobody needs, from before `before`. */

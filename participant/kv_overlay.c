@@ -64,6 +64,7 @@ void kv_entry_free(struct kv_entry *entry)
     }
     free(entry->write);
     kv_made_free(entry->made);
+    kv_raised_free(entry->raised);
     blob_unref(entry->body);
     free(entry);
 }

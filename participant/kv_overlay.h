@@ -69,7 +69,8 @@ struct kv_entry {
     assent_status reason; /* of ABORTED */
     uint32_t n;
     struct kv_write **write;
-    struct kv_made *made; /* what it wrote where several masters do */
+    struct kv_made *made;     /* what it wrote where several masters do */
+    struct kv_raised *raised; /* of FILLED, at a new master; else NULL */
 };
 
 RB_HEAD(kv_write_tree, kv_write);

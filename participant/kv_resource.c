@@ -160,6 +160,8 @@ static assent_status ask_state(struct asking *a, const struct op *op, const stru
     const struct kv_policy *policy = &a->resource->policy;
     struct subject s;
     bool write = op_is_write(op->kind);
+    if (a->own && op->merge.number != 0) /* a master takes these before it is full, and after */
+        return ASSENT_OK;
     if (own->state == REPLICA_JOINING && write)
         return policy->whole(policy->arg, op->key) ? ASSENT_OK : ASSENT_PENDING;
     if (own->state == REPLICA_FULL || (own->state == REPLICA_LEAVING && write))
@@ -242,6 +244,8 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
                subject_of(op, &s));
         return ASSENT_PRUNED;
     }
+    if ((own->state == REPLICA_FULL || own->state == REPLICA_FOLLOWING) && own->ts > a->begins)
+        a->begins = own->ts;
     const struct kv_policy *policy = &a->resource->policy;
     if (status == ASSENT_OK && policy->merges != NULL && policy->merges(policy->arg, op->key))
         return ask_merge(a, op);
@@ -254,8 +258,6 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
         if (replica_written(p.replica[i].state))
             status = ask_written(a, op, &p, &p.replica[i]);
     a->shared |= p.written > 1 || p.followed;
-    if ((own->state == REPLICA_FULL || own->state == REPLICA_FOLLOWING) && own->ts > a->begins)
-        a->begins = own->ts;
     return status;
 }
 

@@ -24,6 +24,7 @@
 
 #include "common/map.h"
 #include "common/mutant.h"
+#include "participant/kv_base.h"
 #include "participant/kv_bodies.h"
 #include "participant/kv_commits.h"
 #include "participant/kv_check.h"
@@ -175,11 +176,14 @@ static int note_applied(struct kv_store *kv, const struct kv_txn *txn, struct kv
 static int note_filled(struct kv_store *kv, struct kv_entry *entry, struct bytes body)
 {
     struct kv_view view = store_view(kv);
+    struct filled_record f;
     bool begins = sqlite3_get_autocommit(kv->db) != 0;
     entry->never_in_doubt = true;
     view.lazy = true;
     int rc = begins ? sqlite3_exec(kv->db, "BEGIN", NULL, NULL, NULL) : SQLITE_OK;
-    if (rc == SQLITE_OK)
+    if (rc == SQLITE_OK && filled_record_decode(body, &f) && f.base)
+        rc = kv_base_compute(&kv->merge, entry, &view, &f);
+    else if (rc == SQLITE_OK)
         rc = kv_fill_compute(entry, &view, body);
     if (begins && !sqlite3_get_autocommit(kv->db)) {
         int ended = sqlite3_exec(kv->db, "COMMIT", NULL, NULL, NULL);
@@ -752,6 +756,21 @@ static assent_status read_left(struct kv_store *kv, uint32_t index, const struct
     return kv_left_read(&kv->left, index, op, reads, say);
 }
 
+/* What goes to another master, to a new one, or to a replica that copies. */
+static assent_status read_for_participant(struct kv_store *kv, const struct read_point *point,
+                                          const struct ops *ops, struct kv_verdict *out,
+                                          struct kv_say *say)
+{
+    struct kv_view view = store_view(kv);
+    if (point->merge.on)
+        return kv_merge_read(&kv->merge, &kv->overlay, ops, &point->merge, &out->results,
+                             &out->reached, say);
+    if (point->base > 0)
+        return kv_base_read(&kv->merge, &view, ops, point->base, &out->results, say);
+    view.lazy = true;
+    return kv_fill_read(&view, &kv->commits, kv->prune_point, ops, point, &out->results, say);
+}
+
 void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_point *point,
                    struct blob *encoded, struct kv_verdict *out)
 {
@@ -762,17 +781,8 @@ void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_po
     *out = (struct kv_verdict){.status = ASSENT_STORAGE};
     if (store_usable(kv, db, &say))
         out->status = ops_decode(encoded, &ops, say.text, sizeof say.text);
-    if (point->merge.on && out->status == ASSENT_OK) {
-        out->status = kv_merge_read(&kv->merge, &kv->overlay, &ops, &point->merge, &out->results,
-                                    &out->reached, &say);
-        out->detail = out->status == ASSENT_OK ? NULL : kv_said(&say);
-        ops_free(&ops);
-        return;
-    }
-    if (point->copy && out->status == ASSENT_OK) {
-        view.lazy = true;
-        out->status =
-            kv_fill_read(&view, &kv->commits, kv->prune_point, &ops, point, &out->results, &say);
+    if ((point->merge.on || point->base > 0 || point->copy) && out->status == ASSENT_OK) {
+        out->status = read_for_participant(kv, point, &ops, out, &say);
         out->detail = out->status == ASSENT_OK ? NULL : kv_said(&say);
         ops_free(&ops);
         return;

@@ -15,7 +15,9 @@
  *   M2  nobody is told that all up to a number has come before it is durable
  *   M3  a write is forgotten only when every master has it, and none can send an earlier one
  *   M4  the writes of a master that is silent, or gone, are asked of the others, too (relays):
- *       it may have told one of them more than this one */
+ *       it may have told one of them more than this one
+ *   M5  while the map has a new master that is not full nothing more is forgotten: what that one
+ *       cannot get any more, its donor has (base.c) */
 #include "participant/branch.h"
 
 #include <stdlib.h>
@@ -61,20 +63,65 @@ static node_id origin(const struct master *m)
     return m->of != 0 ? m->of : m->node;
 }
 
-/* Whether it is no master any more, of whatever both have had. Who has left still tells what it has
- * committed, as long as it is there. */
-static bool has_left(const struct participant *p, node_id node)
+struct master *merge_master(const struct participant *p, node_id node)
+{
+    return master_of(p, node, 0);
+}
+
+bool merge_has_answered(const struct participant *p, node_id node)
+{
+    const struct master *m = master_of(p, node, 0);
+    return m != NULL && m->answered;
+}
+
+bool merge_asks_for(const struct participant *p, node_id node)
+{
+    const struct master *m;
+    TAILQ_FOREACH (m, &p->masters, link)
+        if (origin(m) == node)
+            return true;
+    return false;
+}
+
+bool merge_has_masters(const struct participant *p, int placement)
+{
+    return p->resource->is_merged != NULL && p->resource->is_merged(p->resource->arg, placement);
+}
+
+/* Whether it is so in every prefix of which both are masters, or were. */
+static bool is_everywhere(const struct participant *p, node_id node,
+                          bool (*so)(const struct map_replica *r))
 {
     bool had = false;
-    for (int i = 0; i < p->map->placements; i++) {
-        const struct map_replica *r = map_replica(p->map, i, node);
-        if (r == NULL || map_replica(p->map, i, p->config.self) == NULL)
+    for (int k = 0; k < p->holds; k++) {
+        const struct map_replica *r = map_replica(p->map, p->held[k], node);
+        if (r == NULL || !merge_has_masters(p, p->held[k]))
             continue;
-        if (!replica_has_left(r))
+        if (!so(r))
             return false;
         had = true;
     }
     return had;
+}
+
+/* Who has left still tells what it has committed, as long as it is there. */
+static bool has_left(const struct participant *p, node_id node)
+{
+    return is_everywhere(p, node, replica_has_left);
+}
+
+static bool goes(const struct map_replica *r)
+{
+    return r->going;
+}
+
+/* M5. */
+static bool any_is_new(const struct participant *p)
+{
+    for (int k = 0; k < p->holds; k++)
+        if (merge_has_masters(p, p->held[k]) && map_awaits(&p->map->placement[p->held[k]]))
+            return true;
+    return false;
 }
 
 static void master_free(struct participant *p, struct master *m)
@@ -124,11 +171,14 @@ static bool relay_is_needed(const struct participant *p, const struct master *re
            (m->ops == NULL && p->now_us - m->answered_us >= SILENT_US);
 }
 
-/* Up to when nobody has to keep a write for this master. */
+/* Up to when nobody has to keep a write for this master. One that goes forgets nothing more: it may
+ * not know of a new one. */
 static hlc_ts heard(const struct participant *p, node_id asked)
 {
     const struct master *m;
     hlc_ts ts = INT64_MAX;
+    if (p->master_is_new || is_everywhere(p, asked, goes))
+        return 0;
     TAILQ_FOREACH (m, &p->masters, link) {
         if (counts(p, m) && m->settled < ts)
             ts = m->settled;
@@ -180,6 +230,18 @@ static void have(struct participant *p, struct master *m)
     m->settled = m->settles > m->settled ? m->settles : m->settled;
     if (m->of == 0) /* a relay is left to the timer */
         ask(p, m);
+    if (p->base.piece != NULL)
+        base_go(p);
+}
+
+/* What a new master commits must be later than all that the others have forgotten. */
+static void hear_clock(struct participant *p, struct master *m, hlc_ts ts)
+{
+    char why[CLOCKS_WHY_BYTES];
+    if (m->answered || !p->master_is_new || ts_refused(p, ts, why, sizeof why))
+        return;
+    hlc_merge(&p->clock, ts);
+    m->answered = true;
 }
 
 void merge_message(struct participant *p, const struct event *e)
@@ -193,6 +255,7 @@ void merge_message(struct participant *p, const struct event *e)
         return;
     m->request = 0;
     m->answered_us = p->now_us;
+    hear_clock(p, m, merged->ts);
     if (merged->upto < p->merged[origin(m)])
         return; /* the timer asks again */
     m->drained = merged->ops == NULL;
@@ -255,11 +318,14 @@ static struct merge_point point_after(const struct participant *p, uint64_t afte
     TAILQ_FOREACH (m, &p->masters, link) {
         if (!counts(p, m))
             continue;
-        if (m->heard < point.settled && !has_left(p, m->node))
-            point.settled = m->heard;
         point.settled = m->settled < point.settled ? m->settled : point.settled;
+        if (has_left(p, m->node))
+            continue; /* it asks for nothing */
+        point.settled = m->heard < point.settled ? m->heard : point.settled;
         point.taken = m->taken < point.taken ? m->taken : point.taken;
     }
+    if (p->master_is_new || has_left(p, p->config.self))
+        point.settled = 0;
     return point;
 }
 
@@ -355,7 +421,8 @@ static bool is_due(const struct participant *p, const struct master *m)
     /* Without a lease the map, by which it covers, may be an old one. */
     if (!relay_is_needed(p, m) || !lease_held(p))
         return false;
-    return !m->drained || since_us >= (master_of(p, m->of, 0) == NULL ? GONE_US : QUIET_US);
+    return !m->drained || base_lacks(p, m->of) ||
+           since_us >= (master_of(p, m->of, 0) == NULL ? GONE_US : QUIET_US);
 }
 
 void merge_timer(struct participant *p)
@@ -371,6 +438,12 @@ void merge_timer(struct participant *p)
     }
     if (p->merges_alone != NULL)
         forget(p);
+    if (p->master_is_new)
+        base_go(p);
+    if (left) { /* nothing else moves its clock, and the others forget only up to that */
+        hlc_merge(&p->clock, hlc_now(&p->clock, p->stamp_ms));
+        cover_ts(p, p->clock.last);
+    }
     if (!TAILQ_EMPTY(&p->masters) || p->merges_alone != NULL)
         timer_set(&p->timers, &p->merge_timer,
                   p->now_us + (left || p->merges_alone != NULL ? QUIET_US : AGAIN_US));
@@ -391,12 +464,13 @@ static bool same_ranges(const struct blob *a, const struct blob *b)
     return bytes_equal(blob_bytes(a), blob_bytes(b));
 }
 
-/* Whether it is being taken out of a prefix, and may miss what is written there. */
+/* Whether it is being taken out of a prefix that is here, and may miss what is written there. */
 static bool is_going(const struct participant *p, node_id node)
 {
-    for (int i = 0; i < p->map->placements; i++) {
+    for (int k = 0; k < p->holds; k++) {
+        const int i = p->held[k];
         const struct map_replica *r = map_replica(p->map, i, node);
-        if (r != NULL && r->going && p->resource->is_merged(p->resource->arg, i))
+        if (r != NULL && r->going && merge_has_masters(p, i))
             return true;
     }
     return false;
@@ -422,6 +496,8 @@ void merge_map_came(struct participant *p)
     struct master *m, *next;
     if (p->resource->merged_with == NULL)
         return;
+    base_free(p);
+    p->master_is_new = any_is_new(p);
     struct node_set sharers = map_sharers(p->map, p->config.self);
     node_set_drop(&sharers, p->config.self);
     for (node_id node = 1; node <= NODES_MAX; node++) {

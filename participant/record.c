@@ -62,7 +62,7 @@ struct outcome outcome_of_record(const struct record *r)
     return (struct outcome){OUTCOME_ABORTED, 0, aborted_record_decode(blob_bytes(r->body))};
 }
 
-enum { FILLED_LAST = 1, FILLED_APART = 2, FILLED_FOLLOWS = 4 };
+enum { FILLED_LAST = 1, FILLED_APART = 2, FILLED_FOLLOWS = 4, FILLED_BASE = 8 };
 
 struct blob *filled_record_encode(const struct filled_record *f)
 {
@@ -70,7 +70,7 @@ struct blob *filled_record_encode(const struct filled_record *f)
     writer_u16(&w, f->placement);
     writer_u32(&w, f->map);
     writer_u8(&w, (uint8_t)((f->last ? FILLED_LAST : 0) | (f->apart != 0 ? FILLED_APART : 0) |
-                            (f->follows ? FILLED_FOLLOWS : 0)));
+                            (f->follows ? FILLED_FOLLOWS : 0) | (f->base ? FILLED_BASE : 0)));
     if (f->apart != 0) {
         writer_u64(&w, f->kept);
         writer_u64(&w, f->apart);
@@ -93,6 +93,7 @@ bool filled_record_decode(struct bytes body, struct filled_record *out)
     uint8_t flags = reader_u8(&r);
     out->last = (flags & FILLED_LAST) != 0;
     out->follows = (flags & FILLED_FOLLOWS) != 0;
+    out->base = (flags & FILLED_BASE) != 0;
     out->kept = (flags & FILLED_APART) != 0 ? reader_u64(&r) : 0;
     out->apart = (flags & FILLED_APART) != 0 ? reader_u64(&r) : 0;
     out->from = reader_u64(&r);
@@ -114,4 +115,69 @@ bool filled_head_read(struct reader *r, struct filled_head *head)
     head->next = reader_bytes(r, KEY_BYTES_MAX);
     head->upto = reader_u64(r);
     return !r->bad && (head->next.len == 0) == (head->upto > 0);
+}
+
+void base_head_write(struct writer *w, struct bytes next, const uint64_t number[NODES_MAX + 1])
+{
+    struct writer numbers = {0};
+    for (node_id node = 0; node <= NODES_MAX; node++) {
+        if (number[node] == 0)
+            continue;
+        writer_u16(&numbers, node);
+        writer_u64(&numbers, number[node]);
+    }
+    filled_head_write(w, &(struct filled_head){next, next.len == 0});
+    writer_bytes(w, writer_view(&numbers));
+    writer_free(&numbers);
+}
+
+bool base_head_read(struct reader *r, struct base_head *head)
+{
+    bool good = filled_head_read(r, &head->place);
+    head->numbers = reader_bytes(r, (NODES_MAX + 1) * BASE_NUMBER_BYTES);
+    return good && !r->bad;
+}
+
+bool base_number_read(struct reader *r, struct base_number *n)
+{
+    if (r->rest.len == 0)
+        return false;
+    n->node = reader_u16(r);
+    n->number = reader_u64(r);
+    r->bad |= n->node > NODES_MAX || n->number > INT64_MAX;
+    return !r->bad;
+}
+
+void base_row_write(struct writer *w, const struct base_row *row)
+{
+    writer_bytes(w, row->key);
+    writer_bytes(w, row->value);
+}
+
+bool base_row_read(struct reader *r, struct base_row *row)
+{
+    if (r->rest.len == 0)
+        return false;
+    row->key = reader_bytes(r, KEY_BYTES_MAX);
+    row->value = reader_bytes(r, VALUE_BYTES_MAX);
+    return !r->bad;
+}
+
+bool base_piece_valid(struct bytes piece)
+{
+    struct reader r = reader_of(piece);
+    struct base_head head;
+    struct base_number n;
+    struct base_row row;
+    struct bytes last = {0};
+    if (!base_head_read(&r, &head))
+        return false;
+    struct reader numbers = reader_of(head.numbers);
+    while (base_number_read(&numbers, &n))
+        ;
+    for (; base_row_read(&r, &row); last = row.key)
+        if (bytes_compare(last, row.key) >= 0)
+            return false;
+    return reader_done(&numbers) && reader_done(&r) &&
+           (head.place.next.len == 0 || bytes_compare(last, head.place.next) < 0);
 }

@@ -29,6 +29,7 @@ struct filled_record {
     uint32_t map;       /* by which it was asked for */
     bool last;          /* it belongs to the last part */
     bool follows;       /* it has all versions of its keys, in the order of their commits */
+    bool base;          /* it is for a new master, and `rows` is such a piece */
     /* Where a follower took over: what is here from after `kept` and up to `apart` is taken back.
      * 0: nothing. */
     hlc_ts kept, apart;
@@ -51,6 +52,31 @@ struct filled_head {
 void filled_head_write(struct writer *w, const struct filled_head *head);
 /* False: malformed. The key points into the reader's bytes. */
 bool filled_head_read(struct reader *r, struct filled_head *head);
+
+/* A piece for a new master (kv_base.h) is its head, then rows, ascending by key. */
+struct base_head {
+    struct filled_head place; /* `upto` is 1 in the last piece */
+    struct bytes numbers;     /* base_numbers, as in kv_masters.h: how far the donor was */
+};
+
+#define BASE_NUMBER_BYTES 10u
+struct base_number {
+    node_id node;
+    uint64_t number;
+};
+
+struct base_row {
+    struct bytes key, value;
+};
+
+/* `next`: the first key of the next piece, or empty. `number`: by node. */
+void base_head_write(struct writer *w, struct bytes next, const uint64_t number[NODES_MAX + 1]);
+void base_row_write(struct writer *w, const struct base_row *row);
+bool base_piece_valid(struct bytes piece);
+/* False: malformed, or there are no more. Bytes point into the reader's. */
+bool base_head_read(struct reader *r, struct base_head *head);
+bool base_number_read(struct reader *r, struct base_number *n);
+bool base_row_read(struct reader *r, struct base_row *row);
 
 struct blob *aborted_record_encode(assent_status reason);
 assent_status aborted_record_decode(struct bytes body);

@@ -792,6 +792,40 @@ static void merge_ask_unpack(struct unpack *u, struct msg *m)
     m->merge_ask.heard = u64_unpack(u, "heard");
 }
 
+static void base_ask_pack(struct pack *p, const struct msg *m)
+{
+    const struct msg_base_ask *c = &m->base_ask;
+    message_pack(p, m, 5);
+    pack_uint(p, c->request);
+    pack_uint(p, c->map);
+    pack_uint(p, c->placement);
+    pack_uint(p, c->keys);
+    pack_blob(p, c->key, KEY_BYTES_MAX);
+}
+
+static void base_ask_unpack(struct unpack *u, struct msg *m)
+{
+    struct msg_base_ask *c = &m->base_ask;
+    c->request = u64_unpack(u, "request");
+    c->map = u32_unpack(u, "map");
+    c->placement = (uint16_t)unpack_uint(u, PLACEMENTS_MAX, "placement");
+    c->keys = (uint32_t)unpack_uint(u, BASE_KEYS_MAX, "keys");
+    c->key = unpack_blob_or_nil(u, KEY_BYTES_MAX, "key");
+}
+
+static void base_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 2);
+    pack_uint(p, m->base.request);
+    pack_blob(p, m->base.piece, FILL_BYTES_MAX);
+}
+
+static void base_unpack(struct unpack *u, struct msg *m)
+{
+    m->base.request = u64_unpack(u, "request");
+    m->base.piece = unpack_blob_or_nil(u, FILL_BYTES_MAX, "piece");
+}
+
 static void merged_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_merged *c = &m->merged;
@@ -913,6 +947,8 @@ static void doubts_unpack(struct unpack *u, struct msg *m)
     X(FEED, watch)                                                                                 \
     X(MERGE_ASK, merge_ask)                                                                        \
     X(MERGED, merged)                                                                              \
+    X(BASE_ASK, base_ask)                                                                          \
+    X(BASE, base)                                                                                  \
     X(FEED_OLD, watch)                                                                             \
     X(FOLLOWED, followed)                                                                          \
     X(FAILOVER, failover)                                                                          \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A prefix with several masters against real daemons: each datacenter writes by itself, also while the others are
 # gone, and all come to the same: the later write of a key, and the sum of what was added to it. What needs all
-# masters at once is refused with what to do instead.
+# masters at once is refused with what to do instead. Masters are added, and a lost one is replaced, while the others write.
 #
 #     tests/integration/test_merge.sh BUILD_DIR
 . "$(dirname "$0")/lib.sh"
@@ -162,4 +162,105 @@ fewer_see() {
     [ "$(seen dc1)" = $'views/home\twith views/n\t66' ] && [ "$(seen dc2)" = "$(seen dc1)" ]
 }
 ok 'which go on' eventually fewer_see
+
+# ---- new masters ----
+
+# in_file NAME SED-SCRIPT: the file in force, changed, as $cluster/NAME.yaml
+in_file() {
+    "$ASSENT" map --client app --save "$cluster/$1.yaml" && sed -i "$2" "$cluster/$1.yaml"
+}
+# new_node ID NAME DATACENTER: a line of sed that names it
+new_node() {
+    echo "/^nodes:/a\\  - {id: $1, name: $2, role: participant, datacenter: $3, address: \"127.0.0.1:$((base_port + $1))\", keys: [new]}"
+}
+# begin_node NAME FILE
+begin_node() {
+    role[$1]=participant
+    "$ASSENT" node init --cluster "$cluster/$2.yaml" "$1" >/dev/null && daemon_file=$cluster/$2.yaml start "$1"
+}
+applies() { timeout "$DEADLINE" "$ASSENT" apply "$cluster/$1.yaml" --client app --yes; }
+# adds DATACENTER: until there is a file "enough"; a line for each that has committed
+adds() {
+    while [ ! -e "$WORK/enough" ]; do at "$1" add views/n 1; done | grep '^committed' >"$WORK/$1.adds"
+}
+# A digest of all keys, and the sum.
+holds() {
+    local all
+    all=$("$ASSENT" scan views/ --client app --level eventual --at "$1" 2>/dev/null)
+    echo "$(wc -l <<<"$all") $(cksum <<<"$all") $(grep '^views/n' <<<"$all")"
+}
+# all_hold SUM MASTER...
+all_hold() {
+    local sum=$1 first master
+    shift
+    first=$(holds "$1")
+    [[ $first = "5002 "*$'\t'$sum ]] || return 1
+    for master; do [ "$(holds "$master")" = "$first" ] || return 1; done
+}
+
+in_file back 's/\[dc1-p, dc2-p\]/[dc1-p, dc2-p, dc3-p]/'
+fails 'who has been a master is not added again' 64 'dc3-p cannot become a master .* add a new node' applies back
+seq 5000 | awk '{ printf "{\"key\": \"views/k%d\", \"value\": \"%d\"}\n", $1, $1 }' >"$WORK/rows.jsonl"
+ok 'the prefix gets many keys' at dc1 load "$WORK/rows.jsonl"
+
+in_file short 's/retention: .*/retention: 8s/; s/txid-skew: .*/txid-skew: 2s/'
+ok 'and less is kept' applies short
+forgotten() { [ "$(at dc1 conflicts views/x)$(at dc2 conflicts views/x)" = 'no conflictsno conflicts' ]; }
+ok 'so that the first writes are forgotten' eventually forgotten
+
+in_file more "s/\[dc1-p, dc2-p\]/[dc1-p, dc2-p, dc4-p]/; s/^datacenters:/&\n  - \"dc4\"/; $(new_node 7 dc4-p dc4)"
+begin_node dc4-p more
+# again [VARIABLE=VALUE]: dc2-p is started anew, and every coordinator has its hello
+again() {
+    local dc
+    kill9 dc2-p
+    start dc2-p "$@"
+    for dc in dc1 dc2 dc3; do eventually at $dc put dc2/x y >/dev/null 2>&1; done
+}
+again ASSENT_TEST_UNDERSTANDS=255
+fails 'no master is added while a node could not follow' 78 'upgrade dc2-p first.*no master can be added' applies more
+again
+
+adds dc2 &
+adding=$!
+children+=($adding)
+kill9 dc1-p
+applies more >"$WORK/more.out" 2>&1 &
+applying=$!
+children+=($applying)
+copies() { "$ASSENT" map --client app 2>/dev/null | grep -q 'dc4-p.*copying'; }
+ok 'a new master waits for one that is away' eventually copies
+start dc1-p
+kill9 dc4-p
+daemon_file=$cluster/more.yaml start dc4-p
+wait $applying
+report $? 'a datacenter gets a master, though it and another one are killed' "$(cat "$WORK/more.out")"
+cp "$cluster/more.yaml" "$cluster/cluster.yaml"
+ok 'at which its clients write' at dc4 add views/n 1000
+touch "$WORK/enough"
+wait $adding
+sum=$((1066 + $(wc -l <"$WORK/dc2.adds")))
+eventually all_hold $sum dc1-p dc2-p dc4-p
+report $? 'it has what the others have, and every add counts once' "$sum: $(holds dc1-p), $(holds dc2-p), $(holds dc4-p)"
+
+# The last add of dc4-p gets to dc2-p only.
+kill9 dc1-p
+at dc4 add views/n 1000 >/dev/null
+eventually all_hold $((sum + 1000)) dc2-p dc4-p
+kill9 dc4-p
+start dc1-p
+in_file other "/name: dc4-p,/d; s/dc4-p\]/dc4-p2]/; $(new_node 8 dc4-p2 dc4)"
+begin_node dc4-p2 other
+rm "$WORK/enough"
+adds dc2 &
+adding=$!
+children+=($adding)
+ok 'a master that is lost is replaced, in one file' applies other
+cp "$cluster/other.yaml" "$cluster/cluster.yaml"
+ok 'and its clients write at the new one' at dc4 add views/n 1000
+touch "$WORK/enough"
+wait $adding
+sum=$((sum + 2000 + $(wc -l <"$WORK/dc2.adds")))
+eventually all_hold $sum dc1-p dc2-p dc4-p2
+report $? 'all have what the lost one had told anybody' "$sum: $(holds dc1-p), $(holds dc2-p), $(holds dc4-p2)"
 finish

@@ -205,6 +205,17 @@ static const char *replicas_difference(const struct msg *a, const struct msg *b)
         SAME(merged.ts);
         SAME_BLOB(merged.ops);
         break;
+    case MSG_BASE_ASK:
+        SAME(base_ask.request);
+        SAME(base_ask.map);
+        SAME(base_ask.placement);
+        SAME(base_ask.keys);
+        SAME_BLOB(base_ask.key);
+        break;
+    case MSG_BASE:
+        SAME(base.request);
+        SAME_BLOB(base.piece);
+        break;
     default:
         return "type";
     }

@@ -209,6 +209,38 @@ static struct txid *fill_txids(struct prng *p, uint16_t *n)
     return id;
 }
 
+static void fill_copies(struct prng *p, struct msg *m)
+{
+    switch (m->type) {
+    case MSG_FILL_ASK:
+        m->fill_ask = (struct msg_fill_ask){
+            number(p),       number32(p), (uint16_t)prng_below(p, PLACEMENTS_MAX + 1),
+            coin(p),         number(p),   number(p),
+            blob_or_null(p), number32(p)};
+        break;
+    case MSG_MERGE_ASK:
+        m->merge_ask = (struct msg_merge_ask){number(p), number(p), node(p), number(p)};
+        break;
+    case MSG_MERGED:
+        m->merged =
+            (struct msg_merged){number(p), number(p), number(p), number(p), blob_or_null(p)};
+        break;
+    case MSG_BASE_ASK:
+        m->base_ask = (struct msg_base_ask){
+            number(p), number32(p), (uint16_t)prng_below(p, PLACEMENTS_MAX + 1),
+            (uint32_t)prng_below(p, BASE_KEYS_MAX + 1), blob_or_null(p)};
+        break;
+    case MSG_BASE:
+        m->base = (struct msg_base){number(p), blob_or_null(p)};
+        break;
+    default: /* FILL, FOLLOWED */
+        m->fill =
+            (struct msg_fill){number(p), number32(p), status(p), number(p), 0, blob_or_null(p)};
+        m->fill.stale_us = m->type == MSG_FOLLOWED ? number32(p) : 0;
+        break;
+    }
+}
+
 static void fill_maps(struct prng *p, struct msg *m)
 {
     switch (m->type) {
@@ -261,23 +293,8 @@ static void fill_maps(struct prng *p, struct msg *m)
         m->roll =
             (struct msg_roll){{number32(p), number(p), number32(p), number(p)}, participants(p, 0)};
         break;
-    case MSG_FILL_ASK:
-        m->fill_ask = (struct msg_fill_ask){
-            number(p),       number32(p), (uint16_t)prng_below(p, PLACEMENTS_MAX + 1),
-            coin(p),         number(p),   number(p),
-            blob_or_null(p), number32(p)};
-        break;
-    case MSG_MERGE_ASK:
-        m->merge_ask = (struct msg_merge_ask){number(p), number(p), node(p), number(p)};
-        break;
-    case MSG_MERGED:
-        m->merged =
-            (struct msg_merged){number(p), number(p), number(p), number(p), blob_or_null(p)};
-        break;
-    default: /* FILL, FOLLOWED */
-        m->fill =
-            (struct msg_fill){number(p), number32(p), status(p), number(p), 0, blob_or_null(p)};
-        m->fill.stale_us = m->type == MSG_FOLLOWED ? number32(p) : 0;
+    default:
+        fill_copies(p, m);
         break;
     }
 }

@@ -157,6 +157,19 @@ static void check_leaving(struct chosen *c, const struct map *before, const stru
     }
 }
 
+/* What it has committed nobody else may have. */
+static void check_masters_stay(struct chosen *c, const struct map *before, const struct step *now)
+{
+    for (int i = 0; i < before->placements; i++)
+        for (int k = 0; now->file->placement[i].merge && k < before->placement[i].replicas; k++) {
+            const struct map_replica *r = &now->map->placement[i].replica[k];
+            if (before->placement[i].replica[k].state == REPLICA_FULL && !r->going &&
+                r->state != REPLICA_FULL)
+                sim_fail(c->sim, "map", "map %u drops the master %s", now->map->number,
+                         net_end_of(c->net, r->node)->name);
+        }
+}
+
 /* V5. A stale read shows it only if somebody reads there at that moment. */
 static void check_leases_over(struct chosen *c, const struct map *before, const struct map *map)
 {
@@ -218,6 +231,7 @@ static void follow(struct chosen *c, struct map *map)
     if (map->described != before->map->described)
         return;
     check_leaving(c, before->map, map);
+    check_masters_stay(c, before->map, now);
     check_leases_over(c, before->map, map);
 }
 

@@ -95,7 +95,8 @@ static void draw_spares(struct sim_config *c, uint64_t seed)
         c->spares = SIM_SPARES;
 }
 
-/* In some of the runs without orders, likewise; they have leases then. */
+/* In some of the runs without orders, likewise; they have leases then. Half of them get orders of
+ * their own, for other masters. */
 static void draw_masters(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;
@@ -104,6 +105,13 @@ static void draw_masters(struct sim_config *c, uint64_t seed)
         return;
     c->masters = (int)between(&prng, 2, SIM_MASTERS);
     c->lease_ms = 1200;
+    if (one_in(&prng, 2))
+        return;
+    c->first_masters = (int)between(&prng, 1, (uint64_t)c->participants - 1);
+    c->doomed = one_in(&prng, 2);
+    c->order_every_us = between(&prng, 1500000, 6000000);
+    if (c->duration_us < 12000000)
+        c->duration_us += between(&prng, 6000000, 20000000);
 }
 
 /* In some of the runs with leases, from a source of its own. */
@@ -209,8 +217,13 @@ static void add_nodes(struct cluster *cluster, const struct sim_config *c)
     node_id id = 1;
     for (int i = 0; i < c->coordinators; i++)
         cluster->node[cluster->nodes++] = node(c, id++, ROLE_COORDINATOR, i);
-    for (int i = 0; i < c->participants; i++)
+    for (int i = 0; i < c->participants + c->doomed; i++)
         cluster->node[cluster->nodes++] = node(c, id++, ROLE_PARTICIPANT, i);
+}
+
+node_id sim_config_doomed(const struct sim_config *c)
+{
+    return c->doomed ? (node_id)(c->coordinators + c->participants + 1) : 0;
 }
 
 struct cluster_node sim_config_spare(const struct sim_config *c, int spare)
@@ -240,8 +253,10 @@ static void add_placements(struct cluster *cluster, const struct sim_config *c)
     struct placement *at = &cluster->placement[cluster->placements++];
     at->prefix = bytes_of_text("m/");
     at->merge = true;
-    for (int p = 1; p <= c->participants; p++)
+    for (int p = 1; p <= (c->first_masters > 0 ? c->first_masters : c->participants); p++)
         at->replica[at->replicas++] = (node_id)(c->coordinators + p);
+    if (c->doomed)
+        at->replica[at->replicas++] = sim_config_doomed(c);
 }
 
 static void add_clients(struct cluster *cluster, char kind, int n)
@@ -316,6 +331,8 @@ void sim_config_say(const struct sim_config *c, struct sim *sim)
                 (unsigned long long)c->order_every_us / 1000);
     if (c->masters > 0)
         sim_say(sim, "%d clients write a prefix with several masters", c->masters);
+    if (c->first_masters > 0)
+        sim_say(sim, "masters come and go%s", c->doomed ? ", and one is lost" : "");
     if (c->spares > 0)
         sim_say(sim, "coordinators come and go");
     if (c->roll)

@@ -23,7 +23,7 @@ enum nemesis_kind {
 };
 
 #define SIM_ADMINS  2 /* who order: clients behind those of the workload, in the cluster file */
-#define SIM_MASTERS 4 /* who write a prefix with several masters: likewise, in other runs */
+#define SIM_MASTERS 4 /* who write a prefix with several masters: behind these */
 #define SIM_SPARES  2 /* coordinators that may be added, with ids behind all others */
 
 struct sim_config {
@@ -38,10 +38,12 @@ struct sim_config {
     uint32_t lease_ms;       /* 0: replicas are never dropped */
     uint64_t order_every_us; /* on average somebody orders a cluster file; 0: nobody does */
     int masters;             /* clients of a prefix with several masters, SIM_MASTERS at most */
-    int spares;              /* SIM_SPARES: coordinators come and go; 0: they do not */
-    bool roll;               /* the first participant renews the leases of the others */
-    bool followers;          /* somebody follows each prefix that not all hold */
-    bool backups;            /* the last client of the cluster file makes them */
+    int first_masters;    /* so many participants are masters, and orders add others; 0: all are */
+    bool doomed;          /* one more, which holds nothing else, and is lost for good */
+    int spares;           /* SIM_SPARES: coordinators come and go; 0: they do not */
+    bool roll;            /* the first participant renews the leases of the others */
+    bool followers;       /* somebody follows each prefix that not all hold */
+    bool backups;         /* the last client of the cluster file makes them */
     uint64_t later_us;    /* between the end and the last questions, without restarts; 0: drawn */
     uint64_t duration_us; /* of the load with faults */
     uint64_t fault_every_us; /* on average; 0: none */
@@ -59,6 +61,8 @@ struct cluster *sim_config_cluster(const struct sim_config *c);
 /* The entry of a coordinator that may be added, from 0 on. */
 struct cluster_node sim_config_spare(const struct sim_config *c, int spare);
 /* One line. */
+/* The master that is lost for good; 0: none is. */
+node_id sim_config_doomed(const struct sim_config *c);
 void sim_config_say(const struct sim_config *c, struct sim *sim);
 
 #endif

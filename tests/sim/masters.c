@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/masters.h"
 #include "common/number.h"
 #include "participant/kv_made.h"
 #include "tests/sim/replicas.h"
@@ -33,7 +32,6 @@ struct done {
 
 struct masters {
     struct sim *sim;
-    const struct cluster *cluster;
     const struct sim_config *config;
     const struct oracle *oracle;
     struct writer_client writer[SIM_MASTERS];
@@ -81,12 +79,21 @@ static void some_write(struct writer_client *w)
         assent_add(w->txn, key, strlen(key), d->number, NULL);
 }
 
+/* Who has got the first operation. */
+static node_id master_of(const assent_txn *t)
+{
+    for (int i = 0; i < t->parts; i++)
+        for (uint32_t k = 0; k < t->part[i].n; k++)
+            if (t->part[i].op[k] == 0)
+                return t->part[i].node;
+    return 0;
+}
+
 /* It may have been placed anew, under another id. */
 static void on_written(struct call *call)
 {
     struct writer_client *w = call->arg;
     struct masters *all = w->all;
-    const struct placement *at = cluster_place(all->cluster, bytes_of_text("m/"));
     sim_say(all->sim, "%s ends %s at a master: %s", w->client.end.name,
             sim_txid(&w->txn->txid).text, assent_status_name(call->pursuit.status));
     for (uint32_t i = 0; i < all->n; i++) {
@@ -95,7 +102,7 @@ static void on_written(struct call *call)
             continue;
         d->open = NULL;
         d->txid = w->txn->txid;
-        d->stamp.node = masters_choose(w->txn, at);
+        d->stamp.node = master_of(w->txn);
     }
     assent_txn_free(w->txn);
     w->txn = NULL;
@@ -147,13 +154,15 @@ static void replay(struct value *v, const struct done *d)
     v->live = true;
 }
 
-static uint32_t committed(struct masters *m)
+/* Who is lost for good takes along what it has told nobody. */
+static uint32_t committed(struct masters *m, node_id lost)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < m->n; i++) {
         struct outcome outcome = oracle_outcome(m->oracle, &m->log[i].txid);
         m->log[i].stamp.ts = outcome.commit_ts;
-        if (outcome.kind == OUTCOME_COMMITTED)
+        if (outcome.kind == OUTCOME_COMMITTED &&
+            (m->log[i].stamp.node != lost || oracle_was_taken(m->oracle, lost, outcome.commit_ts)))
             m->log[n++] = m->log[i];
     }
     return m->n = n;
@@ -177,8 +186,10 @@ void masters_check(struct masters *m, const struct machine *machine, int machine
 {
     if (m == NULL)
         return;
-    const struct placement *at = cluster_place(m->cluster, bytes_of_text("m/"));
-    if (committed(m) > 0)
+    const struct cluster *file = chosen_file(oracle_chosen(m->oracle));
+    const struct placement *at = cluster_place(file, bytes_of_text("m/"));
+    const node_id doomed = sim_config_doomed(m->config);
+    if (committed(m, cluster_node(file, doomed) == NULL ? doomed : 0) > 0)
         qsort(m->log, m->n, sizeof *m->log, by_stamp);
     for (int i = 0; i < machines; i++)
         for (int k = 0; k < at->replicas; k++)
@@ -195,15 +206,15 @@ struct masters *masters_new(struct sim *sim, struct net *net, const struct clust
     if (config->masters == 0)
         return NULL;
     struct masters *m = xcalloc(1, sizeof *m);
+    const int first = config->workload.clients + (config->order_every_us > 0 ? SIM_ADMINS : 0);
     m->sim = sim;
-    m->cluster = cluster;
     m->config = config;
     m->oracle = oracle;
     for (int i = 0; i < config->masters; i++) {
         struct writer_client *w = &m->writer[i];
         w->all = m;
         w->timer = (struct sim_timer){.fire = on_timer, .arg = w};
-        client_init(&w->client, sim, net, cluster, &cluster->client[config->workload.clients + i],
+        client_init(&w->client, sim, net, cluster, &cluster->client[first + i],
                     i % cluster->datacenters);
     }
     return m;

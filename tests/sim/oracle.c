@@ -9,6 +9,7 @@
 
 #include "coordinator/record.h"
 #include "participant/record.h"
+#include "wire/ops_codec.h"
 
 #define IDS_MAX      24  /* node ids of a simulated cluster are small */
 #define BALLOTS_MAX  256 /* accepted (participant, ballot, vote) of one transaction */
@@ -70,7 +71,8 @@ struct oracle {
     struct seen *seen;
     bool replaying; /* the record may be known already, or older than what is */
     struct chosen *chosen;
-    hlc_ts begins_at[IDS_MAX]; /* where a node's clock would begin if it started now, at least */
+    hlc_ts begins_at[IDS_MAX];    /* where a node's clock would begin if it started now, at least */
+    struct writer taken[IDS_MAX]; /* by master: the timestamps of what another one has of it */
     struct oracle_stats stats;
 };
 
@@ -94,6 +96,8 @@ void oracle_free(struct oracle *o)
         free(t->attempt);
         free(t);
     }
+    for (int i = 0; i < IDS_MAX; i++)
+        writer_free(&o->taken[i]);
     chosen_free(o->chosen);
     free(o);
 }
@@ -343,6 +347,19 @@ static void durable_prepared(struct oracle *o, struct seen *t, const struct mach
     b->prepare_ts = record->ts;
 }
 
+static void note_taken(struct oracle *o, struct bytes encoded)
+{
+    struct blob *source = blob_new(encoded);
+    struct ops ops = {0};
+    char why[DETAIL_BYTES_MAX];
+    if (ops_decode(source, &ops, why, sizeof why) != ASSENT_OK)
+        sim_fail(o->sim, "masters", "what a master has taken cannot be read: %s", why);
+    for (uint32_t i = 0; i < ops.n; i++)
+        writer_u64(&o->taken[ops.op[i].merge.node], ops.op[i].merge.ts);
+    ops_free(&ops);
+    blob_unref(source);
+}
+
 static void durable_settled(struct oracle *o, struct seen *t, const struct machine *m,
                             const struct record *record)
 {
@@ -361,8 +378,11 @@ static void durable_settled(struct oracle *o, struct seen *t, const struct machi
     } else if (record->kind == RECORD_COMMITTED && !b->prepared) {
         sim_fail(o->sim, "I2", "%s commits %s without having prepared it", m->self->name, id);
     } else if (record->kind == RECORD_APPLIED) {
-        if (prepared_record_decode(blob_bytes(record->body), &body))
+        bool known = prepared_record_decode(blob_bytes(record->body), &body);
+        if (known)
             learn_participants(o, t, &body.participants);
+        if (known && body.head.home.node == m->self->id)
+            note_taken(o, body.ops);
         b->prepare_ts = record->ts;
     }
     if (outcome.kind == OUTCOME_COMMITTED && b->settled == OUTCOME_ABORTED)
@@ -700,6 +720,14 @@ struct outcome oracle_outcome(const struct oracle *o, const struct txid *txid)
 {
     const struct seen *t = find(o, txid);
     return t == NULL ? (struct outcome){0} : t->outcome;
+}
+
+bool oracle_was_taken(const struct oracle *o, node_id master, hlc_ts commit_ts)
+{
+    for (struct reader r = reader_of(writer_view(&o->taken[master])); r.rest.len > 0;)
+        if (reader_u64(&r) == commit_ts)
+            return true;
+    return false;
 }
 
 void oracle_stats(const struct oracle *o, struct oracle_stats *out)

@@ -25,6 +25,8 @@ void oracle_check_settled(struct oracle *o);
 struct chosen *oracle_chosen(const struct oracle *o);
 /* What is known of a transaction: OUTCOME_NONE if nobody ever told an outcome. */
 struct outcome oracle_outcome(const struct oracle *o, const struct txid *txid);
+/* Whether another master durably has what this one committed then. */
+bool oracle_was_taken(const struct oracle *o, node_id master, hlc_ts commit_ts);
 
 struct oracle_stats {
     uint64_t transactions, committed, aborted, recovered, one_phase;

@@ -9,7 +9,7 @@
 #include "cluster/cluster_write.h"
 
 #define PREFIXES_MAX    (2 * WORKLOAD_KEYS_MAX)
-#define NAMED_MAX       (WORKLOAD_CLIENTS_MAX + SIM_ADMINS + 2) /* clients */
+#define NAMED_MAX       (WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 2) /* clients */
 #define PREFIX_BYTES    32
 #define NODES_NAMED_MAX (2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX)
 #define LOOK_US         1000000u
@@ -44,6 +44,9 @@ struct orders {
     bool stopping;
     node_id lost; /* a coordinator whose place another one shall take; 0: none */
     uint8_t successors;
+    bool masters;       /* they are what is changed */
+    node_id doomed;     /* a master that shall be lost for good; 0: none */
+    bool master_lost;   /* it is, and the file in force still has that node */
     node_id first_ones; /* coordinators at the beginning: their ids go up to it */
     int spares;
     struct spare spare[SIM_SPARES];
@@ -289,6 +292,62 @@ static struct blob *changed_file(const struct orders *o, const struct cluster *n
     return draft_end(d);
 }
 
+/* ---- masters that come and go ---- */
+
+static int masters_at(const struct cluster *c)
+{
+    return (int)(cluster_place(c, bytes_of_text("m/")) - c->placement);
+}
+
+/* The first participant that never was one, if there is any. */
+static void add_master(struct draft *d, struct placement *p, const struct view *view)
+{
+    for (int i = 0; i < d->file.nodes; i++)
+        if (d->node[i].role == ROLE_PARTICIPANT &&
+            map_replica(view->map, masters_at(view->cluster), d->node[i].id) == NULL) {
+            p->replica[p->replicas++] = d->node[i].id;
+            return;
+        }
+}
+
+/* The one that is lost is replaced, and then taken out of the nodes, as which it is the last. In
+ * other runs those that go are there still, and tell the rest. */
+static struct blob *file_with_masters(const struct orders *o, const struct view *view)
+{
+    struct draft *d = xmalloc(sizeof *d);
+    draft_begin(d, o->sim, view->cluster);
+    struct placement *p = &d->placement[masters_at(view->cluster)];
+    uint64_t how = sim_below(o->sim, 4);
+    if (o->master_lost && !holds(p, o->doomed)) {
+        d->file.nodes--;
+    } else if (o->master_lost) {
+        drop(p->replica, &p->replicas, o->doomed);
+        add_master(d, p, view);
+    } else if (how == 0) {
+        change_client(d);
+    } else {
+        add_master(d, p, view);
+        if (how == 1 && o->doomed == 0)
+            remove_replica(d, p);
+    }
+    return draft_end(d);
+}
+
+/* Not in the middle of a transaction: nobody could tell what became of that. And not under the
+ * first map, which stays until every participant has asked for a lease. */
+static void lose_master(struct orders *o)
+{
+    static const char *const busy[] = {"in_doubt", "locking", "preparing", "deciding"};
+    const struct machine *m = nemesis_machine(o->nemesis, o->doomed);
+    if (chosen_newest(oracle_chosen(o->oracle))->number == 1)
+        return;
+    for (size_t i = 0; i < sizeof busy / sizeof busy[0]; i++)
+        if (m->absent || machine_status(m, busy[i]) != 0)
+            return;
+    nemesis_remove(o->nemesis, o->doomed);
+    o->master_lost = true;
+}
+
 /* ---- coordinators that come and go ---- */
 
 static void take_out_coordinator(struct draft *d)
@@ -393,7 +452,7 @@ static void on_care(void *arg)
 
 static void next_turn(struct admin *a)
 {
-    if (!a->all->stopping || a->all->lost != 0)
+    if (!a->all->stopping || orders_miss_somebody(a->all))
         sim_at(a->all->sim, &a->turn,
                a->all->sim->now_us + sim_below(a->all->sim, 2 * SIM_ADMINS * a->all->every_us));
 }
@@ -436,9 +495,11 @@ static void on_order(void *arg)
         next_turn(a);
         return;
     }
-    if (all->stopping && !missed)
+    all->master_lost &= cluster_node(view->cluster, all->doomed) != NULL;
+    if (all->stopping && !orders_miss_somebody(all))
         return;
-    struct blob *text = missed ? file_with_successor(all, view->cluster)
+    struct blob *text = missed         ? file_with_successor(all, view->cluster)
+                        : all->masters ? file_with_masters(all, view)
                         : all->spares > 0 && sim_one_in(sim, 3)
                             ? file_with_others(all, view->cluster)
                             : changed_file(all, view->cluster);
@@ -466,6 +527,8 @@ static void on_turn(void *arg)
         a->all->lost = nemesis_lose(a->all->nemesis);
         a->all->successors = (uint8_t)(a->all->successors + (a->all->lost != 0));
     }
+    if (a->all->doomed != 0 && !a->all->stopping && sim_one_in(a->all->sim, 2))
+        lose_master(a->all);
     begin(a);
     if (both)
         begin(other);
@@ -488,6 +551,8 @@ struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster
     o->nemesis = nemesis;
     o->first_ones = (node_id)config->coordinators;
     o->spares = config->spares;
+    o->masters = config->first_masters > 0;
+    o->doomed = sim_config_doomed(config);
     o->care = (struct sim_timer){.fire = on_care, .arg = o};
     for (int i = 0; i < o->spares; i++)
         o->spare[i].entry = sim_config_spare(config, i);
@@ -551,7 +616,7 @@ bool orders_force_stranded(struct orders *o)
 
 bool orders_miss_somebody(const struct orders *o)
 {
-    return o != NULL && o->lost != 0;
+    return o != NULL && (o->lost != 0 || o->master_lost);
 }
 
 bool orders_idle(const struct orders *o)

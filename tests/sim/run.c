@@ -210,35 +210,6 @@ static void say_what_is_open(struct run *r)
              text);
 }
 
-static void settle(struct run *r)
-{
-    r->down = some_stay_away(r);
-    nemesis_stop(r->nemesis, r->down);
-    workload_stop(r->workload);
-    orders_stop(r->orders);
-    masters_stop(r->masters);
-    backups_stop(r->backups);
-    sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
-    bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
-    /* The first attempt may only connect. */
-    for (int i = 0; i < 2 && !ended && orders_force_stranded(r->orders); i++)
-        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
-    if (!ended)
-        say_what_is_open(r);
-    if (r->down != 0) {
-        r->down = 0;
-        nemesis_release(r->nemesis);
-        if (!run_until(r, r->sim.now_us + SETTLE_US, settled))
-            say_what_is_open(r);
-    }
-    oracle_check_settled(r->oracle);
-}
-
-static bool idle(const struct run *r)
-{
-    return workload_idle(r->workload) && backups_idle(r->backups);
-}
-
 static void await_time(struct run *r, uint64_t until_ms, uint64_t now_ms)
 {
     if (until_ms != UINT64_MAX && until_ms > now_ms)
@@ -265,6 +236,46 @@ static void await_watermarks(struct run *r)
             machine_status(m, machine_is_coordinator(m) ? "watermark_ms" : "floor_ms");
         await_time(r, until_ms, machine_wall_ms(m)); /* which is right again */
     }
+}
+
+/* Whether that took any time. */
+static bool awaited_watermarks(struct run *r)
+{
+    uint64_t from_us = r->sim.now_us;
+    await_watermarks(r);
+    return r->sim.now_us > from_us;
+}
+
+static void settle(struct run *r)
+{
+    r->down = some_stay_away(r);
+    nemesis_stop(r->nemesis, r->down);
+    workload_stop(r->workload);
+    orders_stop(r->orders);
+    masters_stop(r->masters);
+    backups_stop(r->backups);
+    sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
+    bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    /* A new master takes what the others have in transactions, which need new ids. */
+    if (!ended && r->config.first_masters > 0 && awaited_watermarks(r))
+        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    /* The first attempt may only connect. */
+    for (int i = 0; i < 2 && !ended && orders_force_stranded(r->orders); i++)
+        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    if (!ended)
+        say_what_is_open(r);
+    if (r->down != 0) {
+        r->down = 0;
+        nemesis_release(r->nemesis);
+        if (!run_until(r, r->sim.now_us + SETTLE_US, settled))
+            say_what_is_open(r);
+    }
+    oracle_check_settled(r->oracle);
+}
+
+static bool idle(const struct run *r)
+{
+    return workload_idle(r->workload) && backups_idle(r->backups);
 }
 
 /* Later, when some or all is forgotten: whatever is answered must still be what was decided. */

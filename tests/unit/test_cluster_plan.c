@@ -198,6 +198,16 @@ static const struct {
     {"a/ p1 p2 merge", "", "a/ p2 p1 merge, b/ p1 p3 merge",
      "a/ p1 full, p2 full | b/ p1 full, p3 full"},
     {"a/ p1 p2 p3 merge", "", "a/ p1 p2 merge", "a/ p1 full, p2 full, p3 full going"},
+    /* a master more, or in the place of another one; who has left is remembered */
+    {"a/ p1 p2 merge", "", "a/ p1 p2 p3 merge", "a/ p1 full, p2 full, p3 out"},
+    {"a/ p1 p2 merge, b/ p1 p2 merge", "", "a/ p1 p3 merge, b/ p1 p3 merge",
+     "a/ p1 full, p2 full going, p3 out | b/ p1 full, p2 full going, p3 out"},
+    {"a/ p1 merge", "a/ p1 full, p2 out going", "a/ p1 p3 merge",
+     "a/ p1 full, p2 out going, p3 out"},
+    {"a/ p1 merge, b/ p1 p2 merge", "a/ p1 full, p2 out going | b/ p1 full, p2 full",
+     "a/ p1 merge, b/ p1 p2 merge", "a/ p1 full | b/ p1 full, p2 full"},
+    {"a/ p2 merge, a/b p2 merge", "a/ p2 full | a/b p1 out going, p2 full", "a/ p2 merge",
+     "a/ p1 out going, p2 full"},
     {"a/b p1 p2", "a/b p1 full from 9, p2 full", "a/ p1 p2", "a/ p1 full from 9, p2 full"},
     /* followers: one more, one less, one that becomes a participant, and the other way */
     {"- p2 then p1", "", "- p2 then p1", "- p1 out follows, p2 full"},
@@ -330,10 +340,16 @@ static const struct {
     {"- p1 p2", "", "", "", "- p1 p2, a/ p1 p2 merge",
      "'a/' would be written at several masters: merge cannot be put in while the cluster works; "
      "leave it as it is, and restore a backup into a cluster that begins so"},
-    {"a/ p1 p2 merge", "", "", "", "a/ p1 p2 p3 merge",
-     "'a/' has several masters, and p3 is not one of those with which it began: no other can "
-     "become "
-     "one; take it out there"},
+    {"a/ p1 p2 merge, b/ p1 p3 merge", "", "", "", "a/ p1 p2 p3 merge, b/ p1 p3 merge",
+     "p3 cannot become a master of 'a/', as it is one of 'b/': add a new node for that"},
+    {"a/ p1 merge", "a/ p1 full, p2 out going", "", "", "a/ p1 p2 merge",
+     "p2 cannot become a master of 'a/', as it has been one of 'a/': add a new node for that"},
+    {"a/ p1 merge", "", "", "", "a/ p2 merge",
+     "p2 is a new master of 'a/', and needs a full one that stays and has all its prefixes with "
+     "merge: keep one until p2 is full, or add a node for each prefix"},
+    {"a/ p1 merge, b/ p2 merge", "", "", "", "a/ p1 p3 merge, b/ p2 p3 merge",
+     "p3 is a new master of 'a/', and needs a full one that stays and has all its prefixes with "
+     "merge: keep one until p3 is full, or add a node for each prefix"},
     {"- p1 p2, a/ p1 p2 merge", "", "", "", "- p1 p2",
      "the keys of 'a/' would join those of '', and only one of the two has merge: leave it in"},
 };
@@ -475,6 +491,7 @@ static const struct {
      "'' with min-replicas 2 instead of 1\n'a/' also at p3 with min-replicas 1 instead of 2\n"},
     {"a/ p1 p2", "", "", "a/ p1 p2 merge, b/ p1 p2 merge",
      "'a/' with several masters\nadds prefix 'b/' at p1, p2 with several masters\n"},
+    {"a/ p1 p2 merge", "", "", "a/ p1 p2 p3 merge", "'a/' also at p3\n"},
     /* clients and grants */
     {"- p1", "clients:\n",
      "clients:\n"

@@ -98,8 +98,11 @@ static bool fake_admin(void *arg, const struct client_name *client)
     return strcmp(client->text, "stranger") != 0;
 }
 
-static const struct coordinator_files files = {NULL,      fake_plan,    fake_describe,
-                                               fake_name, fake_history, fake_admin};
+static const struct coordinator_files files = {.plan = fake_plan,
+                                               .describe = fake_describe,
+                                               .name = fake_name,
+                                               .history = fake_history,
+                                               .admin = fake_admin};
 
 /* ---- the coordinator ---- */
 

@@ -1,6 +1,6 @@
 /* participant/merge: what another master has committed is taken once, in order, and counts as taken
- * only when it is durable; and what is told to who asks. Participant 11 is tested, 12 is the other
- * master of the one prefix, coordinator 1 a home. */
+ * only when it is durable; what is told to who asks; and when a new master stores a piece (base.c).
+ * Participant 11 is tested, 12 is the other master of the one prefix, coordinator 1 a home. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -69,6 +69,20 @@ static struct blob *merged_with(void *arg, node_id other)
 {
     (void)arg;
     return other == OTHER ? blob_new(bytes_of_text("ranges")) : NULL;
+}
+
+static bool is_merged(void *arg, int placement)
+{
+    (void)arg;
+    (void)placement;
+    return true;
+}
+
+static struct blob *part(void *arg, int placement, struct bytes key)
+{
+    (void)arg;
+    (void)placement;
+    return blob_join(bytes_of_text("from "), key);
 }
 
 static void decided(void *arg, struct claim *c)
@@ -156,17 +170,19 @@ static void store(void)
     }
 }
 
-static int setup(void **state)
+static int begin(enum replica_state own, enum replica_state other)
 {
     static const struct resource resource = {.claim = claim,
                                              .written = written,
                                              .merges = merges,
                                              .merged_with = merged_with,
+                                             .is_merged = is_merged,
+                                             .part = part,
                                              .decided = decided,
                                              .release = release,
                                              .granted = granted};
-    struct map_placement shared = {
-        .replicas = 2, .replica = {{SELF, .state = REPLICA_FULL}, {OTHER, .state = REPLICA_FULL}}};
+    struct map_placement shared = {.replicas = 2,
+                                   .replica = {{SELF, .state = own}, {OTHER, .state = other}}};
     const struct map map = {.placements = 1, .placement = &shared};
     const struct participant_config config = {.self = SELF,
                                               .incarnation = INCARNATION,
@@ -179,7 +195,6 @@ static int setup(void **state)
                                               .txid_skew_ms = 300000,
                                               .seed = 1};
     struct event up = {.kind = EVENT_PEER_UP, .peer = {.node = OTHER, .incarnation = 5}};
-    (void)state;
     effects_init(&r.effects);
     r.p = participant_new(&config, &resource);
     r.now_us = SECOND;
@@ -188,6 +203,24 @@ static int setup(void **state)
     participant_start(r.p, r.now_us, BASE_MS, &r.effects);
     step(&up);
     return 0;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    return begin(REPLICA_FULL, REPLICA_FULL);
+}
+
+static int setup_new(void **state)
+{
+    (void)state;
+    return begin(REPLICA_COPYING, REPLICA_FULL);
+}
+
+static int setup_donor(void **state)
+{
+    (void)state;
+    return begin(REPLICA_FULL, REPLICA_COPYING);
 }
 
 static int teardown(void **state)
@@ -361,6 +394,91 @@ static void nothing_is_forgotten_that_the_other_one_has_not_heard(void **state)
     assert_int_equal(expect(EFFECT_READ, 0)->point.merge.settled, 300);
 }
 
+/* ---- a new master ---- */
+
+/* The last one, read when the other one had committed up to this number. */
+static void give_piece(uint64_t request, uint64_t upto)
+{
+    static uint64_t number[NODES_MAX + 1];
+    struct writer w = {0};
+    struct msg *m = msg_new(MSG_BASE, NULL);
+    number[OTHER] = upto;
+    base_head_write(&w, bytes_of(NULL, 0), number);
+    m->base = (struct msg_base){request, writer_blob(&w)};
+    receive(OTHER, m);
+}
+
+/* Or has: see store(). */
+static bool stores_piece(void)
+{
+    const struct effect *effect;
+    TAILQ_FOREACH (effect, &r.effects, link)
+        if ((effect->kind == EFFECT_PERSIST || effect->kind == EFFECT_LOOKUP) &&
+            effect->record.kind == RECORD_FILLED)
+            return true;
+    return false;
+}
+
+static void a_piece_waits_for_the_writes_that_are_in_it(void **state)
+{
+    (void)state;
+    wait_us(100000);
+    assert_null(emitted(EFFECT_SEND, MSG_BASE_ASK)); /* the other one may not know of this one */
+    answer(expect_question(7), 7, 1, NULL);
+    wait_us(100000);
+    uint64_t request = expect(EFFECT_SEND, MSG_BASE_ASK)->msg->base_ask.request;
+    uint64_t writes = expect_question(7);
+    give_piece(request, 9);
+    answer(writes, 9, 1, "writes");
+    assert_false(stores_piece());
+    store();
+    assert_true(stores_piece());
+    wait_us(100000);
+    assert_true(participant_is_whole(r.p, 0));
+}
+
+static void a_piece_whose_writes_do_not_come_is_asked_for_again(void **state)
+{
+    (void)state;
+    wait_us(100000);
+    answer(expect_question(7), 7, 1, NULL);
+    wait_us(100000);
+    give_piece(expect(EFFECT_SEND, MSG_BASE_ASK)->msg->base_ask.request, 9);
+    clear();
+    wait_us(6 * SECOND);
+    assert_false(stores_piece());
+    assert_non_null(emitted(EFFECT_SEND, MSG_BASE_ASK));
+}
+
+static void nothing_is_forgotten_while_a_master_is_new(void **state)
+{
+    (void)state;
+    store(); /* the clock ceiling */
+    wait_us(100000);
+    struct msg *m = msg_new(MSG_MERGED, NULL);
+    m->merged = (struct msg_merged){.request = expect_question(7), .upto = 7, .settled = 500};
+    receive(OTHER, m);
+    assert_int_equal(expect(EFFECT_SEND, MSG_MERGE_ASK)->msg->merge_ask.heard, 0);
+    m = msg_new(MSG_MERGE_ASK, NULL);
+    m->merge_ask = (struct msg_merge_ask){.request = 1, .heard = 300};
+    receive(OTHER, m);
+    assert_int_equal(expect(EFFECT_READ, 0)->point.merge.settled, 0);
+}
+
+static void a_piece_is_given_by_the_same_map_only(void **state)
+{
+    (void)state;
+    for (uint32_t map = 0; map < 2; map++) {
+        struct msg *m = msg_new(MSG_BASE_ASK, NULL);
+        m->base_ask = (struct msg_base_ask){.request = 4, .map = map, .keys = 8};
+        clear();
+        receive(OTHER, m);
+        if (map == 0)
+            read_done(0, "piece");
+        assert_int_equal(expect(EFFECT_SEND, MSG_BASE)->msg->base.piece != NULL, map == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -372,6 +490,11 @@ int main(void)
         MERGE_TEST(a_question_waits_for_something_new),
         MERGE_TEST(nothing_is_forgotten_that_the_other_one_has_not_heard),
         MERGE_TEST(nothing_is_settled_after_who_is_in_doubt),
+#define NEW_TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        NEW_TEST(a_piece_waits_for_the_writes_that_are_in_it, setup_new),
+        NEW_TEST(a_piece_whose_writes_do_not_come_is_asked_for_again, setup_new),
+        NEW_TEST(nothing_is_forgotten_while_a_master_is_new, setup_donor),
+        NEW_TEST(a_piece_is_given_by_the_same_map_only, setup_donor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
