@@ -310,6 +310,20 @@ static void add_master(struct draft *d, struct placement *p, const struct view *
         }
 }
 
+/* Some of the keys have a prefix of their own at times, with the same masters. */
+static void place_part(struct draft *d, const struct placement *p, const struct cluster *now,
+                       bool toggles)
+{
+    const struct bytes prefix = bytes_of_text("m/3");
+    const struct placement *was = cluster_place(now, prefix);
+    bool has = bytes_equal(was->prefix, prefix);
+    struct placement *part = &d->placement[has ? was - now->placement : d->file.placements++];
+    *part = *p;
+    part->prefix = prefix;
+    if (has == toggles)
+        *part = d->placement[--d->file.placements];
+}
+
 /* The one that is lost is replaced, and then taken out of the nodes, as which it is the last. In
  * other runs those that go are there still, and tell the rest. */
 static struct blob *file_with_masters(const struct orders *o, const struct view *view)
@@ -330,6 +344,7 @@ static struct blob *file_with_masters(const struct orders *o, const struct view 
         if (how == 1 && o->doomed == 0)
             remove_replica(d, p);
     }
+    place_part(d, p, view->cluster, sim_one_in(o->sim, 3));
     return draft_end(d);
 }
 
