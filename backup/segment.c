@@ -15,9 +15,7 @@
 
 /* So much is sent to the disk at a time. A whole file at once would stop the commits of a node on
  * the same disk for as long as that takes. */
-#define WRITE_OUT_BYTES (256u * 1024u)
-/* Compressed at a time: the least that zstd takes. */
-#define JOB_BYTES (512 * 1024)
+#define WRITE_OUT_BYTES (1024u * 1024u)
 
 #define ROW_HEAD_BYTES 5u
 
@@ -62,7 +60,7 @@ static bool put(struct segment_writer *w, struct bytes data, ZSTD_EndDirective h
         if (fwrite(w->out, 1, out.pos, w->file) != out.pos)
             return false;
     } while (how == ZSTD_e_end ? left != 0 : in.pos < in.size);
-    while (w->segment.size >= w->sent + 2 * WRITE_OUT_BYTES) { /* a hint: fsync tells of errors */
+    if (w->segment.size >= w->sent + 2 * WRITE_OUT_BYTES) { /* a hint: fsync tells of errors */
         sync_file_range(fileno(w->file), (off_t)w->sent, WRITE_OUT_BYTES, SYNC_FILE_RANGE_WRITE);
         w->sent += WRITE_OUT_BYTES;
     }
@@ -85,7 +83,7 @@ struct segment_writer *segment_create(const char *path)
     ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_compressionLevel, LEVEL);
     /* Compresses while the next page is read. A libzstd without threads refuses this, and works. */
     ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_nbWorkers, 1);
-    ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_jobSize, JOB_BYTES);
+    ZSTD_CCtx_setParameter(w->zstd, ZSTD_c_jobSize, WRITE_OUT_BYTES / 2);
     if (put(w, bytes_of(magic, MAGIC_BYTES), ZSTD_e_continue))
         return w;
     int error = errno;

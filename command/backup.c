@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,7 +20,6 @@
 #include "command/waits.h"
 #include "system/progress.h"
 
-#define NICE    10 /* a tenth of a core that others want: it still ends */
 #define LOOK_MS 2000u
 #define NAME_US 10000u /* between two looks whether time has moved on */
 
@@ -282,15 +280,6 @@ static void say_waits(struct backup_call *own)
     assent_nodes_free(nodes);
 }
 
-/* To nodes on the same machine. Before there are other threads, which inherit it. */
-static void give_way(void)
-{
-    errno = 0;
-    int nice = getpriority(PRIO_PROCESS, 0);
-    if (errno == 0 && nice < NICE)
-        setpriority(PRIO_PROCESS, 0, NICE);
-}
-
 static int run(struct command_call *call)
 {
     struct backup_call *own = call->own;
@@ -301,7 +290,6 @@ static int run(struct command_call *call)
     call->timeout_ms = call->timeout_ms == 0 ? BACKUP_PATIENCE_MS : call->timeout_ms;
     backup_prefixes_sort(&own->prefixes);
     own->keys = (struct everywhere){.n = own->prefixes.n, .prefix = own->prefixes.prefix};
-    give_way();
     int rc = open_shelf(own);
     if (rc == 0)
         rc = command_open(call, &own->copy.db);
