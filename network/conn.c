@@ -40,6 +40,9 @@ static void conn_flush(struct conn *c);
 void conn_group_init(struct conn_group *g)
 {
     TAILQ_INIT(&g->dirty);
+    TAILQ_INIT(&g->ticking);
+    uv_timer_init(g->loop, &g->timer);
+    g->timer.data = g;
     g->input = xmalloc(CONN_INPUT_BYTES);
 }
 
@@ -51,6 +54,18 @@ void conn_group_flush(struct conn_group *g)
         c->dirty = false;
         conn_flush(c);
     }
+}
+
+static void on_group_closed(uv_handle_t *handle)
+{
+    struct conn_group *g = handle->data;
+    g->closed(g->owner);
+}
+
+void conn_group_close(struct conn_group *g, void (*closed)(void *owner))
+{
+    g->closed = closed;
+    uv_close((uv_handle_t *)&g->timer, on_group_closed);
 }
 
 void conn_group_free(struct conn_group *g)
@@ -110,11 +125,18 @@ static void on_handle_closed(uv_handle_t *handle)
     c->group->gone(c);
 }
 
+static void conn_end(struct conn *c, enum conn_state state)
+{
+    if (c->state == CONN_OPEN)
+        TAILQ_REMOVE(&c->group->ticking, c, open_link);
+    c->state = state;
+}
+
 void conn_close(struct conn *c)
 {
     if (c->state == CONN_CLOSED)
         return;
-    c->state = CONN_CLOSED;
+    conn_end(c, CONN_CLOSED);
     if (c->dirty) {
         TAILQ_REMOVE(&c->group->dirty, c, dirty_link);
         c->dirty = false;
@@ -153,7 +175,7 @@ void conn_finish(struct conn *c, uint32_t linger_ms)
     }
     if (c->state != CONN_LINGERING || linger_ms < uv_timer_get_due_in(&c->timer))
         uv_timer_start(&c->timer, on_linger_end, linger_ms, 0);
-    c->state = CONN_LINGERING;
+    conn_end(c, CONN_LINGERING);
     conn_flush(c);
 }
 
@@ -307,24 +329,24 @@ void conn_peer_lived(struct conn *c, uint64_t at_ms)
         c->heard_ms = at_ms;
 }
 
-static void on_tick(uv_timer_t *timer);
-
-/* A little early, if need be, so that the loop wakes once for the ticks of many connections. */
+/* A little early, if need be, so that the loop wakes once for the ticks of many connections. All
+ * wait alike, so the list stays in order: a timer for each costs a large cluster a tenth more. */
 static void conn_await_tick(struct conn *c)
 {
-    const struct conn_group *g = c->group;
+    struct conn_group *g = c->group;
     uint32_t apart_ms = (g->tick_ms + CONN_TICK_GROUPS - 1) / CONN_TICK_GROUPS;
-    uv_timer_start(&c->timer, on_tick, g->tick_ms - uv_now(g->loop) % apart_ms, 0);
+    c->tick_at_ms = uv_now(g->loop) + g->tick_ms - uv_now(g->loop) % apart_ms;
+    TAILQ_INSERT_TAIL(&g->ticking, c, open_link);
 }
 
 /* Every tick: a peer that neither speaks nor reads is lost. Ticks are counted rather than time:
  * when this process itself stood still, the bytes that came meanwhile are read before the next
  * tick. */
-static void on_tick(uv_timer_t *timer)
+static void conn_tick(struct conn *c)
 {
-    struct conn *c = timer->data;
     struct conn_group *g = c->group;
     size_t unwritten = c->tcp.write_queue_size;
+    TAILQ_REMOVE(&g->ticking, c, open_link);
     conn_await_tick(c);
     c->stalled_ticks = unwritten > 0 && unwritten == c->unwritten ? c->stalled_ticks + 1 : 0;
     c->unwritten = unwritten;
@@ -337,6 +359,17 @@ static void on_tick(uv_timer_t *timer)
                   g->silent_ms);
     else
         g->tick(c);
+}
+
+static void on_ticks(uv_timer_t *timer)
+{
+    struct conn_group *g = timer->data;
+    const uint64_t now_ms = uv_now(g->loop);
+    struct conn *c;
+    while ((c = TAILQ_FIRST(&g->ticking)) != NULL && c->tick_at_ms <= now_ms)
+        conn_tick(c);
+    if (c != NULL)
+        uv_timer_start(timer, on_ticks, c->tick_at_ms - now_ms, 0);
 }
 
 static void on_handshake_timeout(uv_timer_t *timer)
@@ -360,7 +393,10 @@ static void conn_opened(struct conn *c)
         return;
     }
     c->state = CONN_OPEN;
+    uv_timer_stop(&c->timer);
     conn_await_tick(c);
+    if (!uv_is_active((uv_handle_t *)&g->timer))
+        uv_timer_start(&g->timer, on_ticks, c->tick_at_ms - uv_now(g->loop), 0);
     g->open(c);
 }
 

@@ -47,11 +47,13 @@ struct conn {
     size_t sealed;
     struct writer sending;
     uv_tcp_t tcp;
-    uv_timer_t timer; /* handshake timeout, then ticks, then the end of lingering */
+    uv_timer_t timer; /* the handshake's timeout, and the end of lingering */
     uv_connect_t connect;
     uv_write_t write;
     uv_shutdown_t shutdown;
     TAILQ_ENTRY(conn) dirty_link;
+    TAILQ_ENTRY(conn) open_link;
+    uint64_t tick_at_ms; /* by the loop's clock */
 };
 
 /* What the connections of one owner share. Set the first part, leave the rest zero,
@@ -77,6 +79,9 @@ struct conn_group {
     void (*gone)(struct conn *c);
 
     TAILQ_HEAD(, conn) dirty;
+    TAILQ_HEAD(, conn) ticking; /* the open ones, in the order of their next ticks */
+    uv_timer_t timer;           /* for the first of these */
+    void (*closed)(void *owner);
     uint8_t *input; /* one read buffer for all: what is read is taken up at once */
     uint64_t bytes_in, bytes_out, writes;
 };
@@ -84,7 +89,8 @@ struct conn_group {
 void conn_group_init(struct conn_group *g);
 /* Seals and writes what was queued since the last call. */
 void conn_group_flush(struct conn_group *g);
-/* With no connection left. */
+/* With no connection left: closed() comes when the group's own handle is closed. Then it is freed. */
+void conn_group_close(struct conn_group *g, void (*closed)(void *owner));
 void conn_group_free(struct conn_group *g);
 
 /* Both take over the channel, and report through the group's callbacks: every error too, even

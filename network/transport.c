@@ -13,7 +13,7 @@
  *   4. Handlers may call anything here. A contact's memory lives until its handles close, so it can
  *      be looked at after any handler; whether it is still open must be.
  *   5. `handles` counts what must close before the transport may be freed: contacts, diallers, the
- *      listener and the flush handle. */
+ *      listener, the flush handle and the group of connections. */
 #include "network/transport.h"
 
 #include <inttypes.h>
@@ -147,6 +147,11 @@ static void transport_released(struct transport *t)
     free(t);
 }
 
+static void on_group_closed(void *owner)
+{
+    transport_released(owner);
+}
+
 static void on_flush_closed(uv_handle_t *handle)
 {
     transport_released(handle->data);
@@ -166,6 +171,7 @@ static void transport_drained(struct transport *t)
         return;
     t->drained = true;
     uv_close((uv_handle_t *)&t->flush, on_flush_closed);
+    conn_group_close(&t->group, on_group_closed);
 }
 
 /* ---- contacts ---- */
@@ -857,7 +863,7 @@ struct transport *transport_new(uv_loop_t *loop, const struct transport_config *
     t->flush.data = t;
     uv_prepare_init(loop, &t->flush);
     uv_prepare_start(&t->flush, on_flush);
-    t->handles = 1;
+    t->handles = 2;
     return t;
 }
 
