@@ -91,14 +91,11 @@ static int choose_prefixes(const struct command_call *call)
     return rc;
 }
 
-/* Names mean what they mean in the file in force, which comes ahead of any coordinator's answer. */
+/* Names mean what they mean in the file in force. */
 static int choose(const struct command_call *call)
 {
     struct failover_call *own = call->own;
-    struct blob *history = NULL;
-    assent_status status = handle_history(own->db, timeout_of(call), &history);
-    blob_unref(history);
-    if (status != ASSENT_OK)
+    if (!command_learn_map(own->db))
         return command_fail(EX_UNAVAILABLE,
                             "failover: no coordinator says who holds what: see 'assent status'");
     own->view = handle_view(own->db);

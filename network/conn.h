@@ -89,7 +89,7 @@ struct conn_group {
 void conn_group_init(struct conn_group *g);
 /* Seals and writes what was queued since the last call. */
 void conn_group_flush(struct conn_group *g);
-/* With no connection left: closed() comes when the group's own handle is closed. Then it is freed. */
+/* With no connection left: closed() comes when the group may be freed. */
 void conn_group_close(struct conn_group *g, void (*closed)(void *owner));
 void conn_group_free(struct conn_group *g);
 
