@@ -80,7 +80,7 @@ struct relay {
 struct raw {
     struct conn conn; /* first */
     struct conn_group group;
-    bool open, failed, gone;
+    bool open, failed, gone, closed;
     char why[WHY_SIZE];
     int frames;
     uint64_t ping_token; /* of the last PING received */
@@ -548,6 +548,7 @@ static inline struct raw *raw_connect(const struct party *as, node_id to)
     struct raw *raw = &f->raw;
     struct sockaddr_in address;
     raw->group = (struct conn_group){.loop = &f->loop,
+                                     .owner = raw,
                                      .handshake_ms = PATIENCE_MS,
                                      .tick_ms = PATIENCE_MS,
                                      .silent_ms = PATIENCE_MS,
@@ -572,6 +573,11 @@ static inline void raw_send(struct raw *raw, const struct msg *m)
     conn_group_flush(&raw->group);
 }
 
+static inline void raw_closed(void *owner)
+{
+    ((struct raw *)owner)->closed = true;
+}
+
 static inline void raw_close(struct fixture *f)
 {
     if (f->raw.group.loop == NULL)
@@ -579,6 +585,8 @@ static inline void raw_close(struct fixture *f)
     if (!f->raw.gone)
         conn_close(&f->raw.conn);
     WAIT_FOR(f, f->raw.gone);
+    conn_group_close(&f->raw.group, raw_closed);
+    WAIT_FOR(f, f->raw.closed);
     conn_group_free(&f->raw.group);
 }
 
