@@ -55,6 +55,7 @@
 #define SQL_DIVERGED_MAX         1024u    /* remembered of those that somebody else has finished */
 #define SQL_BRANCHES_MAX         64u      /* of one transaction in one database */
 #define SQL_IDENTIFIER_BYTES_MAX 63u      /* of the journal's schema, and of its table */
+#define SQL_BRANCH_WAIT_MS       1000u    /* A commit request may precede its prepare by this. */
 #define SQL_BRANCH_MS_MAX        3600000u /* of a branch's own timeout */
 #define SQL_BRANCH_MS_DEFAULT    30000u   /* until a branch that no commit names is rolled back */
 

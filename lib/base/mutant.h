@@ -234,6 +234,7 @@
     X(SQL_CLIENT_HURRIES, "a client is told that the database has committed before it has")        \
     X(SQL_JUDGED_IS_ADOPTED, "a branch is voted for while its rollback is under way")              \
     X(SQL_FORGOTTEN_IS_ABORT, "what a restore brings back from long ago is rolled back")           \
+    X(SQL_BRANCH_NOT_AWAITED, "a branch whose prepare is still running is refused at once")        \
     X(SQL_LAST_BRANCH_VOTES, "only the last of several branches has to be prepared")               \
     X(SQL_FIRST_BRANCH_FINISHES, "only the first of several branches is committed")                \
     X(SQL_OVERTAKES_IN_ROW, "statements do not wait for an earlier writer of their row")           \

@@ -4,7 +4,7 @@
  * connection is lost; a start of the participant ends those of the one before. */
 mtype = { none, prepared, committed, aborted };
 
-mtype server = prepared;  /* what the database has */
+mtype server = none;      /* what the database has */
 mtype decision = none;    /* of the coordinators */
 mtype record = none;      /* in the participant's log */
 bool adopted, judged;     /* in its memory: it is a part; it is a stray to be rolled back */
@@ -45,6 +45,8 @@ end:
     /* the coordinators */
     :: atomic { decision == none && record == prepared -> decision = committed }
     :: atomic { decision == none -> decision = aborted }
+    /* the application, whose prepare may follow its commit request */
+    :: atomic { server == none -> server = prepared }
     /* the server, and its operator */
     :: atomic { commit_sent && server == prepared -> server = committed }
     :: atomic { rollback_sent && server == prepared -> server = aborted }

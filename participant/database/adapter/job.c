@@ -39,7 +39,7 @@ void job_rewind(struct job *job)
     *job->detail = '\0';
     job->done = job->columns = 0;
     job->found.len = job->values.len = job->types.len = 0;
-    job->answered = job->unsettled = job->again = job->prepared = false;
+    job->answered = job->unsettled = job->again = job->prepared = job->absent = false;
 }
 
 const char *job_name(enum job_kind kind)

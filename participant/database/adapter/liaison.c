@@ -155,6 +155,8 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         stray_timer(l, timer->owner);
     else if (p->state == PART_QUEUED)
         turns_timer(l, p);
+    else if (p->state == PART_AWAITING)
+        part_run(l, p);
     else if (p->job != NULL)
         l->host.cut(l->host.arg, p->job);
     else

@@ -15,7 +15,9 @@ static const struct sm_state part_states[] = {
                              SM_TO(PART_PREPARED)},
     [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
     [PART_LOOKING] = {"LOOKING", SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) | SM_TO(PART_FINISHING)},
-    [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
+    [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_AWAITING) | SM_TO(PART_STORING) |
+                                     SM_TO(PART_FINISHING)},
+    [PART_AWAITING] = {"AWAITING", SM_TO(PART_RUNNING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
     [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING)},
     [PART_DECIDED] = {"DECIDED", SM_TO(PART_NOTING)},
@@ -24,7 +26,7 @@ static const struct sm_state part_states[] = {
                         SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING) | SM_TO(PART_FINISHED)},
     [PART_FINISHED] = {"FINISHED", 0},
 };
-static const struct sm_table part_table = {"part in a database", 10, part_states};
+static const struct sm_table part_table = {"part in a database", 11, part_states};
 
 void part_move(struct part *p, enum part_state to)
 {
@@ -276,6 +278,7 @@ void part_prepare(struct liaison *l, struct effect *prepare)
         return;
     }
     part_add(l, p);
+    p->queued_us = l->now_us;
     if (p->job->branch)
         look_up(l, p);
     else
@@ -341,9 +344,26 @@ static bool adopts_next(struct liaison *l, struct part *p)
     return false;
 }
 
+/* An application may send its commit request while its prepare is still running. The wait continues
+ * after an abort, so that the branch is rolled back without waiting for its timeout. */
+static bool awaits_branch(struct liaison *l, struct part *p)
+{
+    const uint64_t waited_us = l->now_us - p->queued_us;
+    const uint64_t again_us = l->now_us + waited_us / 4 + 1;
+    if (!p->job->absent || waited_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000) ||
+        again_us >= p->held->deadline_us || MUTANT(SQL_BRANCH_NOT_AWAITED))
+        return false;
+    job_rewind(p->job);
+    part_move(p, PART_AWAITING);
+    timer_set(&l->timers, &p->timer, again_us);
+    return true;
+}
+
 void part_ran(struct liaison *l, struct part *p)
 {
     const bool branch = p->job->branch;
+    if (awaits_branch(l, p))
+        return;
     timer_clear(&l->timers, &p->timer);
     p->piece[p->at].prepared = p->job->prepared;
     p->piece[p->at].proof = p->job->proof;

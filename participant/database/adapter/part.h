@@ -13,7 +13,8 @@
  *                            +----------+-> FINISHING, if refused but perhaps prepared
  *
  * A part with several branches passes through LOOKING and RUNNING, and later through FINISHING,
- * once for each of them. DECIDED leads to NOTING.
+ * once for each of them. It alternates between RUNNING and AWAITING while a branch has not
+ * appeared. DECIDED leads to NOTING.
  *
  *   D1  PREPARED is written only when the database has prepared
  *   D2  the coordinators keep a decision until COMMITTED or ABORTED is durable, so the database is
@@ -47,6 +48,7 @@ enum part_state {
     PART_QUEUED,  /* behind parts that write the same row */
     PART_LOOKING, /* whether a branch of this name was committed before */
     PART_RUNNING,
+    PART_AWAITING, /* The application may still be preparing the current branch. */
     PART_STORING,
     PART_PREPARED,
     PART_DECIDED,
@@ -176,7 +178,7 @@ void part_release(struct liaison *l, struct part *p);
 bool part_restore(struct liaison *l, const struct record *prepared);
 /* Takes over the effect. */
 void part_prepare(struct liaison *l, struct effect *prepare);
-/* Submits the job of a part that is NEW, QUEUED or LOOKING. */
+/* Submits the job of a part that is NEW, QUEUED, LOOKING or AWAITING. */
 void part_run(struct liaison *l, struct part *p);
 /* Refuses a part that is QUEUED, and removes it. */
 void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why);

@@ -142,7 +142,6 @@ void turns_join(struct liaison *l, struct part *p)
         return;
     }
     part_move(p, PART_QUEUED);
-    p->queued_us = l->now_us;
     timer_set(&l->timers, &p->timer, MIN(patience_ends_us(l, p, true), p->held->deadline_us));
 }
 

@@ -25,6 +25,7 @@ void maria_adopt(struct connection *c, struct job *job)
 {
     struct mariadb *m = maria_of(c);
     if (!list_prepared(m, job)) {
+        job->absent = job->status == ASSENT_OK;
         job_fail(
             job, ASSENT_SQL_FAILED,
             "nothing is prepared as '%s': XA PREPARE was not run on this server with only that "

@@ -13,6 +13,7 @@ void pg_adopt(struct connection *c, struct job *job)
         "owner, database, current_user, current_database() FROM pg_prepared_xacts, "
         "CAST(pg_snapshot_xmin(pg_current_snapshot())::text AS int8) x WHERE gid = $1",
         job->name.text);
+    job->absent = job->status == ASSENT_OK && PQntuples(found) == 0;
     if (PQntuples(found) == 0)
         job_fail(job, ASSENT_SQL_FAILED,
                  "nothing is prepared as '%s': PREPARE TRANSACTION was not run in this database, "

@@ -134,6 +134,7 @@ static void do_work(struct world *w, struct work *work)
         run(w, work, job);
     } else if (work->kind == JOB_ADOPT) {
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
+        job->absent = !job->prepared;
         job->proof = work->txn->row = (struct proof){"its number"};
     } else {
         finish(w, work, job);

@@ -57,6 +57,11 @@ static void heard(struct run *r, const struct msg *m)
         t->vote = m->vote.vote;
         require(&r->w, t->vote.kind != VOTE_PREPARED || all_are(t, PREPARED),
                 "a vote for what is not prepared");
+        require(&r->w,
+                t->vote.reason != ASSENT_SQL_FAILED || !sql_is_branch(&t->id) || t->twin != NULL ||
+                    t->state != ABSENT || txid_ms(&t->id) < hlc_to_ms(r->floor) ||
+                    r->w.now_us - t->sent_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000),
+                "a branch is refused before its application had time to prepare it");
     } else if (m->type == MSG_DECIDED) {
         txn_of(r, &m->head.txid)->settled = true;
     } else if (m->type == MSG_READ_RESULT) {
@@ -264,7 +269,7 @@ static void begin(struct run *r)
         t->guard = one_in(w, 3) ? ROW : one_in(w, 2) ? 'a' : 'b';
     } else {
         t->id = txid_make(wall_ms(r), SQL_BRANCH_ROUTE, prng_u64(&w->prng));
-        t->state = PREPARED;
+        t->state = one_in(w, 3) ? ABSENT : PREPARED;
         t->late = one_in(w, 3);
     }
     t->name = sql_name_of(cluster, SELF, &t->id);
@@ -339,7 +344,9 @@ static void any_step(struct run *r, bool faults)
     struct world *w = &r->w;
     uint64_t what = prng_below(&w->prng, 100);
     struct txn *t = &w->txn[prng_below(&w->prng, (uint64_t)w->txns)];
-    if (what < 25) {
+    if (faults && sql_is_branch(&t->id) && t->state == ABSENT && one_in(w, 30)) {
+        t->state = PREPARED; /* The application's prepare was slower than its commit request. */
+    } else if (what < 25) {
         storage_step(r, false);
     } else if (what < 55) {
         server_step(w, faults);
