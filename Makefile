@@ -119,6 +119,7 @@ $(call library,lib/protocol)
 $(call library,lib/system)
 $(call library,lib/wire,$(call pkg,msgpack libsodium))
 $(call library,lib/cluster,$(call pkg,libcyaml yaml-0.1))
+$(call library,lib/service,$(call pkg,jansson libsodium),lib/service/contract.c lib/service/secret.c)
 $(call library,lib/network,$(call pkg,libuv))
 $(call library,lib/storage,$(call pkg,sqlite3))
 $(call library,lib/daemon)
@@ -157,7 +158,7 @@ $(LIB): $(call objects,$(call files,clients/c lib/protocol lib/base,*.c)) $(call
 	@ln -sf libassent.so.$(VERSION) $(BUILD)/libassent.so.$(SOVERSION)
 	@ln -sf libassent.so.$(SOVERSION) $(BUILD)/libassent.so
 
-include chaos/chaos.mk tools/tools.mk participant/database/database.mk
+include chaos/chaos.mk tools/tools.mk participant/database/database.mk participant/service/service.mk
 include tests/tests.mk clients/clients.mk bench/bench.mk packaging/packaging.mk
 
 all: $(PROGRAMS) $(LIB)

@@ -59,6 +59,13 @@
 #define SQL_BRANCH_MS_MAX        3600000u /* of a branch's own timeout */
 #define SQL_BRANCH_MS_DEFAULT    30000u   /* until a branch that no commit names is rolled back */
 
+/* services */
+#define SERVICE_PAYLOAD_BYTES_MAX 65536u
+#define SERVICE_RESULT_BYTES_MAX  65536u /* This also limits the headers of a response. */
+#define SERVICE_REASON_BYTES_MAX  400u
+#define SERVICE_CALL_MS_DEFAULT   10000u
+#define SERVICE_SECRETS_MAX       4u
+
 /* one frame: the largest message is COMMIT, or RESULT with the results of a few large scans */
 #define FRAME_BYTES_MAX (16u * 1024u * 1024u)
 /* the map, or what goes between coordinators to decide one: 50,000 closed transactions fit */

@@ -4,7 +4,7 @@
 #     awk -f layers.awk SOURCE...
 BEGIN {
     # From the lowest layer to the highest. Folders on one level do not include each other.
-    levels = split("include lib/base lib/protocol lib/system lib/wire lib/cluster lib/network,lib/storage " \
+    levels = split("include lib/base lib/protocol lib/system lib/wire lib/cluster lib/network,lib/storage,lib/service " \
         "lib/daemon coordinator,participant,clients/c " \
         "tools/common tools/status tools/feed tools/import tools/backup " \
         "tools/cli,tools/gateway,tools/sinks chaos bench tests", lines, " ")
@@ -46,8 +46,8 @@ function broken_rule(file, header,    from, to, core) {
         if (!within(header, core) && to != "lib/base" && to != "lib/protocol")
             return "a core includes only itself, lib/base and lib/protocol"
     }
-    if (within(header, "participant/database/") && !within(file, "participant/database/"))
-        return "only the database participants use participant/database"
+    if (within(header, "participant/database/") && file !~ /^participant\/(database|service)\//)
+        return "only the database and service participants use participant/database"
     if (to != from && to ~ /^tools\/(cli|gateway|sinks)$/)
         return to " is a program, not a library"
     if (from ~ /^(coordinator|participant)$/ && to == "lib/network")

@@ -1,0 +1,65 @@
+#include "lib/service/secret.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include <sodium/randombytes.h>
+#include <sodium/utils.h>
+
+#include "lib/system/encoding.h"
+#include "lib/system/file.h"
+
+#define PREFIX         "whsec_"
+#define NEW_KEY_BYTES  32u
+#define FILE_BYTES_MAX 4096u
+
+bool service_secret_create(const char *path)
+{
+    uint8_t key[NEW_KEY_BYTES];
+    char base64[sodium_base64_ENCODED_LEN(NEW_KEY_BYTES, sodium_base64_VARIANT_ORIGINAL)];
+    char line[sizeof PREFIX + sizeof base64];
+    randombytes_buf(key, sizeof key);
+    sodium_bin2base64(base64, sizeof base64, key, sizeof key, sodium_base64_VARIANT_ORIGINAL);
+    snprintf(line, sizeof line, PREFIX "%s\n", base64);
+    return file_create(path, 0600, bytes_of_text(line));
+}
+
+static bool parse_key(struct bytes word, struct service_key *out)
+{
+    return bytes_has_prefix(word, bytes_of_text(PREFIX)) &&
+           sodium_base642bin(out->data, sizeof out->data, (const char *)word.data + strlen(PREFIX),
+                             word.len - strlen(PREFIX), NULL, &out->len, NULL,
+                             sodium_base64_VARIANT_ORIGINAL) == 0 &&
+           out->len >= SERVICE_KEY_BYTES_MIN;
+}
+
+const char *service_secrets_parse(struct bytes text, struct service_secrets *out)
+{
+    out->n = 0;
+    for (size_t at = 0; at < text.len; at++) {
+        const size_t start = at;
+        while (at < text.len && !isspace(text.data[at]))
+            at++;
+        if (at == start)
+            continue;
+        if (out->n == SERVICE_SECRETS_MAX)
+            return "it has more than four secrets";
+        if (!parse_key(bytes_of(text.data + start, at - start), &out->key[out->n++]))
+            return "each line must be " PREFIX " followed by the base64 of 24 to 64 bytes";
+    }
+    return out->n == 0 ? "it has no secret" : NULL;
+}
+
+bool service_secrets_load(const char *path, struct service_secrets *out, char *why, size_t why_size)
+{
+    struct writer raw = {0}, text = {0};
+    const char *problem = NULL;
+    const bool read = file_read(path, FILE_BYTES_MAX, "the secret file", &raw, why, why_size);
+    if (read && (problem = encoding_to_utf8(writer_view(&raw), &text)) == NULL)
+        problem = service_secrets_parse(writer_view(&text), out);
+    if (problem != NULL)
+        snprintf(why, why_size, "%s: the secret file is not usable: %s", path, problem);
+    writer_free(&raw);
+    writer_free(&text);
+    return read && problem == NULL;
+}
