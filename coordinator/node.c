@@ -90,14 +90,17 @@ static bool has_new_master(const struct map *planned, struct bytes text)
     return has;
 }
 
-static bool has_slow_replica(struct bytes text)
+static const char *new_setting(struct bytes text)
 {
     char why[DETAIL_BYTES_MAX];
     struct cluster *next =
         cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
-    bool has = next != NULL && next->slow_replica_ms != 0;
+    const char *setting = next != NULL && next->slow_replica_ms != 0 ? "slow-replica" : NULL;
+    for (int i = 0; next != NULL && i < next->nodes; i++)
+        if (next->node[i].database.dialect == SQL_SERVICE)
+            setting = "service";
     cluster_free(next);
-    return has;
+    return setting;
 }
 
 static int participants_of(const struct cluster *cluster, node_id *out)
@@ -194,9 +197,8 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
-    n->ask = (struct coordinator_files){
-        n,      plan,           describe,         name,         history, admin,
-        merges, has_new_master, has_slow_replica, are_neighbors};
+    n->ask = (struct coordinator_files){n,     plan,   describe,       name,        history,
+                                        admin, merges, has_new_master, new_setting, are_neighbors};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;

@@ -5,14 +5,14 @@ unitdir ?= $(prefix)/lib/systemd/system
 zshdir  ?= $(datadir)/zsh/site-functions
 bashdir ?= $(datadir)/bash-completion/completions
 
-DEB_PACKAGES   = build-essential debhelper $(SINK_PACKAGES) $(DATABASE_PACKAGES)
+DEB_PACKAGES   = build-essential debhelper $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES)
 RELEASE       := assent-$(VERSION)
 RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 
 # Those that `make` alone does not build are installed if they have been built.
-INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb)))
+INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb service service-check)))
 UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
-DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples tools/gateway/openapi.json \
+DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples tools/gateway/openapi.json participant/service/openapi.json \
             packaging/monitoring $(wildcard */README.md tests/*/README.md) \
             $(addprefix clients/python/,pyproject.toml README.md LICENSE assent) \
             $(addprefix clients/javascript/,package.json README.md LICENSE src types) \

@@ -3,7 +3,7 @@
 # `make test` needs these packages in addition to the build's.
 TEST_PACKAGES := libcmocka-dev curl git iproute2 jq procps python3 spin sqlite3 xz-utils
 # `make test-all` needs these too.
-EXTENDED_PACKAGES = $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
+EXTENDED_PACKAGES = $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
                     redis-server prometheus nginx-light haproxy chromium chromium-driver valgrind gnuplot-nox \
                     openssl pgbouncer python3-dev python3-pymysql zsh mandoc systemd node-typescript $(call unless-there,npm,npm) \
                     python3-jsonschema python3-pip python3-psycopg2 python3-selenium python3-setuptools python3-wheel \
@@ -29,7 +29,7 @@ $(call library,tests/lib,,$(wildcard tests/lib/*.c) tests/sim/disks.c tests/sim/
 
 # A test may use any library. The linker takes only what the test refers to.
 ALL_ARCHIVES := $(call archives,tests/lib chaos tools/backup tools/import tools/feed tools/status tools/common \
-                  clients/c participant/database $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
+                  clients/c participant/database lib/service $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 
 UNIT_TESTS := $(patsubst %.c,$(BUILD)/%,$(call files,tests/unit,test_*.c))
 $(BUILD)/tests/unit/tools/test_kafka_attributes: $(BUILD)/tools/sinks/kafka_attributes.o
@@ -85,7 +85,8 @@ if-installed = $(if $(shell pkg-config --exists $(1) 2>/dev/null && echo yes),$(
 tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers) \
-       $(call if-installed,libpq libmariadb,$(DATABASE_PROGRAMS))
+       $(call if-installed,libpq libmariadb,$(DATABASE_PROGRAMS)) \
+       $(call if-installed,libcurl,$(SERVICE_PROGRAMS))
 
 # ---- running tests ----
 

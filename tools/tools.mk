@@ -10,7 +10,7 @@ PROGRAMS += $(BUILD)/assent $(BUILD)/assent-gateway
 # The CLI links both roles because it creates their data directories.
 $(BUILD)/assent: LIBS = $(call pkg,libedit)
 $(BUILD)/assent: $(call objects,$(call files,tools/cli,*.c)) \
-                 $(call archives,tools/backup tools/import tools/feed tools/status tools/common clients/c \
+                 $(call archives,tools/backup tools/import tools/feed tools/status tools/common clients/c lib/service \
                                  $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 

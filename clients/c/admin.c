@@ -24,17 +24,40 @@ assent_status admin_conflicts(assent *db, struct bytes key, struct bytes end, ui
     return blocking_read(db, &(assent_read_options){.level = ASSENT_EVENTUAL}, &op, false, out);
 }
 
-assent_status admin_mended(assent *db, const char *participant, const assent_txid *txid)
+static assent_status ask_adapter(assent *db, const char *participant, enum op_kind kind,
+                                 struct bytes value, uint32_t timeout_ms, assent_list **out)
+{
+    const assent_read_options options = {
+        .level = ASSENT_EVENTUAL, .where = participant, .timeout_ms = timeout_ms};
+    const struct sql_key key = sql_key_of(participant);
+    const struct op op = {.kind = kind, .key = bytes_of_text(key.text), .value = value};
+    return blocking_read(db, &options, &op, false, out);
+}
+
+static assent_status tell_adapter(assent *db, const char *participant, enum op_kind kind,
+                                  const assent_txid *txid)
 {
     assent_list *list = NULL;
-    const assent_read_options options = {.level = ASSENT_EVENTUAL, .where = participant};
-    const struct sql_key key = sql_key_of(participant);
-    const struct op op = {.kind = OP_MENDED,
-                          .key = bytes_of_text(key.text),
-                          .value = bytes_of(txid->bytes, TXID_BYTES)};
-    assent_status status = blocking_read(db, &options, &op, false, &list);
+    assent_status status =
+        ask_adapter(db, participant, kind, bytes_of(txid->bytes, TXID_BYTES), 0, &list);
     assent_list_free(list);
     return status;
+}
+
+assent_status admin_mended(assent *db, const char *participant, const assent_txid *txid)
+{
+    return tell_adapter(db, participant, OP_MENDED, txid);
+}
+
+assent_status admin_abandon(assent *db, const char *service, const assent_txid *txid)
+{
+    return tell_adapter(db, service, OP_ABANDON, txid);
+}
+
+assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeout_ms,
+                                assent_list **out)
+{
+    return ask_adapter(db, service, OP_UNCONFIRMED, bytes_of(NULL, 0), timeout_ms, out);
 }
 
 assent_status admin_left(assent *db, const char *participant, uint64_t after, uint32_t limit,

@@ -152,6 +152,13 @@ assent_status admin_left(assent *db, const char *participant, uint64_t after, ui
 /* Has a participant forget that its database differs from this transaction's outcome.
  * ASSENT_NOT_FOUND: it knows of no such thing. Blocks for the handle's time. */
 assent_status admin_mended(assent *db, const char *participant, const assent_txid *txid);
+/* Stops the repetition of a commit or abort call to a service. Returns ASSENT_NOT_FOUND unless the
+ * call has failed at least once. */
+assent_status admin_abandon(assent *db, const char *service, const assent_txid *txid);
+/* Lists the calls that a service participant is repeating. Each key is a txid, and each value is
+ * "STEP ATTEMPTS ERROR". The caller frees the list. */
+assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeout_ms,
+                                assent_list **out);
 /* Asks a participant on the program's loop whether its database has applied a committed
  * transaction. The callback gets ASSENT_OK if it has, and ASSENT_SQL_FAILED if it never will. Any
  * other status means that it is not known. The callback frees the list. */

@@ -31,8 +31,9 @@ struct coordinator_files {
     bool (*merges)(void *arg, int placement);
     /* Whether a map that plan() has made of `text` has a new master. NULL: none has. */
     bool (*has_new_master)(const struct map *planned, struct bytes text);
-    /* Whether the file `text` has the setting slow-replica. NULL: none has. */
-    bool (*has_slow_replica)(struct bytes text);
+    /* Returns a setting in the file `text` that a node without UNDERSTANDS_HEALTH cannot read, or
+     * NULL. The function may be NULL. */
+    const char *(*new_setting)(struct bytes text);
     /* Whether the file in force has both nodes, in one datacenter. NULL: no two nodes share one. */
     bool (*are_neighbors)(void *arg, node_id a, node_id b);
 };

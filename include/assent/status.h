@@ -44,6 +44,8 @@ extern "C" {
     X(MAP_CHANGED,    23, 1, 0, "the replicas of a key changed during the request")                \
     X(NO_LEASE,       24, 1, 0, "the replica cannot confirm that its data is current")             \
     X(SQL_FAILED,     25, 0, 0, "a database rejected its part of the transaction")                 \
+    X(SERVICE_REFUSED, 26, 0, 0, "a service refused its part of the transaction")                  \
+    X(SERVICE_FAILED, 27, 0, 0, "aborted: a service gave no clear answer")                         \
     /* the outcome is not known */                                                                 \
     X(PENDING,        30, 0, 1, "not decided yet")                                                 \
     X(EXPIRED,        31, 0, 1, "older than the retention time: the outcome is no longer kept")    \

@@ -239,13 +239,24 @@
     X(SQL_FIRST_BRANCH_FINISHES, "only the first of several branches is committed")                \
     X(SQL_OVERTAKES_IN_ROW, "statements do not wait for an earlier writer of their row")           \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
+
+/* The same simulator must find these with a service in place of the database. */
+#define SERVICE_MUTANT_MAP(X)                                                                      \
+    X(SERVICE_CALLED_BEFORE_INTENT, "a service is called before the intent is durable")            \
+    X(SERVICE_INTENT_FORGOTTEN, "a restart does not abort an intent without a vote")               \
+    X(SERVICE_INTENT_BEATS_VOTE, "a restart aborts an intent although it has voted")               \
+    X(SERVICE_INTENT_STAYS, "the intent of a finished transaction is not erased")                  \
+    X(SERVICE_ERASURE_OVERTAKEN, "the erasure of an intent is written after its successor")        \
+    X(SERVICE_ERASURE_IS_INTENT, "a durable erasure is taken for the next intent")                 \
+    X(SERVICE_NOT_REPEATED, "a commit or abort call that has failed is not repeated")              \
+    X(SERVICE_ABANDONS_ANYTHING, "an operator can abandon a transaction that is not decided")
 /* clang-format on */
 
 #ifdef ASSENT_MUTANTS
 enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
-    DATABASE_MUTANT_MAP(MUTANT_ENUM)
+    DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -16,6 +16,7 @@
 #include <uthash.h>
 
 #include "lib/cluster/database_url.h"
+#include "lib/cluster/service_url.h"
 #include "lib/cluster/schema.h"
 #include "lib/wire/hash.h"
 #include "lib/base/text.h"
@@ -431,10 +432,39 @@ static bool build_datacenters(struct build *b)
     return true;
 }
 
+static bool build_connections(struct build *b, const char *text, uint32_t *out)
+{
+    uint64_t connections = SQL_CONNECTIONS_DEFAULT;
+    if (text != NULL &&
+        (!number_parse(text, SQL_CONNECTIONS_MAX, &connections) || connections == 0))
+        return refuse(b, "connections \"%.20s\" is not a number from 1 to %u", text,
+                      SQL_CONNECTIONS_MAX);
+    *out = (uint32_t)connections;
+    return true;
+}
+
+static bool build_service(struct build *b, const struct cluster_document_node *from,
+                          struct cluster_node *node)
+{
+    if (node->role != ROLE_PARTICIPANT)
+        return refuse(b, "only a participant can have a service");
+    if (from->database != NULL || from->journal != NULL || from->branch_timeout != NULL)
+        return refuse(b, "a node with a service cannot have database, journal or branch-timeout");
+    const char *why = service_url_refusal(from->service);
+    if (why != NULL)
+        return refuse(b, "its service %s", why);
+    node->database = (struct cluster_database){
+        .dialect = SQL_SERVICE, .url = from->service, .call_timeout_ms = SERVICE_CALL_MS_DEFAULT};
+    return build_connections(b, from->connections, &node->database.connections) &&
+           build_time(b, "call-timeout", from->call_timeout, &node->database.call_timeout_ms);
+}
+
 static bool build_database(struct build *b, const struct cluster_document_node *from,
                            struct cluster_node *node)
 {
-    uint64_t connections = SQL_CONNECTIONS_DEFAULT;
+    uint32_t connections = 0;
+    if (from->call_timeout != NULL)
+        return refuse(b, "call-timeout applies only to a node with a service");
     if (from->database == NULL && from->journal != NULL)
         return refuse(b, "journal applies only to a node with a database");
     if (from->database == NULL)
@@ -445,10 +475,8 @@ static bool build_database(struct build *b, const struct cluster_document_node *
     const char *why = database_url_refusal(from->database);
     if (why != NULL)
         return refuse(b, "its database %s", why);
-    if (from->connections != NULL &&
-        (!number_parse(from->connections, SQL_CONNECTIONS_MAX, &connections) || connections == 0))
-        return refuse(b, "connections \"%.20s\" is not a number from 1 to %u", from->connections,
-                      SQL_CONNECTIONS_MAX);
+    if (!build_connections(b, from->connections, &connections))
+        return false;
     const enum sql_dialect dialect = sql_dialect_of(from->database);
     if (from->journal != NULL && !sql_journal_valid(from->journal))
         return refuse(b,
@@ -457,8 +485,8 @@ static bool build_database(struct build *b, const struct cluster_document_node *
                       SQL_IDENTIFIER_BYTES_MAX);
     if (dialect == SQL_MARIADB && *sql_journal_of(dialect, from->journal).text == '\0')
         return refuse(b, "only PostgreSQL can confirm commits without a journal");
-    node->database = (struct cluster_database){dialect, from->database, (uint32_t)connections,
-                                               SQL_BRANCH_MS_DEFAULT, from->journal};
+    node->database = (struct cluster_database){
+        dialect, from->database, connections, SQL_BRANCH_MS_DEFAULT, from->journal, 0};
     return build_time(b, "branch-timeout", from->branch_timeout, &node->database.branch_timeout_ms);
 }
 
@@ -496,7 +524,7 @@ static bool build_node(struct build *b, const struct cluster_document_node *from
         return false;
     if (!node->replaced)
         memcpy(node->set_key, node->key[0], NOISE_KEY_BYTES);
-    return build_database(b, from, node);
+    return (from->service != NULL ? build_service : build_database)(b, from, node);
 }
 
 static int node_order(const void *a, const void *b)
@@ -657,8 +685,8 @@ static bool build_replicas(struct build *b, const struct cluster_strings *names,
             return refuse(b, "\"%.40s\" is not %s: name participants of the list of nodes", name,
                           node == NULL ? "a node" : "a participant");
         if (node->database.dialect != SQL_NONE)
-            return refuse(b, "\"%s\" has a database, and holds no keys: name another participant",
-                          name);
+            return refuse(b, "\"%s\" has a %s, and holds no keys: name another participant", name,
+                          node->database.dialect == SQL_SERVICE ? "service" : "database");
         if (names_node(p->replica, p->replicas, node->id) ||
             names_node(p->follower, p->followers, node->id))
             return refuse(b, "it names participant \"%s\" twice", name);

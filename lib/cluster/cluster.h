@@ -15,13 +15,15 @@ struct cluster_route {
     uint16_t port;
 };
 
-/* What a participant commits in place of keys (docs/guides/postgresql-mariadb.md). */
+/* What a participant commits in place of keys (docs/guides/postgresql-mariadb.md and
+ * docs/guides/services.md). */
 struct cluster_database {
     enum sql_dialect dialect; /* SQL_NONE: it has none */
     const char *url;          /* lives as long as the cluster */
     uint32_t connections;
     uint32_t branch_timeout_ms;
-    const char *journal; /* It lives as long as the cluster. NULL stands for the default. */
+    const char *journal;      /* It lives as long as the cluster. NULL stands for the default. */
+    uint32_t call_timeout_ms; /* of SQL_SERVICE */
 };
 
 struct cluster_node {
@@ -48,6 +50,11 @@ struct cluster_node {
 static inline bool cluster_holds_keys(const struct cluster_node *node)
 {
     return node->role == ROLE_PARTICIPANT && node->database.dialect == SQL_NONE;
+}
+
+static inline bool cluster_has_database(const struct cluster_node *node)
+{
+    return node->database.dialect != SQL_NONE && node->database.dialect != SQL_SERVICE;
 }
 
 enum grant_right { GRANT_READ = 1, GRANT_WRITE = 2 };

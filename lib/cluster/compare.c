@@ -149,15 +149,19 @@ static void compare_database(struct compare *c, const struct cluster_database *w
     const struct cluster_database *is = &node->database;
     if (was->dialect == SQL_NONE || is->dialect == SQL_NONE)
         return;
+    const bool service = is->dialect == SQL_SERVICE;
     if (strcmp(was->url, is->url) != 0)
-        say(c, false, "%s uses the database at %.120s after its next restart", node->name, is->url);
+        say(c, false, "%s uses the %s at %.120s after its next restart", node->name,
+            service ? "service" : "database", is->url);
     const struct sql_journal journal = sql_journal_of(is->dialect, is->journal);
     if (strcmp(sql_journal_of(was->dialect, was->journal).text, journal.text) != 0)
         say(c, false, "%s uses %s%s after its next restart", node->name,
             *journal.text == '\0' ? "no journal" : "the journal ", journal.text);
-    if (was->connections != is->connections || was->branch_timeout_ms != is->branch_timeout_ms)
-        say(c, false, "%s has %u connections and a branch-timeout of %s after its next restart",
-            node->name, is->connections, cluster_word_time(is->branch_timeout_ms).text);
+    if (was->connections != is->connections || was->branch_timeout_ms != is->branch_timeout_ms ||
+        was->call_timeout_ms != is->call_timeout_ms)
+        say(c, false, "%s has %u connections and a %s-timeout of %s after its next restart",
+            node->name, is->connections, service ? "call" : "branch",
+            cluster_word_time(service ? is->call_timeout_ms : is->branch_timeout_ms).text);
 }
 
 static void compare_node(struct compare *c, const struct cluster_node *was,

@@ -162,9 +162,11 @@ static bool nodes_are_themselves(struct plan *p)
             return refuse(p, "id %u belongs to %s %s: give %s a new one", (unsigned)is->id,
                           role_name(was->role), was->name, is->name);
         if (was != NULL && was->database.dialect != is->database.dialect)
-            return refuse(p,
-                          "%s cannot get a database, lose it or change its kind: add another node",
-                          is->name);
+            return refuse(
+                p, "%s cannot get a %s, lose it or change its kind: add another node", is->name,
+                was->database.dialect == SQL_SERVICE || is->database.dialect == SQL_SERVICE
+                    ? "service"
+                    : "database");
         if (was != NULL && is->role != ROLE_COORDINATOR && !cluster_share_key(was, is))
             return refuse(p,
                           "%s has another key, so it is another node: add that one under a new id "

@@ -76,6 +76,8 @@ static const cyaml_schema_field_t node_fields[] = {
     TEXT("connections", CYAML_FLAG_OPTIONAL, struct cluster_document_node, connections),
     TEXT("branch-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, branch_timeout),
     TEXT("journal", CYAML_FLAG_OPTIONAL, struct cluster_document_node, journal),
+    TEXT("service", CYAML_FLAG_OPTIONAL, struct cluster_document_node, service),
+    TEXT("call-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, call_timeout),
     KEYS(struct cluster_document_node),
     CYAML_FIELD_END,
 };

@@ -141,10 +141,14 @@ static void print_database(struct writer *out, const struct cluster_database *da
 {
     if (database->dialect == SQL_NONE)
         return;
-    print(out, "    database: \"");
+    const bool service = database->dialect == SQL_SERVICE;
+    print(out, "    %s: \"", service ? "service" : "database");
     writer_raw(out, database->url, strlen(database->url));
     print(out, "\"\n    connections: %u\n", database->connections);
-    if (database->dialect == SQL_POSTGRESQL || database->branch_timeout_ms != SQL_BRANCH_MS_DEFAULT)
+    if (service)
+        print(out, "    call-timeout: %s\n", cluster_word_time(database->call_timeout_ms).text);
+    else if (database->dialect == SQL_POSTGRESQL ||
+             database->branch_timeout_ms != SQL_BRANCH_MS_DEFAULT)
         print(out, "    branch-timeout: %s\n", cluster_word_time(database->branch_timeout_ms).text);
     if (database->journal != NULL)
         print(out, "    journal: \"%s\"\n", database->journal);

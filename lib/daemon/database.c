@@ -19,10 +19,11 @@ int database_choose_program(const struct node_role *role, const struct cluster_n
     if (!process_is_nohup()) /* or the next program would take this one for nohup */
         signal(SIGHUP, SIG_DFL);
     execvp(process_sibling(name, path, sizeof path) ? path : name, argv);
+    const char *kind = self->database.dialect == SQL_SERVICE ? "service" : "database";
     fprintf(stderr,
-            "%s: %s is a database participant and needs the program %s: %s: install that package, "
-            "or run 'make deps-databases databases'\n",
-            role->program, self->name, name, strerror(errno));
+            "%s: %s is a %s participant and needs the program %s: %s: install that package, "
+            "or run 'make deps-%ss %ss'\n",
+            role->program, self->name, kind, name, strerror(errno), kind, kind);
     return EX_CONFIG;
 }
 
@@ -37,7 +38,9 @@ int database_check(const struct node_role *role, const struct cluster_node *self
                 role->program, self->name);
         return EX_CONFIG;
     }
-    if (connects && role->database != NULL)
+    if (role->database != NULL && role->database->configure != NULL)
+        role->database->configure(data_dir, &problems);
+    if (connects && role->database != NULL && problems.len == 0)
         role->database->check(self, data_dir, &problems);
     if (problems.len == 0)
         return 0;

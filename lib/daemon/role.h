@@ -48,6 +48,9 @@ struct node_database {
     /* Is called before the event loop waits. */
     void (*flush)(void);
     void (*disconnect)(void);
+    /* Reads its files in the data directory, and appends a line for each problem. It is called at
+     * every start and before check(). It may be NULL. */
+    void (*configure)(const char *data_dir, struct writer *problems);
 };
 
 struct node_role {

@@ -30,7 +30,11 @@
     X(BRANCH, 31)   /* value: the id of what the program has prepared */                           \
     X(GUARD, 32)    /* key: a lock */                                                              \
     X(FINISHED, 33) /* a read that waits until the database has committed; value: txid */          \
-    X(MENDED, 34)   /* a read that ends a warning; value: txid */
+    X(MENDED, 34)   /* a read that ends a warning; value: txid */                                  \
+    /* for a participant with a service, which also takes FINISHED and MENDED */                   \
+    X(CALL, 35)        /* value: the payload */                                                    \
+    X(ABANDON, 36)     /* a read that ends the repetition of a call; value: txid */                \
+    X(UNCONFIRMED, 37) /* a read that lists the calls being repeated; value: empty */
 
 enum op_kind {
 #define OP_ENUM(name, number) OP_##name = (number),
@@ -150,7 +154,7 @@ static inline bool op_is_write(enum op_kind kind)
 
 static inline bool op_is_for_database(enum op_kind kind)
 {
-    return kind >= OP_SQL && kind <= OP_MENDED;
+    return kind >= OP_SQL && kind <= OP_UNCONFIRMED;
 }
 
 static inline bool op_is_range(enum op_kind kind)

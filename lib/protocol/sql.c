@@ -4,7 +4,9 @@
 
 const char *sql_dialect_name(enum sql_dialect dialect)
 {
-    return dialect == SQL_POSTGRESQL ? "postgresql" : "mariadb";
+    return dialect == SQL_POSTGRESQL ? "postgresql"
+           : dialect == SQL_SERVICE  ? "service"
+                                     : "mariadb";
 }
 
 enum sql_dialect sql_dialect_of(const char *url)
@@ -27,11 +29,17 @@ enum sql_dialect sql_dialect_of(const char *url)
     return SQL_NONE;
 }
 
-struct sql_key sql_key_of(const char *participant)
+struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant)
 {
     struct sql_key key;
-    snprintf(key.text, sizeof key.text, "database:%.*s/", NAME_BYTES_MAX, participant);
+    snprintf(key.text, sizeof key.text, "%s:%.*s/", dialect == SQL_SERVICE ? "service" : "database",
+             NAME_BYTES_MAX, participant);
     return key;
+}
+
+struct sql_key sql_key_of(const char *participant)
+{
+    return sql_key_for(SQL_NONE, participant);
 }
 
 /* ---- values, statements, rows ---- */

@@ -8,10 +8,11 @@
 
 #include "lib/protocol/protocol.h"
 
-/* SQL_MARIADB also stands for MySQL. Only the participant knows which of the two it has. */
-enum sql_dialect { SQL_NONE, SQL_POSTGRESQL, SQL_MARIADB };
+/* SQL_MARIADB also stands for MySQL. Only the participant knows which of the two it has.
+ * SQL_SERVICE is an HTTP service, which takes part in transactions as a database does. */
+enum sql_dialect { SQL_NONE, SQL_POSTGRESQL, SQL_MARIADB, SQL_SERVICE };
 
-/* "postgresql", "mariadb" */
+/* "postgresql", "mariadb", "service" */
 const char *sql_dialect_name(enum sql_dialect dialect);
 /* By the beginning of a URL; SQL_NONE: neither. */
 enum sql_dialect sql_dialect_of(const char *url);
@@ -21,6 +22,8 @@ struct sql_key {
     char text[NAME_BYTES_MAX + sizeof "database:/"];
 };
 struct sql_key sql_key_of(const char *participant);
+/* Returns the same key, or "service:NAME/" for SQL_SERVICE. */
+struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 
 /* How the sentence of a refusal begins that is the server's own; five characters follow. */
 #define SQL_STATE_PREFIX "SQLSTATE "

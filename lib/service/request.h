@@ -12,9 +12,9 @@ struct service_request {
     void *owner;
 
     /* These describe the last call after service_request_end(). */
-    bool sent;              /* The request may have reached the service. */
-    long status_code;       /* It is 0 unless all headers of a response have arrived. */
-    struct writer response; /* The body, or its beginning if `error` is set. */
+    bool sent;                   /* The request may have reached the service. */
+    long status_code;            /* It is 0 unless all headers of a response have arrived. */
+    struct writer response;      /* The body, or its beginning if `error` is set. */
     char error[CURL_ERROR_SIZE]; /* It is empty if the whole response has arrived. */
 
     struct writer body;

@@ -75,6 +75,9 @@ static uint32_t op_fields(enum op_kind kind)
     case OP_BRANCH:
     case OP_FINISHED:
     case OP_MENDED:
+    case OP_CALL:
+    case OP_ABANDON:
+    case OP_UNCONFIRMED:
         return 1;
     case OP_CHECK_RANGE:
     case OP_READ_CONFLICTS:
@@ -131,6 +134,9 @@ static void op_pack(struct pack *p, const struct op *op)
     case OP_BRANCH:
     case OP_FINISHED:
     case OP_MENDED:
+    case OP_CALL:
+    case OP_ABANDON:
+    case OP_UNCONFIRMED:
         pack_bin(p, op->value);
         break;
     case OP_CHECK_VERSION:
@@ -236,6 +242,9 @@ static void op_unpack(struct unpack *list, struct op *op)
     case OP_BRANCH:
     case OP_FINISHED:
     case OP_MENDED:
+    case OP_CALL:
+    case OP_ABANDON:
+    case OP_UNCONFIRMED:
         op->value = unpack_bin(&u, 0, VALUE_BYTES_MAX, "value");
         break;
     case OP_CHECK_VERSION:

@@ -196,3 +196,28 @@ groups:
         annotations:
           summary: "The database of {{ $labels.node }} needs attention"
           description: "Run 'assent status' to see the warning and the recommended action."
+
+      - alert: AssentServiceFailing
+        expr: |
+          sum by (job, node) (rate(assent_service_failed_calls_total[5m]))
+            > 0.5 * sum by (job, node) (rate(assent_service_calls_total[5m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Most calls from {{ $labels.node }} to its service fail"
+          description: "Run 'assent status' to see why."
+
+      - alert: AssentServiceUnconfirmed
+        expr: max by (job, node) (assent_service_unconfirmed_transactions) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The service of {{ $labels.node }} does not confirm the outcome of transactions"
+          description: "Run 'assent indoubt' to list the calls and their errors."
+
+      - alert: AssentServiceAbandoned
+        expr: max by (job, node) (assent_service_abandoned_transactions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A call from {{ $labels.node }} to its service was abandoned"
+          description: "Run 'assent status' to list the transactions. Correct the reservations, then run 'assent mended'."

@@ -307,9 +307,12 @@ static assent_status check_op(struct kv_checker *c, struct touch_tree *touched, 
     case OP_READ_LEFT:
     case OP_FINISHED:
     case OP_MENDED:
+    case OP_ABANDON:
+    case OP_UNCONFIRMED:
         break;
     case OP_SQL: /* the database has prepared it */
     case OP_BRANCH:
+    case OP_CALL:
     case OP_GUARD:
         return ASSENT_OK;
     case OP_PUT:

@@ -1,10 +1,11 @@
 # The participant for HTTP services. `make` alone does not build it, because only it needs libcurl.
 SERVICE_PACKAGES := libcurl4-openssl-dev
+SERVICE_PROGRAMS := $(BUILD)/assent-service
 SERVICE_REQUEST  := $(BUILD)/lib/service/request.o
 SERVICE_OBJECTS  := $(call objects,$(wildcard participant/service/*.c)) $(SERVICE_REQUEST)
 
 .PHONY: services deps-services has-libcurl
-services: all $(BUILD)/assent-service ## build: assent-service and its checker (run make deps-services first)
+services: all $(SERVICE_PROGRAMS) ## build: assent-service and its checker (run make deps-services first)
 
 deps-services: ## setup: install the library that `make services` needs
 	@$(call install-missing,$(SERVICE_PACKAGES))

@@ -169,8 +169,9 @@ static void look_at_database(const struct patient *p)
 {
     struct node_status_line line;
     for (const char *at = p->own; node_status_next(&at, "database_warning.", &line);)
-        findings_add(p->all, true, "databases", "%s: %.*s", p->node->name, (int)line.value.len,
-                     (const char *)line.value.data);
+        findings_add(p->all, true,
+                     p->node->database.dialect == SQL_SERVICE ? "services" : "databases",
+                     "%s: %.*s", p->node->name, (int)line.value.len, (const char *)line.value.data);
 }
 
 static bool is_reported_as_cut(const struct patient *p, node_id other)

@@ -104,7 +104,7 @@ static void pursuit_finish(struct pursuit *s, assent_status status)
 /* The number of a transaction's abort reasons; everything else in a RESULT is no outcome. */
 static bool status_is_abort(assent_status status)
 {
-    return status >= ASSENT_CONFLICT && status <= ASSENT_SQL_FAILED;
+    return status >= ASSENT_CONFLICT && status <= ASSENT_SERVICE_FAILED;
 }
 
 static struct msg *commit_message(const struct pursuit *s, const struct call_event *e,

@@ -11,7 +11,7 @@
 static const struct cluster_node *database_named(const struct cluster *c, const char *name)
 {
     const struct cluster_node *node = name == NULL ? NULL : cluster_node_named(c, name);
-    if (node != NULL && node->database.dialect != SQL_NONE)
+    if (node != NULL && cluster_has_database(node))
         return node;
     error_set(ASSENT_INVALID,
               "the cluster file has no participant \"%.40s\" with a database; if it was added "
@@ -194,7 +194,7 @@ assent_status assent_branch_add(assent_txn *t, const char *name)
     const struct cluster_node *node = NULL;
     if (name != NULL && sql_name_read(c->id, bytes_of_text(name), &at, &id) && sql_is_branch(&id))
         node = cluster_node(c, at);
-    if (node == NULL || node->database.dialect == SQL_NONE)
+    if (node == NULL || !cluster_has_database(node))
         return error_set(ASSENT_INVALID,
                          "\"%.70s\" is no branch of this cluster: get a name from 'assent branch "
                          "DATABASE' or assent_branch_name()",

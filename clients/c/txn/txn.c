@@ -610,7 +610,7 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
         if (op[k].returns_value)
             op[k].returns_value = replica_for_value(t, kept->placement) == part->node;
         part->reads |= op[k].kind == OP_READ_KEY || op[k].kind == OP_READ_RANGE ||
-                       op[k].kind == OP_SQL || op[k].returns_value;
+                       op[k].kind == OP_SQL || op[k].kind == OP_CALL || op[k].returns_value;
     }
     struct blob *blob = ops_encode(op, part->n);
     free(op);

@@ -153,12 +153,13 @@ static bool outdates(const struct coordinator *c, const struct map *m, char *why
                  "upgrade %s first: with that version of Assent, no master can be added", names);
         return true;
     }
-    if (files->has_slow_replica != NULL && say_names(c, &c->health.outdated, names, sizeof names) &&
-        files->has_slow_replica(blob_bytes(c->maps.order.text))) {
+    const char *setting;
+    if (files->new_setting != NULL && say_names(c, &c->health.outdated, names, sizeof names) &&
+        (setting = files->new_setting(blob_bytes(c->maps.order.text))) != NULL) {
         snprintf(why, why_size,
                  "upgrade %s first: the version of Assent that runs there does not know the "
-                 "setting slow-replica",
-                 names);
+                 "setting %s",
+                 names, setting);
         return true;
     }
     for (int p = 0; p < m->placements; p++)

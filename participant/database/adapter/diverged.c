@@ -29,10 +29,11 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     writer_u8(&others, 0);
     txid_text(&d->txid, txid);
     snprintf(s.text, sizeof s.text,
-             "transaction %s is %s%.400s, but this database %s. Correct its tables, then run: "
-             "assent mended %s %s",
+             "transaction %s is %s%.400s, but %s%s. Correct its %s, then run: assent mended %s %s",
              txid, d->outcome == OUTCOME_COMMITTED ? "committed" : "aborted",
-             (const char *)others.data, fates[d->fate], self == NULL ? "DATABASE" : self, txid);
+             (const char *)others.data, is_service(l) ? "" : "this database ",
+             is_service(l) ? "its call to this service was abandoned" : fates[d->fate],
+             is_service(l) ? "reservation" : "tables", self == NULL ? "DATABASE" : self, txid);
     writer_free(&others);
     return s;
 }
@@ -97,7 +98,8 @@ void diverged_add(struct liaison *l, const struct part *p, enum fate fate)
         return;
     keep(l, &d);
     note(l);
-    l->host.warn(l->host.arg, "database.diverged", sentence_of(l, &d).text);
+    l->host.warn(l->host.arg, is_service(l) ? "service.abandoned" : "database.diverged",
+                 sentence_of(l, &d).text);
 }
 
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker)

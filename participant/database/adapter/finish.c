@@ -4,12 +4,14 @@
 #include "participant/database/adapter/part.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/wire/ops_codec.h"
 
-#define LINGER_US       5000u
-#define PAUSE_US        15000u /* before the database is told again */
-#define PAUSE_DOUBLINGS 6u     /* then it is a second, and worth a warning */
+#define LINGER_US            5000u
+#define PAUSE_US             15000u /* before the database is told again */
+#define PAUSE_DOUBLINGS      6u     /* then it is a second, and worth a warning */
+#define SERVICE_PAUSE_US_MAX 30000000u
 
 static void note_first(struct liaison *l, struct part *p)
 {
@@ -97,7 +99,12 @@ void finish_tell(struct liaison *l, struct part *p)
     p->job = job_new(p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK, piece->name);
     p->job->branch = sql_is_branch(&piece->id);
     p->job->proof = piece->proof;
-    timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
+    p->job->txid = p->head.txid;
+    p->job->payload = blob_ref(p->payload);
+    if (is_service(l)) /* Its calls have a timeout of their own. */
+        timer_clear(&l->timers, &p->timer);
+    else
+        timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, p->job);
     turns_leave(l, p); /* The next statements for its rows can follow in the same message. */
 }
@@ -116,21 +123,28 @@ static bool tells_next(struct liaison *l, struct part *p)
 void finish_unvoted(struct liaison *l, struct part *p)
 {
     p->at = 0;
-    if (!tells_next(l, p))
-        part_remove(l, p);
+    if (tells_next(l, p))
+        return;
+    intent_erase(l, p);
+    part_remove(l, p);
 }
 
 static void tell_later(struct liaison *l, struct part *p, const char *why)
 {
     char sentence[2 * DETAIL_BYTES_MAX];
-    uint32_t doublings = p->failures < PAUSE_DOUBLINGS ? p->failures : PAUSE_DOUBLINGS;
-    timer_set(&l->timers, &p->timer, l->now_us + (PAUSE_US << doublings));
+    char txid[TXID_TEXT_BYTES];
+    const uint32_t doublings = MIN(p->failures, (is_service(l) ? 2 : 1) * PAUSE_DOUBLINGS);
+    timer_set(&l->timers, &p->timer, l->now_us + MIN(PAUSE_US << doublings, SERVICE_PAUSE_US_MAX));
     snprintf(l->unfinished_why, sizeof l->unfinished_why, "%s", why);
+    blob_unref(p->failure);
+    p->failure = blob_new(bytes_of_text(why));
     snprintf(sentence, sizeof sentence,
-             "%s is decided, and the database is told to apply the outcome until it succeeds: %s",
-             p->piece[p->at].name.text, why);
+             "%s is decided, and the %s is told to apply the outcome until it succeeds: %s",
+             is_service(l) ? txid_text(&p->head.txid, txid) : p->piece[p->at].name.text,
+             is_service(l) ? "service" : "database", why);
     if (++p->failures == PAUSE_DOUBLINGS)
-        l->host.warn(l->host.arg, "database.unfinished", sentence);
+        l->host.warn(l->host.arg, is_service(l) ? "service.unconfirmed" : "database.unfinished",
+                     sentence);
     if (p->held != NULL && !p->noted)
         note_first(l, p);
 }
@@ -156,12 +170,17 @@ void finish_release(struct liaison *l)
     TAILQ_CONCAT(l->effects, &l->lingering, link);
 }
 
+void finish_linger(struct liaison *l)
+{
+    if (!l->lingering_timer.set)
+        timer_set(&l->timers, &l->lingering_timer, l->now_us + LINGER_US);
+}
+
 /* Nobody waits for the record of a part without guards, and a sync of its own would delay the next
  * transaction's. */
 static void linger(struct liaison *l, struct part *p)
 {
-    if (!l->lingering_timer.set)
-        timer_set(&l->timers, &l->lingering_timer, l->now_us + LINGER_US);
+    finish_linger(l);
     TAILQ_INSERT_TAIL(&l->lingering, p->held, link);
     p->held = NULL;
 }
@@ -174,6 +193,8 @@ static bool agrees(const struct part *p, enum fate fate)
         return true;
     if (fate != FATE_UNKNOWN)
         return committed == (fate == FATE_COMMITTED);
+    if (p->abandoned)
+        return false;
     if (p->held == NULL) /* It has not voted, and may never have been prepared. */
         return true;
     return *p->piece[p->at].proof.text == '\0' && (!committed || p->restored || p->failures > 0);
@@ -188,6 +209,7 @@ static void finished(struct liaison *l, struct part *p, enum fate fate)
         p->at = p->pieces;
     if (tells_next(l, p))
         return;
+    intent_erase(l, p);
     if (p->held == NULL) { /* it had not voted */
         part_remove(l, p);
         return;
@@ -205,12 +227,19 @@ static void finished(struct liaison *l, struct part *p, enum fate fate)
         finish_asked(l, &p->head.txid, p->asker[i]);
 }
 
+void finish_abandon(struct liaison *l, struct part *p)
+{
+    finished(l, p, FATE_UNKNOWN);
+}
+
 void finish_told(struct liaison *l, struct part *p)
 {
     struct job *job = p->job;
     p->job = NULL;
     if (job->status == ASSENT_OK)
         finished(l, p, job->fate);
+    else if (p->abandoned || (is_service(l) && MUTANT(SERVICE_NOT_REPEATED)))
+        finish_abandon(l, p);
     else
         tell_later(l, p, job->detail);
     job_free(job);

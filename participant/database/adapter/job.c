@@ -26,6 +26,7 @@ void job_free(struct job *job)
         free(job->statement[i].parameter);
     free(job->statement);
     ops_free(&job->ops);
+    blob_unref(job->payload);
     writer_free(&job->found);
     writer_free(&job->values);
     writer_free(&job->types);
@@ -146,6 +147,11 @@ void job_found(struct job *job, struct bytes name, bool here)
 
 struct blob *job_results(const struct job *job)
 {
+    if (job->payload != NULL)
+        return results_encode(&(struct result){.found = true,
+                                               .key = bytes_of_text("-"),
+                                               .value = writer_view(&job->found)},
+                              1);
     struct reader rows = reader_of(writer_view(&job->found));
     struct result *result = xcalloc((size_t)job->ops.n + 1, sizeof *result);
     uint32_t n = 0;

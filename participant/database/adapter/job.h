@@ -43,6 +43,9 @@ struct job {
     uint32_t statements;
     struct sql_statement *statement;
     const char *isolation; /* RUN: sql_text_isolation() of the first statement. */
+    /* A job for a service has these. Its RUN puts the body of the response into `found`. */
+    struct txid txid;
+    struct blob *payload;
 
     /* These four pass between the pool and a server's driver. */
     bool answered;    /* The server has sent all its answers for this job. */

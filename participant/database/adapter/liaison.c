@@ -20,6 +20,8 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     effects_init(&l->lingering);
     timers_init(&l->timers);
     TAILQ_INIT(&l->decided);
+    if (is_service(l))
+        l->intent = xcalloc(SQL_PARTS_MAX, sizeof *l->intent);
     return l;
 }
 
@@ -35,6 +37,7 @@ void liaison_free(struct liaison *l)
     effects_free(&l->lingering);
     blob_unref(l->noted);
     free(l->diverged);
+    free(l->intent);
     free(l);
 }
 
@@ -46,6 +49,8 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return true;
     if (record_id_number(&record->txid) == NOTE_DIVERGED)
         return diverged_restore(l, blob_bytes(record->body));
+    if (record_id_number(&record->txid) >= NOTE_INTENTS)
+        return is_service(l) && intent_restore(l, record);
     l->noted = blob_ref(record->body);
     return true;
 }
@@ -68,26 +73,42 @@ void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
 
 /* ---- events: each function says whether the event was the liaison's alone ---- */
 
+static bool is_own_read(const struct liaison *l, const struct op *op)
+{
+    if (is_service(l) && op->kind == OP_UNCONFIRMED)
+        return true;
+    return op->value.len == TXID_BYTES && (op->kind == OP_FINISHED || op->kind == OP_MENDED ||
+                                           (is_service(l) && op->kind == OP_ABANDON));
+}
+
+static void answer_read(struct liaison *l, const struct op *op, const char *client,
+                        struct asker asker)
+{
+    struct txid txid = {0};
+    const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
+    if (op->kind != OP_UNCONFIRMED)
+        memcpy(txid.b, op->value.data, TXID_BYTES);
+    if (!l->host.granted(l->host.arg, client, changes) &&
+        !(op->kind == OP_UNCONFIRMED && l->host.granted(l->host.arg, client, true)))
+        liaison_answer(l, asker, ASSENT_DENIED, changes ? "this requires an admin client" : NULL);
+    else if (op->kind == OP_MENDED)
+        diverged_mended(l, &txid, asker);
+    else if (op->kind == OP_ABANDON)
+        service_abandon(l, &txid, asker);
+    else if (op->kind == OP_UNCONFIRMED)
+        service_list(l, asker);
+    else
+        finish_asked(l, &txid, asker);
+}
+
 static bool on_read(struct liaison *l, const struct event *e)
 {
-    const struct asker asker = {e->from, e->msg->read.request};
     struct ops ops;
-    struct txid txid;
     char why[DETAIL_BYTES_MAX];
-    bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK && ops.n == 1 &&
-               (ops.op->kind == OP_FINISHED || ops.op->kind == OP_MENDED) &&
-               ops.op->value.len == TXID_BYTES;
-    if (own) {
-        bool mended = ops.op->kind == OP_MENDED;
-        memcpy(txid.b, ops.op->value.data, TXID_BYTES);
-        if (!l->host.granted(l->host.arg, e->client->text, mended))
-            liaison_answer(l, asker, ASSENT_DENIED,
-                           mended ? "this requires an admin client" : NULL);
-        else if (mended)
-            diverged_mended(l, &txid, asker);
-        else
-            finish_asked(l, &txid, asker);
-    }
+    const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
+                     ops.n == 1 && is_own_read(l, ops.op);
+    if (own)
+        answer_read(l, ops.op, e->client->text, (struct asker){e->from, e->msg->read.request});
     ops_free(&ops);
     return own;
 }
@@ -105,6 +126,8 @@ static bool on_stored(struct liaison *l, const struct event *e)
     if (e->stored.kind == RECORD_DATABASE) {
         if (record_id_number(&e->stored.txid) == NOTE_DECISIONS)
             finish_noted(l);
+        else if (record_id_number(&e->stored.txid) >= NOTE_INTENTS)
+            intent_stored(l, record_id_number(&e->stored.txid));
         return true;
     }
     struct part *p = part_find(l, &e->stored.txid);
@@ -134,6 +157,8 @@ static void on_job(struct liaison *l, const struct job *job)
 {
     const struct piece *piece = piece_named(l, &job->name);
     struct part *p = piece == NULL ? NULL : piece->part;
+    if (is_service(l))
+        service_called(l, job);
     if (job->kind == JOB_SURVEY)
         survey_done(l);
     else if (p == NULL)
@@ -228,7 +253,10 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     TAILQ_CONCAT(&l->asked, effects, link);
     take_effects(l);
     finish_restored(l);
-    survey_timer(l);
+    if (is_service(l))
+        intent_start(l);
+    else
+        survey_timer(l);
     step_ends(l);
 }
 
@@ -268,6 +296,10 @@ void liaison_status(const struct liaison *l, struct writer *text)
 {
     char line[160];
     int warnings = 0;
+    if (is_service(l)) {
+        service_status(l, text);
+        return;
+    }
     diverged_status(l, text, &warnings);
     finish_status(l, text, &warnings);
     survey_status(l, text, &warnings);

@@ -25,6 +25,8 @@ struct liaison_host {
     const char *(*node_name)(void *arg, node_id node);
     /* For the operator's log; `event` is a constant, "database.what". */
     void (*warn)(void *arg, const char *event, const char *sentence);
+    /* Whether a service can be called with this payload. It is used only with SQL_SERVICE. */
+    bool (*is_payload)(struct bytes payload);
 };
 
 struct liaison_config {

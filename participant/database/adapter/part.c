@@ -12,7 +12,8 @@
 
 static const struct sm_state part_states[] = {
     [PART_NEW] = {"NEW", SM_TO(PART_QUEUED) | SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) |
-                             SM_TO(PART_PREPARED)},
+                             SM_TO(PART_INTENDING) | SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
+    [PART_INTENDING] = {"INTENDING", SM_TO(PART_RUNNING)},
     [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
     [PART_LOOKING] = {"LOOKING", SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) | SM_TO(PART_FINISHING)},
     [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_AWAITING) | SM_TO(PART_STORING) |
@@ -26,7 +27,7 @@ static const struct sm_state part_states[] = {
                         SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING) | SM_TO(PART_FINISHED)},
     [PART_FINISHED] = {"FINISHED", 0},
 };
-static const struct sm_table part_table = {"part in a database", 11, part_states};
+static const struct sm_table part_table = {"part in a database", 12, part_states};
 
 void part_move(struct part *p, enum part_state to)
 {
@@ -62,6 +63,8 @@ static void part_free(struct part *p)
     job_free(p->job);
     job_free(p->failed);
     blob_unref(p->results);
+    blob_unref(p->payload);
+    blob_unref(p->failure);
     free(p);
 }
 
@@ -100,6 +103,18 @@ static uint32_t branches_among(const struct ops *ops)
     return ops->n <= SQL_BRANCHES_MAX ? ops->n : 0;
 }
 
+static void read_call(struct part *p)
+{
+    struct job *job = p->job;
+    if (job->ops.n != 1 || job->ops.op->kind != OP_CALL) {
+        job_fail(job, ASSENT_MALFORMED, "a service takes exactly one call in each transaction");
+        return;
+    }
+    p->payload = blob_new(job->ops.op->value);
+    job->payload = blob_ref(p->payload);
+    job->txid = p->head.txid;
+}
+
 /* With the job that would run its statements, which has failed if the operations cannot be read. */
 static struct part *part_new(struct liaison *l, const struct prepared_record *r, hlc_ts prepare_ts)
 {
@@ -127,7 +142,9 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     }
     job->branch = branches > 0;
     job->name = p->piece[0].name;
-    if (branches == 0)
+    if (is_service(l))
+        read_call(p);
+    else if (branches == 0)
         p->piece[0].proof = job->proof = liaison_journal_key(l, prepare_ts);
     return p;
 }
@@ -156,6 +173,15 @@ static void read_statements(const struct liaison *l, struct job *job)
         job_fail(job, ASSENT_MALFORMED, "there is no statement for the database");
 }
 
+static void admit_call(const struct liaison *l, struct job *job)
+{
+    if (blob_bytes(job->payload).len > SERVICE_PAYLOAD_BYTES_MAX)
+        job_fail(job, ASSENT_TOO_LARGE, "a payload may have at most %u bytes",
+                 SERVICE_PAYLOAD_BYTES_MAX);
+    else if (!l->host.is_payload(blob_bytes(job->payload)))
+        job_fail(job, ASSENT_MALFORMED, "the payload is not valid JSON in UTF-8");
+}
+
 static void admit_branch(const struct liaison *l, struct part *p, const struct piece *piece)
 {
     if (!txid_valid(&piece->id) || !sql_is_branch(&piece->id))
@@ -175,9 +201,11 @@ static bool admit(struct liaison *l, struct part *p)
         return job_fail(job, ASSENT_MALFORMED,
                         "a database participant supports only two-phase commit");
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
-        return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this database",
-                        SQL_PARTS_MAX);
-    if (!job->branch)
+        return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
+                        SQL_PARTS_MAX, is_service(l) ? "service" : "database");
+    if (is_service(l))
+        admit_call(l, job);
+    else if (!job->branch)
         read_statements(l, job);
     for (const struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++) {
         const char *name = piece->name.text;
@@ -204,7 +232,16 @@ bool part_restore(struct liaison *l, const struct record *prepared)
     struct results results = {0};
     if (!prepared_record_decode(blob_bytes(prepared->body), &r))
         return false;
-    struct part *p = part_new(l, &r, prepared->ts);
+    struct part *p = part_new(l, &r, prepared->ts), *intended = part_find(l, &r.head.txid);
+    if (intended != NULL && MUTANT(SERVICE_INTENT_BEATS_VOTE)) {
+        part_free(p);
+        return true;
+    }
+    if (intended != NULL) {
+        p->intent = intended->intent;
+        p->intent->part = p;
+        part_remove(l, intended);
+    }
     struct blob *encoded = blob_new(r.results);
     bool good = p->job->status == ASSENT_OK && results_decode(encoded, &results) == ASSENT_OK &&
                 results.n >= p->pieces;
@@ -222,6 +259,22 @@ bool part_restore(struct liaison *l, const struct record *prepared)
     part_add(l, p);
     part_move(p, PART_PREPARED);
     return good;
+}
+
+struct part *part_intended(struct liaison *l, struct bytes body)
+{
+    struct prepared_record r;
+    if (!prepared_record_decode(body, &r) || part_find(l, &r.head.txid) != NULL)
+        return NULL;
+    struct part *p = part_new(l, &r, 0);
+    if (p->payload == NULL) {
+        part_free(p);
+        return NULL;
+    }
+    job_free(p->job);
+    p->job = NULL;
+    part_add(l, p);
+    return p;
 }
 
 /* ---- to the vote ---- */
@@ -279,7 +332,9 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     }
     part_add(l, p);
     p->queued_us = l->now_us;
-    if (p->job->branch)
+    if (is_service(l))
+        intent_write(l, p);
+    else if (p->job->branch)
         look_up(l, p);
     else
         turns_join(l, p);

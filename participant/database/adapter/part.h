@@ -6,6 +6,8 @@
  *   finish.c    from the decision to the database's commit; clients that wait for that
  *   diverged.c  parts that somebody else has finished otherwise
  *   survey.c    what is prepared in the database and is no part
+ *   intent.c    for a service: the record that precedes its prepare call
+ *   service.c   for a service: calls that it does not confirm
  *
  *   [QUEUED | LOOKING] -> RUNNING -> STORING -> PREPARED -> FINISHING -> FINISHED
  *                            |          |          |          |  ^
@@ -14,7 +16,7 @@
  *
  * A part with several branches passes through LOOKING and RUNNING, and later through FINISHING,
  * once for each of them. It alternates between RUNNING and AWAITING while a branch has not
- * appeared. DECIDED leads to NOTING.
+ * appeared. DECIDED leads to NOTING. A service's part begins with INTENDING.
  *
  *   D1  PREPARED is written only when the database has prepared
  *   D2  the coordinators keep a decision until COMMITTED or ABORTED is durable, so the database is
@@ -26,7 +28,10 @@
  *       can have none also counts if an earlier command may have committed it
  *   D5  what is no part is rolled back only if the log would know of its commit, and from then on
  *       it cannot become a part
- *   D6  a row of the journal stays until its part's COMMITTED is durable */
+ *   D6  a row of the journal stays until its part's COMMITTED is durable
+ *   D7  a service cannot list what it has prepared, so an intent is durable before its prepare call.
+ *       The intent is erased after the service has confirmed a commit or an abort, and before
+ *       COMMITTED is written. An intent without a PREPARED record is aborted at the start */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_PART_H
 #define PARTICIPANT_DATABASE_ADAPTER_PART_H
 
@@ -37,16 +42,17 @@
 #include "participant/database/adapter/liaison.h"
 #include "participant/core/record.h"
 
-/* Ids of the DATABASE records; the newest of each counts. */
-enum { NOTE_DECISIONS = 1, NOTE_DIVERGED = 2 };
+/* Ids of the DATABASE records; the newest of each counts. Intents have SQL_PARTS_MAX ids. */
+enum { NOTE_DECISIONS = 1, NOTE_DIVERGED = 2, NOTE_INTENTS = 16 };
 
 /* For a job that is no transaction's to time: a server that is silent for so long is given up. */
 #define JOB_PATIENCE_US 20000000u
 
 enum part_state {
     PART_NEW,
-    PART_QUEUED,  /* behind parts that write the same row */
-    PART_LOOKING, /* whether a branch of this name was committed before */
+    PART_QUEUED,    /* behind parts that write the same row */
+    PART_INTENDING, /* Its intent is on its way to the disk. */
+    PART_LOOKING,   /* whether a branch of this name was committed before */
     PART_RUNNING,
     PART_AWAITING, /* The application may still be preparing the current branch. */
     PART_STORING,
@@ -86,15 +92,19 @@ struct part {
     struct participants participants;
     hlc_ts prepare_ts;
     struct outcome outcome;
-    struct effect *held;  /* the core's record; NULL: none */
-    struct job *job;      /* NULL: none */
-    struct blob *results; /* while STORING */
-    struct job *failed;   /* The first ADOPT that has failed, or NULL. */
-    uint32_t failures;    /* of FINISHING */
-    bool guarded;         /* It has a guard. */
-    bool restored;        /* It is from before this start. */
-    bool noted;           /* Its decision has been listed in a DATABASE record. */
-    uint32_t askers;      /* They wait for the commit. Only the newest are kept. */
+    struct effect *held;   /* the core's record; NULL: none */
+    struct job *job;       /* NULL: none */
+    struct blob *results;  /* while STORING */
+    struct job *failed;    /* The first ADOPT that has failed, or NULL. */
+    struct blob *payload;  /* for a service; otherwise NULL */
+    struct intent *intent; /* or NULL */
+    uint32_t failures;     /* of FINISHING */
+    struct blob *failure;  /* The message of the last one, or NULL. */
+    bool abandoned;        /* An operator has ended the repetition. */
+    bool guarded;          /* It has a guard. */
+    bool restored;         /* It is from before this start. */
+    bool noted;            /* Its decision has been listed in a DATABASE record. */
+    uint32_t askers;       /* They wait for the commit. Only the newest are kept. */
     struct asker asker[PART_ASKERS_MAX];
     uint32_t turns;
     struct turn *turn;
@@ -121,6 +131,19 @@ struct turns {
     } busy[BUSY_ROWS];   /* Loose row keys that have recently had a conflict. */
     uint64_t held_us[2]; /* The shortest wait for a decision, in this window and the last. */
     uint32_t samples;
+};
+
+/* One id for intents. The ids are reused, so that the log keeps a bounded number of rows. */
+struct intent {
+    struct part *part; /* NULL: it is free */
+    uint32_t storing;  /* Its records that are not durable yet. */
+};
+
+struct service_calls {
+    uint64_t total, failed;
+    uint32_t failed_in_a_row;
+    uint64_t failed_us; /* when the last one failed */
+    char why[DETAIL_BYTES_MAX + 1];
 };
 
 struct liaison {
@@ -151,6 +174,10 @@ struct liaison {
     uint32_t divergences;
     struct diverged *diverged;
 
+    struct intent *intent; /* SQL_PARTS_MAX of them for a service; otherwise NULL */
+    uint32_t free_intent;  /* No lower one is free. */
+    struct service_calls calls;
+
     struct stray *strays;
     struct job *survey;   /* under way */
     struct job *surveyed; /* the last one that came back */
@@ -158,6 +185,11 @@ struct liaison {
     hlc_ts swept;
     struct timer survey_timer;
 };
+
+static inline bool is_service(const struct liaison *l)
+{
+    return l->config.dialect == SQL_SERVICE;
+}
 
 /* liaison.c */
 /* An event of the liaison's own making. */
@@ -176,9 +208,11 @@ void part_remove(struct liaison *l, struct part *p);
 /* Lets the core's record go to the disk. */
 void part_release(struct liaison *l, struct part *p);
 bool part_restore(struct liaison *l, const struct record *prepared);
+/* Returns the part that an intent describes, or NULL if the record is damaged. */
+struct part *part_intended(struct liaison *l, struct bytes body);
 /* Takes over the effect. */
 void part_prepare(struct liaison *l, struct effect *prepare);
-/* Submits the job of a part that is NEW, QUEUED, LOOKING or AWAITING. */
+/* Submits the job of a part that is NEW, QUEUED, INTENDING, LOOKING or AWAITING. */
 void part_run(struct liaison *l, struct part *p);
 /* Refuses a part that is QUEUED, and removes it. */
 void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why);
@@ -204,6 +238,8 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record);
 /* At the end of a step: one record for all that were decided. */
 void finish_note(struct liaison *l);
 void finish_noted(struct liaison *l);
+/* Makes sure that the lingering records go to the disk soon. */
+void finish_linger(struct liaison *l);
 /* Lets the lingering records go to the disk. */
 void finish_release(struct liaison *l);
 /* Tells the core the decisions of the last start. */
@@ -213,6 +249,8 @@ void finish_unvoted(struct liaison *l, struct part *p);
 /* Tells the database about the current piece; without an outcome, to roll back. */
 void finish_tell(struct liaison *l, struct part *p);
 void finish_told(struct liaison *l, struct part *p);
+/* Ends a FINISHING part that has no job under way, without the service's confirmation. */
+void finish_abandon(struct liaison *l, struct part *p);
 void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker);
 void finish_status(const struct liaison *l, struct writer *text, int *warnings);
 
@@ -222,6 +260,23 @@ void diverged_add(struct liaison *l, const struct part *p, enum fate fate);
 struct diverged *diverged_find(struct liaison *l, const struct txid *txid);
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker);
 void diverged_status(const struct liaison *l, struct writer *text, int *warnings);
+
+/* intent.c */
+/* Writes the intent of a new part, and runs the part when that is durable. */
+void intent_write(struct liaison *l, struct part *p);
+void intent_stored(struct liaison *l, uint32_t id);
+/* Adds the record that erases the part's intent, if it has one, to the lingering records. */
+void intent_erase(struct liaison *l, struct part *p);
+/* Returns false if the record is damaged. */
+bool intent_restore(struct liaison *l, const struct record *record);
+/* Aborts the parts that have an intent and no PREPARED record. */
+void intent_start(struct liaison *l);
+
+/* service.c */
+void service_called(struct liaison *l, const struct job *job);
+void service_abandon(struct liaison *l, const struct txid *txid, struct asker asker);
+void service_list(struct liaison *l, struct asker asker);
+void service_status(const struct liaison *l, struct writer *text);
 
 /* survey.c */
 void survey_timer(struct liaison *l);

@@ -160,6 +160,25 @@ tests:
           - {labels: '{alertname="AssentDatabaseDiverged", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDatabaseWarning", node="bad"}', value: 1}
 
+  - name: services
+    interval: 1m
+    input_series:
+      - {series: 'assent_service_calls_total{node="good"}', values: 0+100x20}
+      - {series: 'assent_service_failed_calls_total{node="good"}', values: 0+10x20}
+      - {series: 'assent_service_calls_total{node="bad"}', values: 0+100x20}
+      - {series: 'assent_service_failed_calls_total{node="bad"}', values: 0+90x20}
+      - {series: 'assent_service_unconfirmed_transactions{node="good"}', values: 0x17 1x2}
+      - {series: 'assent_service_unconfirmed_transactions{node="bad"}', values: 1x20}
+      - {series: 'assent_service_abandoned_transactions{node="good"}', values: 1x10 0x9}
+      - {series: 'assent_service_abandoned_transactions{node="bad"}', values: 0x19 1}
+    promql_expr_test:
+      - expr: count by (alertname, job, node) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentServiceFailing", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentServiceUnconfirmed", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentServiceAbandoned", node="bad"}', value: 1}
+
   - name: a lasting or recurring impairment is an alert, and a brief one is not
     interval: 1m
     input_series:

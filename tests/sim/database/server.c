@@ -30,6 +30,8 @@ void server_submit(void *world, struct job *job)
     if (job->kind == JOB_COMMIT && work.txn != NULL && work.txn->commit_lost)
         require(w, decision_is_durable(w, first_of(work.txn)),
                 "a commit that has failed is repeated before its decision is durable");
+    if (w->service)
+        service_submitted(w, &work);
     if (job->kind == JOB_RUN && work.txn != NULL && work.txn->guard == ROW)
         check_turn(w, work.txn);
     if (w->works == WORK_MAX)
@@ -61,6 +63,8 @@ static void lose(struct world *w, struct work *work)
     work->job->prepared = work->kind == JOB_RUN;
     if (work->kind == JOB_COMMIT)
         work->txn->commit_lost = true;
+    if (work->kind == JOB_COMMIT || work->kind == JOB_ROLLBACK)
+        work->txn->unconfirmed = true;
     if (work->kind == JOB_ROLLBACK)
         work->txn->late = false;
     give_back(w, work);
@@ -128,7 +132,9 @@ static void do_work(struct world *w, struct work *work)
 {
     struct job *job = work->job != NULL ? work->job : job_new(work->kind, (struct sql_name){""});
     work->done = true;
-    if (work->kind == JOB_SURVEY) {
+    if (w->service) {
+        service_work(w, work, job);
+    } else if (work->kind == JOB_SURVEY) {
         survey(w, work, job);
     } else if (work->kind == JOB_RUN) {
         run(w, work, job);

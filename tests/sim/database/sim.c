@@ -64,10 +64,11 @@ static void heard(struct run *r, const struct msg *m)
                 "a branch is refused before its application had time to prepare it");
     } else if (m->type == MSG_DECIDED) {
         txn_of(r, &m->head.txid)->settled = true;
-    } else if (m->type == MSG_READ_RESULT) {
+    } else if (m->type == MSG_READ_RESULT && m->read_result.request <= TXNS) {
         const struct txn *t = &r->w.txn[m->read_result.request - 1];
         require(&r->w,
-                t->restored || (t->twin != NULL && t->twin->restored) ||
+                t->restored || (r->w.service && t->diverged) ||
+                    (t->twin != NULL && t->twin->restored) ||
                     (m->read_result.status == ASSENT_OK) == all_are(t, COMMITTED),
                 "a client is told what its database has not done");
     }
@@ -115,12 +116,17 @@ static void core_step(void *arg, const struct event *e, struct effects *effects)
 
 static bool granted(void *arg, const char *client, bool admin)
 {
-    return arg != NULL && client != NULL && !admin;
+    return client != NULL && (!admin || ((struct world *)arg)->service);
 }
 
 static bool granted_key(void *arg, const char *client, struct bytes key, bool write)
 {
     return granted(arg, client, false) && key.len > 0 && write;
+}
+
+static bool is_payload(struct bytes payload)
+{
+    return payload.len == 1;
 }
 
 static const char *node_name(void *arg, node_id node)
@@ -134,7 +140,7 @@ static void warn(void *arg, const char *event, const char *sentence)
     struct world *w = arg;
     char txid[TXID_TEXT_BYTES];
     for (struct txn *t = w->txn; t < w->txn + w->txns; t++) {
-        t->diverged |= strcmp(event, "database.diverged") == 0 &&
+        t->diverged |= strcmp(event, w->service ? "service.abandoned" : "database.diverged") == 0 &&
                        strstr(sentence, txid_text(&t->head.txid, txid)) != NULL;
         t->listed |= strstr(sentence, t->name.text) != NULL && strstr(sentence, "by hand") != NULL;
     }
@@ -156,13 +162,16 @@ static void start(struct run *r)
         &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .granted = granted_key});
     const struct resource resource = kv_resource_ops(r->resource);
     r->core = participant_new(&config, &resource);
-    r->liaison = liaison_new(
-        &(struct liaison_config){.self = SELF, .dialect = SQL_POSTGRESQL, .floor = r->floor},
-        &(struct liaison_host){r, core_step, server_submit, server_done, server_cut, granted,
-                               node_name, warn});
+    r->liaison =
+        liaison_new(&(struct liaison_config){.self = SELF,
+                                             .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
+                                             .floor = r->floor},
+                    &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
+                                           granted, node_name, warn, is_payload});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
-    bool good =
-        liaison_restore(r->liaison, &r->w.note[1]) && liaison_restore(r->liaison, &r->w.note[2]);
+    bool good = true;
+    for (int id = 0; id < NOTES; id++)
+        good = good && liaison_restore(r->liaison, &r->w.note[id]);
     for (const struct txn *t = r->w.txn; t < r->w.txn + r->w.txns; t++)
         if (t->prepared.kind != 0)
             good = good && liaison_restore(r->liaison, &t->prepared) &&
@@ -178,10 +187,13 @@ static void start(struct run *r)
     step(r, (struct event){.kind = EVENT_PEER_CLOCK, .peer = {HOME, 1, 0, 100}});
 }
 
-/* The next start ends the sessions of this one before it does anything. */
+/* The next start ends the database sessions of this one before it does anything. Calls to a service
+ * can still arrive. */
 static void die(struct run *r)
 {
-    r->w.works = 0;
+    r->w.works = r->w.service ? r->w.works : 0;
+    for (int i = 0; i < r->w.works; i++)
+        r->w.work[i].job = NULL;
     for (int i = 0; i < r->w.txns; i++)
         r->w.txn[i].commit_lost = false;
     effects_free(&r->storage);
@@ -214,7 +226,7 @@ static void make_durable(struct run *r, const struct record *record)
     } else {
         struct txn *t = txn_of(r, &record->txid);
         require(&r->w,
-                t->prepared.kind == 0 ||
+                t->prepared.kind == 0 || (r->w.service && t->diverged) ||
                     (t->state != PREPARED && (t->twin == NULL || t->twin->state != PREPARED)),
                 "the log forgets what is still prepared");
         keep(&t->prepared, (struct record){0});
@@ -265,7 +277,9 @@ static void begin(struct run *r)
     struct txn *t = &w->txn[w->txns++];
     t->head = (struct tx_head){txid_make(wall_ms(r), 0, prng_u64(&w->prng)), {HOME, 1}, 1, 0};
     t->id = t->head.txid;
-    if (one_in(w, 2)) {
+    if (w->service) {
+        t->guard = (char)('0' + w->txns); /* It serves as the payload. */
+    } else if (one_in(w, 2)) {
         t->guard = one_in(w, 3) ? ROW : one_in(w, 2) ? 'a' : 'b';
     } else {
         t->id = txid_make(wall_ms(r), SQL_BRANCH_ROUTE, prng_u64(&w->prng));
@@ -295,7 +309,8 @@ static void send_prepare(struct run *r, struct txn *t)
          .key = bytes_of_text("db"),
          .value = bytes_of((t->twin == NULL ? t : t->twin)->id.b, TXID_BYTES)},
         {.kind = OP_SQL, .key = bytes_of_text("db"), .value = writer_view(&statement)},
-        {.kind = OP_GUARD, .key = bytes_of(&t->guard, 1)}};
+        {.kind = OP_GUARD, .key = bytes_of(&t->guard, 1)},
+        {.kind = OP_CALL, .key = bytes_of_text("db"), .value = bytes_of(&t->guard, 1)}};
     struct msg *m = msg_new(MSG_PREPARE, &t->head);
     t->sent_us = t->pin == 0 ? r->w.now_us : t->sent_us;
     t->pin = t->pin == 0 ? r->incarnation : t->pin;
@@ -304,11 +319,23 @@ static void send_prepare(struct run *r, struct txn *t)
                                       .ts = hlc_from_ms(wall_ms(r)),
                                       .time_left_ms = 10000,
                                       .pin = t->pin,
-                                      .ops = sql_is_branch(&t->id)
+                                      .ops = r->w.service ? ops_encode(op + 4, 1)
+                                             : sql_is_branch(&t->id)
                                                  ? ops_encode(op, t->twin == NULL ? 1 : 2)
                                                  : ops_encode(op + 2, t->guard == ROW ? 1 : 2)};
     writer_free(&statement);
     deliver(r, HOME, m);
+}
+
+static void send_read(struct run *r, const struct txn *t, enum op_kind kind, uint64_t request)
+{
+    struct msg *m = msg_new(MSG_READ, NULL);
+    m->read.request = request;
+    m->read.ops = ops_encode(&(struct op){.kind = kind,
+                                          .key = bytes_of_text("db"),
+                                          .value = bytes_of(t->head.txid.b, TXID_BYTES)},
+                             1);
+    deliver(r, 0, m);
 }
 
 static void coordinate(struct run *r, struct txn *t, bool faults)
@@ -323,13 +350,7 @@ static void coordinate(struct run *r, struct txn *t, bool faults)
         else
             send_prepare(r, t);
     } else if (t->outcome.kind == OUTCOME_COMMITTED && one_in(&r->w, 4)) {
-        struct msg *m = msg_new(MSG_READ, NULL);
-        m->read.request = (uint64_t)(t - r->w.txn) + 1;
-        m->read.ops = ops_encode(&(struct op){.kind = OP_FINISHED,
-                                              .key = bytes_of_text("db"),
-                                              .value = bytes_of(t->head.txid.b, TXID_BYTES)},
-                                 1);
-        deliver(r, 0, m);
+        send_read(r, t, OP_FINISHED, (uint64_t)(t - r->w.txn) + 1);
     } else if (!t->settled && t->pin != 0) {
         struct msg *m = msg_new(MSG_DECIDE, &t->head);
         m->decide = (struct msg_decide){t->outcome, both};
@@ -363,6 +384,9 @@ static void any_step(struct run *r, bool faults)
         start(r);
     } else if (w->txns < TXNS && one_in(w, 2)) {
         begin(r);
+    } else if (w->service) {
+        t->by_hand = true;
+        send_read(r, t, OP_ABANDON, TXNS + 1);
     } else {
         server_meddle(w, t);
     }
@@ -391,10 +415,10 @@ static void judge(struct run *r, struct txn *t)
 static uint64_t commits, listed, diverged;
 
 /* What did not hold, or NULL. */
-static const char *run_seed(uint64_t seed)
+static const char *run_seed(uint64_t seed, bool service)
 {
     static struct run r;
-    r = (struct run){.w.now_us = 1};
+    r = (struct run){.w.now_us = 1, .w.service = service};
     prng_seed(&r.w.prng, seed);
     start(&r);
     begin(&r);
@@ -402,26 +426,29 @@ static const char *run_seed(uint64_t seed)
         any_step(&r, i < STEPS);
     die(&r);
     for (struct txn *t = r.w.txn; t < r.w.txn + r.w.txns; t++) {
-        judge(&r, t);
+        if (service)
+            service_judge(&r.w, t);
+        else
+            judge(&r, t);
         commits += t->outcome.kind == OUTCOME_COMMITTED;
         listed += t->listed;
         diverged += t->diverged;
         blob_unref(t->prepared.body);
         blob_unref(t->ended.body);
     }
-    blob_unref(r.w.note[1].body);
-    blob_unref(r.w.note[2].body);
+    for (int id = 0; id < NOTES; id++)
+        blob_unref(r.w.note[id].body);
     return r.w.violation;
 }
 
-static bool is_found(enum mutant mutant, const char *name)
+static bool is_found(enum mutant mutant, const char *name, bool service)
 {
     const char *violation = NULL;
     int seed = 0;
     mutant_active = mutant;
     while (violation == NULL && seed < MUTANT_SEEDS)
-        violation = run_seed((uint64_t)++seed);
-    printf("%-26s seed %4d: %s\n", name, seed, violation == NULL ? "NOT FOUND" : violation);
+        violation = run_seed((uint64_t)++seed, service);
+    printf("%-28s seed %4d: %s\n", name, seed, violation == NULL ? "NOT FOUND" : violation);
     return violation != NULL;
 }
 
@@ -430,14 +457,18 @@ int main(int argc, char **argv)
     unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : 1000, failed = 0, all = seeds;
     unsigned long first = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
     for (unsigned long seed = first; seed < first + seeds; seed++) {
-        const char *violation = run_seed(seed);
-        if (violation != NULL && failed++ < 10)
-            printf("seed %lu: %s\n", seed, violation);
+        const char *database = run_seed(seed, false), *service = run_seed(seed, true);
+        if ((database != NULL || service != NULL) && failed++ < 10)
+            printf("seed %lu, with a %s: %s\n", seed, database != NULL ? "database" : "service",
+                   database != NULL ? database : service);
     }
     printf("%lu commits, %lu left to the operator, %lu finished otherwise by hand\n",
            (unsigned long)commits, (unsigned long)listed, (unsigned long)diverged);
-#define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
+#define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name, service);
+    bool service = false;
     DATABASE_MUTANT_MAP(FIND)
+    service = true;
+    SERVICE_MUTANT_MAP(FIND)
     printf("%lu passed, %lu failed\n", all - failed, failed);
     return failed != 0;
 }

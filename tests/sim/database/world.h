@@ -1,5 +1,6 @@
 /* A simulated participant with a database: the real core, locks and liaison, between models of the
- * log, of a server and of the coordinators. One seed is one run. */
+ * log, of a server and of the coordinators. One seed is one run. The server can also be an HTTP
+ * service. */
 #ifndef TESTS_SIM_DATABASE_WORLD_H
 #define TESTS_SIM_DATABASE_WORLD_H
 
@@ -9,6 +10,7 @@
 #define SELF     2
 #define TXNS     12
 #define WORK_MAX 256
+#define NOTES    (16 + TXNS) /* The ids of intents begin at 16. */
 #define ROW      'r'
 
 enum in_server { ABSENT, PREPARED, COMMITTED, ROLLED_BACK };
@@ -22,6 +24,7 @@ struct txn {
     uint64_t sent_us; /* When its PREPARE was first sent. */
     bool late;        /* Its program waits until a rollback of it has been lost. */
     bool commit_lost; /* A commit has failed since the participant's start. */
+    bool unconfirmed; /* A commit or abort call to the service has failed. */
     uint32_t pin;     /* 0: not handed in yet */
     /* at the coordinators */
     struct vote vote;
@@ -53,7 +56,8 @@ struct world {
     const char *violation; /* the first */
     int txns;
     struct txn txn[TXNS];
-    struct record note[3]; /* DATABASE, by id */
+    bool service;
+    struct record note[NOTES]; /* DATABASE, by id */
     bool server_down;
     int works;
     struct work work[WORK_MAX];
@@ -83,5 +87,10 @@ struct job *server_done(void *world);
 void server_cut(void *world, struct job *job);
 void server_step(struct world *w, bool faults);
 void server_meddle(struct world *w, struct txn *t);
+
+/* service.c: what differs if the server is a service. */
+void service_submitted(struct world *w, const struct work *work);
+void service_work(struct world *w, const struct work *work, struct job *job);
+void service_judge(struct world *w, const struct txn *t);
 
 #endif

@@ -15,6 +15,8 @@
 
 #include "lib/cluster/write.h"
 #include "lib/cluster/database_url.h"
+#include "lib/cluster/service_url.h"
+#include "lib/service/secret.h"
 #include "tools/cli/cluster/node_files.h"
 #include "lib/daemon/daemon.h"
 #include "lib/wire/random.h"
@@ -28,6 +30,7 @@ enum {
     OPTION_NAME,
     OPTION_STATE_DIR,
     OPTION_DATABASE,
+    OPTION_SERVICE,
 };
 
 #define CLIENT_NAME  "app"
@@ -41,6 +44,7 @@ struct init_call {
     int64_t base_port;
     int databases;
     const char *database[PARTICIPANTS_MAX]; /* "[NAME=]URL" */
+    bool is_service[PARTICIPANTS_MAX];
 
     const char *dir;
     const char *state_dir; /* NULL: the nodes' directories are in dir */
@@ -70,6 +74,8 @@ static const struct argp_option options[] = {
      "repeated, the participants are assigned to the datacenters in turn (default names: db1, db2, "
      "...)",
      0},
+    {"service", OPTION_SERVICE, "NAME=URL", 0,
+     "Add a participant that calls the service at http://... or https://... It can be repeated", 0},
     {0},
 };
 
@@ -93,11 +99,13 @@ static int option(struct command_call *call, int key, char *arg)
                    ? 0
                    : command_fail(EX_USAGE, "--state-dir: the value is empty: specify a directory");
     case OPTION_DATABASE:
+    case OPTION_SERVICE:
         if (own->databases == PARTICIPANTS_MAX)
             return command_fail(EX_USAGE,
-                                "--database: at most %d databases are allowed here; add the others "
-                                "to the cluster file",
+                                "init: at most %d databases and services are allowed here; add the "
+                                "others to the cluster file",
                                 PARTICIPANTS_MAX);
+        own->is_service[own->databases] = key == OPTION_SERVICE;
         own->database[own->databases++] = arg;
         return 0;
     default:
@@ -166,11 +174,15 @@ static int plan_databases(struct init_call *own)
         const char *given = own->database[i];
         size_t name_len = strcspn(given, "=:");
         const char *url = given[name_len] == '=' ? given + name_len + 1 : given;
-        const char *why = database_url_refusal(url);
+        const bool service = own->is_service[i];
+        const char *option = service ? "--service" : "--database";
+        const char *why = (service ? service_url_refusal : database_url_refusal)(url);
+        if (service && url == given)
+            return command_fail(EX_USAGE, "--service: give a name and a URL, as in NAME=URL");
         if (why != NULL)
-            return command_fail(EX_USAGE, "--database: it %s", why);
+            return command_fail(EX_USAGE, "%s: it %s", option, why);
         if (name_len > NAME_BYTES_MAX)
-            return command_fail(EX_USAGE, "--database: a name has at most %d characters",
+            return command_fail(EX_USAGE, "%s: a name has at most %d characters", option,
                                 NAME_BYTES_MAX);
         struct cluster_node *node = &own->plan.node[own->plan.nodes];
         plan_node(own, ROLE_PARTICIPANT, i % own->plan.datacenters, 0, false);
@@ -178,8 +190,12 @@ static int plan_databases(struct init_call *own)
             NAME_COPY(node->name, "db%d", i + 1);
         else
             NAME_COPY(node->name, "%.*s", (int)name_len, given);
-        node->database = (struct cluster_database){
-            sql_dialect_of(url), url, SQL_CONNECTIONS_DEFAULT, SQL_BRANCH_MS_DEFAULT, NULL};
+        node->database =
+            (struct cluster_database){.dialect = service ? SQL_SERVICE : sql_dialect_of(url),
+                                      .url = url,
+                                      .connections = SQL_CONNECTIONS_DEFAULT,
+                                      .branch_timeout_ms = SQL_BRANCH_MS_DEFAULT,
+                                      .call_timeout_ms = SERVICE_CALL_MS_DEFAULT};
     }
     return 0;
 }
@@ -452,6 +468,10 @@ static void print_next(const struct command_call *call, const struct init_call *
         printf("; transactions wait for the coordinator when it is down\n");
     else
         printf("; survives the loss of any %d of the coordinators\n", f);
+    for (const struct cluster_node *node = p->node; node < p->node + p->nodes; node++)
+        if (node->database.dialect == SQL_SERVICE)
+            printf("The service %s needs the secret in %s.\n", node->name,
+                   path_of(own, node, SERVICE_SECRET_FILE).text);
     printf("\nNext:\n");
     print_start(own);
     printf("  export ASSENT_CLUSTER=%s/cluster.yaml\n"

@@ -1,11 +1,14 @@
 #include "tools/cli/cluster/node_files.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <string.h>
 
 #include "lib/cluster/keys.h"
 #include "coordinator/node.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/driver.h"
+#include "lib/service/secret.h"
 #include "participant/node.h"
 #include "lib/storage/sqlite/store_file.h"
 
@@ -46,6 +49,16 @@ static void kind_free(struct kind *r)
     participant_node_free(r->participant);
 }
 
+static int create_secret(const struct command_call *call, const char *dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" SERVICE_SECRET_FILE, dir);
+    return service_secret_create(path) || errno == EEXIST
+               ? 0
+               : command_fail(EX_CANTCREAT, "%s: %s: %s", call->command->name, path,
+                              strerror(errno));
+}
+
 int node_files_store(const struct command_call *call, const struct cluster *cluster,
                      const struct cluster_node *node, const char *dir)
 {
@@ -53,9 +66,9 @@ int node_files_store(const struct command_call *call, const struct cluster *clus
     struct kind r = kind_new(node);
     assent_status status = daemon_create_store(&r.role, cluster, node, dir, why, sizeof why);
     kind_free(&r);
-    return status == ASSENT_OK
-               ? 0
-               : command_fail(EX_CANTCREAT, "%s: %s: %s", call->command->name, dir, why);
+    if (status != ASSENT_OK)
+        return command_fail(EX_CANTCREAT, "%s: %s: %s", call->command->name, dir, why);
+    return node->database.dialect == SQL_SERVICE ? create_secret(call, dir) : 0;
 }
 
 int node_files_check(const struct command_call *call, const struct cluster *cluster,

@@ -95,7 +95,8 @@ const struct command command_mended = {
     .summary = "Acknowledge a divergence in a database, and clear its warning",
     .detail = "A database diverges when its part of a transaction is committed or rolled back "
               "manually against Assent's decision. Run this command after you have corrected the "
-              "tables. It changes no data, and requires an admin client.",
+              "tables, or a reservation whose call was abandoned. It changes no data, and requires "
+              "an admin client.",
     .connects = true,
     .run = run_mended,
 };

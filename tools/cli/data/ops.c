@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <assent/service.h>
+
 #include "lib/protocol/sql.h"
 
 /* What an operation takes: its words after the name, `optional` more of them at most. */
@@ -27,6 +29,7 @@ static const struct grammar {
      "sql DATABASE 'STATEMENT' [PARAMETER]... [rows=N]"},
     {"guard", COMMAND_GUARD, 1, 0, "guard NAME"},
     {"branch", COMMAND_BRANCH, 1, 0, "branch NAME"},
+    {"call", COMMAND_CALL, 2, 0, "call SERVICE 'JSON'"},
     {"nowait", COMMAND_NO_WAIT, 0, 0, "nowait"},
     {"add", COMMAND_ADD, 2, 3, "add KEY N ['>=LOWER'] ['<=UPPER'] [return]"},
 };
@@ -149,6 +152,7 @@ static bool fill(struct command_op *op, const struct command_words *w, char *why
     switch (op->kind) {
     case COMMAND_VALUE:
     case COMMAND_PUT:
+    case COMMAND_CALL:
         op->value = blob_ref(w->word[2]);
         return true;
     case COMMAND_RANGE:
@@ -203,7 +207,7 @@ bool command_op_read(const struct command_words *w, struct command_op *out, char
     if (g == NULL) {
         snprintf(why, why_size,
                  "'%.*s' is no operation that Assent knows: use exists, absent, value, atleast, "
-                 "get, range, put, del, event, sql, guard, branch, nowait or add",
+                 "get, range, put, del, event, sql, guard, branch, call, nowait or add",
                  command_words_shown(w->word[0]), (const char *)w->word[0]->data);
         return false;
     }
@@ -268,6 +272,14 @@ static assent_status add_branch(assent_txn *t, const struct command_op *op)
     return status;
 }
 
+static assent_status add_call(assent_txn *t, const struct command_op *op)
+{
+    char *service = text_of(blob_bytes(op->key));
+    assent_status status = assent_call(t, service, op->value->data, op->value->len);
+    free(service);
+    return status;
+}
+
 assent_status command_op_add(assent_txn *t, const struct command_op *op)
 {
     struct bytes key = blob_bytes(op->key), value = blob_bytes(op->value);
@@ -296,6 +308,8 @@ assent_status command_op_add(assent_txn *t, const struct command_op *op)
         return assent_guard(t, key.data, key.len);
     case COMMAND_BRANCH:
         return add_branch(t, op);
+    case COMMAND_CALL:
+        return add_call(t, op);
     case COMMAND_NO_WAIT:
         return assent_txn_no_wait(t);
     case COMMAND_ADD:

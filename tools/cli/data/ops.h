@@ -29,6 +29,7 @@ enum command_op_kind {
     COMMAND_SQL, /* key: the database; value: as sql_statement_write() has it */
     COMMAND_GUARD,
     COMMAND_BRANCH,
+    COMMAND_CALL, /* key: the service; value: the payload */
     COMMAND_NO_WAIT,
 };
 

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include <assent/service.h>
+
 #include "clients/c/admin.h"
 #include "lib/protocol/sql.h"
 #include "tools/common/show.h"
@@ -17,6 +19,45 @@ static void print_row(const assent_value *value, size_t columns)
     }
 }
 
+/* Returns the name of the transaction's participant `index` if that is a service with a result. */
+static const char *result_of(const assent_txn *t, int index, struct bytes *out)
+{
+    const void *data;
+    const struct cluster_node *node =
+        cluster_node(admin_txn_cluster(t), admin_txn_state(t).participants->id[index]);
+    if (node == NULL || assent_txn_call_result(t, node->name, &data, &out->len) != ASSENT_OK)
+        return NULL;
+    out->data = data;
+    return node->name;
+}
+
+static void print_results(const assent_txn *t)
+{
+    struct bytes result;
+    for (int i = 0; i < admin_txn_state(t).participants->n; i++) {
+        const char *service = result_of(t, i, &result);
+        if (service == NULL || result.len == 0)
+            continue;
+        printf("%s: ", service);
+        command_print_bytes(stdout, result);
+        putchar('\n');
+    }
+}
+
+static void add_results(json_t *json, const assent_txn *t)
+{
+    struct bytes result;
+    json_t *results = json_object();
+    for (int i = 0; i < admin_txn_state(t).participants->n; i++) {
+        const char *service = result_of(t, i, &result);
+        if (service != NULL)
+            json_object_set_new(results, service, command_json_bytes(result));
+    }
+    if (json_object_size(results) > 0)
+        json_object_set(json, "services", results);
+    json_decref(results);
+}
+
 void command_sql_print(const assent_txn *t)
 {
     assent_rows r;
@@ -29,6 +70,8 @@ void command_sql_print(const assent_txn *t)
         for (size_t row = 0; row < r.rows; row++)
             print_row(&r.value[row * r.columns], r.columns);
     }
+    if (admin_txn_state(t).has_databases)
+        print_results(t);
     if (!admin_txn_state(t).no_wait && assent_txn_finished(t) == ASSENT_PENDING)
         command_print_line(stderr, "assent: %s", assent_error());
 }
@@ -61,6 +104,7 @@ void command_sql_json(json_t *json, const assent_txn *t)
                                                     json_row(r.name, r.columns), "rows", rows));
     }
     json_object_set_new(json, "statements", statements);
+    add_results(json, t);
     json_object_set_new(json, "finished", json_boolean(assent_txn_finished(t) == ASSENT_OK));
     if (admin_txn_state(t).undone == 0)
         return;

@@ -218,8 +218,10 @@ const struct command command_txn = {
               "      take an advisory lock in each database that runs a statement\n"
               "  branch NAME\n"
               "      include a transaction that you have prepared: see 'assent help branch'\n"
+              "  call SERVICE 'JSON'\n"
+              "      ask a service to reserve what the payload describes, and commit it there\n"
               "  nowait\n"
-              "      return after the decision, without waiting for the databases to commit\n\n"
+              "      return after the decision, without waiting for databases and services\n\n"
               "In a file or in a single quoted argument, you can quote words and write any byte as "
               "\\xNN, and `#` starts a comment.\n\n"
               "  assent txn add acct/alice -30 min=0 , add acct/bob 30",

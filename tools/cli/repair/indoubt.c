@@ -1,6 +1,7 @@
 /* `assent indoubt`: what is in doubt, was forced, or is mixed. It only looks. */
 #include "clients/c/admin.h"
 #include "tools/cli/repair/doubt.h"
+#include "tools/cli/repair/unconfirmed.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
 
@@ -45,6 +46,27 @@ static void print(const struct doubts *d, enum doubt_topic topic)
     doubt_print_silent(d);
 }
 
+static void show(const struct command_call *call, assent *db, const struct doubts_query *query,
+                 const struct doubts *d)
+{
+    const bool named = query->topic == DOUBT_NAMED;
+    json_t *calls = named || query->topic == DOUBT_IN_DOUBT
+                        ? unconfirmed_ask(db, d, named ? &query->txid : NULL, query->limit,
+                                          doubt_timeout_ms(call))
+                        : NULL;
+    if (call->output == OUTPUT_JSON) {
+        json_t *json = doubt_json_all(d, true);
+        if (calls != NULL)
+            json_object_set(json, "unconfirmed", calls);
+        command_json_print(json);
+    } else {
+        print(d, query->topic);
+        doubt_print_databases(call, db, d);
+        unconfirmed_print(calls);
+    }
+    json_decref(calls);
+}
+
 static int run(struct command_call *call)
 {
     const struct indoubt_call *own = call->own;
@@ -65,12 +87,8 @@ static int run(struct command_call *call)
     if (rc != 0)
         return rc;
     rc = doubt_ask(call, db, query, &d);
-    if (rc == 0 && call->output == OUTPUT_JSON)
-        command_json_print(doubt_json_all(&d, true));
-    else if (rc == 0)
-        print(&d, query.topic);
-    if (rc == 0 && call->output != OUTPUT_JSON)
-        doubt_print_databases(call, db, &d);
+    if (rc == 0)
+        show(call, db, &query, &d);
     admin_doubts_free(&d);
     assent_close(db);
     return rc;
@@ -84,7 +102,8 @@ const struct command command_indoubt = {
     .detail = "The command lists transactions that have been in doubt for at least one second, "
               "with their age, client, votes and locked keys, and the transactions that wait for "
               "them. With TXID, it shows what each node knows about that transaction, even if it "
-              "is not in doubt. The command changes nothing.",
+              "is not in doubt. It also lists the commit and abort calls that services have not "
+              "confirmed. The command changes nothing.",
     .connects = true,
     .options = options,
     .option = option,

@@ -273,6 +273,8 @@ static bool is_verdict(const struct once *o)
     case ASSENT_CHANGED:
     case ASSENT_PRUNED:
     case ASSENT_SQL_FAILED:
+    case ASSENT_SERVICE_REFUSED:
+    case ASSENT_SERVICE_FAILED:
         return true;
     default:
         return false;

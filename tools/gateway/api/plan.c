@@ -1,5 +1,7 @@
 #include "tools/gateway/api/plan.h"
 
+#include <assent/service.h>
+
 #include "clients/c/admin.h"
 #include "tools/gateway/http/json_text.h"
 #include "tools/gateway/http/member.h"
@@ -93,6 +95,20 @@ static bool parse_branch(json_t *op, struct step *s, struct refusal *no)
     return member_text(op, "name", &s->branch, no);
 }
 
+static bool parse_call(json_t *op, struct step *s, struct refusal *no)
+{
+    json_t *payload = json_object_get(op, "payload");
+    if (!member_text(op, "service", &s->service, no))
+        return false;
+    if (payload == NULL)
+        return refuse_invalid(no, "a call needs a \"payload\", which can be any JSON value");
+    return json_text_write_exact(payload, &s->payload) ||
+           refuse_invalid(no,
+                          "the payload has a number with more than %d significant digits, which "
+                          "may have been rounded; send it as a string",
+                          JSON_TEXT_EXACT_DIGITS);
+}
+
 static const struct {
     const char *name, *members;
     enum step_kind kind;
@@ -109,6 +125,7 @@ static const struct {
     {"sql", "op database statement parameters expect_rows", STEP_SQL, parse_sql},
     {"guard", "op name", STEP_GUARD, parse_guard},
     {"branch", "op name", STEP_BRANCH, parse_branch},
+    {"call", "op service payload", STEP_CALL, parse_call},
 };
 
 static bool parse_step(json_t *op, struct step *s, struct refusal *no)
@@ -124,7 +141,7 @@ static bool parse_step(json_t *op, struct step *s, struct refusal *no)
     }
     return refuse_invalid(no,
                           "an operation must be an object whose \"op\" is one of: put delete add "
-                          "get scan check unchanged event sql guard branch");
+                          "get scan check unchanged event sql guard branch call");
 }
 
 static bool refuse_step(size_t index, struct refusal *no)
@@ -162,7 +179,7 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
         struct step *s = &out->step[i];
         if (!parse_step(json_array_get(ops, i), s, no))
             return refuse_step(i, no);
-        out->has_sql |= s->kind == STEP_SQL || s->kind == STEP_BRANCH;
+        out->has_sql |= s->kind == STEP_SQL || s->kind == STEP_BRANCH || s->kind == STEP_CALL;
         out->has_branch |= s->kind == STEP_BRANCH;
         if (step_writes(s) && bytes_has_prefix(s->key, reserved))
             return refuse(no, 403, "DENIED",
@@ -178,6 +195,7 @@ void plan_free(struct plan *p)
     for (size_t i = 0; i < p->steps; i++) {
         span_free(&p->step[i].span);
         free(p->step[i].statement.parameter);
+        writer_free(&p->step[i].payload);
     }
     free(p->step);
     json_decref(p->json);
@@ -220,6 +238,8 @@ static assent_status build_step(const struct step *s, assent_txn *t)
         return assent_guard(t, key.data, key.len);
     case STEP_BRANCH:
         return assent_branch_add(t, s->branch);
+    case STEP_CALL:
+        return assent_call(t, s->service, s->payload.data, s->payload.len);
     case STEP_EVENT:
         return assent_event(t, s->topic, key.data, key.len, s->type, value.data, value.len);
     }
@@ -265,5 +285,5 @@ bool step_writes(const struct step *s)
 bool step_has_result(const struct step *s)
 {
     return s->kind == STEP_GET || s->kind == STEP_SCAN || s->kind == STEP_SQL ||
-           s->bounds.returns_value;
+           s->kind == STEP_CALL || s->bounds.returns_value;
 }

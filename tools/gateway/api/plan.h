@@ -24,7 +24,8 @@ enum step_kind {
     STEP_EVENT,
     STEP_SQL,
     STEP_GUARD,
-    STEP_BRANCH
+    STEP_BRANCH,
+    STEP_CALL
 };
 
 struct step {
@@ -34,7 +35,8 @@ struct step {
     int64_t number; /* by, at_least, limit or since */
     assent_bounds bounds;
     assent_version version;
-    const char *topic, *type, *branch;
+    const char *topic, *type, *branch, *service;
+    struct writer payload; /* of a call, as JSON text */
     struct statement statement;
 };
 
@@ -45,7 +47,7 @@ struct plan {
     size_t steps;
     struct step *step;
     bool no_wait;
-    bool has_sql; /* a statement or a branch */
+    bool has_sql; /* a statement, a branch or a call */
     bool has_branch;
 };
 

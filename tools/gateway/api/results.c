@@ -1,9 +1,11 @@
 #include "tools/gateway/api/results.h"
 
+#include <assent/service.h>
 #include <assent/uv.h>
 
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
+#include "tools/common/show.h"
 #include "tools/gateway/api/render.h"
 
 /* The scans of a commit share the room of one answer; read again, each has its own. */
@@ -39,6 +41,16 @@ static json_t *rows_of(const assent_txn *t, size_t statement)
                                                              : lost(assent_error());
 }
 
+static json_t *call_result_of(const assent_txn *t, const char *service)
+{
+    const void *result;
+    size_t len;
+    if (assent_txn_call_result(t, service, &result, &len) != ASSENT_OK)
+        return lost(assent_error());
+    return json_pack("{s:s, s:o}", "service", service, "result",
+                     command_json_bytes(bytes_of(result, len)));
+}
+
 struct reads {
     const struct plan *plan;
     json_t *results; /* It has one element for each step. */
@@ -62,6 +74,7 @@ json_t *results_of(const struct plan *p, const assent_txn *t)
     for (size_t i = 0, statements = 0; i < p->steps; i++) {
         enum step_kind kind = p->step[i].kind;
         json_array_append_new(results, kind == STEP_SQL    ? rows_of(t, statements++)
+                                       : kind == STEP_CALL ? call_result_of(t, p->step[i].service)
                                        : kind == STEP_SCAN ? render_range(NULL)
                                                            : json_null());
     }
@@ -137,6 +150,8 @@ static const char *ask(struct recovery *r, const struct step *s)
 {
     if (s->kind == STEP_SQL)
         return "rows are returned only in the first response to a commit";
+    if (s->kind == STEP_CALL)
+        return "a service's result is returned only in the first response to a commit";
     if (r->how.origin == RECEIPT_COPY)
         return "the receipt was restored from a backup or copied, and the cluster does not have "
                "the versions that the transaction read";

@@ -4,6 +4,7 @@
 
 #include "lib/base/number.h"
 #include "tools/common/show.h"
+#include "tools/gateway/http/json_text.h"
 #include "tools/gateway/http/member.h"
 
 static assent_value value_of(assent_type type, const json_t *string)
@@ -11,14 +12,13 @@ static assent_value value_of(assent_type type, const json_t *string)
     return (assent_value){type, json_string_value(string), json_string_length(string)};
 }
 
-#define EXACT_DIGITS    15 /* A double keeps any decimal number with this many. */
-#define ARRAY_DEPTH_MAX 6  /* This is PostgreSQL's limit. */
+#define ARRAY_DEPTH_MAX 6 /* This is PostgreSQL's limit. */
 
 /* A JSON number with a fraction has been a double. Returns NULL unless that has kept its digits. */
 static json_t *fraction_text(double value)
 {
     char text[32];
-    snprintf(text, sizeof text, "%.*g", EXACT_DIGITS, value);
+    snprintf(text, sizeof text, "%.*g", JSON_TEXT_EXACT_DIGITS, value);
     return strtod(text, NULL) == value ? json_string(text) : NULL;
 }
 
@@ -115,7 +115,7 @@ static bool parse_parameter(json_t *all, size_t i, struct statement *s, struct r
                               "fraction of at most %d digits, {\"number\": \"19.99\"}, {\"hex\": "
                               "\"00ff\"}, {\"timestamp\": \"2026-01-31T23:59:59Z\"} or an array of "
                               "these; send JSON as a string",
-                              i, EXACT_DIGITS);
+                              i, JSON_TEXT_EXACT_DIGITS);
     }
     return true;
 }

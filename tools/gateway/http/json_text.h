@@ -10,6 +10,12 @@ json_t *json_text_read(struct bytes text, struct refusal *no);
 /* Appends it on one line; flags: 0, JSON_SORT_KEYS or JSON_ENSURE_ASCII. */
 void json_text_write(json_t *json, size_t flags, struct writer *out);
 
+#define JSON_TEXT_EXACT_DIGITS 15 /* A double keeps any decimal number with this many. */
+
+/* Appends a parsed value on one line, with its fractions as they were written. Returns false if one
+ * of them has more than JSON_TEXT_EXACT_DIGITS digits. */
+bool json_text_write_exact(json_t *json, struct writer *out);
+
 /* Estimates the memory that json_text_read() and its caller need for the values of this text. */
 size_t json_text_parsed_bytes(struct bytes text);
 

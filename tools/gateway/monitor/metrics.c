@@ -38,6 +38,13 @@ static const struct plain {
      "Transactions that the database finished against the decision, until assent mended "
      "acknowledges them."},
     {"database_warnings", "database_warnings", 1, "Database warnings that assent status shows."},
+    {"service_calls_total", "service_calls", 1, "Calls from the participant to its service."},
+    {"service_failed_calls_total", "service_failed_calls", 1,
+     "Calls that the service neither confirmed nor refused."},
+    {"service_unconfirmed_transactions", "service_unconfirmed", 1,
+     "Transactions whose commit or abort call is being repeated."},
+    {"service_abandoned_transactions", "service_abandoned", 1,
+     "Transactions whose call an operator abandoned, until assent mended acknowledges them."},
     {"reads_total", "reads", 1, "Reads served by this participant."},
     {"reads_waiting", "reads_waiting", 1, "Reads that are waiting."},
     {"locks_held", "locks_held", 1, "Locks held by transactions."},

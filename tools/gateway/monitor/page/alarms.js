@@ -50,6 +50,16 @@ const FAULTS = [
     has: (n) => (n.database_diverged ?? 0) > 0,
   },
   {
+    word: 'abandoned', level: 'critical', title: 'A call to a service was abandoned',
+    text: "Run 'assent status' to list the transactions. Correct the reservations, then run 'assent mended'.",
+    has: (n) => (n.service_abandoned ?? 0) > 0,
+  },
+  {
+    word: 'unconfirmed', level: 'warning', title: 'A service does not confirm outcomes',
+    text: "Its participant repeats the calls. Run 'assent indoubt' to see them and their errors.",
+    has: (n) => (n.service_unconfirmed ?? 0) > 0,
+  },
+  {
     word: 'no answer', level: 'warning', title: 'Nodes do not answer',
     text: 'The Nodes table shows the cause.',
     has: (n) => !n.up,

@@ -53,6 +53,8 @@ interface ClusterNode {
   follows_behind_ms?: number;
   database_up?: number;
   database_diverged?: number;
+  service_unconfirmed?: number;
+  service_abandoned?: number;
   /** Ahead of most coordinators'. */
   clock_ms?: number;
 }

@@ -1,0 +1,101 @@
+/* What an operator sees of a service that fails, and how the operator ends the repetition of a
+ * commit or abort call. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/base/text.h"
+#include "lib/wire/ops_codec.h"
+#include "participant/database/adapter/part.h"
+
+#define FAILING_CALLS      3u        /* So many failures in a row cause a warning, */
+#define FAILING_US         60000000u /* which lasts this long if no other call follows. */
+#define LISTED_ERROR_BYTES 384u      /* SQL_PARTS_MAX such errors fit into one answer. */
+
+void service_called(struct liaison *l, const struct job *job)
+{
+    struct service_calls *calls = &l->calls;
+    calls->total++;
+    if (job->status == ASSENT_OK || job->status == ASSENT_SERVICE_REFUSED) {
+        calls->failed_in_a_row = 0;
+        return;
+    }
+    calls->failed++;
+    calls->failed_us = l->now_us;
+    snprintf(calls->why, sizeof calls->why, "%s", job->detail);
+    if (++calls->failed_in_a_row == FAILING_CALLS)
+        l->host.warn(l->host.arg, "service.failing", calls->why);
+}
+
+static bool is_unconfirmed(const struct part *p)
+{
+    return p->failures > 0 && p->state != PART_FINISHED;
+}
+
+void service_abandon(struct liaison *l, const struct txid *txid, struct asker asker)
+{
+    struct part *p = part_find(l, txid);
+    if (p == NULL || !(is_unconfirmed(p) || MUTANT(SERVICE_ABANDONS_ANYTHING))) {
+        liaison_answer(l, asker, ASSENT_NOT_FOUND,
+                       "no call is being repeated for this transaction: see 'assent indoubt'");
+        return;
+    }
+    p->abandoned = true;
+    if (p->job != NULL)
+        l->host.cut(l->host.arg, p->job);
+    else if (p->state == PART_FINISHING || MUTANT(SERVICE_ABANDONS_ANYTHING))
+        finish_abandon(l, p);
+    liaison_answer(l, asker, ASSENT_OK, NULL);
+}
+
+/* The key of each result is a txid. Its value is the step, the number of failed attempts and the
+ * last error, separated by spaces. */
+void service_list(struct liaison *l, struct asker asker)
+{
+    struct result *result = xcalloc(HASH_COUNT(l->parts) + 1u, sizeof *result);
+    struct writer *text = xcalloc(HASH_COUNT(l->parts) + 1u, sizeof *text);
+    uint32_t n = 0;
+    for (const struct part *p = l->parts; p != NULL; p = p->hh.next) {
+        if (!is_unconfirmed(p))
+            continue;
+        struct writer listed = {0};
+        text_clean(blob_bytes(p->failure), LISTED_ERROR_BYTES, false, &listed);
+        writer_format(&text[n], "%s %u %.*s",
+                      p->outcome.kind == OUTCOME_COMMITTED ? "commit" : "abort", p->failures,
+                      (int)listed.len, (const char *)listed.data);
+        writer_free(&listed);
+        result[n] = (struct result){.found = true,
+                                    .key = bytes_of(p->head.txid.b, TXID_BYTES),
+                                    .value = writer_view(&text[n])};
+        n++;
+    }
+    struct msg *m = msg_new(MSG_READ_RESULT, NULL);
+    m->read_result.request = asker.request;
+    m->read_result.results = results_encode(result, n);
+    effect_send(l->effects, asker.from, m);
+    while (n > 0)
+        writer_free(&text[--n]);
+    free(text);
+    free(result);
+}
+
+void service_status(const struct liaison *l, struct writer *text)
+{
+    const struct service_calls *calls = &l->calls;
+    uint32_t unconfirmed = 0;
+    int warnings = 0;
+    for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
+        unconfirmed += is_unconfirmed(p);
+    writer_format(text,
+                  "service_calls %" PRIu64 "\nservice_failed_calls %" PRIu64
+                  "\nservice_parts %u\nservice_unconfirmed %u\nservice_abandoned %u\n",
+                  calls->total, calls->failed, HASH_COUNT(l->parts), unconfirmed, l->divergences);
+    if (unconfirmed > 0)
+        liaison_warning(text, &warnings,
+                        "the service has not confirmed the outcome of %u transaction%s (see "
+                        "'assent indoubt'): %s",
+                        unconfirmed, unconfirmed == 1 ? "" : "s", l->unfinished_why);
+    else if (calls->failed_in_a_row >= FAILING_CALLS && l->now_us - calls->failed_us < FAILING_US)
+        liaison_warning(text, &warnings, "the last %u calls to the service have failed: %s",
+                        calls->failed_in_a_row, calls->why);
+    diverged_status(l, text, &warnings);
+}

@@ -1,0 +1,86 @@
+/* The backend of a database participant: a pool of connections to an SQL server. */
+#include "lib/system/clock.h"
+#include "lib/wire/random.h"
+#include "participant/database/check.h"
+#include "participant/database/node.h"
+#include "participant/database/pool.h"
+
+static const struct server *driver;
+static struct pool *pool;
+
+static struct setup setup_of(const struct cluster_node *self, const char *data_dir)
+{
+    return (struct setup){.url = self->database.url,
+                          .participant = sql_name_of(backend_cluster()->id, self->id, NULL),
+                          .journal = sql_journal_of(driver->dialect, self->database.journal),
+                          .data_dir = data_dir};
+}
+
+/* If the check is killed, the participant rolls its transaction back like any other orphan. */
+static void check(const struct cluster_node *self, const char *data_dir, struct writer *problems)
+{
+    const struct txid id = txid_make(clock_wall_ms(), 0, random_bits());
+    const hlc_ts ts = hlc_from_ms(txid_ms(&id)) | UINT16_MAX;
+    struct setup setup = setup_of(self, data_dir);
+    setup.checking = true;
+    check_database(driver, &setup, sql_name_of(backend_cluster()->id, self->id, &id),
+                   liaison_journal_key(backend_liaison(), ts), problems);
+}
+
+static uint32_t descriptors(const struct cluster_node *self)
+{
+    return POOL_DESCRIPTORS + 2 * (self->database.connections + SERVER_SPARE);
+}
+
+static int connect_pool(const struct cluster_node *self, const char *data_dir)
+{
+    const struct setup setup = setup_of(self, data_dir);
+    pool = pool_new(driver, &setup, self->database.connections);
+    return pool_fd(pool);
+}
+
+static bool poll_pool(void)
+{
+    return pool_poll(pool);
+}
+
+static void flush_pool(void)
+{
+    if (pool != NULL)
+        pool_flush(pool);
+}
+
+static void disconnect_pool(void)
+{
+    pool_free(pool);
+    pool = NULL;
+}
+
+static void submit(struct job *job)
+{
+    pool_submit(pool, job);
+}
+
+static struct job *done(void)
+{
+    return pool_done(pool);
+}
+
+static void cut(struct job *job)
+{
+    pool_cut(pool, job);
+}
+
+int server_main(const struct server *server, int argc, char **argv)
+{
+    const struct backend backend = {.program = server->program,
+                                    .summary = server->summary,
+                                    .connections = {server->dialect, check, descriptors,
+                                                    connect_pool, poll_pool, flush_pool,
+                                                    disconnect_pool, NULL},
+                                    .submit = submit,
+                                    .done = done,
+                                    .cut = cut};
+    driver = server;
+    return backend_main(&backend, argc, argv);
+}
