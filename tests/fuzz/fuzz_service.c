@@ -12,9 +12,11 @@ static void check_body(struct bytes payload)
     struct writer body = {0};
     json_error_t error;
     service_call_body(&(struct service_call){SERVICE_ABORT, "1", "s", 2, payload}, &body);
-    json_t *json = json_loadb((const char *)body.data, body.len, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
+    json_t *json = json_loadb((const char *)body.data, body.len,
+                              JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
     if (json == NULL ? json_error_code(&error) != json_error_stack_overflow
-                     : json_object_size(json) != 5 || strcmp(json_string_value(json_object_get(json, "step")), "abort") != 0)
+                     : json_object_size(json) != 5 ||
+                           strcmp(json_string_value(json_object_get(json, "step")), "abort") != 0)
         abort();
     json_decref(json);
     writer_free(&body);

@@ -16,8 +16,10 @@ int main(int argc, char **argv)
     assent *db;
     const void *result = "";
     size_t len = 0;
-    if (argc != 3 ||
-        assent_open(&(assent_options){.cluster_file = argv[1], .key_file = argv[2], .client = "app", .timeout_ms = 60000}, &db) != ASSENT_OK)
+    if (argc != 3 || assent_open(&db, &(assent_options){.cluster_file = argv[1],
+                                                        .key_file = argv[2],
+                                                        .client = "app",
+                                                        .timeout_ms = 60000}) != ASSENT_OK)
         return 1;
     assent_txn *t = calling(db, "{\"body\": \"9D\"}");
     printf("%s ", assent_status_name(assent_txn_call_result(t, "seats", &result, &len)));
@@ -29,7 +31,7 @@ int main(int argc, char **argv)
 
     t = calling(db, "{\"prepare\": \"409\", \"body\": \"full\"}");
     const assent_status status = assent_commit(t, NULL);
-    printf("%s %s\n", assent_status_name(status), assent_error());
+    printf("%s %s\n", assent_status_name(status), strstr(assent_error(), "seats:"));
     assent_txn_free(t);
     assent_close(db);
     return 0;

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # Runs the services "seats" and "rooms" with scripted.py. It is sourced after lib.sh.
 
-declare -A service_port=()
+declare -A service_port=() service_pid=()
 
 # services_cluster NAME [assent init's options]
 services_cluster() {
@@ -17,17 +17,18 @@ services_cluster() {
     done
 }
 
-# service_start NAME [CERTIFICATE]: its process id is in pid[NAME-service].
+# service_start NAME [CERTIFICATE]: its process id is in service_pid[NAME].
 service_start() {
     rm -f "$WORK/$1/ready"
     python3 tests/integration/services/scripted.py "${service_port[$1]}" "$WORK/$1/secret" "$WORK/$1" "${@:2}" &
-    pid[$1-service]=$!
+    service_pid[$1]=$!
+    children+=("$!")
     eventually test -e "$WORK/$1/ready"
 }
 
 service_kill() {
-    kill -9 "${pid[$1-service]}"
-    wait "${pid[$1-service]}"
+    kill -9 "${service_pid[$1]}"
+    wait "${service_pid[$1]}"
     true
 }
 

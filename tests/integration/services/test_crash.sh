@@ -12,7 +12,8 @@ txn --timeout 60s put dc1/trips 0
 trips=0 aborts=0 number=0
 [[ $BUILD = *san ]] && every=4 || every=1
 
-is_paused() { grep -q '^State:.*T' "/proc/${pid[$1]}/status"; }
+pid_of() { echo "${pid[$1]-${service_pid[seats]}}"; }
+is_paused() { grep -q '^State:.*T' "/proc/$(pid_of "$1")/status"; }
 
 restart() {
     if [ "$1" = seats-service ]; then
@@ -36,7 +37,7 @@ crash() {
     client=$!
     eventually is_paused "$2" || report 1 "$2 comes to $3" "$(cat "$WORK/client")"
     for victim in $1; do restart "$victim"; done
-    kill -CONT "${pid[$2]}"
+    kill -CONT "$(pid_of "$2")"
     wait $client
     txn_read "$(cat "$WORK/client")"
     settled

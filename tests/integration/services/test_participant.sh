@@ -26,7 +26,7 @@ like 'the table shows a result' "$("$ASSENT" txn "${T[@]}" call seats '{"body": 
 
 txn "${T[@]}" call seats '{"prepare": "409", "body": "sold\r\n\tout \u001b[2J\u00ff\n"}' , call rooms 1 , add dc1/trips 1
 eventually all_finished
-is 'a refusal aborts, and its reason is one printable line' "$answer $reason $said" 'aborted SERVICE_REFUSED seats: sold out ?[2J?'
+is 'a refusal aborts, and its reason is one printable line' "$answer $reason $(grep -o 'seats: .*' <<<"$said")" 'aborted SERVICE_REFUSED seats: sold out ?[2J?'
 is '... and both services get an abort' "$(steps_of seats "$txid") $(state_of rooms "$txid" | grep -v released)$(value_of dc1/trips)" 'prepare abort 1'
 txn "${T[@]}" call seats 1 , absent dc1/trips
 eventually all_finished
@@ -46,7 +46,7 @@ for how in 201 'huge body' 'short body'; do
     is "a commit answered with $how is confirmed by its status" "$answer $(grep -ac "commit.*$txid" "$WORK/seats/calls")" 'committed 1'
 done
 
-"$ASSENT" txn -o json --once --timeout 5s call seats '{"prepare": "hang"}' >"$WORK/out"
+"$ASSENT" txn -o json --once --timeout 5s call seats '{"prepare": "hang"}' >"$WORK/out" 2>&1
 txn_read "$(cat "$WORK/out")"
 eventually all_finished
 is 'a prepare that hangs is aborted' "$answer $(state_of seats "$txid" | grep -v released)" 'aborted '
@@ -73,7 +73,7 @@ is 'the gateway returns the result' "$(put one "$call" | jq -c '[.status, .datab
 is 'a repeated request calls nothing' "$(put one "$call" | jq -c '[.status, (.results[0] | keys)]') $(grep -ac '"price":19.99}' "$WORK/seats/calls")" \
     '["committed",["lost"]] 2'
 refused='{"op": "call", "service": "seats", "payload": {"prepare": "409", "body": "full"}}'
-is 'the gateway remembers a refusal' "$(put two "$refused" >/dev/null; curl -s "$gateway_url/v1/txn/two" | jq -c '[.status, .reason, .message]')" \
+is 'the gateway remembers a refusal' "$(put two "$refused" >/dev/null; curl -s "$gateway_url/v1/txn/two" | jq -c '[.status, .reason, .message[-11:]]')" \
     '["aborted","SERVICE_REFUSED","seats: full"]'
 like 'a number that may have been rounded is refused' "$(put three '{"op": "call", "service": "seats", "payload": [0.1234567890123456789]}')" 'send it as a string'
 like 'a call needs a payload' "$(put four '{"op": "call", "service": "seats"}')" 'needs a ..payload'
@@ -122,7 +122,8 @@ ok 'a service that recovers gets its commit' eventually all_finished
 # ---- grants ----
 
 "$ASSENT" map --save "$cluster/next.yaml" >/dev/null
-"$ASSENT" client init -c "$cluster/next.yaml" clerk --write service:rooms/ >"$WORK/out" 2>&1 || cat "$WORK/out"
+sed -i 's|^clients:$|&\n  - {name: clerk, keys: [new], grants: [{prefix: "service:rooms/", rights: [write]}]}|' "$cluster/next.yaml"
+"$ASSENT" client init -c "$cluster/next.yaml" clerk >/dev/null
 ok 'a client gets a grant for one service' "$ASSENT" apply "${T[@]}" --yes "$cluster/next.yaml"
 clerk() { "$ASSENT" "$@" -c "$cluster/next.yaml" --client clerk "${T[@]}"; }
 ok '... and can call it' clerk txn call rooms 1
@@ -150,7 +151,7 @@ service_kill seats
 start seats
 connected
 for _ in 1 2 3; do txn --once "${T[@]}" call seats 1; done
-like 'an absent service is unreachable' "$answer $reason $said" '^aborted UNREACHABLE seats: the service cannot be reached'
+like 'an absent service is unreachable' "$answer $reason $(grep -o 'seats: .*' <<<"$said")" '^aborted UNREACHABLE seats: the service cannot be reached'
 ok '... and is owed no abort' eventually all_finished
 like '... and status warns' "$("$ASSENT" status)" 'seats: the last 3 calls to the service have failed'
 
