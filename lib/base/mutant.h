@@ -78,6 +78,7 @@
     X(LAST_PART_HURRIES, "the last part of a copy does not wait for what is prepared")             \
     X(JUDGED_ON_ARRIVAL, "who waits for locks is not judged by a map that came meanwhile")         \
     X(LEAVES_EARLY, "a replica leaves before the others are full")                                 \
+    X(LEAVES_BEFORE_DURABLE, "a replica confirms that it leaves before its map is durable")        \
     X(LEAVES_UNAWARE, "a leaving replica is taken out before it knows that it leaves")             \
     X(MAP_TOLD_EARLY, "a coordinator tells a new map before it is durable there")                  \
     X(PLACED_BEFORE_IS_GOOD, "who was placed before a replica was written is taken without it")    \

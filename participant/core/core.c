@@ -481,7 +481,7 @@ static void on_stored(struct participant *p, const struct event_stored *s)
     if (s->kind == RECORD_WATERMARK)
         past_advanced(&p->past);
     if (s->kind == RECORD_MAP_CHOSEN)
-        p->maps_storing--;
+        lease_map_stored(p);
     if (s->kind == RECORD_CEILING && --p->ceilings == 0) {
         p->ceiling_durable = p->ceiling_emitted;
         read_ceiling_durable(p);

@@ -302,6 +302,20 @@ static void check_ceiling(struct chosen *c, const struct machine *m, const struc
     map_promise_free(&p);
 }
 
+/* A request from before a restart can still arrive, so the newest map that was ever named counts. */
+static void check_said(struct chosen *c, const struct cluster_node *node, uint32_t number)
+{
+    const struct map *map = number < c->steps ? c->step[number].map : NULL;
+    if (number > c->said[node->id])
+        c->said[node->id] = number;
+    for (int i = 0; map != NULL && c->durable[node->id] < number && i < map->placements; i++) {
+        const struct map_replica *r = map_replica(map, i, node->id);
+        if (r != NULL && r->state == REPLICA_LEAVING)
+            sim_fail(c->sim, "map", "%s confirms that it leaves before map %u is durable there",
+                     node->name, number);
+    }
+}
+
 void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *msg)
 {
     bool map = msg->type == MSG_MAP_CHOSEN || msg->type == MSG_MAP_DELTA;
@@ -310,7 +324,7 @@ void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *ms
         chosen_used(c, m, reader_u32(&r));
     check_ceiling(c, m, msg);
     if (msg->type == MSG_LEASE_ASK)
-        c->said[m->self->id] = msg->lease_ask.map;
+        check_said(c, m->self, msg->lease_ask.map);
 }
 
 void chosen_ordered(struct chosen *c, uint32_t number, const struct blob *text)

@@ -108,9 +108,36 @@ void lease_start(struct participant *p)
         lease_ask(p);
 }
 
+static bool is_leaving(const struct participant *p)
+{
+    for (int i = 0; i < p->map->placements; i++) {
+        const struct map_replica *r = map_replica(p->map, i, p->config.self);
+        if (r != NULL && r->state == REPLICA_LEAVING)
+            return true;
+    }
+    return false;
+}
+
+/* A leaving replica is taken out once it has named its map in a request, and nobody waits for its
+ * leases. It must therefore never restart with an earlier map, under which it would serve reads. */
+static bool map_must_be_durable_first(const struct participant *p)
+{
+    return p->maps_storing > 0 && is_leaving(p) && !MUTANT(LEAVES_BEFORE_DURABLE);
+}
+
+void lease_map_stored(struct participant *p)
+{
+    p->maps_storing--;
+    if (p->leases.ask_deferred)
+        lease_ask(p);
+}
+
 void lease_ask(struct participant *p)
 {
     if (!leases_on(p) || !p->leases.leased)
+        return;
+    p->leases.ask_deferred = map_must_be_durable_first(p);
+    if (p->leases.ask_deferred)
         return;
     p->leases.ceiling_asked = next_ceiling(p);
     p->leases.asked_us = p->now_us;

@@ -22,6 +22,7 @@ struct leases {
     bool leased;       /* durably: it never starts without leases again */
     uint64_t asked_us; /* when it last asked */
     bool by_roll;      /* that was through its caller */
+    bool ask_deferred; /* A request waits until the map is durable. */
     struct timer timer;
 };
 
@@ -50,6 +51,8 @@ void lease_delta_message(struct participant *p, const struct event *e);
 int participant_coordinator_index(const struct participant *p, node_id node);
 /* Takes over a later map, and works by it. */
 void lease_adopt(struct participant *p, struct map *m);
+/* The MAP_CHOSEN record of an adopted map is durable. */
+void lease_map_stored(struct participant *p);
 void lease_map_message(struct participant *p, const struct event *e);
 bool lease_restore_map(struct participant *p, const struct record *record);
 
