@@ -18,3 +18,17 @@ $(BUILD)/assent-service: LIBS = $(MALLOC_$(VARIANT)) $(call pkg,libcurl)
 $(BUILD)/assent-service: $(SERVICE_OBJECTS) \
                          $(call archives,participant/database lib/service $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
+
+.PHONY: bench-services
+$(BUILD)/bench/services/service: LIBS = $(call pkg,libmicrohttpd)
+$(BUILD)/bench/services/service: %: %.o
+	$(LINK)
+$(BUILD)/bench/services/load: LIBS = $(MALLOC_$(VARIANT)) $(call pkg,libcurl)
+$(BUILD)/bench/services/load: %: %.o $(filter-out %/main.o,$(SERVICE_OBJECTS)) \
+                              $(call archives,participant/database lib/service $(CLIENT_LAYERS))
+	$(LINK)
+
+bench-services: ## bench: commits in two HTTP services, compared with a client that calls them itself; SECONDS ROUNDS
+	@$(call install-missing,$(PACKAGES) $(SERVICE_PACKAGES))
+	@+$(BUILD_NOW) services $(BUILD)/bench/services/service $(BUILD)/bench/services/load
+	@bench/services/run $(BUILD) $(or $(SECONDS),3) $(or $(ROUNDS),5)
