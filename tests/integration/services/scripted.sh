@@ -38,5 +38,5 @@ state_of() { reservations "$1" state "id LIKE '$2-%'"; }
 # steps_of SERVICE TXID: the steps of the calls that the service has received, without repetitions.
 steps_of() { grep -a "$2" "$WORK/$1/calls" | jq -r .step | uniq | xargs; }
 has_steps() { [ "$(steps_of "$1" "$2")" = "$3" ]; }
-# Every participant has finished all its calls.
-all_finished() { [ "$("$ASSENT" status -o json | grep -o '"service_parts": *"\?0\b' | wc -l)" = 2 ]; }
+# No transaction is in progress, and every participant has finished all its calls.
+all_finished() { all_settled && [ "$("$ASSENT" status -o json | grep -o '"service_parts": *"\?0\b' | wc -l)" = 2 ]; }

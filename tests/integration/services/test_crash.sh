@@ -40,7 +40,6 @@ crash() {
     kill -CONT "$(pid_of "$2")"
     wait $client
     txn_read "$(cat "$WORK/client")"
-    settled
     eventually all_finished
     if [ "$answer" = committed ]; then trips=$((trips + 1)); else aborts=$((aborts + 1)); fi
     is "$2 at $3, $1 killed: $answer everywhere" \
@@ -50,7 +49,7 @@ crash() {
         done | xargs)" "$answer $trips $trips $trips"
 }
 
-for step in {before,after}-store:DATABASE {before,after}-database:RUN {before,after}-store:PREPARED after-send:VOTE \
+for step in {before,after}-store:DATABASE {before,after}-database:RUN {before,after}-store:PREPARED before-send:VOTE \
     {before,after}-database:COMMIT {before,after}-store:COMMITTED; do
     crash seats seats "$step"
 done
@@ -61,7 +60,7 @@ for victims in seats-service seats 'seats-service seats dc1-c'; do
     for step in {'before ','after '}{prepare,commit}; do crash "$victims" seats-service "$step"; done
     for step in {'before ','after '}abort; do crash "$victims" seats-service "$step" , absent dc1/trips; done
 done
-for step in {before,after}-send:PREPARE {before,after}-store:ACCEPT {before,after}-send:DECIDE before-store:FINISHED; do
+for step in before-send:PREPARE:{1,3} {before,after}-store:ACCEPT before-send:DECIDE:{1,3} before-store:FINISHED; do
     crash dc1-c dc1-c "$step"
 done
 ok 'some have committed, and some have not' test $trips -gt 1 -a $aborts -gt 1

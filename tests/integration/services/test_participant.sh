@@ -49,7 +49,7 @@ done
 "$ASSENT" txn -o json --once --timeout 5s call seats '{"prepare": "hang"}' >"$WORK/out" 2>&1
 txn_read "$(cat "$WORK/out")"
 eventually all_finished
-is 'a prepare that hangs is aborted' "$answer $(state_of seats "$txid" | grep -v released)" 'aborted '
+is 'a prepare that hangs is aborted' "$(outcome_of "$txid") $(state_of seats "$txid" | grep -v released)" 'aborted '
 
 # ---- bad input ----
 
@@ -85,6 +85,7 @@ is 'a C program gets the result and the reason' "$("$WORK/call" "$ASSENT_CLUSTER
 unconfirmed() { "$ASSENT" indoubt -o json | jq -r '.unconfirmed[] | "\(.service) \(.txid) \(.step)"' | sort; }
 is_unconfirmed() { [ "$(unconfirmed)" = "$1" ]; }
 has_metric() { curl -s "$gateway_url/metrics" | grep -qE "^assent_service_$1\{[^}]*node=\"seats\"[^}]*\} $2\$"; }
+eventually all_finished
 echo 500 >"$WORK/seats/commit"
 echo 409 >"$WORK/seats/abort"
 txn "${T[@]}" call seats 1 , nowait
