@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import random
 import ssl
 import threading
 import time
@@ -15,6 +14,7 @@ from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 from .client import Client, Level
 from .errors import Aborted
 from .transaction import Operations
+from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
 
 T = TypeVar("T")
@@ -67,7 +67,7 @@ class AsyncClient:
         return AsyncTransaction(self)
 
     async def run(self, build: Callable[[AsyncTransaction], Awaitable[T] | T]) -> T:
-        end, pause = time.monotonic() + self._blocking._transport.timeout, 0.01
+        end, pauses = time.monotonic() + self._blocking._transport.timeout, back_off()
         while True:
             txn = self.txn()
             built = build(txn)
@@ -79,8 +79,7 @@ class AsyncClient:
             except Aborted as error:
                 if error.reason != "CHANGED" or time.monotonic() >= end:
                     raise
-            await asyncio.sleep(random.uniform(0, pause))
-            pause = min(2 * pause, 1.0)
+            await asyncio.sleep(next(pauses))
 
     async def outcome(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.outcome, id))

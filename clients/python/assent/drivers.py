@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import inspect
 from abc import ABC, abstractmethod
-from contextlib import closing, suppress
-from typing import Any
+from contextlib import closing, contextmanager, suppress
+from typing import Any, Iterator
 
-from .errors import Aborted
+from .errors import Aborted, Mixed
 from .values import Branch
 
 Connection = Any
 """A connection of psycopg 2 or 3, PyMySQL or mysqlclient."""
 
-IDLE, FAILED = 0, 3  # Values of libpq's PGTransactionStatusType.
+IDLE = 0  # A value of libpq's PGTransactionStatusType.
+IN_FAILED_TRANSACTION, INVALID_CURSOR_NAME = "25P02", "34000"  # SQLSTATEs of PostgreSQL.
+IN_TRANSACTION = 1  # A bit in the server status of MariaDB and MySQL.
 XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these errors of MariaDB and MySQL begin.
 
 # COMMIT evaluates a cursor WITH HOLD, so this one makes a COMMIT inside the block fail with a message that says why.
@@ -21,6 +23,49 @@ XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these error
 FORBID_COMMIT = ("DECLARE assent_block CURSOR WITH HOLD FOR "
                  "SELECT current_setting('Assent commits this transaction, so COMMIT is not allowed')")
 ALLOW_PREPARE = "CLOSE assent_block"
+
+
+def already_in_transaction(database: str) -> RuntimeError:
+    return RuntimeError(f"the connection to {database} is already in a transaction; commit it or roll it back first")
+
+
+def transaction_ended(database: str, how: str) -> Mixed:
+    return Mixed({"reason": "TRANSACTION_ENDED",
+                  "message": f"{database}: the transaction ended early because {how}. Later statements there may have "
+                             "committed on their own, so check the tables. All other work was rolled back"})
+
+
+def check_idle(database: str, connection: Connection) -> None:
+    """Raises RuntimeError unless a branch can begin on this connection of psycopg 2 or 3."""
+    if connection.closed:
+        return  # The driver reports that itself.
+    if getattr(connection.info, "pipeline_status", 0):
+        raise RuntimeError(f"the connection to {database} is in pipeline mode; open the pipeline inside the block")
+    if connection.info.transaction_status != IDLE:
+        raise already_in_transaction(database)
+
+
+@contextmanager
+def explaining_close(database: str) -> Iterator[None]:
+    """Turns an error of ALLOW_PREPARE into one that says what happened to the transaction."""
+    try:
+        yield
+    except Exception as error:
+        sqlstate = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+        if sqlstate == IN_FAILED_TRANSACTION:
+            why = "a statement failed, which aborts a PostgreSQL transaction even if you catch the error"
+            raise Aborted({"reason": "SQL_FAILED", "message": f"{database}: {why}"}) from error
+        if sqlstate == INVALID_CURSOR_NAME:
+            raise transaction_ended(database, "the block tried to commit it or rolled it back") from error
+        raise
+
+
+def is_psycopg(connection: Connection) -> bool:
+    return hasattr(getattr(connection, "info", None), "transaction_status")
+
+
+def is_xa(branch: Branch) -> bool:
+    return branch.begin[0].startswith("XA ")
 
 
 class OpenBranch(ABC):
@@ -63,34 +108,22 @@ class PostgresqlBranch(OpenBranch):
     autocommit = False  # The connection's setting before the branch began.
 
     def begin(self) -> None:
-        status = getattr(getattr(self.connection, "info", None), "transaction_status", None)
-        if status is None:
+        if not is_psycopg(self.connection):
             raise TypeError(f"{self.database} is a PostgreSQL database and needs a connection of psycopg 2 or 3")
-        if status != IDLE and not self.connection.closed:
-            raise RuntimeError(f"the connection to {self.database} is already in a transaction; "
-                               "commit it or roll it back first")
+        check_idle(self.database, self.connection)
         self.autocommit = self.connection.autocommit
         self.begun = True
         self.connection.autocommit = False
         self.execute(FORBID_COMMIT)
 
     def prepare(self) -> None:
-        if self.connection.info.transaction_status == FAILED:
-            raise self.ended("a statement failed, which aborts a PostgreSQL transaction even if you catch the error")
-        try:
+        with explaining_close(self.database):
             self.execute(ALLOW_PREPARE)
-        except Exception as error:
-            if self.connection.closed:
-                raise
-            raise self.ended("the transaction ended early; do not commit or roll back the connection") from error
         self.may_be_prepared = True
         self.execute(*self.branch.prepare)
         self.connection.commit()  # Until this call, psycopg2 believes that it is still in the transaction.
         self.connection.autocommit = self.autocommit
         self.prepared = True
-
-    def ended(self, why: str) -> Aborted:
-        return Aborted({"reason": "SQL_FAILED", "message": f"{self.database}: {why}"})
 
     def undo(self) -> None:
         self.connection.rollback()
@@ -105,8 +138,13 @@ class PostgresqlBranch(OpenBranch):
 class XaBranch(OpenBranch):
     """MariaDB and MySQL themselves refuse to begin inside a transaction, and to commit inside a branch."""
 
+    session: int | None = None  # The server's id of the session in which the branch began.
+
+    def current_session(self) -> int | None:
+        return self.connection.thread_id() if hasattr(self.connection, "thread_id") else None
+
     def begin(self) -> None:
-        if hasattr(self.connection, "info") and hasattr(self.connection.info, "transaction_status"):
+        if is_psycopg(self.connection):
             raise TypeError(f"{self.database} is a MariaDB or MySQL database, but the connection is for PostgreSQL")
         self.begun = True
         try:
@@ -114,16 +152,33 @@ class XaBranch(OpenBranch):
         except Exception as error:
             if error.args[:1] in (XAER_RMFAIL, XAER_OUTSIDE):
                 self.begun = False
-                raise RuntimeError(f"the connection to {self.database} is already in a transaction; "
-                                   "commit it or roll it back first") from error
+                raise already_in_transaction(self.database) from error
             raise
+        self.session = self.current_session()
 
     def prepare(self) -> None:
+        if self.current_session() != self.session:
+            raise transaction_ended(self.database, "the driver reconnected inside the block")
         self.may_be_prepared = True
         self.execute(*self.branch.prepare)
+        self.check_detached()
         self.prepared = True
 
+    def check_detached(self) -> None:
+        """Raises Aborted if the connection still holds the prepared branch, which Assent could not commit then."""
+        if not getattr(self.connection, "server_status", IN_TRANSACTION) & IN_TRANSACTION:
+            return  # PyMySQL shows the server status, which saves a round trip.
+        try:
+            self.execute("ROLLBACK AND NO CHAIN NO RELEASE")
+        except Exception as error:
+            if error.args[:1] != XAER_RMFAIL:
+                raise
+            why = "the server did not detach the branch from the connection; set xa_detach_on_prepare to ON"
+            raise Aborted({"reason": "SQL_FAILED", "message": f"{self.database}: {why}"}) from error
+
     def undo(self) -> None:
+        if self.session not in (None, self.current_session()):
+            self.connection.rollback()  # The statements since the reconnection are in an ordinary transaction.
         roll_back = f"XA ROLLBACK '{self.branch.name}'"
         with suppress(Exception):
             self.execute(f"XA END '{self.branch.name}'")
@@ -145,6 +200,6 @@ def branch_on(database: str, connection: Connection, branch: Branch) -> OpenBran
     if not hasattr(connection, "commit") or not hasattr(connection, "cursor"):
         raise TypeError(f"{database} needs a DB-API connection, not a {type(connection).__name__}")
     if inspect.iscoroutinefunction(connection.commit):
-        raise TypeError(f"{database} needs a blocking connection, not a {type(connection).__name__}")
-    kind = XaBranch if branch.begin[0].startswith("XA ") else PostgresqlBranch
+        raise TypeError(f"{database} needs a blocking connection, not a {type(connection).__name__}; use AsyncClient")
+    kind = XaBranch if is_xa(branch) else PostgresqlBranch
     return kind(database, connection, branch)

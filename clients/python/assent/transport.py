@@ -53,13 +53,21 @@ def with_query(path: str, **parameters: Any) -> str:
                                    for name, value in given(**parameters).items()})
 
 
+def back_off() -> Iterator[float]:
+    """Yields random pauses in seconds, without end. Their upper limit doubles from 10 ms to one second."""
+    limit = 0.01
+    while True:
+        yield random.uniform(0, limit)
+        limit = min(2 * limit, 1.0)
+
+
 def attempts(seconds: float) -> Iterator[float]:
     """Yields the seconds that are left, with growing random pauses in between."""
-    end, pause = time.monotonic() + seconds, 0.01
+    end, pauses = time.monotonic() + seconds, back_off()
     while seconds > 0:
         yield seconds
-        time.sleep(random.uniform(0, pause))
-        seconds, pause = end - time.monotonic(), min(2 * pause, 1.0)
+        time.sleep(next(pauses))
+        seconds = end - time.monotonic()
 
 
 def failure_of(status: int, body: bytes) -> Json:

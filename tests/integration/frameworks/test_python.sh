@@ -30,6 +30,7 @@ for db in "${databases[@]}"; do
     $db 'CREATE TABLE item (id varchar(80) PRIMARY KEY)'
     printf '[client]\nuser=app\npassword=sesame\ndatabase=bank\nsocket=%s\n' "$WORK/$db/socket" >"$WORK/$db.options"
 done
+[ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT SESSION_VARIABLES_ADMIN ON *.* TO app@localhost'
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
 gateway_start --timeout "${DEADLINE}s"
@@ -49,7 +50,7 @@ example dbapi "$LEDGER" "$WORK/shop.options"
 example sqlalchemy "${LEDGER/:/+psycopg:}" "mysql+pymysql://?read_default_file=$WORK/shop.options"
 example django "$WORK/ledger" "$WORK/shop.options"
 
-python_tests test_drivers test_orms test_asyncio test_every_step
+python_tests test_drivers test_orms test_reports test_asyncio test_every_step
 ok 'nothing stays prepared' eventually nothing_prepared
 gateway_stop
 is 'no database has diverged' "$(warns '.*: transaction')" ''
