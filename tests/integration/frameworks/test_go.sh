@@ -6,6 +6,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/mixed.sh"
 
 MODULE=assent.example/assent
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent/go
@@ -109,6 +110,7 @@ report $status 'the Go tests succeed as a whole' "$(grep -vE '^ *--- PASS' "$WOR
 
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''
+reports_mixed 'a mixed outcome returns ErrMixed' '^Do not repeat the transfer' transfer order-3 alice bob 1
 gateway_stop
 ok 'all nodes stop cleanly' stop_all
 finish

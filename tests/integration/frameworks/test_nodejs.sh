@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/mixed.sh"
 
 PACKAGES=(pg@8.23.1 mysql2@3.27.0 knex@3.3.0 typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent/nodejs-$(cksum <<<"${PACKAGES[*]}" | cut -d' ' -f1)
@@ -92,6 +93,7 @@ for db in "${databases[@]}"; do
         "$($db 'SELECT id FROM item FOR UPDATE NOWAIT' 2>&1 | LC_ALL=C sort | diff - "$WORK/keys" | head)" ''
 done
 is 'no database has diverged' "$(warns '.*: transaction')" ''
+reports_mixed 'a mixed outcome rejects with Mixed' 'transfer-3: Mixed: MIXED' run transfer.js transfer-3 1
 gateway_stop
 ok 'all stop cleanly' stop_all
 finish

@@ -272,6 +272,15 @@ testWith(["pools", "knex"], "a session that the server ends during the block abo
   }
 });
 
+// In apache/incubator-seata#6492, a timeout returns the connection to its pool while the branch is still open.
+testWith(["pools", "knex"], "a driver's query timeout rolls back and leaves the pool usable", async (sources) => {
+  for (const [name, text] of [["ledger", "SELECT pg_sleep(0.2)"], ["shop", "SELECT sleep(0.2)"]]) {
+    const query = name === "ledger" ? { text, query_timeout: 1 } : { sql: text, timeout: 1 };
+    const timeOut = ({ [name]: each }) => (each.raw ? each.raw(text).timeout(1) : each.query(query));
+    await assertFails(sources, timeOut, /timeout/);
+  }
+});
+
 testWith(["pools"], "a signal ends a block that never returns", (sources) => {
   const controller = new AbortController();
   return assertFails(sources, () => new Promise(() => controller.abort(failure)), failure, { signal: controller.signal });
