@@ -8,9 +8,12 @@ import ssl
 import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import asynccontextmanager
 from functools import partial
-from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Sequence, TypeVar
+from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar
 
+from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on
+from .atomic import WITHIN_SECONDS, Block, nothing_sent, refuse_reuse
 from .client import Client, Level
 from .errors import Aborted
 from .transaction import Operations
@@ -40,8 +43,12 @@ class AsyncTransaction(Operations):
         return await self._client._call(partial(self._commit, self._body()))
 
 
+class AsyncAtomic(Block, AsyncTransaction):
+    """The transaction that AsyncClient.atomic() gives to its block."""
+
+
 class AsyncClient:
-    """Has the arguments and methods of Client, except atomic(). At most `concurrency` calls run at the same time."""
+    """Has the arguments and methods of Client. At most `concurrency` calls run at the same time."""
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
@@ -81,6 +88,35 @@ class AsyncClient:
                     raise
             await asyncio.sleep(next(pauses))
 
+    @asynccontextmanager
+    async def atomic(self, connections: Mapping[str, AsyncConnection] | None = None, /, *, id: str | None = None,
+                     within: float = WITHIN_SECONDS, **named: AsyncConnection) -> AsyncIterator[AsyncAtomic]:
+        """Does what Client.atomic() does, for PostgreSQL connections of psycopg 3 and asyncpg.
+
+        A task that is cancelled before the commit request rolls all branches back. If it is cancelled later, the
+        commit continues, and cancel() with the transaction's id returns the outcome.
+        """
+        txn = AsyncAtomic(self)
+        if id is not None:
+            txn.id = id
+            await self._call(partial(refuse_reuse, self._blocking, id))
+        branches: list[AsyncBranch] = []
+        try:
+            for database, connection in {**(connections or {}), **named}.items():
+                with nothing_sent():
+                    branch = await self.new_branch(database, within=within)
+                branches.append(async_branch_on(database, connection, branch))
+                await uninterrupted(branches[-1].begin())
+            yield txn
+            for open in branches:
+                await uninterrupted(open.prepare())
+            body = txn._seal(open.branch for open in branches)
+        except BaseException:
+            await uninterrupted(asyncio.gather(*(open.roll_back() for open in branches)))
+            raise
+        # The shield keeps a request that still waits for a thread from being dropped.
+        await asyncio.shield(asyncio.wrap_future(self._threads.submit(txn._send, body)))
+
     async def outcome(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.outcome, id))
 
@@ -115,6 +151,22 @@ class AsyncClient:
         events = self._blocking._transport.events(since, prefix=prefix, key=key, start=start, end=end)
         await next_event(events)
         return updates_of(events)
+
+
+async def uninterrupted(step: Awaitable[object]) -> None:
+    """Delays a cancellation until the step has ended. An interrupted driver could be left in an unknown state."""
+    task = asyncio.ensure_future(step)
+    cancellation = None
+    while not task.done():
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError as error:
+            cancellation = error
+    try:
+        task.result()
+    finally:
+        if cancellation is not None:
+            raise cancellation
 
 
 async def next_event(events: Generator[Json, None, None]) -> Json:

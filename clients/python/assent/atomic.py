@@ -3,53 +3,66 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Iterator, Mapping, NoReturn
+from typing import TYPE_CHECKING, Iterable, Iterator, Mapping, NoReturn, TypeVar
 
 from .drivers import Connection, OpenBranch, branch_on
 from .errors import Refused, Unknown
-from .transaction import Transaction
-from .values import Commit
+from .transaction import Operations, Transaction
+from .values import Branch, Commit
 
 if TYPE_CHECKING:
     from .client import Client
 
 WITHIN_SECONDS = 10.0
+Self = TypeVar("Self", bound="Block")
 
 
-class Atomic(Transaction):
+class Block(Operations):
     """The keys and events that commit together with a block's branches.
 
     After the block, `committed` has the commit, or None if there was nothing to commit.
     """
 
-    def __init__(self, client: Client, id: str | None = None) -> None:
-        super().__init__(client._transport, client._id_prefix)
-        self.id = self.id if id is None else id
-        self.committed: Commit | None = None
-        self._client = client
-        self._branches: list[OpenBranch] = []
-        self._sent = False
+    committed: Commit | None = None
+    _sent = False
 
     def commit(self, id: str | None = None) -> NoReturn:
         """Raises RuntimeError, because the transaction commits when its block ends."""
         raise RuntimeError("this transaction commits together with its connections; do not call its commit()")
 
-    def _op(self, op: str, **members: object) -> Atomic:
+    def _op(self: Self, op: str, **members: object) -> Self:
         if self._sent:
             raise RuntimeError("this transaction has ended")
         return super()._op(op, **members)
 
+    def _seal(self, branches: Iterable[Branch]) -> bytes:
+        """Returns the commit request for the prepared branches. From now on, only Assent may finish them."""
+        for branch in branches:
+            self.branch(branch.name)
+        body = self._body()
+        self._sent = True
+        return body
+
+    def _send(self, body: bytes) -> None:
+        if not self.empty:
+            self.committed = self._commit(body)
+
+
+class Atomic(Block, Transaction):
+    """The transaction that Client.atomic() gives to its block."""
+
+    def __init__(self, client: Client, id: str | None = None) -> None:
+        super().__init__(client._transport, client._id_prefix)
+        self.id = self.id if id is None else id
+        self._client = client
+        self._branches: list[OpenBranch] = []
+
     def _decide(self) -> None:
-        """Commits the prepared branches. From the moment of the request on, only Assent may finish them."""
+        """Commits the prepared branches."""
         for open in self._branches:
             if not open.prepared:
                 raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
-        for open in self._branches:
-            self.branch(open.branch.name)
-        body = self._body()
-        self._sent = True
-        if not self.empty:
-            self.committed = self._commit(body)
+        self._send(self._seal(open.branch for open in self._branches))
 
     def _roll_back(self, *branches: OpenBranch) -> None:
         if not self._sent:
@@ -66,6 +79,12 @@ def nothing_sent() -> Iterator[None]:
         raise Refused({"reason": error.reason, "message": error.message}) from error
 
 
+def refuse_reuse(client: Client, id: str) -> None:
+    with nothing_sent():
+        if client.outcome(id) is not None:
+            raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
+
+
 def new_branch_on(client: Client, database: str, connection: Connection, within: float) -> OpenBranch:
     with nothing_sent():
         return branch_on(database, connection, client.new_branch(database, within=within))
@@ -76,9 +95,7 @@ def run_atomically(client: Client, connections: Mapping[str, Connection], id: st
                    within: float) -> Iterator[Atomic]:
     """Implements Client.atomic()."""
     if id is not None:
-        with nothing_sent():
-            if client.outcome(id) is not None:
-                raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
+        refuse_reuse(client, id)
     txn = Atomic(client, id)
     try:
         for database, connection in connections.items():

@@ -31,4 +31,4 @@ class Unknown(Error):
 
 
 class Mixed(Error):
-    """The transaction committed, but a database did not apply its part. Do not repeat it: the tables need repair."""
+    """Only some parts of the transaction may have committed. Do not repeat it: the tables may need repair."""

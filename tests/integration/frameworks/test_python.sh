@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/mixed.sh"
 
 here=$(dirname "$0")/python
 pip=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check)
@@ -31,7 +32,10 @@ for db in "${databases[@]}"; do
     printf '[client]\nuser=app\npassword=sesame\ndatabase=bank\nsocket=%s\n' "$WORK/$db/socket" >"$WORK/$db.options"
 done
 [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT SESSION_VARIABLES_ADMIN ON *.* TO app@localhost'
-databases_cluster c --datacenters 1
+# The asyncio drivers are for PostgreSQL, so their tests need a second PostgreSQL database.
+ledger_root 'CREATE DATABASE books OWNER app' postgres
+ledger_root 'SET ROLE app; CREATE TABLE item (id varchar(80) PRIMARY KEY)' books
+databases_cluster c --datacenters 1 --database "books=${LEDGER/bank/books}"
 ok 'the cluster starts' start_all || finish
 gateway_start --timeout "${DEADLINE}s"
 export PYTHONPATH=$WORK/site:$packages:$here GATEWAY=$gateway_url DATABASES=${databases[*]} LEDGER no_proxy=127.0.0.1
@@ -50,9 +54,18 @@ example dbapi "$LEDGER" "$WORK/shop.options"
 example sqlalchemy "${LEDGER/:/+psycopg:}" "mysql+pymysql://?read_default_file=$WORK/shop.options"
 example django "$WORK/ledger" "$WORK/shop.options"
 
-python_tests test_drivers test_orms test_reports test_asyncio test_every_step
+for heading in 'DB-API drivers' asyncio; do
+    blocks_of python "$heading" python | sed "s|http://127.0.0.1:7080|$GATEWAY|; s|postgresql://app@localhost/bank|$LEDGER|
+        s|~/.my.cnf|$WORK/shop.options|" >"$WORK/guide.py"
+    ok "the guide's program under \"$heading\" runs" /usr/bin/python3 -B "$WORK/guide.py"
+done
+is 'both have moved the money' "$(balances)" '850 1150 90'
+
+python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step
 ok 'nothing stays prepared' eventually nothing_prepared
-gateway_stop
 is 'no database has diverged' "$(warns '.*: transaction')" ''
+reports_mixed 'a mixed outcome raises Mixed' '^assent.errors.Mixed: MIXED' \
+    /usr/bin/python3 -B examples/python/transfer_dbapi.py "$gateway_url" "$LEDGER" "$WORK/shop.options" 1
+gateway_stop
 ok 'all stop cleanly' stop_all
 finish
