@@ -1,4 +1,4 @@
-/* call CLUSTER KEY: commits one call and has another refused, for test_participant.sh. */
+/* call CLUSTER KEY: commits one call and has another refused, for test_service_participant.sh. */
 #include <stdio.h>
 #include <string.h>
 
