@@ -57,6 +57,7 @@ links_start() {
             view+=("$dc $address")
         done < <(node_places)
     done
+    : >"$work/links.log"
     exec {links_in}> >(exec "$build/assent-chaos" links "${args[@]}" >"$work/links.log" 2>&1)
     links_pid=$!
     until [ "$(wc -l <"$work/links.log")" -ge ${#view[@]} ]; do
