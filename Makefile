@@ -159,6 +159,7 @@ $(LIB): $(call objects,$(call files,clients/c lib/protocol lib/base,*.c)) $(call
 	@ln -sf libassent.so.$(SOVERSION) $(BUILD)/libassent.so
 
 include chaos/chaos.mk tools/tools.mk participant/database/database.mk participant/service/service.mk
+include tools/service_check/service_check.mk
 include tests/tests.mk clients/clients.mk bench/bench.mk packaging/packaging.mk
 
 all: $(PROGRAMS) $(LIB)

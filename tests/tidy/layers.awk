@@ -7,7 +7,7 @@ BEGIN {
     levels = split("include lib/base lib/protocol lib/system lib/wire lib/cluster lib/network,lib/storage,lib/service " \
         "lib/daemon coordinator,participant,clients/c " \
         "tools/common tools/status tools/feed tools/import tools/backup " \
-        "tools/cli,tools/gateway,tools/sinks chaos bench tests", lines, " ")
+        "tools/cli,tools/gateway,tools/sinks,tools/service_check chaos bench tests", lines, " ")
     for (i = 1; i <= levels; i++) {
         count = split(lines[i], folders, ",")
         for (j = 1; j <= count; j++)
@@ -48,7 +48,7 @@ function broken_rule(file, header,    from, to, core) {
     }
     if (within(header, "participant/database/") && file !~ /^participant\/(database|service)\//)
         return "only the database and service participants use participant/database"
-    if (to != from && to ~ /^tools\/(cli|gateway|sinks)$/)
+    if (to != from && to ~ /^tools\/(cli|gateway|sinks|service_check)$/)
         return to " is a program, not a library"
     if (from ~ /^(coordinator|participant)$/ && to == "lib/network")
         return "a role reaches the network only through lib/daemon"
