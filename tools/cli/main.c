@@ -22,7 +22,7 @@ static const struct command *const commands[] = {
     &command_watch,       &command_feed,          &command_conflicts,   &command_shell,
     &command_failover,    &command_leftovers,     &command_indoubt,     &command_resolve,
     &command_force,       &command_rescue,        &command_doctor,      &command_debug,
-    &command_branch,      &command_mended,        &command_names,
+    &command_branch,      &command_mended,        &command_names,       &command_service_check,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])

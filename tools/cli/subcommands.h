@@ -10,6 +10,6 @@ extern const struct command command_init, command_up, command_status, command_ge
     command_init_client, command_apply, command_backup, command_backup_list, command_backup_verify,
     command_restore, command_feed, command_conflicts, command_failover, command_leftovers,
     command_indoubt, command_resolve, command_force, command_rescue, command_doctor, command_debug,
-    command_branch, command_mended, command_names;
+    command_branch, command_mended, command_names, command_service_check;
 
 #endif
