@@ -14,15 +14,16 @@
 #include "tools/common/waiting.h"
 
 static const struct command *const commands[] = {
-    &command_init,        &command_init_node,     &command_init_client, &command_up,
-    &command_status,      &command_map,           &command_apply,       &command_get,
-    &command_put,         &command_del,           &command_add,         &command_scan,
-    &command_txn,         &command_outcome,       &command_load,        &command_backup,
-    &command_backup_list, &command_backup_verify, &command_restore,     &command_bench,
-    &command_watch,       &command_feed,          &command_conflicts,   &command_shell,
-    &command_failover,    &command_leftovers,     &command_indoubt,     &command_resolve,
-    &command_force,       &command_rescue,        &command_doctor,      &command_debug,
-    &command_branch,      &command_mended,        &command_names,       &command_service_check,
+    &command_init,        &command_init_node,     &command_init_client,   &command_up,
+    &command_status,      &command_map,           &command_apply,         &command_get,
+    &command_put,         &command_del,           &command_add,           &command_scan,
+    &command_txn,         &command_outcome,       &command_load,          &command_backup,
+    &command_backup_list, &command_backup_verify, &command_restore,       &command_bench,
+    &command_watch,       &command_feed,          &command_conflicts,     &command_shell,
+    &command_failover,    &command_leftovers,     &command_indoubt,       &command_resolve,
+    &command_force,       &command_rescue,        &command_doctor,        &command_debug,
+    &command_branch,      &command_mended,        &command_service_check, &command_service_abandon,
+    &command_names,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])
