@@ -1,5 +1,5 @@
 # The chaos harness, and the demonstrations that run on it.
-$(call library,chaos,-lcsv $(call pkg,jansson),$(filter-out chaos/main.c chaos/preload/%,$(call files,chaos,*.c)))
+$(call library,chaos,-lcsv $(call pkg,jansson libmicrohttpd),$(filter-out chaos/main.c chaos/preload/%,$(call files,chaos,*.c)))
 
 # The harness links the participant's tables because it checks the data of stopped nodes.
 CHAOS_LAYERS := chaos clients/c participant/kv participant/core $(DAEMON_LAYERS)
@@ -18,7 +18,7 @@ $(BUILD)/chaos/cluster/disks.o: $(SLOW_DISK)
 $(BUILD)/assent-chaos: $(BUILD)/chaos/main.o $(call archives,$(CHAOS_LAYERS))
 	$(LINK)
 
-.PHONY: with-programs demo techniques chaos chaos-partial chaos-long latency loss
+.PHONY: with-programs demo techniques chaos chaos-partial chaos-long chaos-services latency loss
 with-programs: deps
 	@+$(BUILD_NOW) all
 
@@ -40,6 +40,11 @@ chaos: with-programs ## long: inject a random mix of faults into real processes 
 chaos-partial: all ## long: inject each partial failure in turn and demand progress (5 minutes); SEED=n
 	@rm -rf chaos-runs/partial && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run partial --dir chaos-runs/partial $(if $(SEED),--seed $(SEED))
+
+chaos-services: deps deps-services ## long: run transactions over two failing services and keys under every fault; SEED=n
+	@+$(BUILD_NOW) services
+	@rm -rf chaos-runs/services && mkdir -p chaos-runs
+	$(BUILD)/assent-chaos run services --dir chaos-runs/services $(if $(SEED),--seed $(SEED))
 
 chaos-long: all ## long: inject faults for half an hour; SEED=n
 	@rm -rf chaos-runs/long && mkdir -p chaos-runs

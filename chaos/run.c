@@ -258,8 +258,10 @@ static void run_load(struct run *r)
     out->faults_us = chaos_now_us();
     say(r, "faults");
     r->nemesis = nemesis_start(r->site, r->change);
+    services_begin_faults(r->site->services);
     wait_until(r, end_us > RECOVERY_US ? end_us - RECOVERY_US : end_us);
     say(r, "ending the faults");
+    services_end_faults(r->site->services);
     nemesis_stop(r->nemesis);
     keep_faults(r);
     out->heal_us = chaos_now_us();

@@ -18,7 +18,8 @@
 #include "lib/cluster/cluster.h"
 
 #define WHY_BYTES 512
-#define SHIPPED   "calm, mix, long, lost-leader, multihoming, outage, crowd, databases, partial"
+#define SHIPPED                                                                                    \
+    "calm, mix, long, lost-leader, multihoming, outage, crowd, databases, services, partial"
 
 enum { OPTION_PLANT = 0x100, OPTION_RTT, OPTION_DRY, OPTION_DATABASE, OPTION_BRANCH_PROGRAM };
 

@@ -54,6 +54,9 @@
     X(NOT_CONVERGED, "not-converged", "a replica never received a committed write")                \
     X(CHANGE_MISSED, "change-missed", "a watch passed a change without reporting it")              \
     X(NO_PROGRESS, "no-progress", "a healthy majority stopped committing")                         \
+    X(WRONG_OUTCOME, "wrong-outcome", "a reservation did not end as its transaction did")          \
+    X(LEFT_OPEN, "left-open", "a reservation was never committed or aborted")                      \
+    X(WRONG_CALL, "wrong-call", "a service got a call that the contract does not allow")           \
     X(TORN, "torn", "a read saw only part of a transaction")
 /* clang-format on */
 

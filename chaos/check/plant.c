@@ -107,11 +107,28 @@ static bool plant_take(struct plant *p, const struct history *h)
     return false;
 }
 
+/* The last commit that called a service becomes an abort. */
+static bool plant_outcome(struct plant *p, const struct history *h)
+{
+    for (uint32_t i = h->n; i-- > 0;) {
+        struct operation *o = &h->op[i];
+        if (o->result != RESULT_OK || o->micro[0].kind != MICRO_ADD || o->micro[0].other == 0)
+            continue;
+        p->op = o;
+        p->op_before = *o;
+        o->result = RESULT_FAIL;
+        return true;
+    }
+    return false;
+}
+
 bool plant_history(struct plant *p, struct history *h, enum plant_kind kind)
 {
     *p = (struct plant){0};
     if (kind == PLANT_TAKE)
         return plant_take(p, h);
+    if (kind == PLANT_OUTCOME)
+        return plant_outcome(p, h);
     if (kind == PLANT_ACCOUNTS)
         return plant_accounts(p, h);
     if (!find_read(p, h, kind == PLANT_TIMESTAMP))

@@ -13,6 +13,7 @@ enum plant_kind {
     PLANT_TAKE,      /* an add that made the same number as another */
     PLANT_LOOK,      /* one part of a group with an older version */
     PLANT_ACCOUNTS,  /* a snapshot of accounts that lacks one */
+    PLANT_OUTCOME,   /* a commit with services that was reported as an abort */
     PLANT_LEVEL,     /* and behind it: plant_level(), by enum level_check */
 };
 

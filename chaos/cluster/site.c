@@ -33,13 +33,40 @@ void chaos_sleep_us(uint64_t us)
 
 /* ---- making the cluster ---- */
 
+static bool start_services(struct site *s)
+{
+    char program[4096];
+    if (scenario_services(s->scenario) == 0)
+        return true;
+    if (!process_sibling("assent-service", program, sizeof program)) {
+        fprintf(stderr, "assent-chaos: the services workload needs assent-service next to this "
+                        "program; install that package, or run 'make deps-services services'\n");
+        return false;
+    }
+    s->services = services_start(s->scenario->seed);
+    return s->services != NULL;
+}
+
+static bool log_service_calls(const struct site *s)
+{
+    char path[4200];
+    if (s->services == NULL)
+        return true;
+    snprintf(path, sizeof path, "%s/services.log", s->dir);
+    FILE *log = fopen(path, "we");
+    if (log == NULL)
+        fprintf(stderr, "assent-chaos: %s: %s\n", path, strerror(errno));
+    ledger_log_to(services_ledger(s->services), log);
+    return log != NULL;
+}
+
 /* Keys, databases and a first cluster file, by the command that users have for it. */
 static bool init_cluster(struct site *s)
 {
     const struct scenario *c = s->scenario;
     char program[4096], names[SCENARIO_DATACENTERS_MAX * (NAME_BYTES_MAX + 1) + 1] = "";
     char coordinators[16], participants[16], port[16], dir[4096];
-    int nodes = c->coordinators + c->datacenters * c->participants + c->databases;
+    int nodes = scenario_first_nodes(c);
     size_t len = 0;
     if (!process_sibling("assent", program, sizeof program)) {
         fprintf(stderr, "assent-chaos: assent is not beside this program; build it with 'make', or "
@@ -58,14 +85,20 @@ static bool init_cluster(struct site *s)
     snprintf(port, sizeof port, "%d", s->ports.first);
     snprintf(dir, sizeof dir, "%s", s->dir);
     enum { WORDS = 11 };
-    char option[] = "--database";
-    char *argv[WORDS + 2 * SCENARIO_DATACENTERS_MAX + 1] = {
+    char option[] = "--database", service[RESERVATION_SERVICES][64];
+    char *argv[WORDS + RESERVATION_SERVICES + 2 * SCENARIO_DATACENTERS_MAX + 1] = {
         program,      (char[]){"init"},           dir,          (char[]){"--datacenters"},
         names,        (char[]){"--coordinators"}, coordinators, (char[]){"--participants-per-dc"},
         participants, (char[]){"--base-port"},    port,         NULL};
+    int argc = WORDS;
+    for (int i = 0; s->services != NULL && i < RESERVATION_SERVICES; i++) {
+        snprintf(service[i], sizeof service[i], "--service=%s=http://127.0.0.1:%d/",
+                 reservation_service_name(i), services_port(s->services, i));
+        argv[argc++] = service[i];
+    }
     for (int i = 0; i < c->databases; i++) {
-        argv[WORDS + 2 * i] = option;
-        argv[WORDS + 2 * i + 1] = c->database[i];
+        argv[argc++] = option;
+        argv[argc++] = c->database[i];
     }
     return process_run(argv) == 0;
 }
@@ -158,6 +191,9 @@ static bool settle_cluster(struct site *s)
         c.lease_ms = s->scenario->lease_ms;
         c.node = xcalloc((size_t)c.nodes + PLAN_NEWCOMERS_MAX, sizeof *c.node);
         memcpy(c.node, made->node, (size_t)c.nodes * sizeof *c.node);
+        for (int i = 0; i < c.nodes; i++)
+            if (c.node[i].database.dialect == SQL_SERVICE)
+                c.node[i].database.call_timeout_ms = LEDGER_CALL_TIMEOUT_MS;
         c.placement = xcalloc((size_t)(c.placements + c.nodes + 1), sizeof *c.placement);
         memcpy(c.placement, made->placement, (size_t)c.placements * sizeof *c.placement);
         add_placements(&c, s->scenario, text);
@@ -254,7 +290,8 @@ struct site *site_open(const struct scenario *scenario, const char *dir)
     struct site *s = xcalloc(1, sizeof *s);
     s->scenario = scenario;
     snprintf(s->dir, sizeof s->dir, "%s", dir);
-    if (init_cluster(s) && settle_cluster(s) && open_links(s) && start_nodes(s))
+    if (start_services(s) && init_cluster(s) && log_service_calls(s) && settle_cluster(s) &&
+        open_links(s) && start_nodes(s))
         return s;
     site_stop(s);
     site_free(s);
@@ -325,6 +362,7 @@ void site_free(struct site *s)
             munmap((void *)(uintptr_t)s->clock[i], sizeof(int64_t));
     for (int i = 0; i < s->nodes; i++)
         disk_unmap(s->disk[i]);
+    services_free(s->services);
     cluster_free(s->cluster);
     plan_free(&s->plan);
     ports_release(&s->ports);

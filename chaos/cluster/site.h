@@ -10,6 +10,7 @@
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/ports.h"
 #include "chaos/cluster/process.h"
+#include "chaos/cluster/services.h"
 #include "chaos/config/scenario.h"
 #include "chaos/proxy/wan.h"
 
@@ -29,6 +30,7 @@ struct site {
     struct cluster *cluster; /* with the nodes that come later, behind the `first` ones */
     int first;
     struct wan *wan;
+    struct services *services; /* NULL unless a workload calls them. */
     int nodes;
     _Atomic enum presence presence[SITE_NODES_MAX];
     struct process process[SITE_NODES_MAX]; /* in the order of cluster->node */

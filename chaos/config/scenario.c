@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/config/scenario_check.h"
+#include "chaos/history/reservation.h"
 #include "lib/cluster/cluster.h"
 #include "lib/system/file.h"
 #include "lib/base/text.h"
@@ -341,6 +342,19 @@ static bool read_all(struct reading *r)
         r->s->faults++;
     }
     return read_mix(r);
+}
+
+int scenario_services(const struct scenario *s)
+{
+    for (int i = 0; i < s->loads && i < SCENARIO_LOADS_MAX; i++)
+        if (s->load[i].kind == LOAD_SERVICES)
+            return RESERVATION_SERVICES;
+    return 0;
+}
+
+int scenario_first_nodes(const struct scenario *s)
+{
+    return s->coordinators + s->datacenters * s->participants + scenario_services(s) + s->databases;
 }
 
 bool scenario_changes(const struct scenario *s)

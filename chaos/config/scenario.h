@@ -33,6 +33,7 @@
     X(READWRITE, "readwrite")     /* lists read by the transactions that append to others */       \
     X(TICKETS, "tickets")         /* adds that return what they made */                            \
     X(SQL, "sql")                 /* a bank over databases and keys */                             \
+    X(SERVICES, "services")       /* calls to two HTTP services, with adds to counters */          \
     X(LOCAL, "local") /* transfers within one datacenter: the floor of what a commit costs */
 
 enum load_kind {
@@ -94,7 +95,7 @@ struct scenario {
     uint32_t jitter_us;
     int coordinators; /* 1, 3 or 5; the i-th in datacenter i modulo datacenters */
     int participants; /* in each datacenter */
-    int databases; /* participants with one, on top; the i-th in datacenter i modulo datacenters */
+    int databases; /* participants with one, on top; datacenters take turns, after the services */
     char *database[SCENARIO_DATACENTERS_MAX]; /* URLs, of the command line */
     char *branch_program; /* It prepares the branches of the sql workload. NULL: there are none. */
     uint32_t spares; /* mask of datacenters that may get a node later, not by a fault: the demo's */
@@ -125,6 +126,10 @@ const char *load_text(enum load_kind kind);
 const char *beside_text(enum beside kind);
 /* Whether any of its faults changes the cluster (fault_changes). */
 bool scenario_changes(const struct scenario *s);
+/* Returns the number of services that the harness hosts, each with a participant of its own. */
+int scenario_services(const struct scenario *s);
+/* Returns the number of nodes with which the cluster starts. */
+int scenario_first_nodes(const struct scenario *s);
 /* Returns the time within which a healthy majority must commit again. */
 uint32_t scenario_progress_ms(const struct scenario *s);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/config/nemesis_plan.h"
+#include "chaos/history/reservation.h"
 #include "lib/protocol/msg.h"
 #include "lib/protocol/record.h"
 
@@ -77,8 +78,7 @@ bool scenario_nodes_sound(const struct scenario *s, struct complaint *c)
         return complain(c, KEY_PARTICIPANTS, -1,
                         "%d participants in each datacenter: there must be at least 1",
                         s->participants);
-    if (s->participants > SITE_NODES_MAX ||
-        s->coordinators + s->datacenters * s->participants + s->databases > SITE_NODES_MAX)
+    if (s->participants > SITE_NODES_MAX || scenario_first_nodes(s) > SITE_NODES_MAX)
         return complain(c, KEY_PARTICIPANTS, -1,
                         "%d coordinators and %d participants in each of %d datacenters are too "
                         "many: a run has at most %d nodes",
@@ -148,6 +148,9 @@ static bool check_load(const struct scenario *s, int i, struct complaint *c)
 {
     const struct scenario_load *l = &s->load[i];
     const char *kind = load_text(l->kind);
+    if (l->kind == LOAD_SERVICES && (s->beside >> BESIDE_FEED & 1) != 0)
+        return complain(c, KEY_LOADS, i,
+                        "%s: change feeds do not cover services: remove feed from beside", kind);
     if (l->clients < 1 || l->clients > SCENARIO_CLIENTS_MAX)
         return complain(c, KEY_LOADS, i, "%s: %d clients: give it 1 to %d", kind, l->clients,
                         SCENARIO_CLIENTS_MAX);
@@ -189,6 +192,10 @@ static bool check_loads(const struct scenario *s, struct complaint *c)
 static bool find_node(const struct scenario *s, const char *name, enum role *role)
 {
     char made[NAME_BYTES_MAX + 32];
+    *role = ROLE_PARTICIPANT;
+    for (int i = 0; i < scenario_services(s); i++)
+        if (strcmp(reservation_service_name(i), name) == 0)
+            return true;
     for (int dc = 0; dc < s->datacenters; dc++) {
         for (int i = 0; i < s->coordinators + s->participants; i++) {
             bool coordinator = i < s->coordinators;
@@ -429,8 +436,7 @@ bool scenario_sound(const struct scenario *s, struct complaint *c)
         if (!check_fault(s, i, c))
             return false;
     }
-    if (scenario_changes(s) && s->coordinators + s->datacenters * s->participants + s->databases >
-                                   SITE_NODES_MAX - PLAN_NEWCOMERS_MAX)
+    if (scenario_changes(s) && scenario_first_nodes(s) > SITE_NODES_MAX - PLAN_NEWCOMERS_MAX)
         return complain(c, KEY_PARTICIPANTS, -1,
                         "faults that change the cluster need room for %d more nodes, and a run has "
                         "at most %d: use fewer participants",

@@ -101,8 +101,9 @@ static bool says_more_than_none(const char *text, const char *name)
  * settled stay for ever. */
 static const char *busy_with(const struct loads *all, const assent_node *node)
 {
-    static const char *const open[] = {"in_doubt", "locking",    "preparing", "deciding",
-                                       "leading",  "recovering", "undecided", "unsettled"};
+    static const char *const open[] = {"in_doubt",      "locking",   "preparing",
+                                       "deciding",      "leading",   "recovering",
+                                       "service_parts", "undecided", "unsettled"};
     size_t n = sizeof open / sizeof open[0] - (atomic_load(&all->site->lost) != 0 ? 2 : 0);
     for (size_t i = 0; i < n; i++)
         if (says_more_than_none(node->text, open[i]))

@@ -26,6 +26,7 @@ static const struct load_work *const works[LOAD_KINDS] = {
     [LOAD_TICKETS] = &load_tickets,
     [LOAD_LOCAL] = &load_local,
     [LOAD_SQL] = &load_sql,
+    [LOAD_SERVICES] = &load_services,
 };
 
 const struct load_work *load_work_of(enum load_kind kind)

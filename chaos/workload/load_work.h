@@ -54,7 +54,7 @@ struct load_work {
 
 extern const struct load_work load_bank, load_list, load_register, load_set, load_routes,
     load_counter, load_large, load_levels, load_interactive, load_readwrite, load_tickets,
-    load_local, load_sql;
+    load_local, load_sql, load_services;
 
 #define LOAD_MONEY 100 /* with which each account begins */
 extern const struct load_check load_bank_checks[];

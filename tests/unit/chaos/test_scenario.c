@@ -144,7 +144,7 @@ static void the_scenarios_that_come_with_it_can_be_run(void **state)
 {
     struct fixture *f = *state;
     static const char *const names[] = {"mix",    "long", "lost-leader", "multihoming",
-                                        "outage", "calm", "partial"};
+                                        "outage", "calm", "partial",     "services"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char path[128];
         snprintf(path, sizeof path, SHIPPED "%s.yaml", names[i]);
@@ -338,8 +338,8 @@ static void round_trips_are_rounded_as_they_were_measured(void **state)
 static void a_scenario_that_is_written_is_read_as_the_same(void **state)
 {
     struct fixture *f = *state;
-    static const char *const shipped[] = {"calm", "crowd",       "long",   "lost-leader",
-                                          "mix",  "multihoming", "outage", "partial"};
+    static const char *const shipped[] = {"calm",        "crowd",  "long",    "lost-leader", "mix",
+                                          "multihoming", "outage", "partial", "services"};
     for (size_t i = 0; i <= sizeof shipped / sizeof shipped[0]; i++) {
         char path[64], *text = NULL;
         size_t size = 0;
