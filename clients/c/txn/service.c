@@ -39,14 +39,23 @@ assent_status assent_call(assent_txn *t, const char *service, const void *payloa
     return txn_add_database(t, node->id, &op);
 }
 
+/* Returns the service's index among the participants, or -1. It does not use the cluster file,
+ * because a committed transaction may outlive its handle. */
+static int part_of(const assent_txn *t, const char *service)
+{
+    const struct sql_key key = sql_key_for(SQL_SERVICE, service);
+    for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
+        if (op->op.kind == OP_CALL && bytes_equal(op->op.key, bytes_of_text(key.text)))
+            return participants_index(&t->participants, op->database);
+    return -1;
+}
+
 assent_status assent_txn_call_result(const assent_txn *t, const char *service, const void **result,
                                      size_t *result_len)
 {
     if (t == NULL || result == NULL || result_len == NULL)
         return error_set(ASSENT_INVALID, "the transaction or an output pointer is NULL");
-    const struct cluster_node *node = service_named(t, service);
-    const int part =
-        node != NULL && t->committed ? participants_index(&t->participants, node->id) : -1;
+    const int part = service != NULL && t->committed ? part_of(t, service) : -1;
     if (part < 0)
         return error_set(ASSENT_NOT_FOUND,
                          "the transaction has not committed, or did not call this service");

@@ -24,15 +24,15 @@ int main(int argc, char **argv)
     assent_txn *t = calling(db, "{\"body\": \"9D\"}");
     printf("%s ", assent_status_name(assent_txn_call_result(t, "seats", &result, &len)));
     printf("%s ", assent_status_name(assent_commit(t, NULL)));
-    assent_txn_call_result(t, "seats", &result, &len);
-    printf("%.*s ", (int)len, (const char *)result);
     printf("%s\n", assent_status_name(assent_txn_call_result(t, "rooms", &result, &len)));
-    assent_txn_free(t);
 
-    t = calling(db, "{\"prepare\": \"409\", \"body\": \"full\"}");
-    const assent_status status = assent_commit(t, NULL);
+    assent_txn *refused = calling(db, "{\"prepare\": \"409\", \"body\": \"full\"}");
+    const assent_status status = assent_commit(refused, NULL);
     printf("%s %s\n", assent_status_name(status), strstr(assent_error(), "seats:"));
-    assent_txn_free(t);
+    assent_txn_free(refused);
     assent_close(db);
+    assent_txn_call_result(t, "seats", &result, &len);
+    printf("%.*s\n", (int)len, (const char *)result);
+    assent_txn_free(t);
     return 0;
 }

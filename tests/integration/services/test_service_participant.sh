@@ -78,7 +78,7 @@ is 'the gateway remembers a refusal' "$(put two "$refused" >/dev/null; curl -s "
 like 'a number that may have been rounded is refused' "$(put three '{"op": "call", "service": "seats", "payload": [0.1234567890123456789]}')" 'send it as a string'
 like 'a call needs a payload' "$(put four '{"op": "call", "service": "seats"}')" 'needs a ..payload'
 build_program call
-is 'a C program gets the result and the reason' "$("$WORK/call" "$ASSENT_CLUSTER" "$cluster/app.key")" $'NOT_FOUND OK 9D NOT_FOUND\nSERVICE_REFUSED seats: full'
+is 'a C program gets the result and the reason' "$("$WORK/call" "$ASSENT_CLUSTER" "$cluster/app.key")" $'NOT_FOUND OK NOT_FOUND\nSERVICE_REFUSED seats: full\n9D'
 
 # ---- a service that does not confirm ----
 
