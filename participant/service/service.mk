@@ -1,6 +1,6 @@
 # The participant for HTTP services. `make` alone does not build it, because only it needs libcurl.
 SERVICE_PACKAGES := libcurl4-openssl-dev
-SERVICE_PROGRAMS := $(BUILD)/assent-service
+SERVICE_PROGRAMS := $(BUILD)/assent-service $(BUILD)/assent-service-check
 SERVICE_REQUEST  := $(BUILD)/lib/service/request.o
 SERVICE_OBJECTS  := $(call objects,$(wildcard participant/service/*.c)) $(SERVICE_REQUEST)
 

@@ -1,4 +1,4 @@
-/* Secrets, URLs and payloads of services. A payload that is accepted must not change the rest of the
+/* Secrets, URLs and payloads of services. An accepted payload must not change the rest of the
  * call's body. */
 #include <jansson.h>
 

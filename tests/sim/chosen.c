@@ -302,7 +302,7 @@ static void check_ceiling(struct chosen *c, const struct machine *m, const struc
     map_promise_free(&p);
 }
 
-/* A request from before a restart can still arrive, so the newest map that was ever named counts. */
+/* A request from before a restart can still arrive, so the newest map ever named counts. */
 static void check_said(struct chosen *c, const struct cluster_node *node, uint32_t number)
 {
     const struct map *map = number < c->steps ? c->step[number].map : NULL;

@@ -122,7 +122,9 @@ static bool is_leaving(const struct participant *p)
  * leases. It must therefore never restart with an earlier map, under which it would serve reads. */
 static bool map_must_be_durable_first(const struct participant *p)
 {
-    return p->maps_storing > 0 && is_leaving(p) && !MUTANT(LEAVES_BEFORE_DURABLE);
+    if (MUTANT(LEAVES_BEFORE_DURABLE))
+        return false;
+    return p->maps_storing > 0 && is_leaving(p);
 }
 
 void lease_map_stored(struct participant *p)

@@ -236,9 +236,11 @@ void finish_told(struct liaison *l, struct part *p)
 {
     struct job *job = p->job;
     p->job = NULL;
+    if (MUTANT(SERVICE_NOT_REPEATED))
+        p->abandoned = true;
     if (job->status == ASSENT_OK)
         finished(l, p, job->fate);
-    else if (p->abandoned || (is_service(l) && MUTANT(SERVICE_NOT_REPEATED)))
+    else if (p->abandoned)
         finish_abandon(l, p);
     else
         tell_later(l, p, job->detail);

@@ -67,7 +67,8 @@ void intent_start(struct liaison *l)
     HASH_ITER (hh, l->parts, p, next) {
         if (p->state != PART_NEW)
             continue;
-        p->piece[0].prepared = !MUTANT(SERVICE_INTENT_FORGOTTEN);
+        if (!MUTANT(SERVICE_INTENT_FORGOTTEN))
+            p->piece[0].prepared = true;
         finish_unvoted(l, p);
     }
 }

@@ -233,7 +233,7 @@ bool part_restore(struct liaison *l, const struct record *prepared)
     if (!prepared_record_decode(blob_bytes(prepared->body), &r))
         return false;
     struct part *p = part_new(l, &r, prepared->ts), *intended = part_find(l, &r.head.txid);
-    if (intended != NULL && MUTANT(SERVICE_INTENT_BEATS_VOTE)) {
+    if (MUTANT(SERVICE_INTENT_BEATS_VOTE) && intended != NULL) {
         part_free(p);
         return true;
     }
@@ -406,7 +406,9 @@ static bool awaits_branch(struct liaison *l, struct part *p)
     const uint64_t waited_us = l->now_us - p->queued_us;
     const uint64_t again_us = l->now_us + waited_us / 4 + 1;
     if (!p->job->absent || waited_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000) ||
-        again_us >= p->held->deadline_us || MUTANT(SQL_BRANCH_NOT_AWAITED))
+        again_us >= p->held->deadline_us)
+        return false;
+    if (MUTANT(SQL_BRANCH_NOT_AWAITED))
         return false;
     job_rewind(p->job);
     part_move(p, PART_AWAITING);

@@ -29,7 +29,7 @@
  *   D5  what is no part is rolled back only if the log would know of its commit, and from then on
  *       it cannot become a part
  *   D6  a row of the journal stays until its part's COMMITTED is durable
- *   D7  a service cannot list what it has prepared, so an intent is durable before its prepare call.
+ *   D7  a service cannot list its reservations, so an intent is durable before its prepare call.
  *       The intent is erased after the service has confirmed a commit or an abort, and before
  *       COMMITTED is written. An intent without a PREPARED record is aborted at the start */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_PART_H

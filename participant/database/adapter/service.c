@@ -34,7 +34,10 @@ static bool is_unconfirmed(const struct part *p)
 void service_abandon(struct liaison *l, const struct txid *txid, struct asker asker)
 {
     struct part *p = part_find(l, txid);
-    if (p == NULL || !(is_unconfirmed(p) || MUTANT(SERVICE_ABANDONS_ANYTHING))) {
+    bool allowed = p != NULL && is_unconfirmed(p);
+    if (MUTANT(SERVICE_ABANDONS_ANYTHING))
+        allowed = p != NULL;
+    if (!allowed) {
         liaison_answer(l, asker, ASSENT_NOT_FOUND,
                        "no call is being repeated for this transaction: see 'assent indoubt'");
         return;
@@ -42,7 +45,7 @@ void service_abandon(struct liaison *l, const struct txid *txid, struct asker as
     p->abandoned = true;
     if (p->job != NULL)
         l->host.cut(l->host.arg, p->job);
-    else if (p->state == PART_FINISHING || MUTANT(SERVICE_ABANDONS_ANYTHING))
+    else if (p->state == PART_FINISHING)
         finish_abandon(l, p);
     liaison_answer(l, asker, ASSENT_OK, NULL);
 }
