@@ -136,6 +136,17 @@ func (o *Ops) Guard(name string) { o.ops = append(o.ops, op{"op": "guard", "name
 // Branch includes a branch that was prepared under a name from [Client.NewBranch].
 func (o *Ops) Branch(name string) { o.ops = append(o.ops, op{"op": "branch", "name": name}) }
 
+// Call makes a service take part in the transaction. The payload is encoded with [json.Marshal] at once, and must
+// not exceed 64 KiB; pass JSON text as a [json.RawMessage]. A transaction can call each service once. If the service
+// refuses, the transaction aborts with SERVICE_REFUSED. [Result.Decode] decodes the service's result.
+func (o *Ops) Call(service string, payload any) {
+	encoded, err := json.Marshal(payload)
+	if err != nil && o.err == nil {
+		o.err = invalid("cannot encode the payload for the service %s: %v", service, err)
+	}
+	o.ops = append(o.ops, op{"op": "call", "service": service, "payload": json.RawMessage(encoded)})
+}
+
 // Get reads a key now, at the transaction's snapshot. The commit aborts with CHANGED if the key has been written
 // since. Get refuses a key that this transaction has written.
 func (o *Ops) Get(ctx context.Context, key string) (Entry, error) {
@@ -190,7 +201,7 @@ type Txn struct {
 	Ops
 	// ID is the idempotency key: at most one transaction commits under it. It can be replaced before the commit.
 	ID string
-	// NoWait makes the commit return as soon as it is decided, before the databases have applied it.
+	// NoWait makes the commit return as soon as it is decided, before the databases and services have applied it.
 	NoWait bool
 
 	inDoubt string // the id, if an earlier call of Commit may have had an effect

@@ -3,6 +3,8 @@ package assent
 import (
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
@@ -75,10 +77,10 @@ type Commit struct {
 	TxID      string
 	Timestamp Timestamp
 	Session   string // for [ReadOptions.Session]
-	// Results has an element for each operation if any operation reads, and is empty otherwise.
+	// Results has an element for each operation if any operation reads or calls a service, and is empty otherwise.
 	Results []Result
-	// Databases is "committed" if the commit is visible in every database, and "unconfirmed" if that is not known
-	// yet. It is empty if the transaction has no databases, and in the answers of Outcome and Cancel.
+	// Databases is "committed" if the commit is visible in every database and service, and "unconfirmed" if that is
+	// not known yet. It is empty if the transaction has neither, and in the answers of Outcome and Cancel.
 	Databases string
 }
 
@@ -88,7 +90,22 @@ type Result struct {
 	Entries   []Entry // from ReadRange
 	Truncated bool    // from ReadRange: the range has more entries than the limit
 	Rows      *Rows   // from SQL
+	Service   string  // from Call: the service's name
+	Body      []byte  // from Call: the service's response to the prepare, which may be empty
 	Lost      string  // If this is not empty, it says why a repeated commit could not return the result again.
+}
+
+// Decode parses the JSON result of [Ops.Call] into a value, as [json.Unmarshal] does. It fails if the result is
+// lost, empty or not JSON. Its errors have no kind, because the transaction has committed.
+func (r Result) Decode(into any) error {
+	if r.Lost != "" {
+		return fmt.Errorf("assent: the result is no longer available: %s", r.Lost)
+	} else if r.Service == "" {
+		return errors.New("assent: the result does not belong to a call of a service")
+	} else if err := json.Unmarshal(r.Body, into); err != nil {
+		return fmt.Errorf("assent: cannot decode the result of the service %s: %w", r.Service, err)
+	}
+	return nil
 }
 
 // Branch is a name for a prepared transaction. On your own connection, run the statements of Begin, then your
@@ -167,6 +184,8 @@ type commitJSON struct {
 		rowsJSON
 		Entries   []entryJSON
 		Truncated bool
+		Service   string
+		Result    data
 		Lost      string
 	}
 }
@@ -175,6 +194,9 @@ func (c *commitJSON) commit() *Commit {
 	commit := &Commit{ID: c.ID, TxID: c.TxID, Timestamp: c.Timestamp, Session: c.Session, Databases: c.Databases}
 	for _, r := range c.Results {
 		result := Result{Entry: r.entry(), Truncated: r.Truncated, Rows: r.rows(), Lost: r.Lost}
+		if r.Service != "" {
+			result.Service, result.Body = r.Service, []byte(r.Result)
+		}
 		for _, e := range r.Entries {
 			result.Entries = append(result.Entries, e.entry())
 		}

@@ -1,9 +1,11 @@
 package assent.client;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.util.RawValue;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.time.Instant;
@@ -143,6 +145,24 @@ public sealed class Operations permits Transaction {
     public Operations expectRows(long count) {
         last("sql").put("expect_rows", count);
         return this;
+    }
+
+    /**
+     * Makes a service take part in the transaction, and returns its result as a {@link Result.Reply}. A transaction
+     * can call each service once. If the service refuses, the transaction aborts with {@code SERVICE_REFUSED}.
+     *
+     * @param payload a value that Jackson encodes as at most 64 KiB of JSON, such as a record, a map or a
+     *     {@code JsonNode}; a string becomes a JSON string
+     * @throws IllegalArgumentException if the payload cannot be encoded
+     */
+    public Operations call(String service, Object payload) {
+        try {
+            // Bytes.of rejects an unpaired surrogate, which would otherwise be sent as a question mark.
+            RawValue json = new RawValue(Bytes.of(Transport.JSON.writeValueAsString(payload)).toString());
+            return append(operation("call").put("service", service).putRawValue("payload", json));
+        } catch (JsonProcessingException e) {
+            throw new IllegalArgumentException("cannot encode the payload for the service " + service, e);
+        }
     }
 
     /** Locks a name in all databases in which the transaction runs statements. */
