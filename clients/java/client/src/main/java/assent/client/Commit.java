@@ -9,8 +9,8 @@ import java.util.List;
 /**
  * A committed transaction.
  *
- * @param results one element for each operation if any operation reads, and otherwise none
- * @param confirmed false if a database has not yet confirmed that it has applied the commit
+ * @param results one element for each operation if any operation reads or calls a service, and otherwise none
+ * @param confirmed false if a database or a service has not yet confirmed that it has applied the commit
  */
 public record Commit(String id, String txid, long timestamp, String session, List<Result> results,
         boolean confirmed) {
@@ -23,6 +23,9 @@ public record Commit(String id, String txid, long timestamp, String session, Lis
     private static Result result(JsonNode json) {
         if (json.has("lost")) {
             return new Result.Lost(json.get("lost").asText());
+        }
+        if (json.has("service")) {
+            return new Result.Reply(json.get("service").asText(), Bytes.fromJson(json.get("result")));
         }
         if (json.has("entries")) {
             return new Result.Entries(list(json.get("entries"), entry -> Entry.fromJson(entry).orElseThrow()),
