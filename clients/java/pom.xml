@@ -16,6 +16,7 @@
   <modules>
     <module>client</module>
     <module>jta</module>
+    <module>service</module>
     <module>spring-boot-starter</module>
   </modules>
 
