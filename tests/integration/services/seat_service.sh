@@ -27,11 +27,14 @@ seats_make() {
         "$db" 'CREATE TABLE stock (available int, reserved int, sold int); INSERT INTO stock VALUES (10000, 0, 0)'
     done
     ledger "$(blocks_of "$1" 'A complete service' sql)"
+    # The ports of the services must not be among those of the nodes.
     until port=$(free_ports 2) && guide_port=$((port + 1)) &&
         cluster_make "c$port" --datacenters 1 --database "ledger=$LEDGER" \
             --service "seats=http://127.0.0.1:$guide_port/assent" \
             --service "rooms=http://127.0.0.1:$port/shop/assent" &&
         ((guide_port < base_port || port >= base_port + 32)); do :; done
+    # On a loaded machine, the first call to a service can take seconds.
+    sed -i -E 's/(call|in-doubt)-timeout: .*/\1-timeout: 60s/' "$cluster/cluster.yaml"
     # The file has a byte order mark, CRLF, a blank line, and the secret of the Standard Webhooks test vector.
     printf '\xef\xbb\xbf%s\r\n\r\nwhsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\r\n' "$(cat "$cluster/rooms/service.secret")" \
         >"$WORK/secrets"
@@ -73,7 +76,7 @@ seats_check_client() {
     eventually responds "$guide_port"
     report $? 'the service from the guide starts' "$(cat "$WORK/seats.log")" || finish
     ok 'the cluster starts' start_all || finish
-    gateway_start
+    gateway_start --timeout 90s
     timeout $((4 * DEADLINE)) "$@" "$gateway_url" >"$WORK/checks.out" 2>"$WORK/checks.err"
     report $? 'the client runs to its end' "$(tail -n 30 "$WORK/checks.err")"
     while read -r verdict sentence; do

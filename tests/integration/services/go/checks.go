@@ -53,12 +53,10 @@ func checkConfiguration() {
 		mentions(with(func(c *service.Config) { c.Retention = 7 }, secret(32)), "Config.Retention"))
 }
 
-func aborted(_ *assent.Commit, err error) string {
-	var e *assent.Error
-	if !errors.Is(err, assent.ErrAborted) || !errors.As(err, &e) {
-		return fmt.Sprint("not aborted: ", err)
-	}
-	return e.Reason + " " + e.Message
+func checkAbort(sentence string, err error, reason, text string) {
+	e := &assent.Error{}
+	errors.As(err, &e)
+	check(sentence, "aborted "+reason+" true", e.Kind, e.Reason, strings.Contains(e.Message, text))
 }
 
 func checkClient(url string) {
@@ -86,10 +84,10 @@ func checkClient(url string) {
 	check("a repeated commit reports that the result is lost", "true",
 		mentions(must(txn.Commit(ctx)).Results[0].Decode(&seat), "no longer available"))
 
-	check("a refusal aborts the transaction with the service's reason", "SERVICE_REFUSED seats: no seat is available",
-		aborted(book("XX000", object{}).Commit(ctx)))
-	check("a failure aborts the transaction", "SERVICE_FAILED",
-		strings.Fields(aborted(book("AS101", object{"fail": "on purpose"}).Commit(ctx)))[0])
+	_, err = book("XX000", object{}).Commit(ctx)
+	checkAbort("a refusal aborts the transaction", err, "SERVICE_REFUSED", "seats: no seat is available")
+	_, err = book("AS101", object{"fail": "on purpose"}).Commit(ctx)
+	checkAbort("a failure aborts the transaction", err, "SERVICE_FAILED", "rooms")
 	_, err = book("AS101", func() {}).Commit(ctx)
 	check("a payload that cannot be encoded is refused", "true true",
 		errors.Is(err, assent.ErrRefused), mentions(err, "payload for the service rooms"))
@@ -106,5 +104,6 @@ func checkClient(url string) {
 	results = must(pay(object{})).Results
 	check("an atomic block calls a service, whose result is empty", "1 rooms [] true",
 		len(results), results[0].Service, results[0].Body, mentions(results[0].Decode(&seat), "cannot decode"))
-	check("a refusal aborts an atomic block", "SERVICE_REFUSED rooms: full", aborted(pay(object{"refuse": "full"})))
+	_, err = pay(object{"refuse": "full"})
+	checkAbort("a refusal aborts an atomic block", err, "SERVICE_REFUSED", "rooms: full")
 }
