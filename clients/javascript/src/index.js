@@ -6,7 +6,7 @@ import { Transport, attempts, withQuery } from "./transport.js";
 import { changeOf, commitOf, entryOf } from "./values.js";
 
 export { Aborted, AssentError, Mixed, Refused, Unknown } from "./errors.js";
-export { Entry, text } from "./values.js";
+export { Entry, Reply, text } from "./values.js";
 export { Transaction };
 
 /** @typedef {import("./atomic.js").AtomicOptions} AtomicOptions */

@@ -1,4 +1,4 @@
-import { commitOf, encode, entryOf, hex, sqlParameter } from "./values.js";
+import { commitOf, encode, entryOf, hex, sqlParameter, strictJson } from "./values.js";
 
 /** @typedef {import("./values.js").Data} Data */
 /** @typedef {import("./values.js").Keys} Keys */
@@ -109,6 +109,17 @@ export class Transaction {
     if (typed) this.#typed.add(this.#ops.length);
     const parameters = values.map(sqlParameter);
     return this.#op("sql", { database, statement, parameters, expect_rows: expectRows, ...others });
+  }
+
+  /**
+   * Asks a service to reserve what the payload describes, and puts its Reply into the commit's results.
+   * A transaction can call each service once. If the service refuses, the commit rejects with Aborted and the reason
+   * SERVICE_REFUSED. The payload is copied. This method throws a TypeError if JSON cannot express it.
+   * @param {string} service @param {unknown} payload
+   */
+  call(service, payload) {
+    this.#ops.push({ op: "call", service, payload: JSON.parse(strictJson(payload)) });
+    return this;
   }
 
   /**

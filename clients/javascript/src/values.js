@@ -10,7 +10,7 @@ import { bytesOf, numberOf, typedValue } from "./sql.js";
  */
 /** @typedef {{count: number, columns: string[], types?: (string | null)[], rows: SqlValue[][]}} Rows */
 /** @typedef {{branch: string, begin: string[], prepare: string[]}} Branch */
-/** @typedef {Entry | Range | Rows | {lost: string} | null} Result Null for writes, checks and absent keys. */
+/** @typedef {Entry | Range | Rows | Reply | {lost: string} | null} Result Null for writes, checks and absent keys. */
 /**
  * @typedef {{id: string, txid: string, timestamp: string, session: string, results: Result[],
  *   databases?: "committed" | "unconfirmed" | "mixed"}} Commit
@@ -67,6 +67,37 @@ export class Entry {
   }
 }
 
+/** A service's response to the prepare call. */
+export class Reply {
+  /** @param {{service: string, result: string | {hex: string}}} json */
+  constructor(json) {
+    this.service = json.service;
+    /** The response's body, which may be empty. */
+    this.result = decode(json.result);
+  }
+
+  /**
+   * Decodes the result, or returns null if it is empty. Throws if it is not JSON.
+   * @returns {any}
+   */
+  json() {
+    return this.result.length === 0 ? null : JSON.parse(text(this.result));
+  }
+}
+
+/**
+ * Returns the value as JSON. Throws a TypeError for undefined, NaN, an infinity or a bigint.
+ * @param {unknown} value
+ */
+export function strictJson(value) {
+  const json = JSON.stringify(value, (_, member) => {
+    if (typeof member !== "number" || Number.isFinite(member)) return member;
+    throw new TypeError(`JSON cannot express ${member}`);
+  });
+  if (json === undefined) throw new TypeError(`JSON cannot express a value of type ${typeof value}; use null instead`);
+  return json;
+}
+
 /** @param {any} json */
 export function entryOf(json) {
   return json.found ? new Entry(json) : null;
@@ -98,6 +129,7 @@ function rowOf(json, types, typed) {
 /** @param {any} json @param {boolean} typed @returns {Result} */
 function resultOf(json, typed) {
   if (json === null || "lost" in json) return json;
+  if ("service" in json) return new Reply(json);
   if ("rows" in json) {
     const { types = [], rows, ...rest } = json;
     return { ...rest, ...(typed && { types }), rows: rows.map((/** @type {any} */ row) => rowOf(row, types, typed)) };

@@ -122,4 +122,4 @@ export type ReadOptions = {
 };
 import { Transaction } from "./transaction.js";
 export { Aborted, AssentError, Mixed, Refused, Unknown } from "./errors.js";
-export { Entry, text } from "./values.js";
+export { Entry, Reply, text } from "./values.js";

@@ -59,6 +59,13 @@ export class Transaction {
         typed?: boolean | undefined;
     } | undefined): Transaction;
     /**
+     * Asks a service to reserve what the payload describes, and puts its Reply into the commit's results.
+     * A transaction can call each service once. If the service refuses, the commit rejects with Aborted and the reason
+     * SERVICE_REFUSED. The payload is copied. This method throws a TypeError if JSON cannot express it.
+     * @param {string} service @param {unknown} payload
+     */
+    call(service: string, payload: unknown): Transaction;
+    /**
      * Transactions that name the same guard are serializable over all their databases.
      * @param {Data} name
      */

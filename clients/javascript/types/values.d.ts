@@ -7,6 +7,11 @@ export function text(bytes: Uint8Array): string;
 export function hex(data: Data): string;
 /** @param {unknown} value @returns {unknown} */
 export function encode(value: unknown): unknown;
+/**
+ * Returns the value as JSON. Throws a TypeError for undefined, NaN, an infinity or a bigint.
+ * @param {unknown} value
+ */
+export function strictJson(value: unknown): string;
 /** @param {any} json */
 export function entryOf(json: any): Entry | null;
 /** @param {SqlValue | number} value @returns {unknown} */
@@ -37,6 +42,24 @@ export class Entry {
     version: string | undefined;
     /** The value as UTF-8. */
     get text(): string;
+}
+/** A service's response to the prepare call. */
+export class Reply {
+    /** @param {{service: string, result: string | {hex: string}}} json */
+    constructor(json: {
+        service: string;
+        result: string | {
+            hex: string;
+        };
+    });
+    service: string;
+    /** The response's body, which may be empty. */
+    result: Uint8Array;
+    /**
+     * Decodes the result, or returns null if it is empty. Throws if it is not JSON.
+     * @returns {any}
+     */
+    json(): any;
 }
 /**
  * A key or a value. Text is stored as UTF-8.
@@ -74,7 +97,7 @@ export type Branch = {
 /**
  * Null for writes, checks and absent keys.
  */
-export type Result = Entry | Range | Rows | {
+export type Result = Entry | Range | Rows | Reply | {
     lost: string;
 } | null;
 export type Commit = {

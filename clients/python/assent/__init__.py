@@ -9,10 +9,10 @@ from .atomic import Atomic
 from .client import Client, Level
 from .errors import Aborted, Error, Mixed, Refused, Unknown
 from .transaction import Transaction
-from .values import Branch, Change, Commit, Data, Entry, Event, Lost, Range, Result, Rows, SqlValue, Update
+from .values import Branch, Change, Commit, Data, Entry, Event, Lost, Range, Reply, Result, Rows, SqlValue, Update
 
 __all__ = [
     "Aborted", "AsyncClient", "AsyncTransaction", "Atomic", "Branch", "Change", "Client", "Commit", "Data", "Entry",
-    "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Result", "Rows", "SqlValue", "Transaction",
-    "Unknown", "Update",
+    "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Reply", "Result", "Rows", "SqlValue",
+    "Transaction", "Unknown", "Update",
 ]

@@ -78,6 +78,17 @@ class Operations:
         return self._op("sql", database=database, statement=statement,
                         parameters=[sql_parameter(value) for value in parameters], expect_rows=expect_rows)
 
+    def call(self: Self, service: str, payload: Any) -> Self:
+        """Asks a service to reserve what the payload describes, and puts its Reply into the commit's results.
+
+        A transaction can call each service once. If the service refuses, the commit raises Aborted with the reason
+        SERVICE_REFUSED. The payload is copied. This method raises TypeError or ValueError if JSON cannot express it.
+        """
+        copy = json.loads(json.dumps(payload, allow_nan=False))
+        self._op("call", service=service)
+        self._ops[-1]["payload"] = copy  # _op() would omit a payload of None.
+        return self
+
     def guard(self: Self, name: Data) -> Self:
         """Transactions that name the same guard are serializable over all their databases."""
         return self._op("guard", name=name)

@@ -1,6 +1,7 @@
 """What calls take and give, and its form in JSON."""
 
 from dataclasses import dataclass, field
+from json import loads
 from typing import Any, Container, Literal
 
 from .sql import SqlValue as SqlValue, sql_value_of
@@ -50,6 +51,18 @@ class Rows:
 
 
 @dataclass(frozen=True)
+class Reply:
+    """A service's response to the prepare call. `result` is the response's body, which may be empty."""
+
+    service: str
+    result: bytes
+
+    def json(self) -> Any:
+        """Decodes the result, or returns None if it is empty. Raises ValueError if it is not JSON."""
+        return loads(self.result) if self.result else None
+
+
+@dataclass(frozen=True)
 class Branch:
     """On your own connection, run the statements of `begin`, then your work, then those of `prepare`."""
 
@@ -58,7 +71,7 @@ class Branch:
     prepare: list[str]
 
 
-Result = Entry | Range | Rows | Lost | None
+Result = Entry | Range | Rows | Reply | Lost | None
 
 
 @dataclass(frozen=True)
@@ -123,6 +136,8 @@ def result_of(json: Json | None, typed: bool = False) -> Result:
         return None
     if "lost" in json:
         return Lost(json["lost"])
+    if "service" in json:
+        return Reply(json["service"], decode(json["result"]))
     if "rows" in json:
         types = json.get("types", [None] * len(json["columns"]))
         rows = [tuple(sql_value_of(value, type, typed) for value, type in zip(row, types)) for row in json["rows"]]

@@ -1,0 +1,35 @@
+"""Verifies the signature of a call, as the Standard Webhooks specification describes."""
+
+import base64
+import hmac
+import os
+import re
+from pathlib import Path
+from typing import Mapping, Sequence
+
+TOLERANCE_SECONDS = 300
+
+
+def read_secrets(path: str | os.PathLike[str]) -> list[str]:
+    """Returns the secrets in a file, which has one on each line. Raises OSError if it cannot be read."""
+    return Path(path).read_text(encoding="utf-8-sig").split()
+
+
+def key_of(secret: str) -> bytes:
+    """Raises ValueError if the secret is malformed. The message does not contain the secret."""
+    match = re.fullmatch("whsec_([A-Za-z0-9+/]{32,86})={0,2}", secret.strip())
+    if match is None or len(match[1]) % 4 == 1:
+        raise ValueError("a secret must be whsec_ followed by the base64 of 24 to 64 bytes")
+    return base64.b64decode(match[1] + "==")
+
+
+def is_authentic(keys: Sequence[bytes], headers: Mapping[str, str], body: bytes, now: float) -> bool:
+    """The headers' names must be in lower case. `now` is in Unix seconds."""
+    id, timestamp, signatures = (headers.get(f"webhook-{name}", "") for name in ("id", "timestamp", "signature"))
+    if not (id + signatures).isascii() or not re.fullmatch("[0-9]{1,15}", timestamp):
+        return False
+    if abs(now - int(timestamp)) > TOLERANCE_SECONDS:
+        return False
+    signed = f"{id}.{timestamp}.".encode() + body
+    expected = [b"v1," + base64.b64encode(hmac.digest(key, signed, "sha256")) for key in keys]
+    return any(hmac.compare_digest(ours, theirs) for ours in expected for theirs in signatures.encode().split())

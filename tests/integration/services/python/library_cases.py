@@ -1,0 +1,116 @@
+"""The Python helper's interface, and the client's call() through a cluster whose service `seats` is seats.py."""
+
+import asyncio
+import io
+import os
+import sqlite3
+import time
+import unittest
+from contextlib import closing
+
+import pymysql
+
+import assent
+from assent.service import Service, WsgiApp
+from assent.service.signature import is_authentic, key_of
+from seat_cases import SECRETS, WORK, body_of, reservation, sign
+
+db = assent.Client(os.environ["GATEWAY"], timeout=3 * int(os.environ["DEADLINE"]))
+
+
+def connect():
+    return sqlite3.connect(WORK / "library.db")
+
+
+def new_service(**options):
+    functions = dict.fromkeys(("prepare", "commit", "abort"), lambda tx, call: None)
+    service = Service(connect, **{"secrets": SECRETS[0], **functions, **options})
+    service.create_table()
+    return service
+
+
+class Helper(unittest.TestCase):
+    def test_the_example_of_the_Standard_Webhooks_libraries_is_authentic_for_five_minutes(self):
+        keys = [key_of("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")]
+        headers = {"webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek", "webhook-timestamp": "1614265330",
+                   "webhook-signature": "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="}
+        self.assertEqual([is_authentic(keys, headers, b'{"test": 2432232314}', 1614265330 + seconds)
+                          for seconds in (-301, -300, 300, 301)], [False, True, True, False])
+
+    def test_wrong_arguments_are_rejected(self):
+        async def coroutine(tx, call):
+            pass
+
+        for options, message in (({"secrets": []}, "at least one"), ({"secrets": "whsec_c2hvcnQ="}, "24 to 64 bytes"),
+                                 ({"retention": 0}, "positive"), ({"commit": coroutine}, "blocking")):
+            with self.assertRaisesRegex((TypeError, ValueError), message):
+                new_service(**options)
+
+    def test_a_function_that_returns_an_awaitable_fails(self):
+        body = body_of("prepare", reservation())
+        service = new_service(prepare=lambda tx, call: asyncio.sleep(0))
+        with self.assertLogs("assent.service") as logs:
+            self.assertEqual(service.handle("POST", sign(body), body).status, 500)
+        self.assertIn("returned an awaitable", logs.output[0])
+
+    def test_WSGI_reads_a_body_without_a_length_only_if_the_server_ends_it(self):
+        body, statuses = body_of("abort", reservation()), []
+        headers = {"HTTP_" + name.upper().replace("-", "_"): value for name, value in sign(body).items()}
+        for terminated in (True, False):
+            environ = {"REQUEST_METHOD": "POST", "wsgi.input": io.BytesIO(body), "wsgi.input_terminated": terminated}
+            WsgiApp(new_service())(environ | headers, lambda status, _: statuses.append(status))
+        self.assertEqual(statuses, ["200 OK", "401 Unauthorized"])
+
+    def test_a_purge_continues_beyond_one_batch(self):
+        service = new_service()
+        with closing(connect()) as connection, connection:
+            connection.executemany("INSERT INTO assent_barrier VALUES (?, ?, ?, NULL)",
+                                   [(id, step, int(time.time()) - 10**6) for id in range(1201)
+                                    for step in ("prepare", "commit")])
+        self.assertEqual([service.purge(), service.purge()], [1201, 0])
+
+
+class Calls(unittest.TestCase):
+    """These transactions sell 1 + 2 + 4 + 8 seats."""
+
+    def test_a_commit_returns_the_reply(self):
+        payload = {"seats": 1, "note": "é"}
+        txn = db.txn().put("dc1/trip", "booked").call("seats", payload)
+        payload["seats"] = 100
+        nothing, reply = txn.commit().results
+        self.assertEqual((nothing, reply.service, reply.json()["note"]), (None, "seats", "é"))
+
+    def test_the_asyncio_client_returns_an_empty_reply(self):
+        async def commit():
+            async with assent.AsyncClient(os.environ["GATEWAY"], timeout=3 * int(os.environ["DEADLINE"])) as client:
+                return await client.txn().call("seats", {"seats": 2, "result_length": 0}).commit()
+
+        [reply] = asyncio.run(commit()).results
+        self.assertEqual((reply, reply.json()), (assent.Reply("seats", b""), None))
+
+    def test_a_call_commits_or_aborts_with_the_connections_of_atomic(self):
+        with pymysql.connect(unix_socket=f"{WORK}/shop/socket", user="app", password="sesame", database="bank") as shop:
+            def book(**payload):
+                with db.atomic(shop=shop) as txn:
+                    shop.cursor().execute("UPDATE account SET balance = balance - 30 WHERE name = 'alice'")
+                    txn.call("seats", payload)
+                return txn.committed.results[0]
+
+            self.assertIn("ticket", book(seats=4).json())
+            with self.assertRaises(assent.Aborted) as raised:
+                book(seats=100, faults={"prepare": "refuse"})
+        self.assertEqual((raised.exception.reason, raised.exception.message),
+                         ("SERVICE_REFUSED", "seats: no seats to Zürich"))
+
+    def test_a_failed_check_or_service_aborts(self):
+        db.txn().call("seats", {"seats": 8}).check("dc1/absent", exists=False).commit()
+        with self.assertRaisesRegex(assent.Aborted, "CHECK_FAILED"):
+            db.txn().call("seats", {"seats": 100}).check("dc1/absent", exists=True).commit()
+        with self.assertRaisesRegex(assent.Aborted, "SERVICE_FAILED"):
+            db.txn().call("seats", None).commit()
+
+    def test_a_payload_must_be_JSON(self):
+        txn = db.txn()
+        for payload in (b"bytes", float("nan")):
+            self.assertRaises((TypeError, ValueError), txn.call, "seats", {"value": payload})
+        self.assertTrue(txn.empty)
