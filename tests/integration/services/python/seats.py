@@ -10,7 +10,7 @@ import sqlite3
 import sys
 import threading
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 from socketserver import ThreadingMixIn
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer, make_server
 
@@ -27,9 +27,9 @@ LOGIN = {"user": "app", "password": "sesame", "database": "bank"}
 DRIVERS = {
     "ledger": lambda: psycopg.connect(os.environ["LEDGER"], row_factory=psycopg.rows.dict_row),
     "ledger-psycopg2": lambda: with_autocommit(psycopg2.connect(os.environ["LEDGER"])),
-    "shop": lambda: pymysql.connect(unix_socket=f"{WORK}/shop/socket", **LOGIN),
+    "shop": lambda: pymysql.connect(unix_socket=f"{WORK}/shop/socket", ssl_disabled=True, **LOGIN),
     "depot": lambda: MySQLdb.connect(unix_socket=f"{WORK}/depot/socket", autocommit=True, **LOGIN),
-    "sqlite": lambda: sqlite3.connect(f"{WORK}/seats.db", timeout=int(os.environ["DEADLINE"])),
+    "sqlite": lambda: sqlite3.connect(f"{WORK}/seats.db", int(os.environ["DEADLINE"]), check_same_thread=False),
 }
 deadlocked = set()
 
@@ -77,6 +77,7 @@ class Seats:
     def __init__(self, driver, **options):
         self.driver = driver
         self.taken = []
+        self.reader, self.lock = None, threading.Lock()
         self.service = Service(self.connect, secrets=read_secrets(f"{WORK}/secrets"), prepare=prepare,
                                commit=lambda tx, call: move(tx, call, "reserved", "sold"),
                                abort=lambda tx, call: move(tx, call, "reserved", "available"), **options)
@@ -89,10 +90,12 @@ class Seats:
     def get(self, page):
         if page != "state":
             return json.dumps(self.service.purge() if page == "purge" else len(self.taken)).encode()
-        with closing(self.driver()) as connection:
-            cursor = connection.cursor()
+        with self.lock:
+            self.reader = self.reader or self.driver()
+            cursor = self.reader.cursor()
             cursor.execute("SELECT available, reserved, sold FROM seat")
-            row = cursor.fetchone()
+            [row] = cursor.fetchall()
+            self.reader.rollback()
         names = ("available", "reserved", "sold")
         return json.dumps(row if isinstance(row, dict) else dict(zip(names, row, strict=True))).encode()
 
