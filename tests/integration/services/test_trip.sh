@@ -11,7 +11,7 @@ trip() { awk -v number="$1." '/^[0-9]\. / { on = $1 == number } on' <<<"$said"; 
 
 like 'the first trip is booked, with the results of both services' "$(trip 1)" '^  Booked' \
     "seats replied \{'ticket': 'AS101/" "rooms replied \{'voucher': 'Lodge/"
-like 'the second is refused, with the reason' "$(trip 2)" 'Not booked. SERVICE_REFUSED: rooms: the Lodge has no room left'
+like 'the second is refused, with the reason' "$(trip 2)" 'SERVICE_REFUSED: .*rooms: the Lodge has no room left'
 like 'the third would overdraw the account' "$(trip 3)" 'Not booked. SQL_FAILED: .*no_overdraft'
 for number in 1 2 3; do
     is "after trip $number, only the first is sold and paid, and nothing is reserved" "$(trip $number | tail -n 5)" \

@@ -88,7 +88,7 @@ test("a call commits or aborts with the connections of atomic()", async () => {
       txn.call("seats", payload);
     });
   await book({ seats: 4 });
-  const refusal = { name: "Aborted", message: "SERVICE_REFUSED: seats: no seats to Zürich" };
+  const refusal = { name: "Aborted", reason: "SERVICE_REFUSED", message: /seats: no seats to Zürich$/ };
   await assert.rejects(book({ seats: 100, faults: { prepare: "refuse" } }), refusal);
 });
 

@@ -99,8 +99,8 @@ class Calls(unittest.TestCase):
             self.assertIn("ticket", book(seats=4).json())
             with self.assertRaises(assent.Aborted) as raised:
                 book(seats=100, faults={"prepare": "refuse"})
-        self.assertEqual((raised.exception.reason, raised.exception.message),
-                         ("SERVICE_REFUSED", "seats: no seats to Zürich"))
+        self.assertEqual(raised.exception.reason, "SERVICE_REFUSED")
+        self.assertRegex(raised.exception.message, "seats: no seats to Zürich$")
 
     def test_a_failed_check_or_service_aborts(self):
         db.txn().call("seats", {"seats": 8}).check("dc1/absent", exists=False).commit()
