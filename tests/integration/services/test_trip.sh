@@ -7,7 +7,7 @@
 said=$(examples/trip/run "$BUILD" 2>&1)
 report $? 'the example runs' "$said" || finish
 
-trip() { awk -v number="$1." '/^[0-9]\. / { on = $1 == number } on' <<<"$said"; }
+trip() { awk -v number="$1." '/^[0-9]\. / { on = $1 == number } on && NF' <<<"$said"; }
 
 like 'the first trip is booked, with the results of both services' "$(trip 1)" '^  Booked' \
     "seats replied \{'ticket': 'AS101/" "rooms replied \{'voucher': 'Lodge/"
