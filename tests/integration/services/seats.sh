@@ -29,7 +29,7 @@ seats_start() {
     like 'the seat service starts' "$(cat "$WORK/seats.log")" '^listening$' || finish
 }
 
-seats_started() { grep -qx listening "$WORK/seats.log" || ! kill -0 "$seats_pid"; }
+seats_started() { grep -sqx listening "$WORK/seats.log" || ! kill -0 "$seats_pid"; }
 
 # seats_check URL...: runs seat_cases.py and the checker on the services with these base URLs.
 seats_check() {
@@ -37,7 +37,8 @@ seats_check() {
     SEAT_SERVICES=$* PYTHONPATH=tests/integration/services python_tests seat_cases
     for url; do
         ok "the checker finds no violation in ${url##*/}" "$ASSENT" service check "$url/assent" \
-            --secret-file "$cluster/seats/service.secret" --payload '{"seats": 1}' --state "$url/state"
+            --secret-file "$cluster/seats/service.secret" --payload '{"seats": 1}' --state "$url/state" \
+            --rounds 3 --call-timeout "${DEADLINE}s"
     done
     is 'MariaDB has had no deadlock' "$(shop_root "SHOW GLOBAL STATUS LIKE 'Innodb_deadlocks'" | cut -f 2)" 0
     is 'MySQL has had no deadlock' \
