@@ -4,7 +4,7 @@
     db.txn().add("dc1/alice", -30, min=0).add("dc2/bob", 30).commit(id="order-17")
 """
 
-from .aio import AsyncClient, AsyncTransaction
+from .aio import AsyncAtomic, AsyncClient, AsyncTransaction
 from .atomic import Atomic
 from .client import Client, Level
 from .errors import Aborted, Error, Mixed, Refused, Unknown
@@ -12,7 +12,7 @@ from .transaction import Transaction
 from .values import Branch, Change, Commit, Data, Entry, Event, Lost, Range, Reply, Result, Rows, SqlValue, Update
 
 __all__ = [
-    "Aborted", "AsyncClient", "AsyncTransaction", "Atomic", "Branch", "Change", "Client", "Commit", "Data", "Entry",
-    "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Reply", "Result", "Rows", "SqlValue",
-    "Transaction", "Unknown", "Update",
+    "Aborted", "AsyncAtomic", "AsyncClient", "AsyncTransaction", "Atomic", "Branch", "Change", "Client", "Commit",
+    "Data", "Entry", "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Reply", "Result", "Rows",
+    "SqlValue", "Transaction", "Unknown", "Update",
 ]

@@ -1,4 +1,4 @@
-"""Seat services for test_check.sh: a correct one, and variants with deliberate bugs.
+"""Seat services for test_service_check.sh: a correct one, and variants with deliberate bugs.
 
     naive_service.py PORT SECRET_FILE CERTIFICATE_AND_KEY
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # The test and the files that it has sourced set variables.
-# The steps that test_go.sh and test_java.sh share. Each test runs two services.
+# The steps that test_helper_go.sh and test_helper_java.sh share. Each test runs two services.
 #
 # `seats` is the example in the language's guide, on $guide_port. `rooms` is the test's own service, on $port. It
 # counts in the table `stock` of each database, and has these paths:

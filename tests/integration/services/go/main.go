@@ -1,4 +1,4 @@
-// The script test_go.sh runs this program as "seats serve PORT SECRET_FILE" and as "seats check GATEWAY_URL".
+// The script test_helper_go.sh runs this program as "seats serve PORT SECRET_FILE" and as "seats check GATEWAY_URL".
 // seat_service.sh describes the service's paths and payloads.
 package main
 
