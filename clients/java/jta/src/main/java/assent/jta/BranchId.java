@@ -2,7 +2,10 @@ package assent.jta;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import java.util.Optional;
+import java.util.Arrays;
+import java.util.List;
+import javax.transaction.xa.XAException;
+import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
 
 /** An Xid. The global part identifies the owner's key prefix and the transaction, so recovery needs no node name. */
@@ -10,12 +13,12 @@ record BranchId(String global, String qualifier) implements Xid {
     /** The letters ASNT. */
     private static final int FORMAT = 0x41534e54;
 
-    static Optional<BranchId> of(Xid xid) {
-        if (xid.getFormatId() != FORMAT) {
-            return Optional.empty();
-        }
-        return Optional.of(new BranchId(new String(xid.getGlobalTransactionId(), US_ASCII),
-                new String(xid.getBranchQualifier(), US_ASCII)));
+    /** Returns the prepared and heuristically completed branches in a resource that have Assent's format. */
+    static List<BranchId> prepared(XAResource resource) throws XAException {
+        Xid[] all = resource.recover(XAResource.TMSTARTRSCAN | XAResource.TMENDRSCAN);
+        return all == null ? List.of() : Arrays.stream(all).filter(xid -> xid.getFormatId() == FORMAT)
+                .map(xid -> new BranchId(new String(xid.getGlobalTransactionId(), US_ASCII),
+                        new String(xid.getBranchQualifier(), US_ASCII))).toList();
     }
 
     @Override

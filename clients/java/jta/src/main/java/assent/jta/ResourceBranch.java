@@ -24,6 +24,7 @@ final class ResourceBranch {
     private Association association = Association.ENDED;
     private Outcome outcome;
     private boolean stillListed;
+    private boolean unknownToResource;
 
     ResourceBranch(String name, XAResource resource, BranchId id) {
         this.name = name;
@@ -40,10 +41,28 @@ final class ResourceBranch {
         return outcome != Outcome.PENDING && !stillListed;
     }
 
+    /** Returns whether the resource did not know the branch when it was asked to commit, and does not list it. */
+    boolean hasVanished() {
+        try {
+            return unknownToResource && !BranchId.prepared(resource).contains(id);
+        } catch (XAException | RuntimeException e) {
+            LOG.log(Level.WARNING, "cannot list the branches in " + name, e);
+            return true;
+        }
+    }
+
     /** Starts or resumes the branch, unless it is already associated with the resource. */
     void start() throws XAException {
         if (association != Association.STARTED) {
-            resource.start(id, isEnded() ? XAResource.TMNOFLAGS : XAResource.TMRESUME);
+            try {
+                resource.start(id, isEnded() ? XAResource.TMNOFLAGS : XAResource.TMRESUME);
+            } catch (XAException e) {
+                if (e.errorCode == XAException.XAER_DUPID) {
+                    // The existing branch with this id is not ours to roll back.
+                    outcome = Outcome.ROLLED_BACK;
+                }
+                throw noteRollback(e);
+            }
             association = Association.STARTED;
         }
     }
@@ -51,8 +70,20 @@ final class ResourceBranch {
     void end(int flag) throws XAException {
         if (!isEnded()) {
             association = flag == XAResource.TMSUSPEND ? Association.SUSPENDED : Association.ENDED;
-            resource.end(id, flag);
+            try {
+                resource.end(id, flag);
+            } catch (XAException e) {
+                throw noteRollback(e);
+            }
         }
+    }
+
+    /** A rollback code from start or end means that the resource has ended the association. */
+    private XAException noteRollback(XAException e) {
+        if (isRollback(e.errorCode)) {
+            association = Association.ENDED;
+        }
+        return e;
     }
 
     void prepare() throws XAException {
@@ -76,7 +107,7 @@ final class ResourceBranch {
         }
         try {
             end(XAResource.TMFAIL);
-        } catch (XAException | RuntimeException e) {
+        } catch (XAException | RuntimeException | Error e) {
             LOG.log(Level.DEBUG, "ignoring an error before a rollback", e);
         }
         try {
@@ -88,7 +119,7 @@ final class ResourceBranch {
             outcome = commit ? Outcome.COMMITTED : Outcome.ROLLED_BACK;
         } catch (XAException e) {
             outcome = afterError(commit, e.errorCode);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             LOG.log(Level.WARNING, "cannot finish " + id + " in " + name, e);
             outcome = Outcome.PENDING;
         }
@@ -107,6 +138,7 @@ final class ResourceBranch {
         };
         // Some drivers return XAER_RMERR for a branch that is still prepared.
         stillListed = code == XAException.XAER_RMERR;
+        unknownToResource = code == XAException.XAER_NOTA;
         if (result != (commit ? Outcome.COMMITTED : Outcome.ROLLED_BACK)) {
             LOG.log(result == Outcome.PENDING ? Level.WARNING : Level.ERROR, (commit ? "commit" : "rollback") + " of "
                     + id + " in " + name + " returned XA error " + code + "; the branch is " + result);
@@ -114,7 +146,7 @@ final class ResourceBranch {
         if (code >= XAException.XA_HEURMIX && code <= XAException.XA_HEURHAZ) {
             try {
                 resource.forget(id);
-            } catch (XAException | RuntimeException e) {
+            } catch (XAException | RuntimeException | Error e) {
                 LOG.log(Level.WARNING, "cannot forget " + id + " in " + name, e);
                 stillListed = true;
             }

@@ -40,7 +40,9 @@ final class ResourceBranches {
                 .orElseThrow(() -> new SystemException("it matches no reachable resource manager that is registered"
                         + " with XaRecovery; for a database, use AssentTransactionManager.dataSource"));
         ResourceBranch branch = new ResourceBranch(name, resource, recovery.branchId(transaction, branches.size()));
-        resource.setTransactionTimeout((int) Math.min(timeout.toSeconds() + 1, Integer.MAX_VALUE));
+        // A resource need not support timeouts.
+        XaRecovery.attempt("set the transaction timeout in " + name,
+                () -> resource.setTransactionTimeout((int) Math.min(timeout.toSeconds() + 1, Integer.MAX_VALUE)));
         branches.add(branch);
         branch.start();
     }
@@ -76,6 +78,14 @@ final class ResourceBranches {
     /** Commits the resources after Assent has committed the decision, and returns their outcomes. */
     synchronized Set<Outcome> commit() {
         Set<Outcome> outcomes = finish(true);
+        for (ResourceBranch branch : branches) {
+            // Until the decision is due, recovery cannot have committed the branch.
+            if (branch.hasVanished() && !recovery.isDue(decision)) {
+                AssentTransactionManager.LOG.log(Level.ERROR,
+                        branch.name + " no longer knows its prepared branch of " + decision.key());
+                outcomes.add(Outcome.DAMAGED);
+            }
+        }
         if (branches.stream().allMatch(ResourceBranch::isConfirmed)) {
             deleteDecision();
         }

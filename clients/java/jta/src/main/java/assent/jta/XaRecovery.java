@@ -8,7 +8,6 @@ import assent.client.Range;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,7 +23,6 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
-import javax.transaction.xa.Xid;
 
 /**
  * Finishes transactions in XAResources that have no Assent participant. It keeps no local state, and any number
@@ -139,12 +137,11 @@ public final class XaRecovery implements AutoCloseable {
     }
 
     private List<BranchId> prepared(XAResource resource) throws XAException {
-        Xid[] all = resource.recover(XAResource.TMSTARTRSCAN | XAResource.TMENDRSCAN);
-        return all == null ? List.of() : Arrays.stream(all).map(BranchId::of).flatMap(Optional::stream)
-                .filter(id -> id.global().startsWith(owner)).toList();
+        return BranchId.prepared(resource).stream().filter(id -> id.global().startsWith(owner)).toList();
     }
 
-    private boolean isDue(Decision decision) {
+    /** Returns whether the delay has passed, after which recovery may finish the transaction. */
+    boolean isDue(Decision decision) {
         return System.currentTimeMillis() - decision.createdMillis() >= delay.toMillis();
     }
 
@@ -203,7 +200,8 @@ public final class XaRecovery implements AutoCloseable {
     static void attempt(String purpose, Step step) {
         try {
             step.run();
-        } catch (Exception e) {
+        } catch (Exception | Error e) {
+            // An Error from a driver would otherwise end the periodic runs without any message.
             LOG.log(Level.WARNING, "cannot " + purpose, e);
         }
     }
