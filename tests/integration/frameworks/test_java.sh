@@ -61,6 +61,9 @@ crashes() {
 
 items() { "$1" 'SELECT id FROM item FOR UPDATE' 2>&1 | LC_ALL=C sort; }
 
+# moved DATABASE PATTERN: the accounts of SpringSteps whose transfer has committed.
+moved() { "$1" "SELECT name FROM account WHERE name LIKE '$2' AND balance <> 100 FOR UPDATE" 2>&1 | LC_ALL=C sort; }
+
 all_agree() {
     local db
     ok 'nothing stays prepared' eventually nothing_prepared
@@ -76,6 +79,9 @@ builder=$!
 children+=("$builder")
 with_mysql
 servers_make
+# Each halted transaction keeps a connection.
+server_kill ledger
+server_start ledger -c max_connections=250
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
 wait "$builder"
@@ -127,38 +133,52 @@ exec 8<>"$WORK/broker.in"
 broker=$!
 children+=("$broker")
 checks XaChecks
+checks XaSuite "$WORK/logs" "$HERE/xa-differences.txt" docs/guides/java-xa.md
 ok 'Artemis starts' eventually grep -qx READY "$WORK/broker.out"
 crashes BrokerCrashes
+
+# ---- Spring Boot ----
+
+spring=("--ledger.jdbc-url=${jdbc[ledger]}" "--assent.url=$gateway_url" --assent.branch-timeout=90s
+    --assent.request-timeout=15m --assent.transaction-timeout=15m)
+ok 'the example runs with PostgreSQL and MariaDB' timeout $((2 * DEADLINE)) java "${JVM[@]}" -jar "$WORK/example/target/bank.jar" \
+    alice bob 30 "${spring[@]}" "--shop.jdbc-url=${jdbc[shop]}"
+is 'it has moved the money' "$(balance ledger alice) $(balance shop bob)" '970 1030'
+second=${databases[-1]}
+for db in ledger "$second"; do
+    "$db" "INSERT INTO account VALUES ('carol', 100); CREATE TABLE note (id varchar(40) PRIMARY KEY)"
+done
+gateway_start "${tls[@]}"
+# The long interval keeps this process from recovering its own halted transactions.
+crashes SpringChecks "$second" "$gateway_url" "${credentials[@]}" "${spring[@]}" --logging.level.root=off \
+    --{ledger,shop}.maximum-pool-size=150 --{ledger,shop}.minimum-idle=0 \
+    --spring.artemis.embedded.enabled=false "--spring.artemis.broker-url=$BROKER" \
+    --assent.jms.recovery-prefix=dc1/jta/spring/ --assent.jms.recovery-interval=1h
+ok 'nothing stays prepared in the databases, although no JVM recovers' eventually nothing_prepared
+for db in "${databases[@]:1}"; do
+    is "PostgreSQL and $db agree about every transfer" "$(moved ledger "%-$db-%")" "$(moved "$db" "%-$db-%")"
+done
+
+# ---- recovery of the branches in Artemis ----
+
 java "${JVM[@]}" assent.jta.XaRecovery Broker >"$WORK/recovery.log" 2>&1 &
-recovery=$!
-children+=("$recovery")
+recoveries=("$!")
+java "${JVM[@]}" SpringJms "--assent.url=$GATEWAY" --assent.jms.recovery-prefix=dc1/jta/spring/ \
+    --assent.jms.recovery-interval=1s >"$WORK/instance.log" 2>&1 &
+recoveries+=("$!")
+children+=("${recoveries[@]}")
 echo >&8
 eventually is_gone "$broker"
-report $? 'a recovery-only process finishes every branch in Artemis, and deletes the decisions' \
-    "$(tail -n 20 "$WORK/broker.err" "$WORK/recovery.log")"
-kill "$recovery"
+report $? 'a recovery-only process and a Spring instance finish every branch in Artemis, and delete the decisions' \
+    "$(tail -n 20 "$WORK/broker.err" "$WORK/recovery.log" "$WORK/instance.log")"
+kill "${recoveries[@]}"
 all_agree
 is 'Artemis has a message for each key, and no others' \
     "$(grep ^jms- "$WORK/broker.out" | LC_ALL=C sort)" "$(grep ^jms- "$WORK/keys")"
 is 'exactly the transactions that were halted after their decision have committed' \
     "$(grep ^jms- "$WORK/keys" | xargs)" 'jms-decided-7 jms-decided-8 jms-decided-9 jms-whole'
-
-# ---- Spring Boot ----
-
-spring=("--ledger.jdbc-url=${jdbc[ledger]}" --assent.branch-timeout=90s --assent.request-timeout=15m
-    --assent.transaction-timeout=15m
-    --spring.autoconfigure.exclude=org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration)
-second=${databases[-1]}
-for db in ledger "$second"; do "$db" "INSERT INTO account VALUES ('carol', 100)"; done
-ok 'the example runs with PostgreSQL and MariaDB' timeout $((2 * DEADLINE)) java "${JVM[@]}" -jar "$WORK/example/target/bank.jar" \
-    alice bob 30 "${spring[@]}" "--shop.jdbc-url=${jdbc[shop]}" "--assent.url=$gateway_url"
-is 'it has moved the money' "$(balance ledger alice) $(balance shop bob)" '970 1030'
-gateway_start "${tls[@]}"
-crashes SpringChecks "$second" "$gateway_url" "${credentials[@]}" "${spring[@]}" \
-    "--shop.jdbc-url=${jdbc[$second]}" "--assent.data-sources.shopDataSource=$second"
-ok "nothing stays prepared in PostgreSQL and $second" eventually nothing_prepared
-is 'one of the two halted transfers has committed, in both databases' \
-    "$(balance ledger carol) $(balance "$second" carol)" '70 130'
+is "Artemis has a message for each of Spring's committed transfers, and no others" \
+    "$(grep ^message "$WORK/broker.out" | LC_ALL=C sort)" "$(moved ledger 'message%')"
 
 is 'no database has diverged' "$(warns '.*: transaction')" ''
 gateway_stop

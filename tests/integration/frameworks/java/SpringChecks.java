@@ -7,9 +7,11 @@ import bank.Application;
 import bank.Transfers;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Semaphore;
+import java.util.Map;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.boot.SpringApplication;
@@ -30,7 +32,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /**
  * Tests the starter with the example's beans. Arguments: SECOND_DATABASE TLS_GATEWAY CERTIFICATE TOKEN OPTION...
- * At the end it halts one transfer after its commit request and one before it, and waits to be killed.
+ * At the end it halts a transfer at every step, and waits to be killed.
  */
 final class SpringChecks {
     private static String second;
@@ -45,9 +47,10 @@ final class SpringChecks {
 
     public static void main(String[] args) throws Exception {
         second = args[0];
-        Relay relay = new Relay(Bank.GATEWAY);
-        System.setProperty("assent.url", relay.url);
-        ConfigurableApplicationContext context = SpringApplication.run(Application.class, args);
+        String[] options = Arrays.copyOfRange(args, 4, args.length);
+        ConfigurableApplicationContext context = SpringApplication.run(Application.class, with(options,
+                "--shop.jdbc-url=" + Bank.POOLS.get(second).getJdbcUrl(),
+                "--assent.data-sources.shopDataSource=" + second));
         Transfers transfers = context.getBean(Transfers.class);
         PlatformTransactionManager manager = context.getBean(PlatformTransactionManager.class);
         TransactionTemplate required = new TransactionTemplate(manager);
@@ -101,8 +104,7 @@ final class SpringChecks {
                             "spring.datasource.url=" + Bank.POOLS.get("ledger").getJdbcUrl(),
                             "spring.ssl.bundle.pem.gateway.truststore.certificate=file:" + args[2],
                             "assent.ssl-bundle=gateway", "assent.token=" + args[3], "logging.level.root=off")
-                    .run(Stream.concat(Stream.of("--assent.url=" + args[1]),
-                            Stream.of(args).filter(arg -> !arg.contains("data-sources"))).toArray(String[]::new))) {
+                    .run(with(options, "--assent.url=" + args[1]))) {
                 EntityManager entities =
                         createSharedEntityManager(single.getBean(EntityManagerFactory.class));
                 single.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
@@ -114,20 +116,31 @@ final class SpringChecks {
             Checks.equal(Bank.CLIENT.get("dc1/removed").isPresent(), true);
         });
 
-        Semaphore halted = new Semaphore(0);
-        for (String step : List.of("after PUT", "before PUT")) {
-            relay.within = step.equals("before PUT") ? "3s" : null;
-            relay.hook = (now, path) -> {
-                if (now.equals(step)) {
-                    halted.release();
-                    new CountDownLatch(1).await();
-                }
-                return 0;
-            };
-            new Thread(() -> transfers.transfer("carol", "carol", 10)).start();
-            halted.acquire();
+        new SpringReports(context, second).run(options);
+        new SpringJms(context).run();
+        context.close();
+
+        List<SpringSteps> applications = new ArrayList<>();
+        for (String database : Bank.POOLS.keySet()) {
+            if (!database.equals("ledger")) {
+                applications.add(new SpringSteps(database, options));
+            }
         }
+        List<Runnable> outcomeChecks = new ArrayList<>();
+        for (SpringSteps application : applications) {
+            outcomeChecks.add(application.exceptionsAndTimeouts());
+        }
+        outcomeChecks.forEach(Runnable::run);
+        applications.forEach(SpringSteps::halt);
+        applications.get(0).haltWithMessages();
         System.out.println("HALTED");
+    }
+
+    /** Adds options to a command line, and removes those that they replace. */
+    static String[] with(String[] options, String... changes) {
+        Map<String, String> byName = new LinkedHashMap<>();
+        Stream.concat(Stream.of(options), Stream.of(changes)).forEach(each -> byName.put(each.split("=")[0], each));
+        return byName.values().toArray(String[]::new);
     }
 
     @ImportAutoConfiguration(AssentAutoConfiguration.class)

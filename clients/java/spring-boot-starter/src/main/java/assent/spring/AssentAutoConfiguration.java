@@ -2,11 +2,13 @@ package assent.spring;
 
 import assent.client.AssentClient;
 import assent.jta.AssentTransactionManager;
+import assent.jta.XaRecovery;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.transaction.TransactionManagerCustomizers;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
@@ -19,6 +21,8 @@ import org.springframework.transaction.jta.JtaTransactionManager;
 /** Makes Assent the application's transaction manager. */
 @AutoConfiguration(beforeName = {
     "org.springframework.boot.autoconfigure.jdbc.DataSourceTransactionManagerAutoConfiguration",
+    "org.springframework.boot.autoconfigure.jms.activemq.ActiveMQAutoConfiguration",
+    "org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration",
     "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
     "org.springframework.boot.autoconfigure.transaction.TransactionAutoConfiguration",
     "org.springframework.boot.autoconfigure.transaction.jta.JtaAutoConfiguration"})
@@ -64,6 +68,34 @@ public class AssentAutoConfiguration {
         @Bean
         static HibernateEnlister assentHibernateEnlister(ListableBeanFactory beans) {
             return new HibernateEnlister(beans);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "jakarta.jms.ConnectionFactory")
+    static class JmsCheck {
+        @Bean
+        static ConnectionFactoryCheck assentConnectionFactoryCheck(ListableBeanFactory beans) {
+            return new ConnectionFactoryCheck(beans);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.messaginghub.pooled.jms.JmsPoolXAConnectionFactory")
+    @ConditionalOnProperty("assent.jms.recovery-prefix")
+    static class Jms {
+        @Bean
+        XaRecovery assentXaRecovery(AssentClient client, AssentTransactionManager manager,
+                AssentProperties properties) {
+            XaRecovery recovery =
+                    new XaRecovery(client, properties.jms().recoveryPrefix(), properties.jms().recoveryInterval());
+            manager.setRecovery(recovery);
+            return recovery;
+        }
+
+        @Bean
+        JmsEnlister assentJmsEnlister(AssentTransactionManager manager, XaRecovery assentXaRecovery) {
+            return new JmsEnlister(manager, assentXaRecovery);
         }
     }
 }

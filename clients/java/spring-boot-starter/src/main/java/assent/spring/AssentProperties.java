@@ -19,6 +19,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param idPrefix the prefix of generated idempotency keys
  * @param dataSources the name of the Assent participant for each DataSource bean
  * @param excludedDataSources the DataSource beans that do not take part in transactions
+ * @param jms the settings for JMS
  */
 @ConfigurationProperties(prefix = "assent")
 public record AssentProperties(
@@ -30,7 +31,21 @@ public record AssentProperties(
         @DefaultValue("10s") Duration branchTimeout,
         @DefaultValue("") String idPrefix,
         @DefaultValue Map<String, String> dataSources,
-        @DefaultValue Set<String> excludedDataSources) {
+        @DefaultValue Set<String> excludedDataSources,
+        @DefaultValue Jms jms) {
+    /**
+     * The settings under {@code assent.jms}.
+     *
+     * @param recoveryPrefix the prefix of the keys that hold the decisions; JMS sessions are enlisted only if it is set
+     * @param recoveryInterval the pause between recovery runs, and the time for which they leave a transaction alone
+     * @param excludedConnectionFactories the ConnectionFactory beans that do not take part in transactions
+     */
+    public record Jms(
+            String recoveryPrefix,
+            @DefaultValue("10s") Duration recoveryInterval,
+            @DefaultValue Set<String> excludedConnectionFactories) {
+    }
+
     /** Omits the token. */
     @Override
     public String toString() {
