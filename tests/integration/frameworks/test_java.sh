@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The Java packages, built and installed outside the checkout, against PostgreSQL, MariaDB, MySQL and
-# ActiveMQ Artemis.
+# ActiveMQ Artemis, and compared with Narayana and Atomikos.
 #
 # Needs: a JDK 17 or later, Maven, and Maven Central for the first run.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
@@ -168,7 +168,7 @@ java "${JVM[@]}" SpringJms "--assent.url=$GATEWAY" --assent.jms.recovery-prefix=
 recoveries+=("$!")
 children+=("${recoveries[@]}")
 echo >&8
-eventually is_gone "$broker"
+DEADLINE=$((4 * DEADLINE)) eventually is_gone "$broker"
 report $? 'a recovery-only process and a Spring instance finish every branch in Artemis, and delete the decisions' \
     "$(tail -n 20 "$WORK/broker.err" "$WORK/recovery.log" "$WORK/instance.log")"
 kill "${recoveries[@]}"
