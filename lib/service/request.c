@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+/* Addresses and connections are reused only for this long, so that calls follow a change in DNS. */
+#define REUSE_S 30L
+
 static size_t on_body(char *data, size_t size, size_t count, void *arg)
 {
     struct service_request *r = arg;
@@ -29,11 +32,13 @@ static size_t on_header(char *line, size_t size, size_t count, void *arg)
 /* libcurl calls this when it has a connection, before it sends the first byte of the request. */
 static int on_connected(void *arg, char *remote, char *local, int remote_port, int local_port)
 {
+    struct service_request *r = arg;
     (void)remote;
     (void)local;
     (void)remote_port;
     (void)local_port;
-    ((struct service_request *)arg)->sent = true;
+    r->sent = true;
+    r->sends++;
     return CURL_PREREQFUNC_OK;
 }
 
@@ -50,6 +55,8 @@ struct service_request *service_request_new(const char *url, const char *ca_file
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "assent/" ASSENT_VERSION);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, REUSE_S);
+    curl_easy_setopt(curl, CURLOPT_MAXLIFETIME_CONN, REUSE_S);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* A timeout does not wait for the resolver. */
     /* With a directory as well, libcurl would parse all certificates again for each connection. */
@@ -84,10 +91,24 @@ static void add_header(struct service_request *r, const char *line)
         abort();
 }
 
+/* libcurl 7.88 allows five resends in the life of a handle, and not in each of its calls. A copy of
+ * the handle has the same options, and counts from zero. */
+static void renew_handle(struct service_request *r)
+{
+    CURL *copy = curl_easy_duphandle(r->curl);
+    if (copy == NULL)
+        abort();
+    curl_easy_cleanup(r->curl);
+    r->curl = copy;
+}
+
 void service_request_begin(struct service_request *r, const struct service_call *call,
                            const struct service_secrets *secrets, uint64_t now_s)
 {
     char message_id[sizeof call->id + sizeof "-prepare"];
+    if (r->sends > 1)
+        renew_handle(r);
+    r->sends = 0;
     r->sent = r->too_large = false;
     r->status_code = 0;
     r->response.len = r->body.len = r->header_bytes = 0;

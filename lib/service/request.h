@@ -20,6 +20,7 @@ struct service_request {
     struct writer body;
     struct curl_slist *headers;
     size_t header_bytes;
+    uint32_t sends; /* libcurl sends a request again if a reused connection turns out closed. */
     bool too_large;
 };
 
@@ -30,7 +31,8 @@ struct service_request *service_request_new(const char *url, const char *ca_file
 /* Accepts NULL. */
 void service_request_free(struct service_request *r);
 
-/* Sets up the next call, signed at `now_s` in Unix seconds. With NULL `secrets` it is unsigned. */
+/* Sets up the next call, signed at `now_s` in Unix seconds. With NULL `secrets` it is unsigned.
+ * It may replace `curl`, which must not be in a multi handle. */
 void service_request_begin(struct service_request *r, const struct service_call *call,
                            const struct service_secrets *secrets, uint64_t now_s);
 void service_request_end(struct service_request *r, CURLcode result);

@@ -1,5 +1,6 @@
 /* libcurl's sockets and one timer are in an epoll instance, which the daemon's event loop watches.
- * Commit and abort calls go first, because they release reservations. */
+ * Commit and abort calls go first, because they release reservations. Their repetitions are limited
+ * in number and rate, so that calls which keep failing cannot displace new transactions. */
 #include "participant/service/calls.h"
 
 #include <errno.h>
@@ -12,8 +13,9 @@
 #include "lib/system/clock.h"
 #include "participant/service/verdict.h"
 
-#define EVENTS 128
-#define NEVER  UINT64_MAX
+#define EVENTS        128
+#define NEVER         UINT64_MAX
+#define REPEAT_GAP_US 5000u /* Each failed repetition delays the next one by this much. */
 
 TAILQ_HEAD(jobs, job);
 
@@ -23,7 +25,9 @@ struct calls {
     int epoll, timer;
     uint64_t due_us;   /* when libcurl wants to run without an event */
     uint64_t armed_us; /* when the timer expires */
-    struct jobs prepares, finishes, done;
+    struct jobs prepares, finishes, repeats, done;
+    uint32_t repeating; /* The number of repetitions under way. */
+    uint64_t repeat_us; /* No repetition begins before this time. */
     /* The first `busy` requests have a job as their owner. The others are created on demand. */
     uint32_t busy;
     struct service_request *request[];
@@ -65,6 +69,7 @@ struct calls *calls_new(const struct calls_config *config)
     c->due_us = c->armed_us = NEVER;
     TAILQ_INIT(&c->prepares);
     TAILQ_INIT(&c->finishes);
+    TAILQ_INIT(&c->repeats);
     TAILQ_INIT(&c->done);
     c->multi = curl_multi_init();
     c->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -101,7 +106,7 @@ int calls_fd(const struct calls *c)
 
 static struct jobs *queue_of(struct calls *c, const struct job *job)
 {
-    return job->kind == JOB_RUN ? &c->prepares : &c->finishes;
+    return job->kind == JOB_RUN ? &c->prepares : job->retried ? &c->repeats : &c->finishes;
 }
 
 void calls_submit(struct calls *c, struct job *job)
@@ -133,6 +138,7 @@ static void begin(struct calls *c, struct job *job)
     struct service_request *r = c->request[c->busy++];
     TAILQ_REMOVE(queue_of(c, job), job, link);
     r->owner = job;
+    c->repeating += job->retried;
     service_request_begin(r, &call, &c->config->secrets, clock_wall_ms() / 1000);
     if (curl_multi_add_handle(c->multi, r->curl) != CURLM_OK)
         abort(); /* Only a lack of memory can cause this. */
@@ -145,6 +151,9 @@ static void end(struct calls *c, uint32_t index, CURLcode result)
     curl_multi_remove_handle(c->multi, r->curl);
     service_request_end(r, result);
     verdict_give(r, job);
+    c->repeating -= job->retried;
+    if (job->retried && job->status != ASSENT_OK)
+        c->repeat_us = MAX(c->repeat_us, clock_now_us()) + REPEAT_GAP_US;
     TAILQ_INSERT_TAIL(&c->done, job, link);
     c->request[index] = c->request[--c->busy];
     c->request[c->busy] = r;
@@ -197,12 +206,29 @@ static void wake_by(struct calls *c, uint64_t at_us)
     c->armed_us = at_us;
 }
 
+/* Returns when the next repetition may begin, or NEVER if none waits or it has no connection. */
+static uint64_t next_repeat_us(const struct calls *c)
+{
+    const bool has_connection = c->busy < connections(c) && 2 * c->repeating < connections(c);
+    return has_connection && !TAILQ_EMPTY(&c->repeats) ? c->repeat_us : NEVER;
+}
+
+/* Returns NULL if no call can begin now. */
+static struct job *next_job(struct calls *c)
+{
+    if (c->busy == connections(c))
+        return NULL;
+    if (!TAILQ_EMPTY(&c->finishes))
+        return TAILQ_FIRST(&c->finishes);
+    return TAILQ_FIRST(next_repeat_us(c) <= clock_now_us() ? &c->repeats : &c->prepares);
+}
+
 void calls_flush(struct calls *c)
 {
-    while (c->busy < connections(c) && !(TAILQ_EMPTY(&c->finishes) && TAILQ_EMPTY(&c->prepares)))
-        begin(c, TAILQ_FIRST(TAILQ_EMPTY(&c->finishes) ? &c->prepares : &c->finishes));
+    for (struct job *job; (job = next_job(c)) != NULL;)
+        begin(c, job);
     advance(c);
-    wake_by(c, TAILQ_EMPTY(&c->done) ? c->due_us : 0);
+    wake_by(c, TAILQ_EMPTY(&c->done) ? MIN(c->due_us, next_repeat_us(c)) : 0);
 }
 
 bool calls_poll(struct calls *c)

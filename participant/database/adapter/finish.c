@@ -101,6 +101,7 @@ void finish_tell(struct liaison *l, struct part *p)
     p->job->proof = piece->proof;
     p->job->txid = p->head.txid;
     p->job->payload = blob_ref(p->payload);
+    p->job->retried = p->failures > 0 || p->restored;
     if (is_service(l)) /* Its calls have a timeout of their own. */
         timer_clear(&l->timers, &p->timer);
     else

@@ -273,6 +273,7 @@ struct part *part_intended(struct liaison *l, struct bytes body)
     }
     job_free(p->job);
     p->job = NULL;
+    p->restored = true;
     part_add(l, p);
     return p;
 }

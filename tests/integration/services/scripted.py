@@ -4,6 +4,7 @@ It keeps the contract, with its reservations in DIRECTORY/state.db, and logs eac
 DIRECTORY/calls. A payload {"prepare": MISBEHAVIOUR} spoils the response to that step after the step
 has taken effect. A file DIRECTORY/STEP with a misbehaviour in it does the same for all calls of a
 step. The file DIRECTORY/pause, with "before STEP" or "after STEP", stops the process there once.
+While the file DIRECTORY/stale exists, each connection is closed when its second request arrives.
 """
 
 import base64
@@ -78,6 +79,7 @@ def take_step(call, body):
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
+    requests = 0
 
     def log_message(self, *_):
         pass
@@ -98,6 +100,10 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self):  # noqa: N802
         body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.requests += 1
+        if self.requests > 1 and (directory / "stale").exists():
+            self.close_connection = True
+            return None
         if self.path != "/assent":
             (directory / "wrong path").touch()
             return self.respond(404)
@@ -109,6 +115,11 @@ class Handler(BaseHTTPRequestHandler):
         state = take_step(call, body)
         while how == "hang" and (read(call["step"]) or call["step"] in wishes):
             time.sleep(0.05)
+        if how == "drip":
+            self.wfile.write(OK + b"Content-Length: 60000\r\n\r\n")
+            while True:  # The write fails when the participant has closed the connection.
+                self.wfile.write(b"x")
+                time.sleep(0.05)
         if how in SPOILED:
             self.close_connection = True
             with contextlib.suppress(OSError):
