@@ -42,10 +42,13 @@ void service_abandon(struct liaison *l, const struct txid *txid, struct asker as
                        "no call is being repeated for this transaction: see 'assent indoubt'");
         return;
     }
+    bool finishing = p->state == PART_FINISHING;
+    if (MUTANT(SERVICE_ABANDONS_ANYTHING))
+        finishing = true;
     p->abandoned = true;
     if (p->job != NULL)
         l->host.cut(l->host.arg, p->job);
-    else if (p->state == PART_FINISHING)
+    else if (finishing)
         finish_abandon(l, p);
     liaison_answer(l, asker, ASSENT_OK, NULL);
 }
