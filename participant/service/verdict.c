@@ -34,6 +34,8 @@ static const char *advice_for(long status_code)
                "agree";
     if (status_code >= 300 && status_code < 400)
         return "; redirects are not followed, so put the final URL into the cluster file";
+    if (status_code == 413)
+        return "; the service and any proxy in front of it must accept requests of 65 KiB";
     return status_code == 404 || status_code == 405 ? "; check the URL in the cluster file" : "";
 }
 

@@ -20,9 +20,27 @@ static void note_first(struct liaison *l, struct part *p)
     p->noted = l->unnoted = true;
 }
 
+/* The answer to `assent force` would wait for the service to confirm, and the command would not
+ * reach the other participants. It leaves with the FORCED record instead, which the core has just
+ * emitted, and from which a restart finishes the transaction. */
+static void answer_force_early(struct liaison *l, struct effect *record)
+{
+    struct effect *forced = TAILQ_LAST(l->effects, effects), *send, *next;
+    if (forced == NULL || forced->kind != EFFECT_PERSIST || forced->record.kind != RECORD_FORCED)
+        return;
+    TAILQ_FOREACH_SAFE (send, &record->then, link, next) {
+        if (send->msg->type == MSG_DECIDED)
+            continue;
+        TAILQ_REMOVE(&record->then, send, link);
+        TAILQ_INSERT_TAIL(&forced->then, send, link);
+    }
+}
+
 void finish_decided(struct liaison *l, struct part *p, struct effect *record)
 {
     p->held = record;
+    if (is_service(l))
+        answer_force_early(l, record);
     if (record->record.kind == RECORD_COMMITTED)
         p->outcome = (struct outcome){OUTCOME_COMMITTED, record->record.ts, ASSENT_OK};
     else

@@ -46,7 +46,7 @@ struct job {
     /* A job for a service has these. Its RUN puts the body of the response into `found`. */
     struct txid txid;
     struct blob *payload;
-    bool retried; /* COMMIT, ROLLBACK: it has failed before, or its part is from an earlier start. */
+    bool retried; /* This commit or abort has failed before, or dates from before a restart. */
 
     /* These four pass between the pool and a server's driver. */
     bool answered;    /* The server has sent all its answers for this job. */
