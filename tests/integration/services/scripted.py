@@ -11,7 +11,6 @@ import base64
 import contextlib
 import hmac
 import json
-import os
 import signal
 import sqlite3
 import ssl
@@ -61,7 +60,8 @@ def read(name):
 def pause_at(moment):
     if read("pause") == moment:
         (directory / "pause").unlink()
-        os.kill(os.getpid(), signal.SIGSTOP)
+        # A signal to the process could let this thread respond before it stops.
+        signal.raise_signal(signal.SIGSTOP)
 
 
 def take_step(call, body):
