@@ -247,8 +247,8 @@
     X(SERVICE_INTENT_FORGOTTEN, "a restart does not abort an intent without a vote")               \
     X(SERVICE_INTENT_BEATS_VOTE, "a restart aborts an intent although it has voted")               \
     X(SERVICE_INTENT_STAYS, "the intent of a finished transaction is not erased")                  \
-    X(SERVICE_ERASURE_OVERTAKEN, "the erasure of an intent is written after its successor")        \
-    X(SERVICE_ERASURE_IS_INTENT, "a durable erasure is taken for the next intent")                 \
+    X(SERVICE_INTENT_REUSED_EARLY, "an intent's id is reused before its erasure is durable")       \
+    X(SERVICE_FAILED_INTENT_COUNTS, "a service is called although its intent was not written")     \
     X(SERVICE_NOT_REPEATED, "a commit or abort call that has failed is not repeated")              \
     X(SERVICE_ABANDONS_ANYTHING, "an operator can abandon a transaction that is not decided")
 /* clang-format on */

@@ -238,6 +238,7 @@ static void submit(struct driver *d, struct effect *effect)
     effect->record.body = NULL;
     effect->ops = NULL;
     TAILQ_CONCAT(&w->then, &effect->then, link);
+    w->job.refusable |= effect->refusable;
     w->job.lazy = is_lazy(w);
     w->job.bytes = w->record.kind == RECORD_FILLED ? blob_bytes(w->record.body).len : 0;
     w->job.patient = w->kind == WORK_READ && w->point.copy;

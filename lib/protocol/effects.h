@@ -95,6 +95,7 @@ struct effect {
     struct msg *msg;      /* owned */
     struct record record; /* body owned */
     struct ballot ballot; /* of an ACCEPT or PROMISE record */
+    bool refusable;       /* EFFECT_PERSIST: it can fail and overtake, as EFFECT_PREPARE can. */
     struct blob *ops;     /* owned; EFFECT_PREPARE and EFFECT_READ */
     union {
         uint64_t token;       /* EFFECT_READ */

@@ -4,36 +4,56 @@
 
 #include "participant/database/adapter/part.h"
 
-static void persist(struct liaison *l, struct effects *effects, struct intent *intent,
-                    struct blob *body)
+static struct effect *persist(struct liaison *l, struct effects *effects, struct intent *intent,
+                              struct blob *body)
 {
     const struct txid id = record_id(NOTE_INTENTS + (uint32_t)(intent - l->intent));
-    intent->storing++;
-    effect_persist(effects, RECORD_DATABASE, &id, 0, body);
+    intent->storing = true;
+    return effect_persist(effects, RECORD_DATABASE, &id, 0, body);
+}
+
+/* An intent can overtake other records, so its id is reused only after its erasure is durable. */
+static bool is_free(const struct intent *intent)
+{
+    if (MUTANT(SERVICE_INTENT_REUSED_EARLY))
+        return intent->part == NULL;
+    return intent->part == NULL && !intent->storing;
 }
 
 void intent_write(struct liaison *l, struct part *p)
 {
-    while (l->intent[l->free_intent].part != NULL) /* There are as many intents as parts. */
+    while (l->free_intent < SQL_PARTS_MAX && !is_free(&l->intent[l->free_intent]))
         l->free_intent++;
+    if (l->free_intent == SQL_PARTS_MAX) {
+        part_give_up(l, p, ASSENT_OVERLOADED, "too many transactions are waiting for this service");
+        return;
+    }
     p->intent = &l->intent[l->free_intent];
     p->intent->part = p;
-    if (!MUTANT(SERVICE_ERASURE_OVERTAKEN))
-        finish_release(l); /* The erasure of this id's last intent must be written first. */
-    persist(l, l->effects, p->intent, blob_ref(p->held->record.body));
+    finish_release(l); /* They share the sync. */
+    persist(l, l->effects, p->intent, blob_ref(p->held->record.body))->refusable = true;
     if (MUTANT(SERVICE_CALLED_BEFORE_INTENT))
         part_run(l, p);
     else
         part_move(p, PART_INTENDING);
 }
 
-void intent_stored(struct liaison *l, uint32_t id)
+void intent_stored(struct liaison *l, uint32_t id, assent_status status)
 {
     struct intent *intent = &l->intent[id - NOTE_INTENTS];
-    if (MUTANT(SERVICE_ERASURE_IS_INTENT))
-        intent->storing = 1;
-    if (--intent->storing == 0 && intent->part != NULL && intent->part->state == PART_INTENDING)
-        part_run(l, intent->part);
+    struct part *p = intent->part;
+    intent->storing = false;
+    l->free_intent = MIN(l->free_intent, id - NOTE_INTENTS);
+    if (p == NULL || p->state != PART_INTENDING)
+        return;
+    if (MUTANT(SERVICE_FAILED_INTENT_COUNTS))
+        status = ASSENT_OK;
+    if (status == ASSENT_OK) {
+        part_run(l, p);
+        return;
+    }
+    intent->part = NULL;
+    part_give_up(l, p, status, "the participant cannot write its log");
 }
 
 void intent_erase(struct liaison *l, struct part *p)
@@ -43,7 +63,6 @@ void intent_erase(struct liaison *l, struct part *p)
     if (!MUTANT(SERVICE_INTENT_STAYS))
         persist(l, &l->lingering, p->intent, blob_new(bytes_of(NULL, 0)));
     finish_linger(l);
-    l->free_intent = MIN(l->free_intent, (uint32_t)(p->intent - l->intent));
     p->intent->part = NULL;
     p->intent = NULL;
 }

@@ -127,7 +127,7 @@ static bool on_stored(struct liaison *l, const struct event *e)
         if (record_id_number(&e->stored.txid) == NOTE_DECISIONS)
             finish_noted(l);
         else if (record_id_number(&e->stored.txid) >= NOTE_INTENTS)
-            intent_stored(l, record_id_number(&e->stored.txid));
+            intent_stored(l, record_id_number(&e->stored.txid), e->stored.status);
         return true;
     }
     struct part *p = part_find(l, &e->stored.txid);

@@ -135,8 +135,8 @@ struct turns {
 
 /* One id for intents. The ids are reused, so that the log keeps a bounded number of rows. */
 struct intent {
-    struct part *part; /* NULL: it is free */
-    uint32_t storing;  /* Its records that are not durable yet. */
+    struct part *part; /* NULL if no part uses it */
+    bool storing;      /* A record with this id is on its way to the disk. */
 };
 
 struct service_calls {
@@ -214,7 +214,7 @@ struct part *part_intended(struct liaison *l, struct bytes body);
 void part_prepare(struct liaison *l, struct effect *prepare);
 /* Submits the job of a part that is NEW, QUEUED, INTENDING, LOOKING or AWAITING. */
 void part_run(struct liaison *l, struct part *p);
-/* Refuses a part that is QUEUED, and removes it. */
+/* Refuses a part that has not run, and removes it. */
 void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why);
 void part_loaded(struct liaison *l, struct part *p, const struct record *outcome);
 void part_ran(struct liaison *l, struct part *p);
@@ -264,7 +264,7 @@ void diverged_status(const struct liaison *l, struct writer *text, int *warnings
 /* intent.c */
 /* Writes the intent of a new part, and runs the part when that is durable. */
 void intent_write(struct liaison *l, struct part *p);
-void intent_stored(struct liaison *l, uint32_t id);
+void intent_stored(struct liaison *l, uint32_t id, assent_status status);
 /* Adds the record that erases the part's intent, if it has one, to the lingering records. */
 void intent_erase(struct liaison *l, struct part *p);
 /* Returns false if the record is damaged. */

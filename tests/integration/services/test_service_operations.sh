@@ -100,4 +100,23 @@ without_node rooms <"$WORK/saved.yaml" >"$next"
 like 'a service is removed' "$(apply 2>&1)" 'rooms may be switched off'
 txn "${T[@]}" call seats 1
 is '... and the other one continues' "$answer" committed
+
+# ---- a full disk ----
+
+mkdir "$WORK/small"
+if mount -t tmpfs -o size=32m,mode=0700 tmpfs "$WORK/small"; then
+    mounts+=("$WORK/small")
+    stop seats
+    mv "$cluster/seats" "$WORK/small/seats"
+    ln -s "$WORK/small/seats" "$cluster/seats"
+    start seats
+    eventually "$ASSENT" txn "${T[@]}" call seats 1 >/dev/null
+    head -c 32M /dev/zero >"$WORK/small/filler" 2>/dev/null
+    is_full() { txn --once "${T[@]}" call seats "\"$(printf '%60000s' '')\"" , nowait && [ "$reason" = DISK_FULL ]; }
+    ok 'a participant with a full disk says so' eventually is_full
+    rm "$WORK/small/filler"
+    ok '... and commits again when there is space' eventually "$ASSENT" txn "${T[@]}" call seats 1
+    none_reserved() { [ "$(reservations seats 'count(*)' "state NOT IN ('confirmed', 'released')")" = 0 ]; }
+    ok '... and leaves no reservation open' eventually none_reserved
+fi
 finish

@@ -257,7 +257,7 @@ static void storage_step(struct run *r, bool dies)
     if (effect->kind == EFFECT_LOOKUP)
         e = (struct event){.kind = EVENT_LOADED,
                            .loaded = {record->txid, look_up(r, &record->txid)}};
-    else if (effect->kind == EFFECT_PREPARE && one_in(&r->w, 12))
+    else if ((effect->kind == EFFECT_PREPARE || effect->refusable) && one_in(&r->w, 12))
         e.stored.status = ASSENT_DISK_FULL;
     else
         make_durable(r, record);

@@ -102,13 +102,15 @@ static bool is_database(const struct doubts *d, node_id node)
     return found != NULL && found->database.dialect != SQL_NONE;
 }
 
-static void print_locks(const struct doubt_account *a, bool database)
+static void print_locks(const struct doubt_account *a, const struct cluster_node *node)
 {
+    const bool database = node != NULL && node->database.dialect != SQL_NONE;
     char txid[TXID_TEXT_BYTES];
     for (uint32_t i = 0; i < a->locks_told; i++) {
         const struct doubt_lock *lock = &a->lock[i];
         if (database && !lock->writes) { /* the key that stands for the database */
-            puts("    holds its locks in the database");
+            puts(cluster_has_database(node) ? "    holds its locks in the database"
+                                            : "    holds a reservation in the service");
             continue;
         }
         printf("    %s ", database       ? "guards"
@@ -144,7 +146,7 @@ static void print_part(const struct doubts *d, const struct evidence_part *part)
     if (forced_is_mixed(f))
         printf("; the coordinators say %s", told_word(f));
     putchar('\n');
-    print_locks(&part->account, is_database(d, part->node));
+    print_locks(&part->account, cluster_node(d->cluster, part->node));
 }
 
 static void print_advice(const struct doubts *d, const struct evidence *e)
