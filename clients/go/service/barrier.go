@@ -1,12 +1,15 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"regexp"
 	"time"
 )
 
@@ -15,133 +18,147 @@ const (
 	stepCommit  = "commit"
 	stepAbort   = "abort"
 
-	maxAttempts = 10
+	maxAttempts    = 10
+	maxReasonRunes = 400
 )
+
+var controlCharacters = regexp.MustCompile(`\p{Cc}+`)
+
+// response is the answer to a call. Its transaction commits, whatever the status is.
+type response struct {
+	status int
+	body   string
+}
+
+var done = response{status: http.StatusOK}
+
+func conflict(reason string) response { return response{http.StatusConflict, reason} }
 
 // barrier is one attempt to answer a call, in one database transaction. The row (id, 'prepare') orders the calls
 // of a reservation, because every step begins by inserting or locking it.
 type barrier struct {
 	*Handler
-	ctx    context.Context
-	tx     *sql.Tx
-	call   Call
-	called bool // The service's function has been called.
+	ctx  context.Context
+	tx   *sql.Tx
+	call Call
 }
 
-// run returns the body of a successful response, a [Refusal], or another error.
-//
-// If InnoDB rolls back an insert for which two other calls wait, those calls deadlock. That happens before the
-// service's function is called, so the victim can safely start again.
-func (h *Handler) run(ctx context.Context, step string, call Call) (string, error) {
+// retrying repeats the work after a deadlock or a serialization failure.
+func retrying[T any](work func() (T, error)) (T, error) {
 	for attempt := 1; ; attempt++ {
-		b := barrier{Handler: h, ctx: ctx, call: call}
-		result, err := b.attempt(step)
-		if err == nil || b.called || !isConflict(err) || attempt == maxAttempts {
+		result, err := work()
+		if err == nil || !isConflict(err) || attempt == maxAttempts {
 			return result, err
 		}
 		time.Sleep(rand.N(time.Millisecond << attempt))
 	}
 }
 
-func (b *barrier) attempt(step string) (result string, err error) {
-	if b.tx, err = b.config.DB.BeginTx(b.ctx, nil); err != nil {
-		return "", err
+func (h *Handler) attempt(ctx context.Context, step string, call Call) (response, error) {
+	tx, err := h.config.DB.BeginTx(ctx, nil)
+	if err != nil {
+		return response{}, err
 	}
-	defer b.tx.Rollback()
+	defer tx.Rollback()
+	b := barrier{h, ctx, tx, call}
+	var answer response
 	switch step {
 	case stepPrepare:
-		result, err = b.prepare()
+		answer, err = b.prepare()
 	case stepCommit:
-		err = b.commit()
+		answer, err = b.commit()
 	case stepAbort:
-		err = b.abort()
+		answer, err = b.abort()
 	}
 	if err != nil {
-		return "", err
+		return response{}, err
 	}
-	return result, b.tx.Commit()
+	return answer, tx.Commit()
 }
 
-func (b *barrier) prepare() (string, error) {
-	first, err := b.insert(stepPrepare)
-	if err != nil {
-		return "", err
-	}
-	var rows map[string]string
-	if !first {
-		if rows, err = b.read(); err != nil {
-			return "", err
-		}
-	}
-	// The age is checked last, because a concurrent purge may just have deleted the record of an abort.
-	if b.expired() {
-		return "", Refuse("the transaction is older than the service's retention")
-	} else if has(rows, stepAbort) {
-		return "", Refuse("the reservation has been aborted")
+func (b *barrier) prepare() (response, error) {
+	if first, err := b.insert(stepPrepare, ""); err != nil {
+		return response{}, err
 	} else if !first {
-		return rows[stepPrepare], nil
+		return b.repeatPrepare()
+	}
+	// This test follows the insert, because a purge may have deleted the rows of an abort just before it.
+	if b.expired() {
+		return b.refuse("the transaction is older than the service's retention time")
 	}
 
 	var value any
-	err = b.guarded(func() (err error) {
+	err := b.guarded(func() (err error) {
 		value, err = b.config.Prepare(b.ctx, b.tx, b.call)
 		return err
 	})
-	if err != nil || value == nil {
-		return "", err
+	if refusal := new(Refusal); errors.As(err, &refusal) {
+		if _, err := b.tx.ExecContext(b.ctx, "ROLLBACK TO SAVEPOINT assent_call"); err != nil {
+			return response{}, err
+		}
+		return b.refuse(refusal.Reason)
+	} else if err != nil || value == nil {
+		return done, err
 	}
 	result, err := json.Marshal(value)
 	if err != nil {
-		return "", fmt.Errorf("cannot encode the result: %w", err)
+		return response{}, fmt.Errorf("cannot encode the result: %w", err)
 	} else if len(result) > maxResultBytes {
-		return "", fmt.Errorf("the result has %d bytes, which exceeds 64 KiB", len(result))
+		return response{}, fmt.Errorf("the result has %d bytes, which exceeds 64 KiB", len(result))
 	}
-	return string(result), b.storeResult(string(result))
+	return response{http.StatusOK, string(result)}, b.storeResult(string(result))
 }
 
-func (b *barrier) commit() error {
-	if err := b.lock(); err != nil {
-		return err
-	}
+func (b *barrier) repeatPrepare() (response, error) {
 	switch rows, err := b.read(); {
 	case err != nil:
-		return err
+		return response{}, err
 	case has(rows, stepAbort):
-		return Refuse("the reservation has been aborted")
-	case has(rows, stepCommit), len(rows) == 0 && b.expired():
-		return nil
+		return conflict(cmp.Or(rows[stepAbort], "the reservation was aborted")), nil
 	case !has(rows, stepPrepare):
-		return Refuse("the reservation has not been prepared")
+		return response{}, errors.New("the transaction's snapshot does not include the first prepare")
+	default:
+		return response{http.StatusOK, rows[stepPrepare]}, nil
 	}
-	if first, err := b.insert(stepCommit); err != nil || !first {
-		return err
-	}
-	return b.finish(b.config.Commit)
 }
 
-func (b *barrier) abort() error {
-	unprepared, err := b.insert(stepPrepare)
-	// The lock excludes a concurrent commit. In InnoDB, the insert has already taken a shared lock, and two calls
-	// that upgraded it would deadlock.
-	if err == nil && b.config.Dialect == PostgreSQL {
-		err = b.lock()
+// refuse records an abort, with the reason as one line of valid UTF-8. If the prepare row were rolled back instead,
+// calls that wait for it would deadlock in InnoDB.
+func (b *barrier) refuse(reason string) (response, error) {
+	line := []rune(controlCharacters.ReplaceAllString(reason, " "))
+	reason = string(line[:min(len(line), maxReasonRunes)])
+	_, err := b.insert(stepAbort, reason)
+	return conflict(reason), err
+}
+
+func (b *barrier) commit() (response, error) {
+	switch prepared, err := b.lock(); {
+	case err != nil, !prepared && b.expired():
+		return done, err
+	case !prepared:
+		return conflict("the reservation was not prepared"), nil
 	}
+	if rows, err := b.read(); err != nil || has(rows, stepAbort) {
+		return conflict("the reservation was aborted"), err
+	}
+	if first, err := b.insert(stepCommit, ""); err != nil || !first {
+		return done, err
+	}
+	return done, b.finish(b.config.Commit)
+}
+
+func (b *barrier) abort() (response, error) {
+	unprepared, err := b.insert(stepPrepare, "")
 	if err != nil {
-		return err
+		return response{}, err
 	}
-	rows, err := b.read()
-	switch {
-	case err != nil:
-		return err
-	case has(rows, stepCommit):
-		return Refuse("the reservation has been committed")
-	case has(rows, stepAbort), len(rows) == 0: // If there are no rows, a concurrent purge has deleted them.
-		return nil
+	if rows, err := b.read(); err != nil || has(rows, stepCommit) {
+		return conflict("the reservation was committed"), err
 	}
-	if first, err := b.insert(stepAbort); err != nil || !first || unprepared {
-		return err
+	if first, err := b.insert(stepAbort, ""); err != nil || !first || unprepared {
+		return done, err
 	}
-	return b.finish(b.config.Abort)
+	return done, b.finish(b.config.Abort)
 }
 
 func (b *barrier) finish(function func(context.Context, *sql.Tx, Call) error) error {
@@ -158,7 +175,6 @@ func (b *barrier) guarded(function func() error) error {
 	if _, err := b.tx.ExecContext(b.ctx, "SAVEPOINT assent_call"); err != nil {
 		return err
 	}
-	b.called = true
 	if err := function(); err != nil {
 		return err
 	}

@@ -48,7 +48,8 @@ func Refuse(format string, args ...any) error { return &Refusal{fmt.Sprintf(form
 // Config holds the settings of a [Handler]. Only Retention, Logger and one source of secrets may be omitted.
 //
 // The three functions must do all of their writes in tx, and must not commit it or roll it back. If a function
-// returns an error or panics, the handler rolls tx back. Functions for different reservations run concurrently.
+// returns an error or panics, the handler rolls its writes back. It calls the function again after a deadlock or a
+// serialization failure. Functions for different reservations run concurrently.
 type Config struct {
 	DB      *sql.DB // the service's own database; the handler does not close it
 	Dialect Dialect
@@ -138,13 +139,11 @@ func (h *Handler) answer(ctx context.Context, step string, call Call) (status in
 			status, text = fail(fmt.Sprintf("panic: %v\n%s", cause, debug.Stack()))
 		}
 	}()
-	result, err := h.run(ctx, step, call)
-	if refusal := new(Refusal); errors.As(err, &refusal) {
-		return http.StatusConflict, refusal.Reason
-	} else if err != nil {
+	answer, err := retrying(func() (response, error) { return h.attempt(ctx, step, call) })
+	if err != nil {
 		return fail(err)
 	}
-	return http.StatusOK, result
+	return answer.status, answer.body
 }
 
 func respond(w http.ResponseWriter, status int, body string) {

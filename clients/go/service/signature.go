@@ -19,7 +19,8 @@ const toleranceSeconds = 5 * 60
 func loadKeys(file string, secrets []string) ([][]byte, error) {
 	var keys [][]byte
 	add := func(source, text string) error {
-		for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
+		for i, line := range strings.Split(text, "\n") {
 			if line = strings.TrimSpace(line); line == "" {
 				continue
 			}

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -36,8 +37,8 @@ func (h *Handler) CreateTable(ctx context.Context) error {
 	return err
 }
 
-// Purge deletes the rows of committed and aborted reservations that are older than the retention. It returns the
-// number of deleted rows, also after an error. Purge can run while the handler answers calls.
+// Purge deletes the committed and aborted reservations that are older than the retention. It returns their number,
+// also after an error. Purge can run while the handler answers calls.
 func (h *Handler) Purge(ctx context.Context) (deleted int64, err error) {
 	cutoff := h.cutoff()
 	for after := any(""); ; {
@@ -47,11 +48,11 @@ func (h *Handler) Purge(ctx context.Context) (deleted int64, err error) {
 		}
 		// One statement deletes both rows of a reservation. A remaining prepare row would look unfinished.
 		statement := "DELETE FROM assent_barrier WHERE id IN (?" + strings.Repeat(", ?", len(ids)-1) + ")"
-		count, err := rowsAffected(h.config.DB.ExecContext(ctx, h.bind(statement), ids...))
+		_, err = retrying(func() (sql.Result, error) { return h.config.DB.ExecContext(ctx, h.bind(statement), ids...) })
 		if err != nil {
 			return deleted, err
 		}
-		deleted += count
+		deleted += int64(len(ids))
 		after = ids[len(ids)-1]
 	}
 }
@@ -73,27 +74,29 @@ func (h *Handler) finishedIDs(ctx context.Context, cutoff int64, after any) (ids
 	return ids, rows.Err()
 }
 
-// insert adds the row of a step, and reports whether it was absent. It waits for a concurrent insert of that row.
-func (b *barrier) insert(step string) (bool, error) {
-	statement := "INSERT INTO assent_barrier (id, step, created) VALUES (?, ?, ?) ON CONFLICT DO NOTHING"
+// insert adds the row of a step, and reports whether it was absent. Otherwise it locks the existing row.
+func (b *barrier) insert(step, result string) (bool, error) {
+	const row = "INTO assent_barrier (id, step, created, result) VALUES (?, ?, ?, ?)"
+	statement := "INSERT " + row + " ON CONFLICT (id, step) DO UPDATE SET created = 0 WHERE false"
 	if b.config.Dialect == MySQL {
-		statement = "INSERT IGNORE INTO assent_barrier (id, step, created) VALUES (?, ?, ?)"
+		statement = "INSERT IGNORE " + row
 	}
-	count, err := rowsAffected(b.tx.ExecContext(b.ctx, b.bind(statement), b.call.ID, step, b.call.Created.Unix()))
+	outcome, err := b.tx.ExecContext(b.ctx, b.bind(statement), b.call.ID, step, b.call.Created.Unix(), result)
+	if err != nil {
+		return false, err
+	}
+	count, err := outcome.RowsAffected()
 	return count == 1, err
 }
 
-// lock locks the reservation's prepare row, if there is one.
-func (b *barrier) lock() error {
-	rows, err := b.tx.QueryContext(b.ctx,
-		b.bind("SELECT step FROM assent_barrier WHERE id = ? AND step = 'prepare' FOR UPDATE"), b.call.ID)
-	if err != nil {
-		return err
+// lock locks the reservation's prepare row, and reports whether there is one.
+func (b *barrier) lock() (bool, error) {
+	const query = "SELECT step FROM assent_barrier WHERE id = ? AND step = 'prepare' FOR UPDATE"
+	err := b.tx.QueryRowContext(b.ctx, b.bind(query), b.call.ID).Scan(new(string))
+	if errors.Is(err, sql.ErrNoRows) {
+		return false, nil
 	}
-	defer rows.Close()
-	for rows.Next() {
-	}
-	return rows.Err()
+	return err == nil, err
 }
 
 // read maps the recorded steps of the reservation to their results. InnoDB takes a transaction's snapshot at its
@@ -130,16 +133,10 @@ func (h *Handler) bind(statement string) string {
 	return statement
 }
 
-func rowsAffected(result sql.Result, err error) (int64, error) {
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
-}
-
 // isConflict reports whether an error is a deadlock or a serialization failure. The errors of go-sql-driver/mysql
 // have no method that returns their code, but their text begins with it.
 func isConflict(err error) bool {
-	state := postgresql.State(err)
-	return state == "40001" || state == "40P01" || strings.Contains(err.Error(), "Error 1213")
+	state, text := postgresql.State(err), err.Error()
+	return state == "40001" || state == "40P01" ||
+		strings.Contains(text, "Error 1213") || strings.Contains(text, "Error 1020")
 }

@@ -226,7 +226,10 @@ export async function atomic(client, transport, idPrefix, sources, block, option
     if (guard.violation) throw guard.violation;
     signal?.throwIfAborted();
     for (const { branch } of parts) txn.branch(branch.branch);
-    await commit().catch((error) => (delivery.possible ? Promise.reject(error) : withoutEffect(error)));
+    const { results } = await commit().catch((error) =>
+      delivery.possible ? Promise.reject(error) : withoutEffect(error),
+    );
+    results.splice(-parts.length); // Only the block's own operations have results in txn.committed.
     return result;
   } catch (error) {
     failure = { error };

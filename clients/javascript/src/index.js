@@ -69,6 +69,7 @@ export class Client {
   /**
    * Runs the block once on your own connections. Its statements, and the keys and events that it adds to `txn`,
    * commit together or not at all. If the block throws, everything is rolled back and its error is rethrown.
+   * After the commit, `txn.committed` has the results of the block's operations, such as a service's reply.
    * @template {Record<string, object>} S
    * @template T
    * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, or a Knex instance.

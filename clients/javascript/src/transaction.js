@@ -31,6 +31,8 @@ export class Transaction {
     this.id = idPrefix + newId();
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     this.snapshot = undefined;
+    /** @type {import("./values.js").Commit | undefined} The commit and its results, once it has succeeded. */
+    this.committed = undefined;
   }
 
   /** @param {string} op @param {object} members */
@@ -188,6 +190,7 @@ export class Transaction {
     const body = JSON.stringify({ ops: [...this.#ops, ...this.#seen] });
     const commit = commitOf(await this.#transport.callId("PUT", id, body), this.#typed);
     commit.results.splice(this.#ops.length);
+    this.committed = commit;
     return commit;
   }
 }

@@ -5,6 +5,8 @@ export class Transaction {
     id: string;
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     snapshot: string | undefined;
+    /** @type {import("./values.js").Commit | undefined} The commit and its results, once it has succeeded. */
+    committed: import("./values.js").Commit | undefined;
     /** @param {Data} key @param {Data} value */
     put(key: Data, value: Data): Transaction;
     /** @param {Data} key */

@@ -70,7 +70,9 @@ export class Service {
 
   /** Creates the table assent_barrier unless it exists. Rejects with the driver's errors. */
   async createTable() {
-    await inTransaction(this.#open, (session) => session.query(session.dialect.create));
+    const create = () => inTransaction(this.#open, (session) => session.query(session.dialect.create));
+    // In PostgreSQL, the statement fails if another process creates the table at the same time.
+    await create().catch(create);
   }
 
   /**

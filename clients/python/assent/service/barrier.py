@@ -9,7 +9,7 @@ import inspect
 import time
 from typing import Callable
 
-from .calls import Call, Refusal, Response, encode_result, reason_of
+from .calls import TOO_DEEP, Call, Refusal, Response, encode_result, reason_of
 from .database import Connection, Session
 
 Function = Callable[[Connection, Call], object]
@@ -75,6 +75,8 @@ class Reservation:
     def _run(self) -> object:
         """Calls the function. RELEASE fails if the transaction has ended, or if PostgreSQL has aborted it."""
         self._session.execute("SAVEPOINT assent_step")
+        if self._call.payload is TOO_DEEP:
+            raise Refusal("the payload is nested too deeply")
         value = self._function(self._session.connection, self._call)
         if inspect.isawaitable(value):
             raise TypeError(f"{self._call.step} returned an awaitable; it must be a blocking function")

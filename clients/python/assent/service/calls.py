@@ -7,6 +7,8 @@ from typing import Any, Literal
 
 MAX_BODY_BYTES = 128 * 1024
 MAX_RESULT_BYTES = 64 * 1024
+TOO_DEEP = object()
+"""Stands for a payload that is nested too deeply for Python's JSON parser."""
 
 
 @dataclass(frozen=True)
@@ -39,12 +41,26 @@ class Response:
         return [("content-type", content_type), ("content-length", str(len(self.body))), *allow]
 
 
+def parse_members(text: str) -> Any:
+    """Omits a payload that is nested too deeply. Its abort must succeed, or Assent would repeat it forever."""
+    try:
+        return json.loads(text)
+    except RecursionError:
+        depth, outer = 0, []
+        for token in re.findall(r'"(?:[^"\\]|\\.)*"|.', text, re.DOTALL):
+            depth -= token in ("]", "}")
+            if depth < 2:
+                outer.append(token)
+            depth += token in ("[", "{")
+        return json.loads("".join(outer)) | {"payload": TOO_DEEP}
+
+
 def parse_call(body: bytes) -> Call | None:
     """Returns None if the body is not a call as the contract specifies it."""
     try:
-        members = json.loads(body.decode())
+        members = parse_members(body.decode())
         call = Call(*(members[name] for name in ("step", "id", "service", "created", "payload")))
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except (ValueError, KeyError, TypeError):
         return None
     valid = (call.step in ("prepare", "commit", "abort") and isinstance(call.service, str)
              and isinstance(call.id, str) and re.fullmatch("[A-Za-z0-9-]{1,64}", call.id)

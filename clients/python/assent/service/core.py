@@ -42,7 +42,11 @@ class Service:
 
     def create_table(self) -> None:
         """Creates the table assent_barrier unless it exists. Raises the driver's errors."""
-        in_transaction(self._connect, lambda session: session.execute(session.dialect.create))
+        create = partial(in_transaction, self._connect, lambda session: session.execute(session.dialect.create))
+        try:
+            create()
+        except Exception:  # In PostgreSQL, the statement fails if another process creates the table at the same time.
+            create()
 
     def purge(self) -> int:
         """Deletes the finished reservations that are older than the retention time, and returns their number.

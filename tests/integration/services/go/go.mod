@@ -1,4 +1,4 @@
-module seats
+module rooms
 
 go 1.25.0
 

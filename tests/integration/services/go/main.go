@@ -1,5 +1,5 @@
-// The script test_helper_go.sh runs this program as "seats serve PORT SECRET_FILE" and as "seats check GATEWAY_URL".
-// seat_service.sh describes the service's paths and payloads.
+// The test runs this program as "rooms serve PORT SECRET_FILE" and as "rooms check GATEWAY_URL".
+// helper_cases.py describes the service's paths and payloads.
 package main
 
 import (
@@ -11,7 +11,7 @@ import (
 	"log"
 	"net/http"
 	"os"
-	"strings"
+	"sync"
 	"time"
 
 	"assent.example/assent/service"
@@ -20,6 +20,7 @@ import (
 )
 
 var ctx = context.Background()
+var ranOnce sync.Map
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -38,9 +39,9 @@ func open(name string) (*sql.DB, service.Dialect) {
 
 func perform(ctx context.Context, tx *sql.Tx, call service.Call, change string) (any, error) {
 	var payload struct {
-		Hold, Ignore, Refuse, Fail, Panic string
-		Result                            *json.RawMessage
-		Echo                              bool
+		Hold, Ignore, Once, Refuse, Fail, Panic string
+		Result                                  *json.RawMessage
+		Echo                                    bool
 	}
 	if err := json.Unmarshal(call.Payload, &payload); err != nil {
 		return nil, err
@@ -56,6 +57,11 @@ func perform(ctx context.Context, tx *sql.Tx, call service.Call, change string) 
 	switch {
 	case payload.Ignore != "":
 		tx.ExecContext(ctx, payload.Ignore)
+	case payload.Once != "":
+		if _, ran := ranOnce.LoadOrStore(call.ID+change, true); !ran {
+			_, err := tx.ExecContext(ctx, payload.Once)
+			return nil, err
+		}
 	case payload.Refuse != "":
 		return nil, fmt.Errorf("wrapped: %w", service.Refuse("%s", payload.Refuse))
 	case payload.Fail != "":
@@ -63,7 +69,7 @@ func perform(ctx context.Context, tx *sql.Tx, call service.Call, change string) 
 	case payload.Panic != "":
 		panic(payload.Panic)
 	case payload.Echo:
-		return []any{call.ID, call.Service, call.Created.Unix(), string(call.Payload)}, nil
+		return []any{call.ID, call.Service, call.Created.Unix(), call.Payload, string(call.Payload)}, nil
 	case payload.Result != nil:
 		return payload.Result, nil
 	}
@@ -89,13 +95,13 @@ func configure(name string) service.Config {
 }
 
 func serve(port, secretFile string) {
-	for _, name := range append(strings.Fields(os.Getenv("DATABASES")), "missing") {
+	for _, name := range []string{"ledger", "shop", "depot", "missing"} {
 		config := configure(name)
 		config.SecretFile = secretFile
 		handler := must(service.New(config))
-		if name != "missing" {
-			must(0, errors.Join(handler.CreateTable(ctx), handler.CreateTable(ctx)))
-		}
+		http.HandleFunc("/"+name+"/create", func(http.ResponseWriter, *http.Request) {
+			must(0, handler.CreateTable(ctx))
+		})
 		http.Handle("/"+name+"/assent", handler)
 		config.Retention = time.Hour
 		http.Handle("/"+name+"/hourly", must(service.New(config)))

@@ -38,7 +38,7 @@ final class CallChecks {
         Checks.check("a handler needs a secret and a retention", () -> {
             Checks.fails(IllegalArgumentException.class, "there is no secret", () -> Secrets.of(" "));
             Checks.fails(IllegalArgumentException.class, "retention",
-                    () -> new ServiceHandler(ledger, Secrets.of(secret(32)), new SeatService(), Duration.ZERO));
+                    () -> new ServiceHandler(ledger, Secrets.of(secret(32)), new RoomService(), Duration.ZERO));
         });
     }
 
@@ -74,7 +74,7 @@ final class CallChecks {
         manager.begin();
         manager.operations().call("rooms", room);
         try (Connection connection = ledger.getConnection()) {
-            SeatService.execute(connection, "UPDATE account SET balance = balance - 30 WHERE name = 'alice'");
+            RoomService.execute(connection, "UPDATE account SET balance = balance - 30 WHERE name = 'alice'");
         }
         manager.commit();
     }

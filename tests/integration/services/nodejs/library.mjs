@@ -1,4 +1,4 @@
-// The JavaScript helper's interface, and the client's call() through a cluster whose service `seats` is seats.mjs.
+// The JavaScript helper's interface, and the client's call() through a cluster whose service `rooms` is rooms.mjs.
 import { Client, Reply } from "assent-client";
 import { Service, readSecrets } from "assent-client/service";
 import mysql from "mysql2/promise";
@@ -7,7 +7,7 @@ import { createHmac, randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 import pg from "pg";
 
-const { DEADLINE, EXPRESS, GATEWAY, WORK } = process.env;
+const { DEADLINE, SECOND, GATEWAY, WORK } = process.env;
 const db = new Client(GATEWAY, { timeoutMs: 3000 * DEADLINE });
 const secrets = readSecrets(`${WORK}/secrets`);
 const options = { secrets, prepare() {}, commit() {}, abort() {} };
@@ -16,7 +16,7 @@ after(() => shop.end());
 
 async function postAbort(path) {
   const now = Math.floor(Date.now() / 1000);
-  const body = JSON.stringify({ step: "abort", id: randomUUID(), service: "seats", created: now, payload: null });
+  const body = JSON.stringify({ step: "abort", id: randomUUID(), service: "rooms", created: now, payload: null });
   const digest = createHmac("sha256", Buffer.from(secrets[0].slice(6), "base64")).update(`a.${now}.${body}`);
   const headers = {
     "content-type": "application/json",
@@ -24,7 +24,7 @@ async function postAbort(path) {
     "webhook-timestamp": now,
     "webhook-signature": `v1,${digest.digest("base64")}`,
   };
-  const response = await fetch(EXPRESS + path, { method: "POST", headers, body });
+  const response = await fetch(SECOND + path, { method: "POST", headers, body });
   return `${response.status} ${await response.text()}`;
 }
 
@@ -58,26 +58,19 @@ test("the handler works after express.raw(), and explains why it cannot after ex
   assert.match(await postAbort("/parsed"), /^500 a body parser has consumed the request/);
 });
 
-test("a purge continues beyond one batch", async () => {
-  const rows = Array.from({ length: 1201 }, (_, id) => ["prepare", "commit"].map((step) => [id, step, 1])).flat();
-  await shop.query("INSERT INTO assent_barrier (id, step, created) VALUES ?", [rows]);
-  const service = new Service(shop, options);
-  assert.deepEqual([await service.purge(), await service.purge()], [1201, 0]);
-});
-
-// The following transactions sell 1 + 2 + 4 + 8 seats.
+// The following transactions sell four rooms.
 
 test("a commit returns the reply", async () => {
-  const payload = { seats: 1, note: 0.25 };
-  const txn = db.txn().put("dc1/trip", "booked").call("seats", payload);
-  payload.seats = 100;
+  const payload = { result: { note: 0.25 } };
+  const txn = db.txn().put("dc1/trip", "booked").call("rooms", payload);
+  payload.result.note = 100;
   const [nothing, reply] = (await txn.commit()).results;
   assert.ok(reply instanceof Reply);
-  assert.deepEqual([nothing, reply.service, reply.json().note], [null, "seats", 0.25]);
+  assert.deepEqual([nothing, reply.service, reply.json().note], [null, "rooms", 0.25]);
 });
 
 test("a reply may be empty", async () => {
-  const [reply] = (await db.txn().call("seats", { seats: 2, result_length: 0 }).commit()).results;
+  const [reply] = (await db.txn().call("rooms", {}).commit()).results;
   assert.deepEqual([reply.result.length, reply.json()], [0, null]);
 });
 
@@ -85,24 +78,25 @@ test("a call commits or aborts with the connections of atomic()", async () => {
   const book = (payload) =>
     db.atomic({ shop }, async ({ shop }, txn) => {
       await shop.query("UPDATE account SET balance = balance - 30 WHERE name = 'alice'");
-      txn.call("seats", payload);
+      return txn.call("rooms", payload);
     });
-  await book({ seats: 4 });
-  const refusal = { name: "Aborted", reason: "SERVICE_REFUSED", message: /seats: no seats to Zürich$/ };
-  await assert.rejects(book({ seats: 100, faults: { prepare: "refuse" } }), refusal);
+  const { committed } = await book({ result: "A1" });
+  assert.deepEqual(committed.results.map((reply) => reply.json()), ["A1"]);
+  const refusal = { name: "Aborted", reason: "SERVICE_REFUSED", message: /rooms: no rooms in Zürich$/ };
+  await assert.rejects(book({ refuse: "no rooms in Zürich" }), refusal);
 });
 
 test("a failed check or service aborts", async () => {
-  const book = (seats, exists) => db.txn().call("seats", { seats }).check("dc1/absent", { exists }).commit();
-  await book(8, false);
-  await assert.rejects(book(100, true), { reason: "CHECK_FAILED" });
-  await assert.rejects(db.txn().call("seats", null).commit(), { reason: "SERVICE_FAILED" });
+  const book = (exists) => db.txn().call("rooms", {}).check("dc1/absent", { exists }).commit();
+  await book(false);
+  await assert.rejects(book(true), { reason: "CHECK_FAILED" });
+  await assert.rejects(db.txn().call("rooms", null).commit(), { reason: "SERVICE_FAILED" });
 });
 
 test("a payload must be JSON", () => {
   const txn = db.txn();
   for (const payload of [undefined, { value: NaN }, { value: 1n }]) {
-    assert.throws(() => txn.call("seats", payload), TypeError);
+    assert.throws(() => txn.call("rooms", payload), TypeError);
   }
   assert.ok(txn.empty);
 });

@@ -1,19 +1,17 @@
-"""The Python helper's interface, and the client's call() through a cluster whose service `seats` is seats.py."""
+"""The Python helper's interface, and the client's call() through a cluster whose service `rooms` is rooms.py."""
 
 import asyncio
 import io
 import os
 import sqlite3
-import time
 import unittest
-from contextlib import closing
 
 import pymysql
 
 import assent
-from assent.service import Service, WsgiApp
+from assent.service import Response, Service, WsgiApp
 from assent.service.signature import is_authentic, key_of
-from seat_cases import SECRETS, WORK, body_of, reservation, sign
+from helper_cases import SECRET, WORK, Reservation, signed
 
 db = assent.Client(os.environ["GATEWAY"], timeout=3 * int(os.environ["DEADLINE"]))
 
@@ -24,7 +22,7 @@ def connect():
 
 def new_service(**options):
     functions = dict.fromkeys(("prepare", "commit", "abort"), lambda tx, call: None)
-    service = Service(connect, **{"secrets": SECRETS[0], **functions, **options})
+    service = Service(connect, **{"secrets": SECRET, **functions, **options})
     service.create_table()
     return service
 
@@ -47,70 +45,69 @@ class Helper(unittest.TestCase):
                 new_service(**options)
 
     def test_a_function_that_returns_an_awaitable_fails(self):
-        body = body_of("prepare", reservation())
+        body = Reservation("").body("prepare")
         service = new_service(prepare=lambda tx, call: asyncio.sleep(0))
         with self.assertLogs("assent.service") as logs:
-            self.assertEqual(service.handle("POST", sign(body), body).status, 500)
+            self.assertEqual(service.handle("POST", signed(body), body).status, 500)
         self.assertIn("returned an awaitable", logs.output[0])
 
     def test_WSGI_reads_a_body_without_a_length_only_if_the_server_ends_it(self):
-        body, statuses = body_of("abort", reservation()), []
-        headers = {"HTTP_" + name.upper().replace("-", "_"): value for name, value in sign(body).items()}
+        body, statuses = Reservation("").body("abort"), []
+        headers = {"HTTP_" + name.upper().replace("-", "_"): value for name, value in signed(body).items()}
         for terminated in (True, False):
             environ = {"REQUEST_METHOD": "POST", "wsgi.input": io.BytesIO(body), "wsgi.input_terminated": terminated}
             WsgiApp(new_service())(environ | headers, lambda status, _: statuses.append(status))
         self.assertEqual(statuses, ["200 OK", "401 Unauthorized"])
 
-    def test_a_purge_continues_beyond_one_batch(self):
-        service = new_service()
-        with closing(connect()) as connection, connection:
-            connection.executemany("INSERT INTO assent_barrier VALUES (?, ?, ?, NULL)",
-                                   [(id, step, int(time.time()) - 10**6) for id in range(1201)
-                                    for step in ("prepare", "commit")])
-        self.assertEqual([service.purge(), service.purge()], [1201, 0])
+    def test_a_payload_beyond_the_limit_of_the_JSON_parser_is_refused_and_aborted(self):
+        service, reservation = new_service(), Reservation("")
+        payload = '["]\\"", ' * 100 + "[" * 50000 + "]" * 50100
+        bodies = [reservation.body(step, payload) for step in ("prepare", "abort")]
+        self.assertEqual([service.handle("POST", signed(body), body) for body in bodies],
+                         [Response(409, b"the payload is nested too deeply"), Response(200)])
 
 
 class Calls(unittest.TestCase):
-    """These transactions sell 1 + 2 + 4 + 8 seats."""
+    """These transactions sell four rooms."""
 
     def test_a_commit_returns_the_reply(self):
-        payload = {"seats": 1, "note": "é"}
-        txn = db.txn().put("dc1/trip", "booked").call("seats", payload)
-        payload["seats"] = 100
+        payload = {"result": {"note": "é"}}
+        txn = db.txn().put("dc1/trip", "booked").call("rooms", payload)
+        payload["result"]["note"] = "changed"
         nothing, reply = txn.commit().results
-        self.assertEqual((nothing, reply.service, reply.json()["note"]), (None, "seats", "é"))
+        self.assertEqual((nothing, reply.service, reply.json()["note"]), (None, "rooms", "é"))
 
     def test_the_asyncio_client_returns_an_empty_reply(self):
         async def commit():
             async with assent.AsyncClient(os.environ["GATEWAY"], timeout=3 * int(os.environ["DEADLINE"])) as client:
-                return await client.txn().call("seats", {"seats": 2, "result_length": 0}).commit()
+                return await client.txn().call("rooms", {}).commit()
 
         [reply] = asyncio.run(commit()).results
-        self.assertEqual((reply, reply.json()), (assent.Reply("seats", b""), None))
+        self.assertEqual((reply, reply.json()), (assent.Reply("rooms", b""), None))
 
     def test_a_call_commits_or_aborts_with_the_connections_of_atomic(self):
         with pymysql.connect(unix_socket=f"{WORK}/shop/socket", user="app", password="sesame", database="bank") as shop:
             def book(**payload):
                 with db.atomic(shop=shop) as txn:
                     shop.cursor().execute("UPDATE account SET balance = balance - 30 WHERE name = 'alice'")
-                    txn.call("seats", payload)
+                    txn.call("rooms", payload)
                 return txn.committed.results[0]
 
-            self.assertIn("ticket", book(seats=4).json())
+            self.assertEqual(book(result="A1").json(), "A1")
             with self.assertRaises(assent.Aborted) as raised:
-                book(seats=100, faults={"prepare": "refuse"})
+                book(refuse="no rooms in Zürich")
         self.assertEqual(raised.exception.reason, "SERVICE_REFUSED")
-        self.assertRegex(raised.exception.message, "seats: no seats to Zürich$")
+        self.assertRegex(raised.exception.message, "rooms: no rooms in Zürich$")
 
     def test_a_failed_check_or_service_aborts(self):
-        db.txn().call("seats", {"seats": 8}).check("dc1/absent", exists=False).commit()
+        db.txn().call("rooms", {}).check("dc1/absent", exists=False).commit()
         with self.assertRaisesRegex(assent.Aborted, "CHECK_FAILED"):
-            db.txn().call("seats", {"seats": 100}).check("dc1/absent", exists=True).commit()
+            db.txn().call("rooms", {}).check("dc1/absent", exists=True).commit()
         with self.assertRaisesRegex(assent.Aborted, "SERVICE_FAILED"):
-            db.txn().call("seats", None).commit()
+            db.txn().call("rooms", None).commit()
 
     def test_a_payload_must_be_JSON(self):
         txn = db.txn()
         for payload in (b"bytes", float("nan")):
-            self.assertRaises((TypeError, ValueError), txn.call, "seats", {"value": payload})
+            self.assertRaises((TypeError, ValueError), txn.call, "rooms", {"value": payload})
         self.assertTrue(txn.empty)

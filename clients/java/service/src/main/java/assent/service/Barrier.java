@@ -14,11 +14,12 @@ import java.util.concurrent.Callable;
  */
 final class Barrier {
     private static final int MAX_RESULT_BYTES = 64 << 10;
+    private static final int MAX_REASON_LENGTH = 400;
+    private static final Response DONE = new Response(200, "");
 
     private final Service service;
     private final Duration retention;
     private final Call call;
-    private boolean called;
 
     Barrier(Service service, Duration retention, Call call) {
         this.service = service;
@@ -31,36 +32,29 @@ final class Barrier {
         return Instant.now().getEpochSecond() - retention.toSeconds();
     }
 
-    boolean hasCalledService() {
-        return called;
+    /** Returns the response. The caller commits, whatever its status is. */
+    Response run(Step step, BarrierTable table) throws Exception {
+        return switch (step) {
+            case PREPARE -> table.insert(call, Step.PREPARE, null) ? prepare(table) : repeatPrepare(table);
+            case COMMIT -> commit(table);
+            case ABORT -> abort(table);
+        };
     }
 
-    /** Returns the body of a successful response, or throws a {@link RefusalException} for status 409. */
-    String run(Step step, BarrierTable table) throws Exception {
-        if (step == Step.PREPARE) {
-            return prepare(table);
-        }
-        if (step == Step.COMMIT ? admitCommit(table) : admitAbort(table)) {
-            finish(step, table);
-        }
-        return "";
-    }
-
-    private String prepare(BarrierTable table) throws Exception {
-        boolean first = table.insert(call, Step.PREPARE);
-        Map<Step, String> rows = first ? Map.of() : table.read(call);
-        // The age is checked last, because a concurrent purge may just have deleted the record of an abort.
+    private Response prepare(BarrierTable table) throws Exception {
+        // This test follows the insert, because a purge may have deleted the rows of an abort just before it.
         if (isExpired()) {
-            throw new RefusalException("the transaction is older than the service's retention");
-        } else if (rows.containsKey(Step.ABORT)) {
-            throw new RefusalException("the reservation has been aborted");
-        } else if (!first) {
-            return rows.getOrDefault(Step.PREPARE, "");
+            return refuse(table, "the transaction is older than the service's retention time");
         }
-
-        Object value = guarded(table, () -> service.prepare(table.connection, call));
+        Object value;
+        try {
+            value = guarded(table, () -> service.prepare(table.connection, call));
+        } catch (RefusalException e) {
+            table.update("ROLLBACK TO SAVEPOINT assent_call");
+            return refuse(table, e.getMessage());
+        }
         if (value == null) {
-            return "";
+            return DONE;
         }
         byte[] json = Call.JSON.writeValueAsString(value).getBytes(UTF_8);
         if (json.length > MAX_RESULT_BYTES) {
@@ -68,34 +62,52 @@ final class Barrier {
         }
         String result = new String(json, UTF_8);
         table.storeResult(call, result);
-        return result;
+        return new Response(200, result);
     }
 
-    /** Records a commit, and returns whether the service must perform it. */
-    private boolean admitCommit(BarrierTable table) throws SQLException {
-        table.lock(call);
+    private Response repeatPrepare(BarrierTable table) throws SQLException {
         Map<Step, String> rows = table.read(call);
-        if (rows.containsKey(Step.ABORT)) {
-            throw new RefusalException("the reservation has been aborted");
-        } else if (rows.containsKey(Step.COMMIT) || rows.isEmpty() && isExpired()) {
-            return false;
-        } else if (rows.isEmpty()) {
-            throw new RefusalException("the reservation has not been prepared");
+        String reason = rows.get(Step.ABORT);
+        if (reason != null) {
+            return new Response(409, reason.isEmpty() ? "the reservation was aborted" : reason);
+        } else if (!rows.containsKey(Step.PREPARE)) {
+            throw new IllegalStateException("the transaction's snapshot does not include the first prepare");
         }
-        return table.insert(call, Step.COMMIT);
+        return new Response(200, rows.get(Step.PREPARE));
     }
 
-    /** Records an abort, and returns whether the service must perform it. */
-    private boolean admitAbort(BarrierTable table) throws SQLException {
-        boolean prepared = !table.insert(call, Step.PREPARE);
-        table.lockAfterInsert(call);
-        Map<Step, String> rows = table.read(call);
-        if (rows.containsKey(Step.COMMIT)) {
-            throw new RefusalException("the reservation has been committed");
-        } else if (rows.containsKey(Step.ABORT) || rows.isEmpty()) {
-            return false; // If there are no rows, a concurrent purge has deleted them.
+    /**
+     * Records an abort, with the reason as one line. If the prepare row were rolled back instead, calls that wait for
+     * it would deadlock in InnoDB.
+     */
+    private Response refuse(BarrierTable table, String reason) throws SQLException {
+        String line = reason.substring(0, Math.min(reason.length(), MAX_REASON_LENGTH))
+                .replaceAll("[\\p{Cc}\\p{Cs}]+", " ");
+        table.insert(call, Step.ABORT, line);
+        return new Response(409, line);
+    }
+
+    private Response commit(BarrierTable table) throws Exception {
+        if (!table.lock(call)) {
+            return isExpired() ? DONE : new Response(409, "the reservation was not prepared");
+        } else if (table.read(call).containsKey(Step.ABORT)) {
+            return new Response(409, "the reservation was aborted");
         }
-        return table.insert(call, Step.ABORT) && prepared;
+        if (table.insert(call, Step.COMMIT, null)) {
+            finish(Step.COMMIT, table);
+        }
+        return DONE;
+    }
+
+    private Response abort(BarrierTable table) throws Exception {
+        boolean prepared = !table.insert(call, Step.PREPARE, null);
+        if (prepared && table.read(call).containsKey(Step.COMMIT)) {
+            return new Response(409, "the reservation was committed");
+        }
+        if (table.insert(call, Step.ABORT, null) && prepared) {
+            finish(Step.ABORT, table);
+        }
+        return DONE;
     }
 
     private void finish(Step step, BarrierTable table) throws Exception {
@@ -119,7 +131,6 @@ final class Barrier {
      */
     private Object guarded(BarrierTable table, Callable<Object> method) throws Exception {
         table.update("SAVEPOINT assent_call");
-        called = true;
         Object result = method.call();
         try {
             table.update("RELEASE SAVEPOINT assent_call");

@@ -35,26 +35,18 @@ final class BarrierTable {
                 + (postgresql ? "" : " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin"));
     }
 
-    /** Adds the row of a step, and returns whether it was absent. It waits for a concurrent insert of that row. */
-    boolean insert(Call call, Step step) throws SQLException {
-        String into = "INTO assent_barrier (id, step, created) VALUES (?, ?, ?)";
-        return update(postgresql ? "INSERT " + into + " ON CONFLICT DO NOTHING" : "INSERT IGNORE " + into,
-                call.id(), step.toString(), call.created().getEpochSecond()) == 1;
+    /** Adds the row of a step, and returns whether it was absent. Otherwise it locks the existing row. */
+    boolean insert(Call call, Step step, String result) throws SQLException {
+        String row = "INTO assent_barrier (id, step, created, result) VALUES (?, ?, ?, ?)";
+        String sql = postgresql ? "INSERT " + row + " ON CONFLICT (id, step) DO UPDATE SET created = 0 WHERE false"
+                : "INSERT IGNORE " + row;
+        return update(sql, call.id(), step.toString(), call.created().getEpochSecond(), result) == 1;
     }
 
-    /** Locks the reservation's prepare row, if there is one. */
-    void lock(Call call) throws SQLException {
-        column("SELECT step FROM assent_barrier WHERE id = ? AND step = 'prepare' FOR UPDATE", call.id());
-    }
-
-    /**
-     * Excludes a concurrent commit after an insert of the prepare row. In InnoDB, the insert has already taken a shared
-     * lock, and two calls that upgraded it would deadlock.
-     */
-    void lockAfterInsert(Call call) throws SQLException {
-        if (postgresql) {
-            lock(call);
-        }
+    /** Locks the reservation's prepare row, and returns whether there is one. */
+    boolean lock(Call call) throws SQLException {
+        String sql = "SELECT step FROM assent_barrier WHERE id = ? AND step = 'prepare' FOR UPDATE";
+        return !column(sql, call.id()).isEmpty();
     }
 
     /**

@@ -7,7 +7,8 @@ import java.sql.Connection;
  * duplicated and reordered calls. Methods for different reservations run concurrently.
  *
  * <p>Each method must do all of its writes on {@code tx}, and must not commit, roll back or close it. If a method
- * throws an exception, the handler rolls its writes back.
+ * throws an exception, the handler rolls its writes back. It calls the method again after a deadlock or a
+ * serialization failure.
  */
 public interface Service {
     /**

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 import javax.sql.DataSource;
 
@@ -23,6 +24,7 @@ import javax.sql.DataSource;
 public final class ServiceHandler {
     private static final Logger LOG = System.getLogger(ServiceHandler.class.getName());
     private static final int MAX_ATTEMPTS = 10;
+    private static final int ER_CHECKREAD = 1020; // MariaDB's serialization failure.
 
     private final DataSource dataSource;
     private final Secrets secrets;
@@ -61,8 +63,8 @@ public final class ServiceHandler {
     }
 
     /**
-     * Deletes the rows of committed and aborted reservations that are older than the retention, and returns the number
-     * of deleted rows. It can run while the handler answers calls.
+     * Deletes the committed and aborted reservations that are older than the retention, and returns their number. It
+     * can run while the handler answers calls.
      */
     public long purge() throws SQLException {
         long cutoff = Barrier.cutoff(retention);
@@ -73,7 +75,8 @@ public final class ServiceHandler {
             if (ids.isEmpty()) {
                 return deleted;
             }
-            deleted += inTransaction(table -> table.delete(ids));
+            inTransaction(table -> table.delete(ids));
+            deleted += ids.size();
             last = ids.get(ids.size() - 1);
         }
     }
@@ -108,9 +111,8 @@ public final class ServiceHandler {
             return new Response(400, e.getMessage());
         }
         try {
-            return new Response(200, run(request));
-        } catch (RefusalException e) {
-            return new Response(409, e.getMessage());
+            Barrier barrier = new Barrier(service, retention, request.call());
+            return inTransaction(table -> barrier.run(request.step(), table));
         } catch (Exception | Error e) {
             LOG.log(Logger.Level.ERROR, "the " + request.step() + " of " + request.call().id() + " failed", e);
             if (e instanceof InterruptedException) {
@@ -120,30 +122,34 @@ public final class ServiceHandler {
         }
     }
 
-    /**
-     * If InnoDB rolls back an insert for which two other calls wait, those calls deadlock. That happens before the
-     * service is called, so the victim can safely start again.
-     */
-    private String run(Request request) throws Exception {
-        Barrier barrier = new Barrier(service, retention, request.call());
-        for (int attempt = 1;; attempt++) {
-            try {
-                return inTransaction(table -> barrier.run(request.step(), table));
-            } catch (SQLException e) {
-                boolean conflict = "40001".equals(e.getSQLState()) || "40P01".equals(e.getSQLState());
-                if (!conflict || barrier.hasCalledService() || attempt == MAX_ATTEMPTS) {
-                    throw e;
-                }
-            }
-            Thread.sleep(ThreadLocalRandom.current().nextLong(1L << attempt));
-        }
-    }
-
     private interface Work<T, E extends Exception> {
         T run(BarrierTable table) throws E;
     }
 
+    /** Commits the work on a connection of its own. Repeats it after a deadlock or a serialization failure. */
     private <T, E extends Exception> T inTransaction(Work<T, E> work) throws E, SQLException {
+        for (int attempt = 1;; attempt++) {
+            try {
+                return attempt(work);
+            } catch (Exception e) {
+                if (attempt == MAX_ATTEMPTS || !isConflict(e) || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+            }
+            LockSupport.parkNanos(ThreadLocalRandom.current().nextLong(1_000_000L << attempt));
+        }
+    }
+
+    /** Also examines the causes, because libraries such as Spring's JdbcTemplate wrap the driver's exception. */
+    private static boolean isConflict(Throwable failure) {
+        if (failure instanceof SQLException e && ("40001".equals(e.getSQLState()) || "40P01".equals(e.getSQLState())
+                || e.getErrorCode() == ER_CHECKREAD)) {
+            return true;
+        }
+        return failure != null && isConflict(failure.getCause());
+    }
+
+    private <T, E extends Exception> T attempt(Work<T, E> work) throws E, SQLException {
         try (Connection connection = dataSource.getConnection()) {
             BarrierTable table = new BarrierTable(connection);
             boolean autoCommit = connection.getAutoCommit();

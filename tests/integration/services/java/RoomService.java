@@ -18,16 +18,20 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import javax.sql.DataSource;
 import org.mariadb.jdbc.MariaDbDataSource;
 
-/** The service that seat_service.sh describes. Usage: SeatService PORT SECRET_FILE DATABASE=JDBC_URL... */
-final class SeatService implements Service {
-    record Payload(String hold, String ignore, String refuse, String fail, String panic, JsonNode result,
+/** The service that helper_cases.py describes. Usage: RoomService PORT SECRET_FILE DATABASE=JDBC_URL... */
+final class RoomService implements Service {
+    record Payload(String hold, String ignore, String once, String refuse, String fail, String panic, JsonNode result,
             boolean echo) {
     }
+
+    private static final Set<String> RAN_ONCE = ConcurrentHashMap.newKeySet();
 
     @Override
     public Object prepare(Connection tx, Call call) throws Exception {
@@ -58,14 +62,21 @@ final class SeatService implements Service {
             } catch (SQLException e) {
                 // The handler must notice that the transaction has failed.
             }
+        } else if (payload.once != null && RAN_ONCE.add(call.id() + change)) {
+            try {
+                execute(tx, payload.once);
+            } catch (SQLException e) {
+                throw new IllegalStateException("wrapped", e);
+            }
         } else if (payload.refuse != null) {
             throw new RefusalException(payload.refuse);
         } else if (payload.fail != null) {
-            throw new SQLException(payload.fail, "40001"); // The handler must not retry a method's deadlock.
+            throw new SQLException(payload.fail);
         } else if (payload.panic != null) {
             throw new AssertionError(payload.panic);
         } else if (payload.echo) {
-            return List.of(call.id(), call.service(), call.created().getEpochSecond(), call.payload());
+            return List.of(call.id(), call.service(), call.created().getEpochSecond(),
+                    call.payload(JsonNode.class), call.payload());
         }
         return payload.result;
     }
@@ -100,7 +111,7 @@ final class SeatService implements Service {
     public static void main(String[] args) throws Exception {
         System.setProperty("sun.net.httpserver.nodelay", "true");
         Secrets secrets = Secrets.read(Path.of(args[1]));
-        Service service = new SeatService();
+        Service service = new RoomService();
         HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", Integer.parseInt(args[0])), 0);
         for (String argument : List.of(args).subList(2, args.length)) {
             String[] parts = argument.split("=", 2);
@@ -114,8 +125,10 @@ final class SeatService implements Service {
             pool.setJdbcUrl(parts[1]);
             pool.setAutoCommit(parts[0].equals("shop")); // The handler must work with both settings.
             ServiceHandler handler = new ServiceHandler(pool, secrets, service);
-            handler.createTable();
-            handler.createTable();
+            server.createContext(path + "/create", printing(() -> {
+                handler.createTable();
+                return "created";
+            }));
             server.createContext(path + "/assent", new HttpServerAdapter(handler));
             server.createContext(path + "/hourly",
                     new HttpServerAdapter(new ServiceHandler(pool, secrets, service, Duration.ofHours(1))));

@@ -1,0 +1,37 @@
+# shellcheck shell=bash disable=SC2154 # The test sets variables.
+# The steps of test_helper_libraries.sh for JavaScript.
+
+NODE_PACKAGES=(pg@8.23.1 mysql2@3.27.0 express@5.3.0 typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
+NODE_APP=$WORK/app
+
+javascript_build() {
+    local npm=(npm --no-audit --no-fund --no-update-notifier) modules
+    modules=$CACHE/nodejs-$(cksum <<<"${NODE_PACKAGES[*]}" | cut -d' ' -f1)
+    if [ ! -e "$modules/installed" ]; then
+        "${npm[@]}" install --ignore-scripts --prefix "$modules" "${NODE_PACKAGES[@]}" || return
+        touch "$modules/installed"
+    fi
+    # Node.js finds the drivers in the parent of the application's directory.
+    ln -s "$modules/node_modules" "$WORK/node_modules"
+    mkdir "$NODE_APP" && cp "$here"/nodejs/* "$NODE_APP" && cd "$NODE_APP" && echo '{"type": "module"}' >package.json &&
+        "${npm[@]}" --offline --cache "$WORK/npm" install --install-links "$ROOT/clients/javascript" &&
+        node "$modules/node_modules/typescript/bin/tsc" --strict --noEmit --skipLibCheck --module nodenext \
+            --target es2022 types.ts
+}
+
+javascript_rooms() { exec node "$NODE_APP/rooms.mjs" "$1"; }
+
+javascript_seats() {
+    blocks_of services-javascript 'Write the service' js | sed "s/8001/$seats_port/" >"$NODE_APP/seats.js"
+    exec node "$NODE_APP/seats.js"
+}
+
+javascript_check_client() {
+    local said status line
+    said=$(timeout $((6 * DEADLINE)) node --test-reporter=tap "$NODE_APP/library.mjs" 2>&1)
+    status=$?
+    while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
+    report $status 'all tests in library.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+    blocks_of services-javascript 'Call the service' js 1 | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$NODE_APP/client.js"
+    check_guide_client node "$NODE_APP/client.js"
+}
