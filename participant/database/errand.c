@@ -27,12 +27,17 @@ static void greet(struct errand *e, struct job *job)
         inspect(e, job);
 }
 
-static void perform(struct errand *e, struct job *job)
+static void adopt(struct errand *e)
 {
-    if (job->kind == JOB_ADOPT) {
-        e->server->adopt(e->connection, job);
-        return;
-    }
+    struct job *query = job_new(JOB_ADOPT, e->setup->participant);
+    e->server->adopt(e->connection, &e->adoptions, query);
+    for (uint32_t i = 0; i < e->adoptions.n && query->status != ASSENT_OK; i++)
+        job_fail(e->adoptions.job[i], query->status, "%s", query->detail);
+    job_free(query);
+}
+
+static void survey(struct errand *e, struct job *job)
+{
     if (e->inspects)
         inspect(e, job);
     if (job->status == ASSENT_OK)
@@ -66,8 +71,11 @@ static void *errand_main(void *arg)
         if (c->finish != NULL && c->finish->unsettled)
             e->server->settle(c, c->finish);
         break;
-    case ERRAND_PERFORM:
-        perform(e, c->job);
+    case ERRAND_ADOPT:
+        adopt(e);
+        break;
+    case ERRAND_SURVEY:
+        survey(e, c->job);
         break;
     }
     ring(e);
@@ -76,6 +84,7 @@ static void *errand_main(void *arg)
 
 void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
 {
+    static const char no_thread[] = "the participant has reached its limit of threads";
     struct connection *c = e->connection;
     e->kind = kind;
     e->inspects = inspects;
@@ -86,8 +95,9 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
                                 c == NULL ? NULL : c->job};
     for (size_t i = 0; i < sizeof jobs / sizeof(struct job *); i++)
         if (jobs[i] != NULL)
-            job_fail(jobs[i], ASSENT_OVERLOADED,
-                     "the participant has reached its limit of threads");
+            job_fail(jobs[i], ASSENT_OVERLOADED, no_thread);
+    for (uint32_t i = 0; i < e->adoptions.n; i++)
+        job_fail(e->adoptions.job[i], ASSENT_OVERLOADED, no_thread);
     if (c != NULL)
         c->broken = true;
     ring(e);

@@ -9,10 +9,11 @@
 
 enum errand_kind {
     ERRAND_CONNECT,
-    ERRAND_GREET,   /* Verifies the server, and takes over the slot. */
-    ERRAND_LEARN,   /* Comes before a RUN that the session does not know. */
-    ERRAND_SETTLE,  /* Comes after an exchange that has left a job unsettled. */
-    ERRAND_PERFORM, /* Does an ADOPT or a SURVEY. */
+    ERRAND_GREET,  /* Verifies the server, and takes over the slot. */
+    ERRAND_LEARN,  /* Comes before a RUN that the session does not know. */
+    ERRAND_SETTLE, /* Comes after an exchange that has left a job unsettled. */
+    ERRAND_ADOPT,
+    ERRAND_SURVEY,
 };
 
 struct errand {
@@ -26,6 +27,7 @@ struct errand {
     bool inspects;
     struct connection *connection; /* CONNECT sets it, unless it fails. */
     struct job *opening;           /* It takes the failure of CONNECT or GREET. */
+    struct adoptions adoptions;
     struct facts facts;
 
     pthread_t thread;

@@ -19,6 +19,8 @@
 #define GREET_US   20000000u
 #define EVENTS     128
 
+#define ADOPT_PATIENCE_US 20000u
+
 #define GATHER_FROM         4u /* The number of busy connections. */
 #define GATHER_PAUSES       8
 #define GATHER_PAUSE_US_MIN 50u
@@ -45,12 +47,17 @@ static bool has_fired(int fd)
 
 static struct jobs *queue_of(struct pool *p, const struct job *job)
 {
-    const bool finishes = job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK;
-    return job->kind == JOB_RUN ? &p->statements : finishes ? &p->finishes : &p->others;
+    if (job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK)
+        return &p->finishes;
+    if (job->kind == JOB_RUN)
+        return &p->statements;
+    return job->kind == JOB_ADOPT ? &p->adoptions : &p->surveys;
 }
 
 static uint32_t *count_of(struct pool *p, const struct job *job)
 {
+    if (job->kind == JOB_ADOPT)
+        return &p->waiting_adoptions;
     return job->kind == JOB_RUN ? &p->waiting_statements : &p->waiting_others;
 }
 
@@ -93,7 +100,7 @@ struct job *pool_done(struct pool *p)
 /* If the server takes no more connections, jobs wait for one of those that there are. */
 void pool_opening_failed(struct pool *p, const struct job *opening)
 {
-    struct jobs *const queues[] = {&p->others, &p->finishes, &p->statements};
+    struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->statements};
     p->refused_until_us = p->now_us + REFUSED_US;
     if (p->in_state[SLOT_CLOSED] < p->slots)
         return;
@@ -109,7 +116,9 @@ void pool_cut(struct pool *p, struct job *job)
     struct job *waiting;
     for (struct slot *s = p->slot; s < p->slot + p->slots; s++) {
         const struct connection *c = s->state == SLOT_BUSY ? s->errand.connection : NULL;
-        if (c != NULL && (c->job == job || c->finish == job))
+        for (uint32_t i = 0; i < s->errand.adoptions.n; i++)
+            s->overdue |= (uint32_t)(s->errand.adoptions.job[i] == job) << i;
+        if (c != NULL && (c->job == job || c->finish == job || s->overdue != 0))
             slot_cut(s);
     }
     TAILQ_FOREACH (waiting, queue_of(p, job), link)
@@ -150,12 +159,32 @@ static struct job *next_statements(struct pool *p)
     return job;
 }
 
+/* While one query for adoptions is running, further ones gather for the next. If that query is
+ * slow, they begin on another connection as soon as an event or the chores wake the pool. */
+static bool adoptions_may_begin(const struct pool *p)
+{
+    return !TAILQ_EMPTY(&p->adoptions) &&
+           (p->adopting == 0 || p->now_us - p->adopted_us >= ADOPT_PATIENCE_US);
+}
+
+static void hand_out_adoptions(struct pool *p, struct slot *s)
+{
+    struct adoptions *all = &s->errand.adoptions;
+    while (all->n < ADOPTIONS_MAX && !TAILQ_EMPTY(&p->adoptions))
+        all->job[all->n++] = take(p, TAILQ_FIRST(&p->adoptions));
+    slot_adopt(s);
+}
+
 /* The next statements travel behind a decision, in the same message. They do not follow that of a
  * branch, which may need a further question before it counts. */
 static void hand_out(struct pool *p)
 {
     for (struct slot *s; (s = TAILQ_FIRST(&p->idle)) != NULL;) {
-        struct job *job = take(p, TAILQ_FIRST(&p->others));
+        struct job *job = take(p, TAILQ_FIRST(&p->surveys));
+        if (job == NULL && adoptions_may_begin(p)) {
+            hand_out_adoptions(p, s);
+            continue;
+        }
         struct job *finish = job == NULL ? take(p, TAILQ_FIRST(&p->finishes)) : NULL;
         if (job == NULL && (finish == NULL || !finish->branch))
             job = next_statements(p);
@@ -168,7 +197,8 @@ static void hand_out(struct pool *p)
 /* Only one slot opens until it has ended the sessions of the last start. */
 static void open_more(struct pool *p)
 {
-    uint32_t wanted = p->waiting_others + MIN(p->waiting_statements, p->connections - p->running);
+    uint32_t wanted = p->waiting_others + adoptions_may_begin(p) +
+                      MIN(p->waiting_statements, p->connections - p->running);
     if (!p->alone || p->now_us < p->refused_until_us)
         wanted = p->in_state[SLOT_CLOSED] == p->slots ? MIN(wanted, 1) : 0;
     for (struct slot *s = p->slot; p->in_state[SLOT_OPENING] < wanted && s < p->slot + p->slots;
@@ -187,7 +217,7 @@ void pool_flush(struct pool *p)
 {
     if (p->pausing)
         return;
-    if (p->waiting_statements + p->waiting_others > 0) {
+    if (p->waiting_statements + p->waiting_adoptions + p->waiting_others > 0) {
         p->now_us = clock_now_us();
         dispatch(p);
     }
@@ -311,7 +341,8 @@ struct pool *pool_new(const struct server *server, const struct setup *setup, ui
     p->in_state[SLOT_CLOSED] = p->slots = slots;
     TAILQ_INIT(&p->statements);
     TAILQ_INIT(&p->finishes);
-    TAILQ_INIT(&p->others);
+    TAILQ_INIT(&p->adoptions);
+    TAILQ_INIT(&p->surveys);
     TAILQ_INIT(&p->gathered);
     TAILQ_INIT(&p->done);
     TAILQ_INIT(&p->idle);

@@ -51,6 +51,13 @@ struct identity {
  * keys. */
 #define SERVER_TOKEN_ENTRY "identity"
 
+/* The ADOPT jobs that were waiting at the same time. They share their queries. */
+#define ADOPTIONS_MAX 32u
+struct adoptions {
+    uint32_t n;
+    struct job *job[ADOPTIONS_MAX];
+};
+
 enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
 
 struct server {
@@ -87,7 +94,8 @@ struct server {
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */
     void (*settle)(struct connection *c, struct job *job);
-    void (*adopt)(struct connection *c, struct job *job);
+    /* Reports the failure of a query through `query`, and all else through the adoptions. */
+    void (*adopt)(struct connection *c, const struct adoptions *all, struct job *query);
     void (*survey)(struct connection *c, struct job *job);
 };
 

@@ -151,6 +151,22 @@ static void give_back(struct slot *s, struct job **place)
     pool_job_ends(p, job);
 }
 
+/* If the connection was cut because of one adoption, the others go back into the queue. */
+static void give_back_adoptions(struct slot *s)
+{
+    struct adoptions *all = &s->errand.adoptions;
+    for (uint32_t i = 0; i < all->n; i++) {
+        struct job *job = all->job[i];
+        job->again = s->cut && job->status == ASSENT_UNREACHABLE && (s->overdue >> i & 1) == 0;
+        if (job->again)
+            pool_job_ends(s->pool, job);
+        else
+            give_back(s, &job);
+    }
+    s->pool->adopting -= all->n > 0;
+    all->n = s->overdue = 0;
+}
+
 static void retire_all(struct pool *p)
 {
     for (struct slot *s = p->slot; s < p->slot + p->slots; s++)
@@ -165,6 +181,7 @@ static void jobs_end(struct slot *s)
     struct connection *c = s->errand.connection;
     give_back(s, &c->finish);
     give_back(s, &c->job);
+    give_back_adoptions(s);
     s->pool->running -= s->runs;
     s->runs = false;
     if (c->demoted)
@@ -197,12 +214,19 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
     if (job != NULL && p->facts.without_journal)
         job->proof = (struct proof){""};
     if (job != NULL && !s->runs)
-        send_away(s, ERRAND_PERFORM,
-                  job->kind == JOB_SURVEY && (p->inspect_in == 0 || --p->inspect_in == 0));
+        send_away(s, ERRAND_SURVEY, p->inspect_in == 0 || --p->inspect_in == 0);
     else if (job != NULL && !p->server->knows(c, job))
         send_away(s, ERRAND_LEARN, false);
     else
         exchanged(s, p->server->send(c));
+}
+
+void slot_adopt(struct slot *s)
+{
+    move(s, SLOT_BUSY);
+    s->pool->adopting++;
+    s->pool->adopted_us = s->pool->now_us;
+    send_away(s, ERRAND_ADOPT, false);
 }
 
 void slot_socket_ready(struct slot *s)
@@ -241,10 +265,11 @@ void slot_errand_done(struct slot *s)
     case ERRAND_LEARN:
         learned(s);
         break;
-    case ERRAND_PERFORM:
+    case ERRAND_SURVEY:
         take_facts(s, s->errand.connection->job);
         jobs_end(s);
         break;
+    case ERRAND_ADOPT:
     case ERRAND_SETTLE:
         jobs_end(s);
         break;

@@ -24,6 +24,7 @@ struct slot {
     uint64_t since_us;      /* When it entered its state. */
     bool runs;              /* It counts in pool->running. */
     bool cut;               /* A job has taken too long. */
+    uint32_t overdue;       /* It has a bit for each adoption that has taken too long. */
     bool retired;           /* It closes instead of becoming IDLE. */
     bool lost;              /* Its last session may still be running on the server. */
 };
@@ -35,9 +36,11 @@ struct pool {
     uint32_t in_state[SLOT_STATES];
     uint64_t now_us;
 
-    struct jobs statements, finishes, others; /* These wait for a connection. */
+    struct jobs statements, finishes, adoptions, surveys; /* These wait for a connection. */
     struct jobs gathered, done;
-    uint32_t waiting_statements, waiting_others, gathered_jobs;
+    uint32_t waiting_statements, waiting_adoptions, waiting_others, gathered_jobs;
+    uint32_t adopting;       /* The number of slots that do adoptions. */
+    uint64_t adopted_us;     /* When the last of them began. */
     TAILQ_HEAD(, slot) idle; /* The one that was used last comes first. */
 
     bool alone;                /* The sessions of the last start are gone. */
@@ -57,8 +60,10 @@ struct pool {
 
 /* slot.c */
 void slot_open(struct slot *s);
-/* Gives an IDLE slot a COMMIT or ROLLBACK, another job, or a COMMIT or ROLLBACK and a RUN. */
+/* Gives an IDLE slot a COMMIT or ROLLBACK, a RUN, a SURVEY, or a COMMIT or ROLLBACK and a RUN. */
 void slot_begin(struct slot *s, struct job *finish, struct job *job);
+/* Makes an IDLE slot do the adoptions that have been put into its errand. */
+void slot_adopt(struct slot *s);
 void slot_socket_ready(struct slot *s);
 void slot_errand_done(struct slot *s);
 /* Makes whatever the slot is waiting for fail soon. */

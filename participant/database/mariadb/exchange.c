@@ -5,7 +5,7 @@
 #include "lib/protocol/sql_text.h"
 #include "participant/database/mariadb/session.h"
 
-enum step { STEP_FINISH, STEP_ISOLATION, STEP_OWN, STEP_STATEMENT, STEP_PREPARE };
+enum step { STEP_FINISH, STEP_PROOF, STEP_ISOLATION, STEP_OWN, STEP_STATEMENT, STEP_PREPARE };
 
 bool maria_knows(struct connection *c, const struct job *run)
 {
@@ -25,6 +25,17 @@ static struct writer *begin_step(struct mariadb *m, enum step step)
         writer_u8(&m->message, ';');
     writer_u8(&m->steps, (uint8_t)step);
     return &m->message;
+}
+
+/* The commit of a branch is checked against the journal, because its application may have handed it
+ * over by disconnecting. */
+static void append_finish(struct mariadb *m, const struct job *job)
+{
+    writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(job->kind), job->name.text);
+    if (job->kind == JOB_COMMIT && job->branch && proof_is_in_journal(&job->proof))
+        writer_format(begin_step(m, STEP_PROOF),
+                      "SELECT 1 INTO @assent FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
+                      m->c.setup->journal.text, job->proof.text);
 }
 
 /* The session still has the id that another transaction has inserted. */
@@ -123,9 +134,7 @@ static void run_fails(struct mariadb *m, struct job *run, enum step step)
     m->call = CALL_NONE;
 }
 
-/* A prepared transaction that has changed nothing answers that it was rolled back. The commit of a
- * branch is checked against the journal, because its application may have handed it over by
- * disconnecting. */
+/* A prepared transaction that has changed nothing answers that it was rolled back. */
 static void take_finish(struct mariadb *m, struct job *job, bool good)
 {
     const unsigned error = mysql_errno(m->conn);
@@ -148,6 +157,16 @@ static void take_finish(struct mariadb *m, struct job *job, bool good)
         job_fail(m->c.job, ASSENT_UNREACHABLE, "the connection to the database is lost");
         m->c.job->again = !m->c.broken; /* The server has skipped it. */
     }
+}
+
+/* Unless the row is there, maria_settle() finds out what has happened. No RUN follows this step. */
+static void take_proof(struct mariadb *m, struct job *job, bool good)
+{
+    job->unsettled = !good || mysql_affected_rows(m->conn) != 1;
+    if (good)
+        step_ends(m);
+    else
+        m->call = CALL_NONE;
 }
 
 /* Rows are read one by one, so that too many of them do not fill the memory. */
@@ -215,6 +234,10 @@ static void take_answer(struct mariadb *m, bool good)
         take_finish(m, m->c.finish, good);
         return;
     }
+    if (step == STEP_PROOF) {
+        take_proof(m, m->c.finish, good);
+        return;
+    }
     if (!good) {
         run_fails(m, run, step);
         return;
@@ -280,8 +303,7 @@ enum exchange maria_send(struct connection *c)
     m->message.len = m->steps.len = m->answered = 0;
     m->row_count = 0;
     if (c->finish != NULL)
-        writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(c->finish->kind),
-                      c->finish->name.text);
+        append_finish(m, c->finish);
     if (c->job != NULL)
         append_run(m, c->job);
     m->call = m->steps.len > 0 ? CALL_QUERY : CALL_NONE;

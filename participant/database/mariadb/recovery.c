@@ -2,44 +2,94 @@
 
 #include "participant/database/mariadb/session.h"
 
-/* Lists the prepared transactions in job->found. Returns whether the job's own is among them, as a
- * whole global id of the default format. */
+enum { FORMAT, GTRID_LENGTH, BQUAL_LENGTH, DATA }; /* The columns of XA RECOVER. */
+
+/* Returns whether the name is among the rows, as a whole global id of the default format. */
+static bool is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name)
+{
+    mysql_data_seek(rows, 0);
+    for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) != NULL;)
+        if (bytes_equal(bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]),
+                        bytes_of_text(name->text)) &&
+            strcmp(row[BQUAL_LENGTH], "0") == 0 && (!m->is_mysql || strcmp(row[FORMAT], "1") == 0))
+            return true;
+    return false;
+}
+
+/* Lists the prepared transactions in job->found. Returns whether the job's own is among them. */
 static bool list_prepared(struct mariadb *m, struct job *job)
 {
-    enum { FORMAT, GTRID_LENGTH, BQUAL_LENGTH, DATA };
     MYSQL_RES *rows = maria_query(m, job, "XA RECOVER");
-    bool listed = false;
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;) {
-        const struct bytes name = bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]);
-        job_found(job, name, true);
-        listed |= bytes_equal(name, bytes_of_text(job->name.text)) &&
-                  strcmp(row[BQUAL_LENGTH], "0") == 0 &&
-                  (!m->is_mysql || strcmp(row[FORMAT], "1") == 0);
-    }
+    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
+        job_found(job, bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]), true);
+    const bool listed = rows != NULL && is_listed(m, rows, &job->name);
     mysql_free_result(rows);
     return listed;
 }
 
+static void fail_absent(struct job *job)
+{
+    job->prepared = false;
+    job->absent = true;
+    job_fail(job, ASSENT_SQL_FAILED,
+             "nothing is prepared as '%s': XA PREPARE was not run on this server with only that "
+             "name, or the branch was aborted or timed out",
+             job->name.text);
+}
+
+/* The row is a journal entry, and whether the user lock with that name is free.
+ *
+ * The server lists a branch shortly before XA PREPARE has handed it over. An application that does
+ * not wait for XA PREPARE therefore holds that lock until the statement has ended. */
+static void take_entry(const struct adoptions *listed, MYSQL_ROW row)
+{
+    for (uint32_t i = 0; i < listed->n; i++) {
+        struct job *job = listed->job[i];
+        if (strcmp(row[0], job->name.text) != 0)
+            continue;
+        if (row[1] != NULL && *row[1] == '0')
+            fail_absent(job);
+        else
+            snprintf(job->proof.text, sizeof job->proof.text, "%s", job->name.text);
+    }
+}
+
 /* A branch has a proof if its application has written a row of the journal in it. */
-void maria_adopt(struct connection *c, struct job *job)
+static void find_proofs(struct mariadb *m, const struct adoptions *listed, struct job *query)
+{
+    struct writer names = {0};
+    MYSQL_RES *rows = NULL;
+    for (uint32_t i = 0; i < listed->n; i++)
+        writer_format(&names, "%s'%s'", i == 0 ? "" : ",", listed->job[i]->name.text);
+    if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"))
+        rows =
+            maria_query(m, query, "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN (%.*s)",
+                        m->c.setup->journal.text, (int)names.len, (const char *)names.data);
+    else
+        maria_fail(m, query, false);
+    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
+        take_entry(listed, row);
+    mysql_free_result(rows);
+    writer_free(&names);
+    m->c.broken |= query->status != ASSENT_OK; /* The isolation level may still be pending. */
+}
+
+void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query)
 {
     struct mariadb *m = maria_of(c);
-    if (!list_prepared(m, job)) {
-        job->absent = job->status == ASSENT_OK;
-        job_fail(
-            job, ASSENT_SQL_FAILED,
-            "nothing is prepared as '%s': XA PREPARE was not run on this server with only that "
-            "name, or the branch was aborted or timed out",
-            job->name.text);
-        return;
+    struct adoptions listed = {0};
+    MYSQL_RES *rows = maria_query(m, query, "XA RECOVER");
+    for (uint32_t i = 0; rows != NULL && i < all->n; i++) {
+        struct job *job = all->job[i];
+        job->prepared = is_listed(m, rows, &job->name);
+        if (job->prepared)
+            listed.job[listed.n++] = job;
+        else
+            fail_absent(job);
     }
-    job->prepared = true;
-    if (!maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"))
-        maria_fail(m, job, false);
-    else if (maria_number(maria_query(m, job, "SELECT 1 FROM %s WHERE entry = '%s'",
-                                      c->setup->journal.text, job->name.text)))
-        snprintf(job->proof.text, sizeof job->proof.text, "%s", job->name.text);
-    c->broken |= job->status != ASSENT_OK; /* The isolation level may still be pending. */
+    mysql_free_result(rows);
+    if (listed.n > 0)
+        find_proofs(m, &listed, query);
 }
 
 /* "No such thing" is also the answer while another session has it in hand. */

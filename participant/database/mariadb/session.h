@@ -90,7 +90,7 @@ void maria_settle(struct connection *c, struct job *job);
 /* recovery.c */
 /* Finds out what became of a transaction that was not found, or confirms job->fate. */
 void maria_find_fate(struct mariadb *m, struct job *job);
-void maria_adopt(struct connection *c, struct job *job);
+void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_survey(struct connection *c, struct job *job);
 
 #endif

@@ -2,34 +2,70 @@
 
 #include "participant/database/postgresql/session.h"
 
-/* The view has 32 bits of the number; the oldest transaction under way gives the others. */
-void pg_adopt(struct connection *c, struct job *job)
+enum { GID, PROOF, FINISHABLE, OWNER, DATABASE, OWN_ROLE, OWN_DATABASE };
+
+/* The view has 32 bits of the number; the oldest transaction under way gives the others.
+ *
+ * The view also lists a transaction whose PREPARE TRANSACTION is still waiting for a synchronous
+ * standby. A failover could lose that one, so it counts only when its session has let go of it. */
+static const char find_branches[] =
+    "SELECT gid, x + ((transaction::text::int8 - x) & 4294967295) || '/' || " PG_TIMELINE ", "
+    "database = current_database() AND (owner = current_user OR "
+    "current_setting('is_superuser') = 'on'), "
+    "owner, database, current_user, current_database() FROM pg_prepared_xacts, "
+    "CAST(pg_snapshot_xmin(pg_current_snapshot())::text AS int8) x "
+    "WHERE gid = ANY ((SELECT $1::text[])::text[]) " /* This way, one plan serves all arrays. */
+    "AND CASE current_setting('synchronous_standby_names') WHEN '' THEN true ELSE NOT EXISTS "
+    "(SELECT FROM pg_stat_get_activity(NULL) WHERE backend_xid = transaction) END";
+
+static void adopt_one(struct job *job, const PGresult *found)
 {
-    PGresult *found = pg_query(
-        (struct postgresql *)c, job,
-        "SELECT x + ((transaction::text::int8 - x) & 4294967295) || '/' || " PG_TIMELINE ", "
-        "database = current_database() AND (owner = current_user OR "
-        "current_setting('is_superuser') = 'on'), "
-        "owner, database, current_user, current_database() FROM pg_prepared_xacts, "
-        "CAST(pg_snapshot_xmin(pg_current_snapshot())::text AS int8) x WHERE gid = $1",
-        job->name.text);
-    job->absent = job->status == ASSENT_OK && PQntuples(found) == 0;
-    if (PQntuples(found) == 0)
+    int row = 0;
+    while (row < PQntuples(found) && strcmp(PQgetvalue(found, row, GID), job->name.text) != 0)
+        row++;
+    job->absent = row == PQntuples(found);
+    if (job->absent)
         job_fail(job, ASSENT_SQL_FAILED,
                  "nothing is prepared as '%s': PREPARE TRANSACTION was not run in this database, "
                  "or it rolled back after an earlier error, or the branch was aborted or timed out",
                  job->name.text);
-    else if (*PQgetvalue(found, 0, 1) != 't')
+    else if (*PQgetvalue(found, row, FINISHABLE) != 't')
         job_fail(
             job, ASSENT_SQL_FAILED,
             "the branch is a transaction of role %s in database %s, but the participant can finish "
             "only those of %s in %s",
-            PQgetvalue(found, 0, 2), PQgetvalue(found, 0, 3), PQgetvalue(found, 0, 4),
-            PQgetvalue(found, 0, 5));
+            PQgetvalue(found, row, OWNER), PQgetvalue(found, row, DATABASE),
+            PQgetvalue(found, row, OWN_ROLE), PQgetvalue(found, row, OWN_DATABASE));
     else
-        snprintf(job->proof.text, sizeof job->proof.text, "%s", PQgetvalue(found, 0, 0));
+        snprintf(job->proof.text, sizeof job->proof.text, "%s", PQgetvalue(found, row, PROOF));
     job->prepared = job->status == ASSENT_OK;
+}
+
+/* The session keeps the query, because planning it costs more than running it. */
+static bool parse_adoption(struct postgresql *pg, struct job *query)
+{
+    PGresult *result = PQprepare(pg->conn, "adoption", find_branches, 0, NULL);
+    pg->adoption_parsed = pg_is_good(result) || pg_fail(pg, query, result, false);
+    PQclear(result);
+    return pg->adoption_parsed;
+}
+
+void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query)
+{
+    struct postgresql *pg = pg_of(c);
+    struct writer names = {0};
+    if (!pg->adoption_parsed && !parse_adoption(pg, query))
+        return;
+    for (uint32_t i = 0; i < all->n; i++)
+        writer_format(&names, "%c%s", i == 0 ? '{' : ',', all->job[i]->name.text);
+    writer_raw(&names, "}", sizeof "}");
+    const char *const array = (const char *)names.data;
+    PGresult *found = PQexecPrepared(pg->conn, "adoption", 1, &array, NULL, NULL, 0);
+    if (pg_is_good(found) || pg_fail(pg, query, found, false))
+        for (uint32_t i = 0; i < all->n; i++)
+            adopt_one(all->job[i], found);
     PQclear(found);
+    writer_free(&names);
 }
 
 /* A number that is still to come would be an error. */

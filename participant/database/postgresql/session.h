@@ -26,6 +26,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
+    bool adoption_parsed;
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -85,7 +86,7 @@ void pg_settle(struct connection *c, struct job *job);
 /* recovery.c */
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
-void pg_adopt(struct connection *c, struct job *job);
+void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
 
 #endif
