@@ -36,7 +36,7 @@ static const struct route routes[] = {
     {"GET", "/v1/keys", "key prefix start end limit descending raw " KEYS_LEVEL_PARAMETERS,
      keys_get, 0},
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP},
-    {"POST", "/v1/branches/{database}", "timeout within", branches_name, 0},
+    {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0},
     {"GET", "/v1/openapi.json", "", openapi_get, 0},
     {"GET", "/v1/version", "", version_get, 0},
     {"GET", "/metrics", "", monitor_metrics_get, ROUTE_WHEN_FULL},

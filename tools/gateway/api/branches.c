@@ -3,6 +3,8 @@
 #include "lib/base/limits.h"
 #include "tools/common/branch.h"
 
+#define NAMES_MAX 256
+
 static bool choose(const struct request *r, char name[ASSENT_BRANCH_TEXT], struct refusal *no)
 {
     const char *database = (const char *)r->rest.data;
@@ -17,13 +19,31 @@ static bool choose(const struct request *r, char name[ASSENT_BRANCH_TEXT], struc
     return status == ASSENT_OK || refuse_status(no, status, assent_error());
 }
 
+/* Adds `count` further names to the answer. Their statements differ only in the name. */
+static bool add_more(const struct request *r, json_t *answer, uint64_t count, struct refusal *no)
+{
+    char name[ASSENT_BRANCH_TEXT];
+    json_t *more = json_array();
+    json_object_set_new(answer, "more", more);
+    while (json_array_size(more) < count && choose(r, name, no))
+        json_array_append_new(more, json_string(name));
+    return json_array_size(more) == count;
+}
+
 void branches_name(struct request *r)
 {
     char name[ASSENT_BRANCH_TEXT];
     struct refusal no;
-    if (choose(r, name, &no))
-        request_answer_json(r, 200,
-                            command_json_branch(r->gateway->db, (const char *)r->rest.data, name));
-    else
+    uint64_t count = 1;
+    if (!target_number(&r->target, "count", NAMES_MAX, &count, &no) || !choose(r, name, &no)) {
         request_refuse(r, &no);
+        return;
+    }
+    json_t *answer = command_json_branch(r->gateway->db, (const char *)r->rest.data, name);
+    if (count == 1 || add_more(r, answer, count - 1, &no)) {
+        request_answer_json(r, 200, answer);
+        return;
+    }
+    json_decref(answer);
+    request_refuse(r, &no);
 }
