@@ -17,7 +17,8 @@ import javax.sql.DataSource;
 
 /**
  * The test's databases behind connection pools. The environment has GATEWAY, and NAME=JDBC_URL pairs in DATABASES.
- * A test can intervene before and after every SQL statement.
+ * A test can intervene before and after every SQL statement: through HOOK on its own threads, and through background
+ * on the manager's.
  */
 final class Bank {
     interface Hook {
@@ -25,6 +26,7 @@ final class Bank {
     }
 
     static final Duration PATIENT = Duration.ofSeconds(90);
+    static final Duration NEVER = Duration.ofDays(1);
     static final String GATEWAY = System.getenv("GATEWAY");
     static final AssentClient CLIENT = AssentClient.builder(GATEWAY).timeout(PATIENT).build();
     static final Map<String, HikariDataSource> POOLS = new LinkedHashMap<>();
@@ -42,19 +44,23 @@ final class Bank {
 
     final AssentTransactionManager manager;
     final Map<String, DataSource> sources = new LinkedHashMap<>();
+    volatile Hook background = step -> { };
 
+    /** The commit request follows the prepares, however slow the machine is, unless a test lowers the threshold. */
     Bank(AssentClient client, Duration branchTimeout) {
         manager = new AssentTransactionManager(client, PATIENT.multipliedBy(4), branchTimeout);
+        manager.setOverlapThreshold(NEVER);
+        Hook hook = step -> (Thread.currentThread().getName().equals("assent-jta") ? background : HOOK.get()).at(step);
         POOLS.forEach((name, pool) ->
-                sources.put(name, manager.dataSource(name, hooked(name, DataSource.class, pool))));
+                sources.put(name, manager.dataSource(name, hooked(name, DataSource.class, pool, hook))));
     }
 
-    static <T> T hooked(String name, Class<T> type, Object target) {
+    static <T> T hooked(String name, Class<T> type, Object target, Hook hook) {
         Class<?>[] types = {type};
         return type.cast(Proxy.newProxyInstance(Bank.class.getClassLoader(), types, (self, method, args) -> {
             String step = method.getName().equals("execute") ? name + " " + args[0] : null;
             if (step != null) {
-                HOOK.get().at("before " + step);
+                hook.at("before " + step);
             }
             Object result;
             try {
@@ -63,11 +69,11 @@ final class Bank {
                 throw e.getCause();
             }
             if (step != null) {
-                HOOK.get().at("after " + step);
+                hook.at("after " + step);
             }
             Class<?> returned = method.getReturnType();
             boolean runsSql = returned == Connection.class || returned == Statement.class;
-            return runsSql ? hooked(name, returned, result) : result;
+            return runsSql ? hooked(name, returned, result, hook) : result;
         }));
     }
 

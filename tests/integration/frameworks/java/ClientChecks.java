@@ -10,9 +10,14 @@ import assent.client.Result;
 import assent.client.UnknownException;
 import assent.client.Update;
 import assent.client.Watch;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.math.BigDecimal;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -22,6 +27,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -37,6 +43,7 @@ final class ClientChecks {
         AssentClient db = AssentClient.builder(args[0]).timeout(PATIENT).build();
         data(db);
         retries(db, new Relay(args[0]));
+        framing(db);
         access(db, args);
         System.exit(0);
     }
@@ -110,6 +117,7 @@ final class ClientChecks {
         Checks.check("invalid settings and an unknown database are refused", () -> {
             Checks.fails(IllegalArgumentException.class, "must be http", () -> AssentClient.builder("unix:x").build());
             Checks.fails(IllegalArgumentException.class, "surrogate", () -> Bytes.of("\ud800"));
+            Checks.fails(RefusedException.class, "1 to 256", () -> db.newBranches("ledger", PATIENT, 257));
             Checks.fails(RefusedException.class, "nowhere", () -> db.newBranch("nowhere", PATIENT));
         });
     }
@@ -132,6 +140,50 @@ final class ClientChecks {
             AtomicInteger calls = new AtomicInteger();
             relay.hook = (step, path) -> calls.incrementAndGet() == 1 ? 504 : 401;
             Checks.fails(UnknownException.class, "401", () -> relayed.commit(new Operations().put("dc1/x", "")));
+        });
+    }
+
+    /** Returns a client whose connections each get the next response, and are then closed unless it is incomplete. */
+    private static AssentClient scripted(Duration timeout, String... responses) throws IOException {
+        ServerSocket server = new ServerSocket(0, 9, InetAddress.getByName("127.0.0.1"));
+        new Thread(new FutureTask<>(() -> {
+            for (String response : responses) {
+                Socket socket = server.accept();
+                BufferedReader request = new BufferedReader(new InputStreamReader(socket.getInputStream()));
+                while (!request.readLine().isEmpty()) {
+                    continue;
+                }
+                socket.getOutputStream().write(response.replace("\n", "\r\n").getBytes());
+                if (response.endsWith("{")) {
+                    request.read();
+                }
+                socket.close();
+            }
+            return null;
+        })).start();
+        return AssentClient.builder("http://127.0.0.1:" + server.getLocalPort()).timeout(timeout).build();
+    }
+
+    private static void framing(AssentClient db) {
+        String body = "{\"branch\": \"b\", \"begin\": [], \"prepare\": []}";
+        Checks.check("responses may be chunked, end with the connection, or follow a closed or broken one", () -> {
+            AssentClient client = scripted(PATIENT,
+                    "HTTP/1.1 103 Hints\n\nHTTP/1.1 200 OK\nTransfer-Encoding: chunked\n\n1;a=b\n \n"
+                            + Integer.toHexString(body.length()) + "\n" + body + "\n0\nTrailer: t\n\n",
+                    "nonsense\n", "HTTP/1.1 200 OK\nContent-Length: x\n\n",
+                    "HTTP/1.1 200 OK\nContent-Length: 99\n\n" + body,
+                    "HTTP/1.0 200 OK\n\n" + " ".repeat(50000) + body);
+            for (int i = 0; i < 2; i++) {
+                Checks.equal(client.newBranch("ledger", PATIENT).name(), "b");
+            }
+        });
+        Checks.check("a response that stops after its headers is given up at the timeout", () -> {
+            AssentClient client = scripted(Duration.ofMillis(100), "HTTP/1.1 200 OK\nContent-Length: 9\n\n{");
+            Checks.fails(UnknownException.class, "CONNECTION", () -> client.get("dc1/x"));
+        });
+        Checks.check("a request that exceeds the gateway's limit is refused", () -> {
+            Operations large = new Operations().put("dc1/x", "x".repeat(17 << 20));
+            Checks.fails(RefusedException.class, "TOO_LARGE", () -> db.commit(large));
         });
     }
 

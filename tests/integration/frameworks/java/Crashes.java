@@ -14,7 +14,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * Fails one transaction at each step, where a step is the moment before or after a statement or an HTTP request.
  * It first throws an exception at each step. It then halts one thread at each step, prints HALTED, and waits to be
- * killed. The script checks afterwards that the databases and the keys agree.
+ * killed. It does the same for every combination of steps at which a request and the prepares can overlap. The script
+ * checks afterwards that the databases and the keys agree.
  */
 final class Crashes {
     private static final Duration SHORT = Duration.ofSeconds(3);
@@ -47,6 +48,27 @@ final class Crashes {
         } catch (RollbackException e) {
             return false;
         }
+    }
+
+    /** Halts the prepares in PostgreSQL and MariaDB and the request, each "before" or "after" it is executed. */
+    private void haltOverlapped(String ledger, String shop, String request, Semaphore halted) {
+        String id = String.join("-", "overlap", ledger, shop, request);
+        Bank.Hook hook = step -> {
+            if (step.matches("(" + ledger + " ledger|" + shop + " shop) .*PREPARE .*|" + request + " PUT")) {
+                halted.release();
+                new CountDownLatch(1).await();
+            }
+        };
+        hooks.put(id, hook);
+        Bank bank = new Bank(AssentClient.builder(relay.url + "/" + id).timeout(Duration.ofHours(1)).build(),
+                Duration.ofHours(1));
+        bank.manager.setOverlapThreshold(Duration.ZERO);
+        bank.background = hook;
+        new Thread(() -> Checks.check(id + " halts", () -> {
+            bank.begin(id);
+            bank.manager.commit();
+            throw new AssertionError("the transaction ended");
+        })).start();
     }
 
     static Bank.Hook atStep(int wanted, Checks.Body action) {
@@ -87,6 +109,12 @@ final class Crashes {
             })).start();
             halted.acquire();
         }
+        crashes.relay.within = SHORT.toSeconds() + "s";
+        List<String> moments = List.of("before", "after");
+        for (int i = 0; i < 8; i++) {
+            crashes.haltOverlapped(moments.get(i % 2), moments.get(i / 2 % 2), moments.get(i / 4), halted);
+        }
+        halted.acquire(3 * 8);
         System.out.println("HALTED");
     }
 }

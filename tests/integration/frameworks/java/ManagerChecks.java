@@ -21,15 +21,22 @@ import java.sql.Savepoint;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import javax.transaction.xa.XAResource;
+import org.postgresql.PGConnection;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests the transaction manager. */
 final class ManagerChecks {
+    private interface ConnectionBody {
+        void run(Connection connection) throws SQLException;
+    }
+
     /** The branch timeout is so long that only the manager can have removed a prepared branch. */
     private static final Bank BANK = new Bank(Bank.CLIENT, Duration.ofHours(1));
     private static final AssentTransactionManager TM = BANK.manager;
@@ -44,6 +51,8 @@ final class ManagerChecks {
         }
         postgresql();
         outcomes(new Relay(Bank.GATEWAY));
+        load(new Relay(Bank.GATEWAY));
+        new OverlapChecks(new Relay(Bank.GATEWAY)).run();
         System.exit(0);
     }
 
@@ -303,6 +312,28 @@ final class ManagerChecks {
             BANK.sql("ledger", "DELETE FROM item WHERE id = '" + id + "'");
             Bank.expect(id, false);
         });
+        check("ledger: a COMMIT behind a comment, or through an object of the driver, is reported too", () -> {
+            List<ConnectionBody> commits = List.of(
+                    connection -> connection.prepareStatement("/* SELECT */ COMMIT").execute(),
+                    connection -> ((Connection) connection.unwrap(PGConnection.class)).commit(),
+                    connection -> connection.createArrayOf("int4", new Object[0]).getResultSet().getStatement()
+                            .getConnection().commit());
+            for (ConnectionBody commit : commits) {
+                TM.begin();
+                BANK.sql("ledger", "SELECT 1");
+                commit.run(BANK.sources.get("ledger").getConnection());
+                Checks.fails(HeuristicMixedException.class, "the application ran COMMIT", TM::commit);
+            }
+        });
+        check("ledger: a return to a savepoint is not mistaken for the end of the transaction", () -> {
+            String id = BANK.begin();
+            Connection connection = BANK.sources.get("ledger").getConnection();
+            Savepoint savepoint = connection.setSavepoint();
+            BANK.sql("ledger", "SELECT 1; SELECT 2");
+            connection.rollback(savepoint);
+            TM.commit();
+            Bank.expect(id, true);
+        });
         check("ledger: a hidden COMMIT is also reported after a later error, and by rollback", () -> {
             TM.begin();
             BANK.sql("ledger", "SELECT 1; COMMIT");
@@ -314,7 +345,67 @@ final class ManagerChecks {
         });
     }
 
+    /** Begins a transaction whose prepare in MariaDB fails, because its row of the journal already exists. */
+    static void beginWithBlockedJournal(Bank bank, String id) throws Exception {
+        List<String> names = new ArrayList<>();
+        Bank.HOOK.set(step -> {
+            if (step.startsWith("before shop XA START ")) {
+                names.add(step.split("'")[1]);
+            }
+        });
+        bank.begin(id);
+        Bank.HOOK.remove();
+        bank.sql("shop", "INSERT INTO assent_journal VALUES ('" + names.get(0) + "', '')");
+    }
+
+    private static void load(Relay relay) {
+        relay.passesCount = true;
+        check("names are fetched in batches, used once, and not used when they are old", () -> {
+            Bank relayed = new Bank(AssentClient.builder(relay.url).timeout(Bank.PATIENT).build(), Duration.ofHours(1));
+            AtomicInteger requests = new AtomicInteger();
+            relay.hook = (step, path) -> {
+                requests.addAndGet(step.equals("before POST") ? 1 : 0);
+                return 0;
+            };
+            List<String> begins = new ArrayList<>();
+            Bank.HOOK.set(step -> begins.addAll(step.startsWith("before shop XA START") ? List.of(step) : List.of()));
+            Checks.Body transaction = () -> {
+                relayed.manager.begin();
+                relayed.sql("shop", "SELECT 1");
+                relayed.manager.rollback();
+            };
+            while (begins.size() < requests.get() + 2) {
+                transaction.run();
+            }
+            int before = requests.get();
+            Thread.sleep(1100);
+            transaction.run();
+            Checks.equal(requests.get(), before + 1);
+            Checks.equal(new HashSet<>(begins).size(), begins.size());
+        });
+        check("concurrent transactions, whose branches the participants look up together, commit", () -> {
+            List<FutureTask<Void>> tasks = new ArrayList<>();
+            CyclicBarrier together = new CyclicBarrier(8);
+            for (int i = 0; i < together.getParties(); i++) {
+                tasks.add(background(() -> {
+                    String id = BANK.begin();
+                    together.await();
+                    TM.commit();
+                    Bank.expect(id, true);
+                }));
+            }
+            for (FutureTask<Void> task : tasks) {
+                task.get();
+            }
+        });
+    }
+
     private static void outcomes(Relay relay) {
+        check("a failure to write MariaDB's journal stops the prepare", () -> {
+            String id = Bank.newId();
+            beginWithBlockedJournal(BANK, id);
+            rollsBack(id, "Duplicate");
+        });
         check("a failed check rolls back every branch", () -> {
             String id = BANK.begin();
             TM.operations().checkExists("dc1/none", true);

@@ -7,6 +7,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executors;
 
 /** An HTTP proxy in front of the test's gateway that lets a test intervene before and after each request. */
@@ -21,6 +22,9 @@ final class Relay {
     volatile Hook hook = NONE;
     volatile String body = "from the relay";
     volatile String within;
+    volatile String lastRequest;
+    /** Without this, the relay asks for one name at a time, so that it sees a request for every branch. */
+    volatile boolean passesCount;
     final String url;
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
@@ -49,6 +53,10 @@ final class Relay {
         String path = exchange.getRequestURI().toString();
         byte[] request = exchange.getRequestBody().readAllBytes();
         byte[] answer = body.getBytes();
+        lastRequest = new String(request, StandardCharsets.UTF_8);
+        if (!passesCount) {
+            path = path.replaceAll("count=\\d+", "count=1");
+        }
         if (within != null) {
             path = path.replaceAll("within=.*", "within=" + within);
         }

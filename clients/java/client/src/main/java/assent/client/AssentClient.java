@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -33,7 +34,7 @@ public final class AssentClient {
 
     /** Returns a new idempotency key. It begins with the time, so that receipts are stored next to each other. */
     public String newId() {
-        return idPrefix + String.format("%012x-", System.currentTimeMillis()) + UUID.randomUUID();
+        return idPrefix + HexFormat.of().toHexDigits(System.currentTimeMillis(), 12) + "-" + UUID.randomUUID();
     }
 
     public Commit commit(Operations operations) {
@@ -46,6 +47,9 @@ public final class AssentClient {
         ArrayNode list = body.putArray("ops").addAll(operations.list);
         if (operations instanceof Transaction transaction) {
             list.addAll(transaction.conditions);
+        }
+        if (!operations.waits) {
+            body.put("nowait", true);
         }
         return Commit.fromJson(call("PUT", id, body.toString().getBytes(UTF_8)));
     }
@@ -89,10 +93,17 @@ public final class AssentClient {
 
     /** Names a branch. Once prepared, the branch is rolled back unless a commit includes it within this time. */
     public Branch newBranch(String database, Duration within) {
+        return newBranches(database, within, 1).get(0);
+    }
+
+    /** Names from 1 to 256 branches with one request, as {@link #newBranch} does. Use them within a few seconds. */
+    public List<Branch> newBranches(String database, Duration within, int count) {
         JsonNode answer = transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
-                + "?within=" + within.toMillis() + "ms", NO_BODY, null);
-        return new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
+                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null);
+        Branch first = new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
                 Transport.list(answer.get("prepare"), JsonNode::asText));
+        List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
+        return Stream.concat(Stream.of(first), more.stream()).toList();
     }
 
     public Optional<Entry> get(String key) {

@@ -26,6 +26,7 @@ public sealed class Operations permits Transaction {
 
     final ArrayNode list = NODES.arrayNode();
     final Set<Bytes> written = new HashSet<>();
+    boolean waits = true;
 
     public Operations() {
     }
@@ -173,6 +174,12 @@ public sealed class Operations permits Transaction {
     /** Includes a branch that the application has prepared under a name from {@link AssentClient#newBranch}. */
     public Operations branch(String name) {
         return append(operation("branch").put("name", name));
+    }
+
+    /** Makes the commit return as soon as it is decided, possibly before the databases have applied it. */
+    public Operations noWait() {
+        waits = false;
+        return this;
     }
 
     static ObjectNode operation(String name) {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -12,7 +13,9 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -32,9 +35,13 @@ final class Transport {
     private static final Pattern TLS_MISMATCH =
             Pattern.compile("(?i)unrecognized (ssl|record)|fatal alert: (handshake|protocol|.*certificate|unknown_ca)");
 
+    record Response(int status, String body) {
+    }
+
     final HttpClient http;
     final Duration timeout;
     private final List<String> urls;
+    private final Map<String, PlainHttp> plain = new HashMap<>();
     private final String token;
     private volatile String url;
 
@@ -52,6 +59,8 @@ final class Transport {
         HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
                 .connectTimeout(timeout.dividedBy(3));
         this.http = (tls == null ? builder : builder.sslContext(tls)).build();
+        this.urls.stream().filter(PlainHttp::canReach)
+                .forEach(base -> plain.put(base, new PlainHttp(base, timeout.dividedBy(3))));
     }
 
     private static String checked(String url) {
@@ -113,8 +122,17 @@ final class Transport {
     }
 
     HttpRequest.Builder request(String base, String path) {
+        return request(base, path, authorization());
+    }
+
+    private static HttpRequest.Builder request(String base, String path, Map<String, String> headers) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
-        return token == null ? request : request.header("Authorization", "Bearer " + token.strip());
+        headers.forEach(request::header);
+        return request;
+    }
+
+    private Map<String, String> authorization() {
+        return new HashMap<>(token == null ? Map.of() : Map.of("Authorization", "Bearer " + token.strip()));
     }
 
     /** Returns the response, which may also say that a key or an outcome was not found. */
@@ -129,8 +147,8 @@ final class Transport {
         do {
             String base = url;
             try {
-                HttpResponse<String> response = exchange(base, method, path, body, attempts.millisLeft());
-                int status = response.statusCode();
+                Response response = exchange(base, method, path, body, attempts.millisLeft());
+                int status = response.status();
                 JsonNode answer = parse(status, response.body());
                 if (status == 200 && !answer.has("reason") || !decides && status == 404
                         && (answer.has("found") || id != null && answer.path("reason").asText().equals("NOT_FOUND"))) {
@@ -147,8 +165,8 @@ final class Transport {
                             : new RefusedException(failure, id);
                 }
                 mayHaveDecided = decides;
-            } catch (ExecutionException e) {
-                Throwable cause = e.getCause();
+            } catch (ExecutionException | IOException e) {
+                Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
                 if (isTlsFailure(cause)) {
                     failure = failure("TLS", base + ": " + cause.getMessage());
                     throw mayHaveDecided ? new UnknownException(failure, id) : new RefusedException(failure, id);
@@ -168,18 +186,25 @@ final class Transport {
         throw new UnknownException(failure, id);
     }
 
-    private HttpResponse<String> exchange(String base, String method, String path, byte[] body, long millisLeft)
-            throws ExecutionException, InterruptedException, TimeoutException {
+    private Response exchange(String base, String method, String path, byte[] body, long millisLeft)
+            throws ExecutionException, IOException, InterruptedException, TimeoutException {
         long millis = Math.max(1, Math.min(Math.min(millisLeft, timeout.toMillis() / 3), 299_000));
-        HttpRequest request = request(base, path).header("Content-Type", "application/json")
-                .header("Assent-Timeout", millis + "ms").method(method, HttpRequest.BodyPublishers.ofByteArray(body))
+        // The extra second lets the gateway report its own timeout, which names the cause.
+        Duration patience = Duration.ofMillis(millis + 1000);
+        Map<String, String> headers = authorization();
+        headers.put("Content-Type", "application/json");
+        headers.put("Assent-Timeout", millis + "ms");
+        if (plain.containsKey(base)) {
+            return plain.get(base).send(method, path, headers, body, patience);
+        }
+        HttpRequest request = request(base, path, headers).method(method, HttpRequest.BodyPublishers.ofByteArray(body))
                 .build();
-        Future<HttpResponse<String>> response = http.sendAsync(request, HttpResponse.BodyHandlers.ofString());
+        Future<HttpResponse<String>> future = http.sendAsync(request, HttpResponse.BodyHandlers.ofString());
         try {
-            // The extra second lets the gateway report its own timeout, which names the cause.
-            return response.get(millis + 1000, TimeUnit.MILLISECONDS);
+            HttpResponse<String> response = future.get(patience.toMillis(), TimeUnit.MILLISECONDS);
+            return new Response(response.statusCode(), response.body());
         } finally {
-            response.cancel(true);
+            future.cancel(true);
         }
     }
 }

@@ -12,12 +12,16 @@ import javax.sql.DataSource;
 public final class AssentDataSource implements DataSource {
     final String database;
     final DataSource pool;
+    final BranchNames names;
+    final Distance distance;
     private final AssentTransactionManager manager;
 
     AssentDataSource(AssentTransactionManager manager, String database, DataSource pool) {
         this.manager = manager;
         this.database = Objects.requireNonNull(database);
         this.pool = Objects.requireNonNull(pool);
+        this.names = new BranchNames(manager.client, database, manager.branchTimeout);
+        this.distance = new Distance(manager);
     }
 
     /** Within one transaction, all results of this method share one physical connection. */

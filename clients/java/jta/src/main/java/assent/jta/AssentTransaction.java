@@ -23,6 +23,7 @@ import jakarta.transaction.Transaction;
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -205,7 +206,7 @@ final class AssentTransaction implements Transaction {
         }
     }
 
-    /** Returns whether every branch is prepared and the transaction has passed the point of no return. */
+    /** Returns whether the transaction has passed the point of no return. Branches may still be preparing. */
     private boolean prepare() {
         try {
             beforeCompletion();
@@ -217,11 +218,7 @@ final class AssentTransaction implements Transaction {
             if (status == STATUS_PREPARING) {
                 resources.prepare(operations);
             }
-            for (DatabaseBranch branch : branches) {
-                if (status == STATUS_PREPARING) {
-                    branch.prepare();
-                }
-            }
+            prepareDatabases();
             if (Thread.currentThread().isInterrupted()) {
                 throw new InterruptedException("the thread was interrupted");
             }
@@ -229,6 +226,28 @@ final class AssentTransaction implements Transaction {
             markForRollback(e);
         }
         return advance(STATUS_PREPARING, STATUS_COMMITTING);
+    }
+
+    /**
+     * If one database is far, the request waits for no prepare that it can overlap, not even for a near one. A chosen
+     * id rules that out, because a failed prepare would use up the id as aborted.
+     */
+    private void prepareDatabases() throws SQLException {
+        boolean overlaps = chosenId == null
+                && branches.stream().anyMatch(branch -> branch.source.distance.isFar() && branch.canOverlap());
+        List<DatabaseBranch> awaited = new ArrayList<>();
+        for (DatabaseBranch branch : branches) {
+            if (status == STATUS_PREPARING && overlaps && branch.canOverlap()) {
+                branch.prepareInBackground();
+            } else {
+                awaited.add(branch);
+            }
+        }
+        for (DatabaseBranch branch : awaited) {
+            if (status == STATUS_PREPARING) {
+                branch.prepare();
+            }
+        }
     }
 
     private void decide()
@@ -239,11 +258,14 @@ final class AssentTransaction implements Transaction {
                 branch.handOver();
                 operations.branch(branch.name());
             }
+            if (!manager.waitsForDatabases) {
+                operations.noWait();
+            }
             if (!operations.isEmpty()) {
                 manager.client.commit(chosenId == null ? manager.client.newId() : chosenId, operations);
             }
         } catch (AbortedException | RefusedException e) {
-            reportRollback(resources.rollbackIfAborted(), e);
+            reportAbort(e);
         } catch (MixedException e) {
             mixed = e;
         } catch (RuntimeException e) {
@@ -263,6 +285,21 @@ final class AssentTransaction implements Transaction {
             throw failure(HeuristicMixedException::new, "a part of the transaction may not have committed", mixed);
         }
         status = STATUS_COMMITTED;
+    }
+
+    /** If a prepare has failed in the background, its error explains the abort better than Assent's does. */
+    private void reportAbort(Throwable abort) throws RollbackException, HeuristicMixedException {
+        boolean complete = resources.rollbackIfAborted();
+        Throwable cause = abort;
+        for (DatabaseBranch branch : branches) {
+            Throwable error = branch.awaitHandOver();
+            complete &= !branch.endedByApplication();
+            if (error != null && cause == abort) {
+                error.addSuppressed(abort);
+                cause = error;
+            }
+        }
+        reportRollback(complete, cause);
     }
 
     private void reportRollback(boolean complete, Throwable cause) throws RollbackException, HeuristicMixedException {

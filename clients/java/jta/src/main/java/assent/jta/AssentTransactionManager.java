@@ -30,12 +30,14 @@ public final class AssentTransactionManager
 
     final AssentClient client;
     final Duration branchTimeout;
+    final Executor background = Executors.newCachedThreadPool(this::daemon);
     volatile XaRecovery recovery;
+    volatile boolean waitsForDatabases = true;
+    volatile Duration overlapThreshold = Duration.ofMillis(5);
     private final Duration defaultTimeout;
     private final ThreadLocal<AssentTransaction> current = new ThreadLocal<>();
     private final ThreadLocal<Duration> threadTimeout = new ThreadLocal<>();
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1, this::daemon);
-    private final Executor background = Executors.newCachedThreadPool(this::daemon);
 
     /** Creates a manager with a transaction timeout of 60 seconds and a branch timeout of 10 seconds. */
     public AssentTransactionManager(AssentClient client) {
@@ -76,6 +78,27 @@ public final class AssentTransactionManager
             throw new IllegalArgumentException("the recovery and the manager must use the same AssentClient");
         }
         this.recovery = recovery;
+    }
+
+    /**
+     * Sets whether {@code commit} waits until the databases have applied the outcome, which is the default. If it
+     * does not wait, a read that follows may not see the transaction yet, and a mixed outcome is not reported.
+     */
+    public void setWaitForDatabases(boolean wait) {
+        waitsForDatabases = wait;
+    }
+
+    /**
+     * Sets the round-trip time to a PostgreSQL or MariaDB server from which {@code commit} sends its request while
+     * that server is still preparing. This saves one round trip, but a prepare that takes more than a second then
+     * aborts the transaction. The manager takes the fastest recent statement as the round-trip time. The default is
+     * 5 milliseconds. Zero means always, and a very long time means never.
+     */
+    public void setOverlapThreshold(Duration roundTrip) {
+        if (roundTrip.isNegative()) {
+            throw new IllegalArgumentException("the threshold must not be negative");
+        }
+        overlapThreshold = roundTrip;
     }
 
     /** Returns the operations on keys and the events that commit together with the current transaction. */

@@ -9,7 +9,9 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -27,6 +29,7 @@ final class DatabaseBranch {
     }
 
     private static final int CANCEL_ATTEMPTS = 10;
+    private static final String ENDED = "the application has ended the transaction of this Assent branch";
 
     final AssentTransaction transaction;
     final AssentDataSource source;
@@ -37,11 +40,17 @@ final class DatabaseBranch {
     private final ReentrantLock lock = new ReentrantLock();
     private volatile Statement running;
     private volatile boolean usable = true;
+    private volatile CompletableFuture<Void> background;
+    private volatile Throwable backgroundError;
+    private volatile boolean endedByApplication;
+    private boolean mariadb;
     private boolean originalAutoCommit;
+    private boolean watched;
+    private boolean sawError;
     private boolean prepareSent;
+    private boolean holdsUserLock;
     private boolean prepared;
     private boolean released;
-    private boolean endedByApplication;
 
     private DatabaseBranch(AssentTransaction transaction, AssentDataSource source, Branch branch) throws SQLException {
         this.transaction = transaction;
@@ -54,7 +63,7 @@ final class DatabaseBranch {
     static DatabaseBranch begin(AssentTransaction transaction, AssentDataSource source) throws SQLException {
         Branch named;
         try {
-            named = transaction.manager.client.newBranch(source.database, transaction.manager.branchTimeout);
+            named = source.names.next();
         } catch (AssentException e) {
             throw new SQLException("cannot begin a branch in " + source.database + ": " + e.getMessage(), e);
         }
@@ -78,7 +87,8 @@ final class DatabaseBranch {
 
     private void start() throws SQLException {
         String product = connection.getMetaData().getDatabaseProductName();
-        if (!product.matches(xa ? "MariaDB|MySQL" : "PostgreSQL")) {
+        mariadb = product.equals("MariaDB");
+        if (xa ? !mariadb && !product.equals("MySQL") : !product.equals("PostgreSQL")) {
             throw new SQLException("the participant " + source.database + " manages "
                     + (xa ? "MariaDB or MySQL" : "PostgreSQL") + ", but its data source connects to " + product);
         }
@@ -96,11 +106,23 @@ final class DatabaseBranch {
             throw new SQLException("the connection to " + source.database + " is broken or already in a transaction",
                     e.getSQLState(), e);
         }
-        connection.setAutoCommit(true);
-        // The first value becomes visible only after a commit. The second lasts as long as the transaction.
-        execute(List.of(String.join("; ", branch.begin()) + "; SET assent.branch = 'committed " + name()
-                + "'; SET LOCAL assent.branch = '" + name() + "'"));
-        connection.setAutoCommit(false);
+        connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
+    }
+
+    /**
+     * Makes it possible to find out later whether the application has ended the transaction in PostgreSQL. This costs a
+     * round trip, so it is done only before the first call that could end the transaction or set a savepoint.
+     */
+    void watchForEnd() throws SQLException {
+        use(null, () -> {
+            if (!xa && !watched) {
+                // The first value becomes visible only after a commit. The second lasts as long as the transaction.
+                execute(List.of("SET assent.branch = 'committed " + name() + "'; SET LOCAL assent.branch = '" + name()
+                        + "'"));
+                watched = true;
+            }
+            return null;
+        });
     }
 
     void requireUsable() throws SQLException {
@@ -117,6 +139,7 @@ final class DatabaseBranch {
             running = statement;
             return call.run();
         } catch (SQLException e) {
+            sawError = true;
             if (xa && String.valueOf(e.getSQLState()).startsWith("40")) {
                 // After a deadlock the server has undone the whole branch, even if the application continues.
                 usable = false;
@@ -141,28 +164,81 @@ final class DatabaseBranch {
         }
     }
 
+    /** MySQL needs a round trip for each statement, and cannot tell its participant when the last has ended. */
+    boolean canOverlap() {
+        return (!xa || mariadb) && source.distance.preparesInTime();
+    }
+
     void prepare() throws SQLException {
-        use(null, () -> {
-            usable = false;
-            closeStatements();
-            if (!xa) {
-                requireSameTransaction();
+        prepare(false);
+    }
+
+    /** Begins the prepare on another thread. {@link #awaitHandOver} returns its error. */
+    void prepareInBackground() {
+        background = CompletableFuture.runAsync(() -> {
+            try {
+                prepare(true);
+            } catch (SQLException | RuntimeException | Error e) {
+                backgroundError = e;
             }
-            prepareSent = true;
-            execute(branch.prepare());
-            prepared = true;
-            return null;
-        });
+        }, transaction.manager.background);
+    }
+
+    private void prepare(boolean overlapped) throws SQLException {
+        long start = System.nanoTime();
+        try {
+            use(null, () -> {
+                usable = false;
+                closeStatements();
+                if (mariadb) {
+                    prepareInMariadb(overlapped);
+                } else if (xa) {
+                    execute(branch.prepare());
+                } else {
+                    prepareInPostgresql();
+                }
+                prepared = true;
+                return null;
+            });
+        } finally {
+            source.distance.notePrepare(start);
+        }
     }
 
     /**
-     * PREPARE TRANSACTION reports no error after a failed statement, and it would also prepare a new transaction
-     * that the driver began after a COMMIT. This query fails in the first case and reveals the second.
+     * A compound statement takes one round trip, and stops at the first error. MariaDB lists a branch shortly before
+     * another session can safely commit it, so a participant waits while a user lock has the branch's name.
      */
-    private void requireSameTransaction() throws SQLException {
-        endedByApplication = !name().equals(marker());
-        if (endedByApplication) {
-            throw new SQLException("the application ran COMMIT, ROLLBACK or RESET ALL in " + source.database, "2D000");
+    private void prepareInMariadb(boolean overlapped) throws SQLException {
+        String body = String.join("; ", branch.prepare());
+        if (overlapped) {
+            body = "DO GET_LOCK('" + name() + "', 0); " + body + "; DO RELEASE_LOCK('" + name() + "')";
+        }
+        holdsUserLock = overlapped;
+        execute(List.of("BEGIN NOT ATOMIC " + body + "; END"));
+        holdsUserLock = false;
+    }
+
+    /**
+     * PREPARE TRANSACTION reports no error after a failed statement, and it would also prepare a new transaction that
+     * the driver began after a COMMIT. If either can have happened, a query comes first that fails in those cases, and
+     * the server then skips the rest.
+     */
+    private void prepareInPostgresql() throws SQLException {
+        String check = sawError ? "SELECT 1; " : "";
+        if (watched) {
+            check = "SELECT CAST(CASE current_setting('assent.branch', true) WHEN '" + name() + "' THEN '0' ELSE '"
+                    + ENDED + "' END AS int); ";
+        }
+        prepareSent = true;
+        try {
+            execute(List.of(check + String.join("; ", branch.prepare())));
+        } catch (SQLException e) {
+            endedByApplication = "22P02".equals(e.getSQLState()) && e.getMessage().contains(ENDED);
+            prepareSent = !endedByApplication && !"25P02".equals(e.getSQLState());
+            throw !endedByApplication ? e
+                    : new SQLException("the application ran COMMIT, ROLLBACK or RESET ALL in " + source.database,
+                            "2D000");
         }
     }
 
@@ -173,9 +249,51 @@ final class DatabaseBranch {
         }
     }
 
-    /** Returns the connection to its pool and leaves the prepared branch to Assent. */
+    /**
+     * Leaves the branch to Assent, and returns the connection to its pool as soon as the prepare has ended. A prepare
+     * that outlasts the branch timeout loses its connection.
+     */
     void handOver() {
-        end(() -> null);
+        if (background == null) {
+            release();
+            return;
+        }
+        Future<?> watchdog = transaction.manager.schedule(this::abortUnlessReleased, transaction.manager.branchTimeout);
+        background = background.thenRunAsync(() -> {
+            watchdog.cancel(false);
+            release();
+        }, transaction.manager.background);
+    }
+
+    /** Waits until the connection is released, and returns the error of a prepare in the background, or null. */
+    Throwable awaitHandOver() {
+        if (background != null) {
+            long patienceMillis = 2 * transaction.manager.branchTimeout.toMillis();
+            background.copy().completeOnTimeout(null, patienceMillis, TimeUnit.MILLISECONDS).join();
+        }
+        return backgroundError;
+    }
+
+    /**
+     * A prepare that has reported an error may still have succeeded, and Assent may be committing the branch. A plain
+     * ROLLBACK cannot affect a prepared branch, but XA ROLLBACK could, so such a connection is discarded instead.
+     */
+    private void release() {
+        if (backgroundError == null) {
+            end(() -> null);
+        } else if (xa) {
+            end(() -> {
+                throw new SQLException("the prepare failed: " + backgroundError);
+            });
+        } else {
+            end(this::rollbackOpenTransaction);
+        }
+    }
+
+    private synchronized void abortUnlessReleased() {
+        if (!released) {
+            quietly(() -> connection.abort(Runnable::run));
+        }
     }
 
     /**
@@ -192,14 +310,22 @@ final class DatabaseBranch {
                 // XA END fails if the branch is already idle or was undone. XA ROLLBACK is needed in any case.
                 quietly(() -> execute(List.of("XA END '" + name() + "'")));
                 execute(List.of("XA ROLLBACK '" + name() + "'"));
+                if (holdsUserLock) {
+                    execute(List.of("DO RELEASE_LOCK('" + name() + "')"));
+                }
             } else {
-                connection.rollback();
-                connection.setAutoCommit(true);
-                // PREPARE TRANSACTION also makes the first value visible, even if its response was lost.
-                endedByApplication |= !prepareSent && ("committed " + name()).equals(marker());
+                rollbackOpenTransaction();
             }
             return null;
         });
+    }
+
+    private Void rollbackOpenTransaction() throws SQLException {
+        connection.rollback();
+        connection.setAutoCommit(true);
+        // PREPARE TRANSACTION also makes the first value visible, even if its response was lost.
+        endedByApplication |= watched && !prepareSent && ("committed " + name()).equals(marker());
+        return null;
     }
 
     private void end(Call<?> lastCall) {
@@ -268,7 +394,9 @@ final class DatabaseBranch {
         try (Statement statement = connection.createStatement()) {
             running = statement;
             for (String command : commands) {
+                long start = System.nanoTime();
                 statement.execute(command);
+                source.distance.noteStatement(start);
             }
         } finally {
             running = null;

@@ -4,6 +4,9 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.sql.Array;
+import java.sql.Blob;
+import java.sql.Clob;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
 import java.sql.ResultSet;
@@ -20,6 +23,7 @@ import java.util.regex.Pattern;
 final class Handle {
     private static final Pattern TRANSACTION_CONTROL = Pattern.compile("(?i)\\s*(COMMIT|END|ABORT|XA"
             + "|PREPARE\\s+TRANSACTION|ROLLBACK(?!(\\s+WORK|\\s+TRANSACTION)?\\s+TO\\b))\\b");
+    private static final Pattern PLAIN_SQL = Pattern.compile("(?i)\\s*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH)\\s");
     private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "addBatch", "execute",
             "executeQuery", "executeUpdate", "executeLargeUpdate");
     private static final Set<String> WRITES_ROW = Set.of("insertRow", "updateRow", "deleteRow");
@@ -73,6 +77,11 @@ final class Handle {
             Class<?> type = method.getReturnType();
             boolean leadsToConnection = Statement.class.isAssignableFrom(type) || type == ResultSet.class
                     || type == DatabaseMetaData.class;
+            boolean escapes = !leadsToConnection && (result instanceof ResultSet || result instanceof Array
+                    || result instanceof Blob || result instanceof Clob);
+            if (escapes && branch != null) {
+                branch.watchForEnd(); // These objects of the driver use the connection directly.
+            }
             return result != null && leadsToConnection ? wrap(type, result, self) : result;
         }
 
@@ -105,6 +114,8 @@ final class Handle {
                 throw refusal;
             } else if (name.equals("setReadOnly")) {
                 return null; // This is only a hint, and the servers cannot follow it once a branch has begun.
+            } else if (needsWatch(name, first)) {
+                branch.watchForEnd();
             }
             return branch.use(target instanceof Statement statement ? statement : null, () -> {
                 if (name.equals("setTransactionIsolation")) {
@@ -114,7 +125,11 @@ final class Handle {
                     }
                     return null;
                 }
+                long start = System.nanoTime();
                 Object result = forward(method, arguments);
+                if (name.startsWith("execute")) {
+                    branch.source.distance.noteStatement(start);
+                }
                 if (target == connection && result instanceof Statement statement) {
                     statements.add(statement);
                     branch.statements.add(statement);
@@ -128,6 +143,13 @@ final class Handle {
                     || name.equals("setAutoCommit") && first.equals(true)
                     || TAKES_SQL.contains(name) && first instanceof String sql
                             && TRANSACTION_CONTROL.matcher(sql).lookingAt();
+        }
+
+        /** A single query or data change cannot end a transaction block, not even in a function that it calls. */
+        private boolean needsWatch(String name, Object first) {
+            return name.equals("unwrap") || name.equals("setSavepoint")
+                    || TAKES_SQL.contains(name) && first instanceof String sql
+                            && (sql.contains(";") || !PLAIN_SQL.matcher(sql).lookingAt());
         }
 
         /** Closing the connection closes only its statements, because the branch still needs it. */
