@@ -1,5 +1,5 @@
 # Benchmarks. docs/performance.md has their results.
-.PHONY: availability bench-quick bench-peers bench-databases bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
+.PHONY: availability bench-quick bench-peers bench-databases bench-managers bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
 
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
@@ -46,6 +46,11 @@ bench-peers: all ## bench: transfers, compared with PostgreSQL and MariaDB; ROUN
 bench-databases: all ## bench: commits in PostgreSQL, MariaDB and MySQL, compared with a hand-written client; ROUNDS SECONDS IN
 	bench/peers $(BUILD) --databases "$(or $(IN),postgres mariadb mysql)" --participants 2 --clients "$(or $(CLIENTS),1 64)" \
 	  --seconds $(or $(SECONDS),3) $(call pass,ROUNDS,--rounds)
+
+bench-managers: with-servers ## bench: Java transfers, compared with Narayana and Atomikos; ROUNDS SECONDS PARTS
+	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
+	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \
+	  $(call pass,PORT,--base-port) $(PARTS)
 
 bench-levels: all $(BUILD)/bench-levels ## bench: strong reads, contended counters and long version chains; SECONDS PARTS
 	$(BUILD)/bench-levels $(call pass,SECONDS,--seconds) $(PARTS)
