@@ -42,7 +42,11 @@ public class AssentAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean
     AssentTransactionManager assentTransactionManager(AssentClient client, AssentProperties properties) {
-        return new AssentTransactionManager(client, properties.transactionTimeout(), properties.branchTimeout());
+        AssentTransactionManager manager =
+                new AssentTransactionManager(client, properties.transactionTimeout(), properties.branchTimeout());
+        manager.setWaitForDatabases(properties.waitForDatabases());
+        manager.setOverlapThreshold(properties.overlapThreshold());
+        return manager;
     }
 
     /** This bean is unconditional: if a local manager replaced it, each database would commit separately. */

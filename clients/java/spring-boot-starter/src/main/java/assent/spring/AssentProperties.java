@@ -16,6 +16,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param requestTimeout the time for which a request to the gateways is repeated
  * @param transactionTimeout the time after which a transaction without a timeout of its own is rolled back
  * @param branchTimeout the time after which Assent rolls back a prepared branch that got no commit request
+ * @param waitForDatabases whether a commit waits until the databases have applied it
+ * @param overlapThreshold the round-trip time to a database from which the commit request overlaps its prepare
  * @param idPrefix the prefix of generated idempotency keys
  * @param dataSources the name of the Assent participant for each DataSource bean
  * @param excludedDataSources the DataSource beans that do not take part in transactions
@@ -29,6 +31,8 @@ public record AssentProperties(
         @DefaultValue("30s") Duration requestTimeout,
         @DefaultValue("60s") Duration transactionTimeout,
         @DefaultValue("10s") Duration branchTimeout,
+        @DefaultValue("true") boolean waitForDatabases,
+        @DefaultValue("5ms") Duration overlapThreshold,
         @DefaultValue("") String idPrefix,
         @DefaultValue Map<String, String> dataSources,
         @DefaultValue Set<String> excludedDataSources,
