@@ -89,18 +89,21 @@ void service_status(const struct liaison *l, struct writer *text)
     const struct service_calls *calls = &l->calls;
     uint32_t unconfirmed = 0;
     int warnings = 0;
+    const bool failing =
+        calls->failed_in_a_row >= FAILING_CALLS && l->now_us - calls->failed_us < FAILING_US;
     for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
         unconfirmed += is_unconfirmed(p);
     writer_format(text,
                   "service_calls %" PRIu64 "\nservice_failed_calls %" PRIu64
                   "\nservice_parts %u\nservice_unconfirmed %u\nservice_abandoned %u\n",
                   calls->total, calls->failed, HASH_COUNT(l->parts), unconfirmed, l->divergences);
+    writer_format(text, "service_failing %d\n", failing);
     if (unconfirmed > 0)
         liaison_warning(text, &warnings,
                         "the service has not confirmed the outcome of %u transaction%s (see "
                         "'assent indoubt'): %s",
                         unconfirmed, unconfirmed == 1 ? "" : "s", l->unfinished_why);
-    else if (calls->failed_in_a_row >= FAILING_CALLS && l->now_us - calls->failed_us < FAILING_US)
+    else if (failing)
         liaison_warning(text, &warnings, "the last %u calls to the service have failed: %s",
                         calls->failed_in_a_row, calls->why);
     diverged_status(l, text, &warnings);

@@ -4,7 +4,8 @@
 | .nodes = $coordinators + [range(97) | $participant + {name: "n\(.)", datacenter: "dc\(. % 10 + 1)"}]
 | .nodes[] += {disk_bytes: 0, clock_ms: 0, storage_stalled_ms: 0, uptime_ms: 60000}
 | .nodes[-1] |= del(.clock_ms) + {disk_full: 1, storage_stalled_ms: 5000, mixed: 1, has_lease: 0, follows_behind_ms: 60000,
-                                  database_up: 0, database_diverged: 1}
+                                  database_up: 0, database_diverged: 1,
+                                  service_failing: 1, service_abandoned: 1, service_unconfirmed: 1}
 | .datacenters = [range(10) as $i | {name: "dc\($i + 1)", round_trips_us: [range(10) | (. - $i | fabs) * 21000 + 200]}]
 | .prefixes[1].replicas[0] as $replica
 | .prefixes = [range(4096) | {prefix: "p\(.)/", available: true, replicas: [$replica + {node: "n\(. % 97)"}]}]

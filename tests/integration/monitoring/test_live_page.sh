@@ -104,7 +104,7 @@ page 'rates are exact, and leave out a coordinator that restarted' shows '#tiles
     'Commits a second 500 Aborts a second: 3 ' 'trip 0.3 ms 99% within 0.5 ms. Whole commit: 80 ms'
 page 'a copy shows how far it is' shows '#changes' "is copying 'p4000/.*: 1 MiB of about 4 MiB"
 page 'the one node in trouble comes first' shows '#nodes tbody tr' \
-    '^n96<.* disk full disk hangs database down diverged cut off mixed no lease behind'
+    '^n96<.* disk full disk hangs database down diverged service fails abandoned unconfirmed cut off mixed no lease behind'
 page 'long tables are cut' shows '#figures' '20 of 100 rows' '20 of 4096 rows'
 page 'no text has become markup' count img 0
 page 'this fits a desk and a phone too' looks large

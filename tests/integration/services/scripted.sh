@@ -26,6 +26,12 @@ service_start() {
     eventually test -e "$WORK/$1/ready"
 }
 
+# misbehave NAME STEP HOW: the file is replaced atomically, because calls are reading it.
+misbehave() {
+    echo "$3" >"$WORK/$1/next"
+    mv "$WORK/$1/next" "$WORK/$1/$2"
+}
+
 service_kill() {
     kill -9 "${service_pid[$1]}"
     wait "${service_pid[$1]}"

@@ -43,14 +43,14 @@ rm "$WORK/seats/stale"
 
 # ---- commits that keep failing ----
 
-echo 500 >"$WORK/seats/commit"
+misbehave seats commit 500
 for _ in 1 2; do txn "${T[@]}" call seats 1 , add dc1/trips 1 , nowait; done
 eventually unconfirmed_are 2
-echo hang >"$WORK/seats/commit"
+misbehave seats commit hang
 sleep 1 # The repetitions have time to take every connection that they may.
 txn "${T[@]}" --once call seats 1 , add dc1/trips 1 , nowait
 is 'repeated commits that hang leave a connection for new transactions' "$answer" committed
-echo 500 >"$WORK/seats/commit"
+misbehave seats commit 500
 service_kill seats
 service_start seats
 eventually unconfirmed_are 3

@@ -86,8 +86,8 @@ unconfirmed() { "$ASSENT" indoubt -o json | jq -r '.unconfirmed[] | "\(.service)
 is_unconfirmed() { [ "$(unconfirmed)" = "$1" ]; }
 has_metric() { curl -s "$gateway_url/metrics" | grep -qE "^assent_service_$1\{[^}]*node=\"seats\"[^}]*\} $2\$"; }
 eventually all_finished
-echo 500 >"$WORK/seats/commit"
-echo 409 >"$WORK/seats/abort"
+misbehave seats commit 500
+misbehave seats abort 409
 txn "${T[@]}" call seats 1 , nowait
 committed=$txid
 txn "${T[@]}" call seats '{"prepare": "500"}'

@@ -50,6 +50,11 @@ const FAULTS = [
     has: (n) => (n.database_diverged ?? 0) > 0,
   },
   {
+    word: 'service fails', level: 'critical', title: 'Calls to a service are failing',
+    text: "Transactions that use the service abort. Run 'assent status' to see the cause.",
+    has: (n) => n.service_failing === 1,
+  },
+  {
     word: 'abandoned', level: 'critical', title: 'A call to a service was abandoned',
     text: "Run 'assent status' to list the transactions. Correct the reservations, then run 'assent mended'.",
     has: (n) => (n.service_abandoned ?? 0) > 0,

@@ -53,6 +53,7 @@ interface ClusterNode {
   follows_behind_ms?: number;
   database_up?: number;
   database_diverged?: number;
+  service_failing?: number;
   service_unconfirmed?: number;
   service_abandoned?: number;
   /** Ahead of most coordinators'. */
