@@ -185,6 +185,6 @@ lint: ## develop: run each language's linter on the files added since release 0.
 format: ## develop: format the C sources and wrap the pages, in place
 	@command -v clang-format >/dev/null || { echo 'make: clang-format is missing. Install it with: make deps-dev' >&2; exit 1; }
 	@clang-format -i $(call files,$(SOURCE_FOLDERS),*.[ch])
-	@for page in $(wildcard *.md clients/*.md) $(call files,$(SOURCE_FOLDERS) docs packaging,*.md); do \
+	@for page in $(wildcard *.md clients/*.md clients/*/*.md) $(call files,$(SOURCE_FOLDERS) docs packaging,*.md); do \
 	  LC_ALL=C awk -f tests/tidy/wrap.awk $$page > $$page.new && \
 	  if cmp -s $$page $$page.new; then rm $$page.new; else echo "wrapped $$page"; mv $$page.new $$page; fi; done

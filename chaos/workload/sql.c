@@ -1,6 +1,7 @@
 /* A bank over databases and Assent's own keys: the accounts are dealt out to all of them in turn.
  * Each has a guard, so that transfers and reads of all accounts are serializable as over keys.
- * Guards do not cover branches, so where transfers use those, reads also lock their rows. */
+ * Guards do not cover branches, so where transfers use those, reads also lock their rows.
+ * Row locks do not order commit timestamps, so these transfers and reads also share one key. */
 #include "chaos/workload/load_work.h"
 
 #include <inttypes.h>
@@ -31,6 +32,11 @@ static struct load_key key_of(const struct load *l, int64_t account)
 {
     return load_key_at(l, (int)account / (l->all->site->scenario->databases + 1), "account",
                        account);
+}
+
+static struct load_key branch_counter(const struct load *l)
+{
+    return load_key_everywhere(l, "branches", ACCOUNTS_MAX);
 }
 
 /* The row's number stands between the two texts. */
@@ -79,14 +85,18 @@ static void note_accounts(struct load_client *c, const assent_txn *t, uint32_t o
             number_parse(sql_value_bytes(rows.value), &c->numbers[i]);
     }
     for (size_t i = 0; assent_txn_entry(t, i, &e) == ASSENT_OK; i++)
-        c->numbers[load_entry_number(&e)] = load_entry_value(&e, HISTORY_NIL);
+        if (load_entry_number(&e) != ACCOUNTS_MAX)
+            c->numbers[load_entry_number(&e)] = load_entry_value(&e, HISTORY_NIL);
     load_found(c, op, 0, c->numbers, (uint32_t)c->load->keys);
 }
 
 static assent_status read_accounts(struct load_client *c)
 {
     const struct micro m = {.kind = MICRO_READ};
+    const struct load_key counter = branch_counter(c->load);
     assent_txn *t = assent_txn_new(c->db);
+    if (c->load->all->site->scenario->branch_program != NULL)
+        load_must(assent_read(t, counter.text, counter.len));
     for (int i = 0; i < c->load->keys; i++) {
         const struct load_key key = key_of(c->load, i);
         if (database_of(c->load, i) == NULL)
@@ -155,6 +165,9 @@ static assent_status sql_step(struct load_client *c)
             pay_in_branch(c, t, leg[i][0], leg[i][1]);
         else
             pay(c->load, t, leg[i][0], leg[i][1]);
+    const struct load_key counter = branch_counter(c->load);
+    if (branches)
+        load_must(assent_add(t, counter.text, counter.len, 1, NULL));
     if (load_one_in(c, 2))
         load_must(assent_txn_no_wait(t));
     return load_commit(c, t, load_invoke(c, LEVEL_TRANSACTION, &m, 1), NULL, NULL);

@@ -17,7 +17,7 @@ version=$(assent --version | cut -d' ' -f2)
 like 'the newest release in the changelog is this version' \
     "$(grep '^## ' CHANGELOG.md | sed '1{/^## Unreleased$/d}' | head -1)" "^## $version \([0-9-]{10}\)$"
 like "so does Debian's" "$(head -1 debian/changelog)" "^assent \($version\)"
-is 'every program has a package' "$(ls "$usr/bin" | grep -vxFf <(sed -n 's/^Package: //p' debian/control))" ''
+is 'every program has a package' "$(ls "$usr/bin" | sed 's/^assent-service-check$/assent-service/' | grep -vxFf <(sed -n 's/^Package: //p' debian/control))" ''
 cited=$(grep -rahoE '\bdocs/[a-z/-]+\.md' "$usr/bin" "$usr/include" | sort -u)
 like 'programs and headers refer to pages' "$cited" docs/reference/cluster-file.md docs/guides/replace-a-node.md docs/reference/c-api.md
 ok 'which are installed' env -C "$usr/share/doc/assent" ls $cited
