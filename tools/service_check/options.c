@@ -136,6 +136,7 @@ static int check(const struct options *o)
 int options_parse(int argc, char **argv, struct options *out)
 {
     static const struct argp_option general[] = {
+        {NULL, 0, NULL, 0, "General options:", 20},
         {"output", 'o', "FORM", 0, "The output format: table (default) or json", 0},
         {"help", 'h', NULL, 0, "Show this help and exit", 0},
         {"version", 'V', NULL, 0, "Show the version and exit", 0},

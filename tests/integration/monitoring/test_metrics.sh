@@ -120,9 +120,9 @@ metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 9'
 kill9 dc3-p
 metric 'a lost replica is out' 'replicas.node="dc3-p",state="out"' 'x == 1'
 metric 'and the keys that only it has are unavailable' prefixes_unavailable 'x == 1'
-metric 'the others have leases' lease_held 'x == 3'
+metric 'the others have leases' lease_held 'x == 4'
 kill9 dc2-c
 kill9 dc3-c
-metric 'which end with the majority' lease_held 'x == 0 && NR == 3'
+metric 'which end with the majority' lease_held 'x == 0 && NR == 4'
 gateway_stop
 finish

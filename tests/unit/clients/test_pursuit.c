@@ -271,7 +271,7 @@ static void only_an_outcome_ends_a_sent_commit(void **state)
         assent_status status = (assent_status)number;
         start_sent(w);
         result(w, 1, status);
-        if (number <= ASSENT_SQL_FAILED || status == ASSENT_EXPIRED) {
+        if (number <= ASSENT_SERVICE_FAILED || status == ASSENT_EXPIRED) {
             assert_done(w, status);
         } else {
             assert_int_equal(w->pursuit.state, PURSUIT_ASKING);
