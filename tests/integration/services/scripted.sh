@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 # Runs the services "seats" and "rooms" with scripted.py. It is sourced after lib.sh.
 
 declare -A service_port=() service_pid=()

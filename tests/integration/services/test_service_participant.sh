@@ -65,7 +65,7 @@ fails 'a service is no database' 64 'no participant "seats" with a database' "$A
 
 # ---- the gateway and C ----
 
-gateway_start
+gateway_start --receipts _txn/
 put() { curl -s -X PUT "$gateway_url/v1/txn/$1?timeout=60s" --json "{\"ops\": [$2]}"; }
 call='{"op": "call", "service": "seats", "payload": {"body": "7C", "price": 19.99}}'
 is 'the gateway returns the result' "$(put one "$call" | jq -c '[.status, .databases, .results]')" \
