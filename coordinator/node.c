@@ -6,6 +6,7 @@
 
 #include "lib/cluster/changes.h"
 #include "lib/cluster/files.h"
+#include "lib/cluster/older.h"
 #include "lib/cluster/plan.h"
 #include "lib/protocol/map_history.h"
 #include "coordinator/core/core.h"
@@ -103,6 +104,16 @@ static const char *new_setting(struct bytes text)
     return setting;
 }
 
+static bool has_writes(struct bytes text)
+{
+    char why[DETAIL_BYTES_MAX];
+    struct cluster *next =
+        cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
+    bool has = next != NULL && cluster_has_writes(next);
+    cluster_free(next);
+    return has;
+}
+
 static int participants_of(const struct cluster *cluster, node_id *out)
 {
     int n = 0;
@@ -197,8 +208,9 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
-    n->ask = (struct coordinator_files){n,     plan,   describe,       name,        history,
-                                        admin, merges, has_new_master, new_setting, are_neighbors};
+    n->ask = (struct coordinator_files){n,           plan,          describe,  name,
+                                        history,     admin,         merges,    has_new_master,
+                                        new_setting, are_neighbors, has_writes};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;
@@ -307,6 +319,20 @@ static uint64_t deadline(void *arg)
     return coordinator_deadline(((struct coordinator_node *)arg)->core);
 }
 
+static struct msg *map_for_client(void *arg, const struct msg *chosen, uint32_t understands)
+{
+    const struct coordinator_node *n = arg;
+    if ((understands & UNDERSTANDS_MAJORITY) != 0)
+        return NULL;
+    struct blob *body = cluster_map_for_older(n->cluster, blob_bytes(chosen->map.body));
+    if (body == NULL)
+        return NULL;
+    struct msg *older = msg_new(MSG_MAP_CHOSEN, NULL);
+    older->map.oldest = chosen->map.oldest;
+    older->map.body = body;
+    return older;
+}
+
 static void stop(void *arg)
 {
     coordinator_stop(((struct coordinator_node *)arg)->core);
@@ -411,6 +437,7 @@ struct node_role coordinator_node_role(struct coordinator_node *n)
         .start = start,
         .step = step,
         .deadline = deadline,
+        .map_for_client = map_for_client,
         .stop = stop,
         .idle = idle,
         .status = status,

@@ -9,6 +9,7 @@
 #include "coordinator/core/record.h"
 #include "lib/storage/outcomes.h"
 #include "lib/storage/notes.h"
+#include "lib/storage/sqlite/store_file.h"
 
 /* Rows that flush() prunes, besides two for each outcome it adds: more than it leaves behind. */
 #define PRUNE_ROWS 8
@@ -236,6 +237,8 @@ static int apply(void *arg, const struct record *record)
     int rc = SQLITE_OK;
     if (is_note(record->kind)) {
         rc = store_notes_apply(db, record);
+        if (rc == SQLITE_OK && store_notes_need_majority(record))
+            rc = store_file_format_set(db, STORE_FORMAT_MAJORITY);
         return rc == SQLITE_OK ? store_notes_prune(db, RECORD_MAP_CHOSEN, s->watermark) : rc;
     }
     s->applied_n++;

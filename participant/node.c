@@ -116,6 +116,24 @@ static bool followed(void *arg, struct bytes key, struct followed *out)
     return participant_follows(n->core, index_of(n, cluster_place(n->cluster, key)), out);
 }
 
+static int placement_of(void *arg, struct bytes key)
+{
+    const struct participant_node *n = arg;
+    const struct placement *placement = cluster_place(n->cluster, key);
+    return placement == NULL ? -1 : index_of(n, placement);
+}
+
+static const struct map_majority *majority(void *arg, struct bytes key, bool *serves)
+{
+    const struct participant *core = ((const struct participant_node *)arg)->core;
+    const int i = participant_has_majority(core) ? placement_of(arg, key) : -1;
+    const struct map_majority *m = i < 0 ? NULL : &participant_map(core)->placement[i].majority;
+    if (m == NULL || (!m->active && !m->paused))
+        return NULL;
+    *serves = participant_serves(core, i);
+    return m;
+}
+
 static struct blob *part(void *arg, int placement, struct bytes key)
 {
     const struct participant_node *n = arg;
@@ -247,7 +265,9 @@ static struct participant *core_new(struct participant_node *n, const struct nod
                                .merged_with = merged_with,
                                .is_merged = is_merged,
                                .followed = followed,
-                               .part = part};
+                               .part = part,
+                               .placement_of = placement_of,
+                               .majority = majority};
     memcpy(config.coordinator, cluster->coordinator, sizeof config.coordinator);
     n->cluster = cluster;
     n->self = start->self->id;
@@ -433,6 +453,25 @@ static void say_followed(const struct participant *core, uint64_t now_us, struct
     writer_raw(text, line, (size_t)len);
 }
 
+/* The kept writes and the unacknowledged commits of all majority prefixes, and "taking_over.PREFIX
+ * 1" for each prefix whose primary this participant is becoming. */
+static void say_majority(const struct participant *core, uint64_t now_us, struct writer *text)
+{
+    struct majority_stats s;
+    if (!participant_has_majority(core))
+        return;
+    participant_majority_stats(core, now_us, &s);
+    writer_format(text,
+                  "kept %u\nkept_bytes %llu\nkept_in_doubt %u\nkept_in_doubt_oldest_ms %llu\n"
+                  "kept_refused %llu\nuncopied %u\ntakeovers %u\n",
+                  s.kept, (unsigned long long)s.kept_bytes, s.kept_in_doubt,
+                  (unsigned long long)(s.kept_in_doubt_oldest_us / 1000),
+                  (unsigned long long)s.kept_refused, s.uncopied, s.takeovers);
+    for (int i = 0; i < participant_map(core)->placements; i++)
+        if (participant_is_taking_over(core, i))
+            writer_format(text, "taking_over.%d 1\n", i);
+}
+
 /* "keeps.N TIMESTAMP CLIENT" for each snapshot that somebody keeps readable. */
 static void say_pins(const struct participant *core, struct writer *text)
 {
@@ -500,6 +539,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
     writer_format(text, "file_of_map %u\n", participant_map(n->core)->described);
     say_copies(n->core, text);
     say_followed(n->core, now_us, text);
+    say_majority(n->core, now_us, text);
     say_pins(n->core, text);
     participant_each_master(n->core, say_master, text);
     for (int i = 0; i < n->cluster->nodes; i++)

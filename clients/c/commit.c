@@ -40,6 +40,7 @@ assent_status commit_begin(assent_txn *t, uint32_t timeout_ms, struct pursuit_co
         .deadline_us = handle_deadline_us(t->db, timeout_ms),
         .participants = &t->participants,
         .ops = t->encoded,
+        .standbys = &t->standbys,
     };
     send_as_sealed(t, config);
     return ASSENT_OK;

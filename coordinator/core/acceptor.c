@@ -135,6 +135,8 @@ void acceptor_vote(struct coordinator *c, const struct event *e, struct txn *t)
             reject(c, t, t->head.home.node, (struct ballot){0});
         return;
     }
+    if (t->accepted[i].vote.kind == VOTE_NONE && receipts_hold(t, e))
+        return;
     if (t->state == TXN_COLLECTING)
         leader_vote(c, t, i, e->msg);
     else

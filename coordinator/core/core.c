@@ -82,6 +82,7 @@ void txn_remove(struct coordinator *c, struct txn *t)
     index_remove(&c->by_txid, txid_hash(&c->txns_key, &t->head.txid), t);
     TAILQ_REMOVE(&c->txns, t, all_link);
     c->stats.in_memory--;
+    receipts_free(t);
     free(t->recovery);
     free(t->accepted);
     free(t);
@@ -91,6 +92,7 @@ void txn_finish(struct coordinator *c, struct txn *t)
 {
     timer_clear(&c->timers, &t->timer);
     txn_move(t, TXN_FINISHED);
+    receipts_free(t);
     t->finished_us = c->now_us;
     TAILQ_REMOVE(&c->open, t, link);
     TAILQ_INSERT_TAIL(&c->finished, t, link);
@@ -404,6 +406,21 @@ static void on_loaded(struct coordinator *c, const struct event *e)
     operator_loaded(c, &txid);
 }
 
+static void on_inquire(struct coordinator *c, const struct event *e, struct txn *t)
+{
+    if (!txn_participants(t, &e->msg->inquire.participants))
+        return;
+    if (maps_closed(c, t) && maps_remember(c, t)) {
+        send_abort_if_in_doubt(c, t, e->from.node);
+    } else if (t->outcome.kind != OUTCOME_NONE) {
+        send_decide(c, t, e->from.node);
+    } else {
+        if (participants_index(&t->participants, e->from.node) < 0)
+            t->standby_asks = e->from.node;
+        recovery_asked(c, t, true);
+    }
+}
+
 /* A message that is about a transaction, with the transaction found or made. */
 static void on_txn_message(struct coordinator *c, const struct event *e, struct txn *t)
 {
@@ -436,14 +453,10 @@ static void on_txn_message(struct coordinator *c, const struct event *e, struct 
         settle_decided(c, t, e->from.node);
         break;
     case MSG_INQUIRE:
-        if (!txn_participants(t, &m->inquire.participants))
-            break;
-        if (maps_closed(c, t) && maps_remember(c, t))
-            send_abort_if_in_doubt(c, t, e->from.node);
-        else if (t->outcome.kind != OUTCOME_NONE)
-            send_decide(c, t, e->from.node);
-        else
-            recovery_asked(c, t, true);
+        on_inquire(c, e, t);
+        break;
+    case MSG_RECEIPT:
+        receipts_message(c, e, t);
         break;
     case MSG_PROMISE_ASK:
         if (m->promise_ask.ballot.node != e->from.node)
@@ -479,6 +492,7 @@ static bool makes_known(const struct coordinator *c, const struct event *e)
     const struct msg *m = e->msg;
     switch (m->type) {
     case MSG_VOTE:
+    case MSG_RECEIPT:
     case MSG_PROPOSE:
         return !below_watermark(c, &m->head.txid);
     case MSG_OUTCOME:
@@ -537,7 +551,7 @@ struct txn *txn_asked(struct coordinator *c, const struct event *e, struct txn *
 
 void txn_drop_if_empty(struct coordinator *c, struct txn *t)
 {
-    if (t->state == TXN_KNOWN && !t->has_record && t->waiters_n == 0)
+    if (t->state == TXN_KNOWN && !t->has_record && t->waiters_n == 0 && t->receipts == NULL)
         txn_remove(c, t);
 }
 

@@ -36,6 +36,8 @@ struct coordinator_files {
     const char *(*new_setting)(struct bytes text);
     /* Whether the file in force has both nodes, in one datacenter. NULL: no two nodes share one. */
     bool (*are_neighbors)(void *arg, node_id a, node_id b);
+    /* Whether the file `text` has the key `writes`. The function may be NULL. */
+    bool (*has_writes)(struct bytes text);
 };
 
 struct coordinator_config {

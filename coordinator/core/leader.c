@@ -30,6 +30,7 @@ static struct msg *prepare_msg(const struct coordinator *c, const struct txn *t,
     if (MUTANT(PIN_ANEW))
         m->prepare.pin = c->up[t->participants.id[i]];
     m->prepare.one_phase = txid_route(&t->head.txid) != 0;
+    m->prepare.has_standbys = lead->commit != NULL;
     m->prepare.ops = blob_ref(lead->part[i].ops);
     return m;
 }
@@ -169,6 +170,29 @@ static bool admit_map(struct coordinator *c, const struct event *e)
     return false;
 }
 
+/* The primary can tell which standbys get the writes only from the number of the map, so that must
+ * be the map by which the client chose them. */
+static bool admit_standbys(struct coordinator *c, const struct event *e)
+{
+    const struct msg *m = e->msg;
+    if (m->commit.standbys.n == 0)
+        return true;
+    const node_id missing = standbys_missing(c, &m->commit);
+    if (txid_route(&m->head.txid) != 0)
+        refuse(c, e, ASSENT_MALFORMED, 0, "a transaction with standbys cannot commit in one phase");
+    else if (m->head.epoch != c->maps.map->number)
+        refuse(c, e, ASSENT_MAP_CHANGED, 0,
+               "the client has map %u, which this coordinator has not stored yet: try again",
+               m->head.epoch);
+    else if (missing != 0)
+        refuse(c, e, ASSENT_UNREACHABLE, missing,
+               "too few replicas of a majority prefix are connected to this coordinator, so "
+               "nothing was sent; start the standbys, or repair the network");
+    else
+        return true;
+    return false;
+}
+
 static struct lead *lead_new(struct coordinator *c, const struct event *e)
 {
     const struct msg_commit *m = &e->msg->commit;
@@ -187,6 +211,7 @@ static struct lead *lead_new(struct coordinator *c, const struct event *e)
     lead->placement_hash = m->placement_hash;
     lead->client = *e->client;
     lead->ts = m->ts;
+    lead->commit = m->standbys.n > 0 ? msg_ref(e->msg) : NULL;
     for (int i = 0; i < m->participants.n; i++) {
         lead->part[i].ops = blob_ref(m->ops[i]);
         lead->part[i].pin = c->up[m->participants.id[i]];
@@ -247,7 +272,7 @@ void leader_commit(struct coordinator *c, const struct event *e, struct txn *t)
                m->head.epoch, c->maps.map->number);
         return;
     }
-    if (!admit_route(c, e) || !admit(c, e) || !admit_map(c, e))
+    if (!admit_route(c, e) || !admit(c, e) || !admit_map(c, e) || !admit_standbys(c, e))
         return;
     bool enough = admit_quorum(c, e);
     if (MUTANT(REFUSED_THOUGH_SENT))
@@ -268,6 +293,7 @@ void leader_commit(struct coordinator *c, const struct event *e, struct txn *t)
             routes_tell_acceptors(c, t->participants.id[i]);
         coordinator_send(c, t->participants.id[i], prepare_msg(c, t, i));
     }
+    standbys_keep(c, t, 0);
 }
 
 void leader_peer_up(struct coordinator *c, struct txn *t, node_id node)
@@ -275,6 +301,7 @@ void leader_peer_up(struct coordinator *c, struct txn *t, node_id node)
     int i = participants_index(&t->participants, node);
     if (i >= 0 && t->lead->part[i].vote.kind == VOTE_NONE)
         coordinator_send(c, node, prepare_msg(c, t, i));
+    standbys_keep(c, t, node);
 }
 
 /* The only place where a quorum at ballot 0 is counted. */
@@ -430,6 +457,7 @@ void lead_free(struct coordinator *c, struct txn *t)
         blob_unref(t->lead->part[i].results);
     }
     blob_unref(t->lead->detail);
+    msg_unref(t->lead->commit);
     free(t->lead);
     t->lead = NULL;
     c->leading--;

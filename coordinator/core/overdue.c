@@ -53,6 +53,12 @@ void overdue_look(struct coordinator *c)
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {
         if (n == BATCH)
             break;
+        if (t->state == TXN_KNOWN && !t->has_record && t->receipts != NULL &&
+            t->overdue_us <= c->now_us) { /* Only receipts or held votes made it known. */
+            receipts_free(t);
+            txn_drop_if_empty(c, t);
+            continue;
+        }
         if (t->overdue_us > c->now_us || below_watermark(c, &t->head.txid) ||
             txid_route(&t->head.txid) != 0)
             continue;

@@ -227,6 +227,8 @@ static void presume(struct coordinator *c, struct txn *t)
 {
     for (int i = 0; i < t->participants.n; i++)
         send_abort_if_in_doubt(c, t, t->participants.id[i]);
+    if (t->standby_asks != 0)
+        send_abort_if_in_doubt(c, t, t->standby_asks);
     give_up(c, t);
     if (t->has_record && below_watermark(c, &t->head.txid))
         settle_finish_old(c, t);

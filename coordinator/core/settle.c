@@ -14,6 +14,9 @@
 
 #define REPEAT_US        250000u
 #define REPEAT_DOUBLINGS 5u
+/* A primary acknowledges a commit only when its standbys have copied it, so the first repetition
+ * waits for 2 s at least. */
+#define STANDBY_DOUBLINGS 3u
 
 void send_decide(struct coordinator *c, struct txn *t, node_id to)
 {
@@ -59,7 +62,7 @@ static void decide_everywhere(struct coordinator *c, struct txn *t)
         if (i != c->self_index && (node == t->head.home.node || took_part))
             send_decide(c, t, node);
     }
-    txn_timer(c, t, coordinator_jitter(c, REPEAT_US));
+    txn_timer(c, t, coordinator_jitter(c, (uint64_t)REPEAT_US << t->repeats));
 }
 
 void txn_decided(struct coordinator *c, struct txn *t, struct outcome outcome, bool decider)
@@ -81,6 +84,10 @@ void txn_decided(struct coordinator *c, struct txn *t, struct outcome outcome, b
     c->stats.committed += outcome.kind == OUTCOME_COMMITTED;
     c->stats.aborted += outcome.kind == OUTCOME_ABORTED;
     answer_decided(c, t);
+    standbys_decide(c, t);
+    if (outcome.kind == OUTCOME_COMMITTED && t->lead != NULL && t->lead->commit != NULL)
+        t->repeats = STANDBY_DOUBLINGS;
+    receipts_free(t);
     lead_free(c, t);
     free(t->recovery);
     t->recovery = NULL;

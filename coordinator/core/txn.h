@@ -3,6 +3,7 @@
  *   core.c      the table of transactions, dispatch, timers, memory, the watermark
  *   leader.c    home of a transaction: PREPARE, votes, the decision at ballot 0
  *   acceptor.c  votes and proposals accepted, promises
+ *   receipts.c  the standbys of majority prefixes, and the votes that wait for them
  *   recovery.c  asking the home; a ballot of one's own
  *   settle.c    decided: DECIDE until every participant has settled, FINISHED
  *   answer.c    what clients and coordinators are told who ask for an outcome
@@ -37,6 +38,7 @@
 #include "coordinator/core/core.h"
 #include "coordinator/core/health/health.h"
 #include "coordinator/core/map/maps.h"
+#include "coordinator/core/receipts.h"
 #include "coordinator/core/record.h"
 
 enum txn_state {
@@ -75,6 +77,7 @@ struct lead {
     struct blob *detail; /* of the abort vote */
     node_id culprit;
     node_id unreachable;     /* the participant for which the leader gave up early, or 0 */
+    struct msg *commit;      /* The client's message if the transaction has standbys, or NULL. */
     struct lead_part part[]; /* one per participant */
 };
 
@@ -110,9 +113,11 @@ struct txn {
     struct ballot whole_ballot;
     struct accepted *accepted; /* one per participant, or NULL */
     bool has_record;
-    uint32_t storing; /* records emitted and not durable yet */
-    bool listed;      /* a map has decided it, which is as good as a record */
-    bool stays_open;  /* a map has closed it, and left it to the commit protocol */
+    uint32_t storing;          /* records emitted and not durable yet */
+    bool listed;               /* a map has decided it, which is as good as a record */
+    bool stays_open;           /* a map has closed it, and left it to the commit protocol */
+    struct receipts *receipts; /* of standbys, with the votes that wait for them; or NULL */
+    node_id standby_asks;      /* the last standby that inquired, or 0 */
     /* decided */
     struct outcome outcome;
     bool decider;       /* repeats DECIDE until DECIDED */

@@ -86,6 +86,16 @@
 #define FILL_AHEAD 80u
 /* Keys in a piece for a new master: its donor answers no other read meanwhile. */
 #define BASE_KEYS_MAX 4096u
+/* Majority prefixes. A standby sends no receipt while it keeps KEPT_BYTES_MAX of writes, or while
+ * KEPT_STORING_MAX transactions wait for its disk. */
+#define KEPT_BYTES_MAX   (256u * 1024u * 1024u)
+#define KEPT_STORING_MAX 32768u
+#define MAJORITY_MIN     3 /* participants of such a prefix */
+#define NEEDS_BYTES_MAX  (PLACEMENTS_MAX * (2u + 2u * REPLICAS_MAX))
+/* A message between the replicas of such a prefix. One with kept writes ends with the transaction
+ * that reaches COLLECTED_BYTES. */
+#define COLLECTED_BYTES   (4u * 1024u * 1024u)
+#define MEMBERS_BYTES_MAX (COLLECTED_BYTES + OPS_BYTES_MAX + 1024u)
 /* txids in one FORGET, SETTLE_ASK or SETTLED */
 #define FORGET_MAX 1024u
 

@@ -20,6 +20,52 @@
     X(PIN_ANEW, "PREPARE is sent again with the participant's new incarnation as its pin")         \
     X(LEADS_AS_OLD_HOME, "a restarted home leads what was sent to its earlier incarnation")        \
     X(REFUSED_THOUGH_SENT, "a commit without F+1 coordinators is refused, but PREPARE has left")   \
+    /* majority prefixes */                                                                        \
+    X(VOTE_NOT_HELD, "a primary's vote is accepted without receipts")                              \
+    X(LEADER_DOES_NOT_HOLD, "the leader accepts a primary's vote without receipts")                \
+    X(RECEIPTS_COUNT_TOGETHER, "a receipt for one prefix counts for another one")                  \
+    X(NEEDS_LOST_BY_RESTART, "a restarted primary repeats its vote without the needs")             \
+    X(RECEIPT_BEFORE_DURABLE, "RECEIPT leaves before the writes are durable")                      \
+    X(KEEPS_A_PART, "a standby gets only a part of the writes")                                    \
+    X(PLACED_BEFORE_STANDBY, "a transaction from before a standby joined is prepared")             \
+    X(KEEP_TO_ONE_STANDBY, "only one standby gets the writes")                                     \
+    X(RECEIPT_TO_LEADER_ONLY, "only the leader gets the receipts")                                 \
+    X(MAJORITY_VOTES_THRIFTY, "a transaction with standbys sends votes to F+1 acceptors")          \
+    X(KEPT_DROPPED_WHEN_DECIDED, "a standby releases a commit before it is copied")                \
+    X(POSITION_NOT_DURABLE, "a standby reports a position that is not durable")                    \
+    X(POSITION_NOT_NOTED, "a position is not stored before a new map")                             \
+    X(COPYING_HAS_NO_POSITION, "a standby that copies anew reports no position")                   \
+    X(COPIED_BY_TWO, "one standby's position is enough, however many there are")                   \
+    X(DECIDED_BEFORE_COPIED, "a primary acknowledges a commit when it is durable")                 \
+    X(DECIDE_AGAIN_ACKNOWLEDGES, "a repeated DECIDE is answered before the copy")                  \
+    X(PREPARE_AGAIN_ACKNOWLEDGES, "a repeated PREPARE gets DECIDED before the copy")               \
+    X(SETTLED_BEFORE_COPIED, "SETTLED names a commit that is not copied")                          \
+    X(UNCOPIED_FORGOTTEN_BY_RESTART, "a restarted primary acknowledges every commit")              \
+    X(SECURED_NOT_STORED, "a standby answers SECURE without storing the outcome")                  \
+    X(OUTCOMES_NOT_SECURED, "commits behind a transaction in doubt are never settled")             \
+    X(FOLLOWED_TXIDS_ALTERED, "a standby lists commits under other txids")                         \
+    X(PRIMARY_NOT_CLOSED, "the map that deposes a primary fences nothing")                         \
+    X(COLLECTS_FROM_TOO_FEW, "a successor collects from less than a majority")                     \
+    X(COLLECTS_UNRESOLVED, "kept writes are collected before their outcomes are known")            \
+    X(POSITIONS_NOT_CONFIRMED, "one round of COLLECT is enough for five replicas")                 \
+    X(CONFIRMS_WITH_OTHERS, "a successor takes positions from another majority")                   \
+    X(SUCCESSOR_DOES_NOT_COPY, "a successor ignores the positions of the others")                  \
+    X(REPLAYS_ABORTED, "the kept writes of an aborted transaction are replayed")                   \
+    X(REPLAYS_ALL, "a successor replays commits below its position")                               \
+    X(REPLAYS_DUPLICATES, "a commit that two replicas have kept is replayed twice")                \
+    X(SUCCESSOR_SERVES_EARLY, "a successor serves before it has finished")                         \
+    X(SAME_TERM, "a primary that is named again does not collect")                                 \
+    X(DEPOSED_HURRIES, "a deposed primary takes a position while it is in doubt")                  \
+    X(DEPOSED_KEEPS_POSITION, "a deposed primary continues from its old position")                 \
+    X(POSITION_OF_NEWEST_MAP, "a deposed primary takes the newest map's ceiling")                  \
+    X(UNFINISHED_SUCCESSOR_HAS_ALL, "a deposed successor claims what it never collected")          \
+    X(CHANGE_BEFORE_REPORT, "a planned change does not wait for the pause")                        \
+    X(PAUSE_NOT_DURABLE, "a pause is acknowledged before its map is durable")                      \
+    X(SERVES_WHILE_PAUSED, "a primary serves a paused prefix")                                     \
+    X(STANDBY_FULL_TOO_EARLY, "the mode ends with a standby that lacks commits")                   \
+    X(MEMBERS_CHANGE_UNREPORTED, "the members change without the primary's report")                \
+    X(CLEARED_WHILE_IN_DOUBT, "a change of members is cleared over older transactions")            \
+    X(CLEARED_WHILE_UNCOPIED, "a change of members is cleared before the copy")                    \
     /* the acceptor */                                                                             \
     X(ACCEPTS_AFTER_PROMISE, "a vote at ballot 0 is accepted after a promise")                     \
     X(ACCEPTS_BELOW_PROMISE, "a proposal below the promised ballot is accepted")                   \

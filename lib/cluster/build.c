@@ -708,6 +708,35 @@ static bool build_followers(struct build *b, const struct cluster_strings *names
     return build_replicas(b, names, p, p->follower, &p->followers);
 }
 
+static bool build_writes(struct build *b, const struct cluster_document_placement *from,
+                         struct placement *p)
+{
+    p->has_writes = from->writes != NULL;
+    if (from->writes == NULL)
+        return true;
+    p->majority = strcmp(from->writes, "majority") == 0;
+    if (!p->majority && strcmp(from->writes, "all") != 0)
+        return refuse(b, "writes \"%.20s\" is unknown: it must be all or majority", from->writes);
+    if (from->merge != NULL)
+        return refuse(b, "writes cannot be combined with merge, because each master of a "
+                         "multi-master prefix commits alone: remove one of them");
+    if (!p->majority)
+        return true;
+    if (from->min_replicas != NULL)
+        return refuse(b, "min-replicas cannot be combined with 'writes: majority', which always "
+                         "needs a majority of the participants: remove min-replicas");
+    if (b->c->lease_ms == 0)
+        return refuse(b, "'writes: majority' needs leases: write 'lease: 1200ms' under 'times'");
+    if (p->replicas < MAJORITY_MIN)
+        return refuse(b,
+                      "'writes: majority' needs at least %d participants, but the prefix has %d: "
+                      "add participants, or remove writes",
+                      MAJORITY_MIN, p->replicas);
+    for (int i = 0; i < p->replicas; i++)
+        p->ranked[i] = cluster_node_named(b->c, from->participants.text[i])->id;
+    return true;
+}
+
 static bool build_placement(struct build *b, const struct cluster_document_placement *from,
                             struct placement *p)
 {
@@ -725,7 +754,7 @@ static bool build_placement(struct build *b, const struct cluster_document_place
         return refuse(b, "min-replicas \"%.20s\" is not a number from 1 to %d, its participants",
                       from->min_replicas, p->replicas);
     p->least = (int)least;
-    return build_merge(b, from, p);
+    return build_writes(b, from, p) && build_merge(b, from, p);
 }
 
 static int placement_order(const void *a, const void *b)

@@ -40,7 +40,7 @@ static const char *verb(const struct map_replica *r)
 {
     switch (r->state) {
     case REPLICA_OUT:
-        return r->going ? "has left" : "is out of";
+        return replica_has_left(r) ? "has left" : "is out of";
     case REPLICA_COPYING:
         return "copies";
     case REPLICA_JOINING:
@@ -48,17 +48,17 @@ static const char *verb(const struct map_replica *r)
     case REPLICA_LEAVING:
         return "leaves";
     case REPLICA_FOLLOWING:
-        return "follows";
+        return r->member ? "is a standby of" : "follows";
     case REPLICA_FULL:
         break;
     }
-    return "is full in";
+    return r->member ? "is the primary of" : "is full in";
 }
 
 static bool changes(const struct map *before, const struct map_replica *r, int placement)
 {
     const struct map_replica *was = map_replica(before, placement, r->node);
-    return was != NULL && was->state != r->state;
+    return was != NULL && (was->state != r->state || was->member != r->member);
 }
 
 /* One sentence for all prefixes, from this one on, that went the same way at the node. */
@@ -85,16 +85,32 @@ static void say_replica(struct lines *l, const struct cluster *now, const struct
 static void say_replicas(struct lines *l, const struct cluster *now, const struct map *before,
                          const struct map *after)
 {
-    uint8_t said[NODES_MAX + 1] = {0}; /* by node, a bit for each state and for `going` */
+    uint16_t said[NODES_MAX + 1] = {0}; /* by node, a bit for each verb */
     for (int p = 0; p < after->placements; p++) {
         for (int i = 0; i < after->placement[p].replicas; i++) {
             const struct map_replica *r = &after->placement[p].replica[i];
-            uint8_t bit = (uint8_t)(1u << (r->state == REPLICA_OUT && r->going ? 7 : r->state));
+            unsigned place = replica_has_left(r) ? 7 : r->state;
+            uint16_t bit = (uint16_t)(1u << (r->member && replica_is_ready(r) ? place + 8 : place));
             if (!changes(before, r, p) || (said[r->node] & bit) != 0)
                 continue;
             said[r->node] |= bit;
             say_replica(l, now, before, after, p, r);
         }
+    }
+}
+
+static void say_pauses(struct lines *l, const struct cluster *now, const struct map *before,
+                       const struct map *after)
+{
+    char text[128];
+    for (int p = 0; p < after->placements; p++) {
+        const struct map_majority *was = &before->placement[p].majority;
+        const struct map_majority *is = &after->placement[p].majority;
+        if (was->paused == is->paused || was->active != is->active || was->term != is->term)
+            continue;
+        snprintf(text, sizeof text, "%s %s", cluster_word_prefix(now->placement[p].prefix).text,
+                 is->paused ? "pauses for a planned change" : "resumes without a change");
+        line(l, text);
     }
 }
 
@@ -104,6 +120,7 @@ void cluster_changes(const struct cluster *now, const struct cluster *next,
     struct lines l = {.out = out};
     if (next == NULL) {
         say_replicas(&l, now, before, after);
+        say_pauses(&l, now, before, after);
     } else {
         struct cluster_difference *difference = cluster_compare(now, next);
         for (int i = 0; difference[i].text[0] != '\0'; i++)

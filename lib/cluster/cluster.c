@@ -203,6 +203,19 @@ static int by_node(const void *a, const void *b)
     return ((const struct map_replica *)a)->node - ((const struct map_replica *)b)->node;
 }
 
+void cluster_want_mode(const struct placement *p, struct map_placement *m)
+{
+    m->majority.wanted = p->majority;
+    if (p->majority)
+        m->majority.id = bytes_hash(p->prefix);
+    for (int i = 0; i < m->replicas && p->majority; i++) {
+        uint8_t rank = 0;
+        while (rank < p->replicas && p->ranked[rank] != m->replica[i].node)
+            rank++;
+        m->replica[i].rank = rank;
+    }
+}
+
 struct map *cluster_map(const struct cluster *c)
 {
     struct map *m = map_new(c->placements);
@@ -220,6 +233,7 @@ struct map *cluster_map(const struct cluster *c)
                 (struct map_replica){.node = p->follower[k], .follows = true};
         qsort(m->placement[i].replica, (size_t)m->placement[i].replicas,
               sizeof *m->placement[i].replica, by_node);
+        cluster_want_mode(p, &m->placement[i]);
     }
     return m;
 }

@@ -7,6 +7,7 @@
 #include "lib/wire/channel.h"
 
 struct map; /* lib/protocol/map.h */
+struct map_placement;
 
 /* How a node is reached from elsewhere than its own address says. */
 struct cluster_route {
@@ -81,8 +82,11 @@ struct placement {
     node_id replica[REPLICAS_MAX];  /* ascending */
     int followers;                  /* copy behind the commit; with the replicas REPLICAS_MAX */
     node_id follower[REPLICAS_MAX]; /* ascending */
-    int least;  /* min-replicas: a lost one is dropped only while so many full ones stay */
-    bool merge; /* last-write: each replica is a master, and they exchange what they commit */
+    int least;       /* min-replicas: a lost one is dropped only while so many full ones stay */
+    bool merge;      /* last-write: each replica is a master, and they exchange what they commit */
+    bool has_writes; /* The file has the key `writes`, which released versions do not know. */
+    bool majority;   /* `writes: majority` */
+    node_id ranked[REPLICAS_MAX]; /* with `majority`: the replicas in the order of the file */
     int parent; /* index of the longest other prefix that this one begins with, or -1 */
 };
 
@@ -156,6 +160,9 @@ void cluster_origins(const struct cluster *before, const struct cluster *next, i
  * Two placements are never the same, even with the same participants. */
 const struct placement *cluster_place_range(const struct cluster *c, struct bytes key,
                                             struct bytes end);
+/* Records in a map's placement what the file asks of the prefix's mode: whether it is a majority
+ * prefix, its id, and the ranks of the replicas. */
+void cluster_want_mode(const struct placement *p, struct map_placement *m);
 /* The first map: the file's prefixes, every replica full, and followers that have nothing yet. Its
  * number is 1; in a cluster whose map never changes, the epoch. The caller's. */
 struct map *cluster_map(const struct cluster *c);

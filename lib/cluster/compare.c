@@ -283,6 +283,14 @@ static void tail_copies(struct part *p, const struct placement *was, const struc
     p->warns = true;
 }
 
+/* Whether `writes` changes, or the order in which replicas are chosen as the primary. */
+static bool changes_mode(const struct placement *was, const struct placement *is)
+{
+    if (was == NULL || !was->majority || !is->majority)
+        return is->majority != (was != NULL && was->majority);
+    return memcmp(was->ranked, is->ranked, sizeof is->ranked) != 0;
+}
+
 /* `was`: where its keys are; NULL: nowhere. */
 static void compare_placement(struct compare *c, const struct placement *was,
                               const struct placement *is)
@@ -296,7 +304,8 @@ static void compare_placement(struct compare *c, const struct placement *was,
     if (!is_new)
         stop = followers(c->now, was, is);
     bool merge = was != NULL && was->merge;
-    if (more.n + less.n + follow.n + stop.n == 0 && is->least == least && is->merge == merge)
+    if (more.n + less.n + follow.n + stop.n == 0 && is->least == least && is->merge == merge &&
+        !changes_mode(was, is))
         return;
     struct part *p = part_add(c, is->prefix);
     if (is_new) {
@@ -317,6 +326,11 @@ static void compare_placement(struct compare *c, const struct placement *was,
         tail(p, "%s", is->merge ? " with several masters" : " without merge");
     else if (!merge && is->least != least) /* of masters it is their number */
         tail(p, " with min-replicas %d instead of %d", is->least, least);
+    if (changes_mode(was, is) && is->majority)
+        tail(p, " written at a majority, with %s as the preferred primary",
+             cluster_node(c->next, is->ranked[0])->name);
+    else if (changes_mode(was, is))
+        tail(p, " written at all replicas");
     tail_copies(p, was, is);
 }
 

@@ -224,6 +224,30 @@ static bool merges_alike(struct plan *p, const struct placement *to)
                   to->merge ? "put in" : "taken out");
 }
 
+/* Positions and kept writes belong to one prefix, and cannot be divided or added up. */
+static bool refuse_for_majority(struct plan *p, struct bytes prefix, const char *what,
+                                struct bytes majority)
+{
+    return refuse(p,
+                  "%s cannot be %s while %s is written at a majority: apply a file with 'writes: "
+                  "all' for that prefix first, and restore 'writes: majority' with this change",
+                  cluster_word_prefix(prefix).text, what, cluster_word_prefix(majority).text);
+}
+
+/* A prefix keeps its mode, which the coordinators then change step by step. */
+static bool keep_mode(struct plan *p, const struct placement *to, const struct map_placement *from,
+                      struct map_placement *m)
+{
+    const struct placement *was = cluster_place(p->now, to->prefix);
+    const bool same = was != NULL && bytes_equal(was->prefix, to->prefix);
+    if (!same && from->majority.active)
+        return refuse_for_majority(p, to->prefix, "added", was->prefix);
+    if (same)
+        m->majority = from->majority;
+    cluster_want_mode(to, m);
+    return true;
+}
+
 static bool place(struct plan *p, int placement)
 {
     const struct placement *to = &p->next->placement[placement];
@@ -239,7 +263,7 @@ static bool place(struct plan *p, int placement)
         all[n].follows = is_among(to->follower, to->followers, all[n].node);
         all[n].going = !all[n].follows && !is_among(to->replica, to->replicas, all[n].node);
         full |= all[n].state == REPLICA_FULL;
-        n += !all[n].going || all[n].state != REPLICA_OUT ||
+        n += !replica_has_left(&all[n]) ||
              (to->merge && cluster_masters_remember(p->next, all[n].node));
     }
     for (int i = 0; i < to->replicas; i++)
@@ -260,7 +284,7 @@ static bool place(struct plan *p, int placement)
     memcpy(m->replica, all, (size_t)n * sizeof *all);
     m->replicas = n;
     m->least = (uint8_t)to->least;
-    return true;
+    return keep_mode(p, to, &from, m);
 }
 
 /* Whether all of both are full and stay, at the same nodes; masters that have left aside. */
@@ -318,6 +342,9 @@ static bool join(struct plan *p, int placement)
                       "leave it in",
                       cluster_word_prefix(prefix).text, cluster_word_prefix(to->prefix).text);
     struct map_placement from = source_of(p, to);
+    if (gone->majority.active || from.majority.active)
+        return refuse_for_majority(p, prefix, "removed",
+                                   gone->majority.active ? prefix : to->prefix);
     if (to->followers > 0 || p->now->placement[placement].followers > 0)
         return refuse(p,
                       "the keys of %s would join those of %s, and one of the two has followers, "
@@ -401,7 +428,7 @@ static bool only_coordinators_change(struct plan *p)
     for (int i = 0; same && i < p->now->placements; i++) {
         const struct placement *was = &p->now->placement[i], *is = &p->next->placement[i];
         same = was->merge == is->merge && was->least == is->least &&
-               was->followers == is->followers &&
+               was->majority == is->majority && was->followers == is->followers &&
                memcmp(was->follower, is->follower, (size_t)is->followers * sizeof(node_id)) == 0;
     }
     return same ||

@@ -116,6 +116,7 @@ static const cyaml_schema_field_t placement_fields[] = {
             followers.n, &text_value, REPLICAS_MAX),
     TEXT("min-replicas", CYAML_FLAG_OPTIONAL, struct cluster_document_placement, min_replicas),
     TEXT("merge", CYAML_FLAG_OPTIONAL, struct cluster_document_placement, merge),
+    TEXT("writes", CYAML_FLAG_OPTIONAL, struct cluster_document_placement, writes),
     CYAML_FIELD_END,
 };
 

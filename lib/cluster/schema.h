@@ -86,6 +86,7 @@ struct cluster_document_placement {
     struct cluster_strings participants, followers;
     char *min_replicas; /* NULL: not given */
     char *merge;        /* NULL: not given */
+    char *writes;       /* NULL: not given */
 };
 
 struct cluster_document_identity {

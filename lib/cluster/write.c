@@ -220,12 +220,14 @@ static void print_placements(struct writer *out, const struct cluster *c)
         print(out, "  - prefix: ");
         print_prefix(out, p->prefix);
         print(out, "\n    participants:\n");
-        print_participants(out, c, p->replica, p->replicas);
+        print_participants(out, c, p->majority ? p->ranked : p->replica, p->replicas);
         if (p->followers > 0)
             print(out, "    followers:\n");
         print_participants(out, c, p->follower, p->followers);
         if (p->merge)
             print(out, "    merge: last-write\n");
+        else if (p->majority)
+            print(out, "    writes: majority\n");
         else if (p->least > 1)
             print(out, "    min-replicas: %d\n", p->least);
     }

@@ -162,7 +162,11 @@ static void send_message(void *arg, struct addr to, struct msg *m)
     crashpoint("before-send", msg_name(m->type));
     if (m->type == MSG_RESULT && to.node == 0)
         count_result(d, m);
-    assent_status status = transport_send(d->transport, to, m);
+    struct msg *older = NULL;
+    if (m->type == MSG_MAP_CHOSEN && to.node == 0)
+        older = d->role->map_for_client(d->role->arg, m, transport_understood(d->transport, to));
+    assent_status status = transport_send(d->transport, to, older != NULL ? older : m);
+    msg_unref(older);
     if (status == ASSENT_OVERLOADED || status == ASSENT_TOO_LARGE)
         LOG(LOGGER_WARN, "daemon.not_sent", assent_status_text(status),
             LOG_TEXT("message", msg_name(m->type)), LOG_NUMBER("node", to.node));

@@ -73,6 +73,9 @@ struct node_role {
     void (*start)(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *effects);
     void (*step)(void *arg, const struct event *event, struct effects *effects);
     uint64_t (*deadline)(void *arg);
+    /* A coordinator returns a new MAP_CHOSEN if a client with these feature bits could not read
+     * `chosen`, and otherwise NULL. Other roles send no maps. */
+    struct msg *(*map_for_client)(void *arg, const struct msg *chosen, uint32_t understands);
     /* Refuses new work from now on. */
     void (*stop)(void *arg);
     /* Whether nothing is under way that stopping would disturb. */

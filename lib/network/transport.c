@@ -133,9 +133,15 @@ static struct contact *contact_to(const struct transport *t, struct addr to)
 assent_status transport_send(struct transport *t, struct addr to, const struct msg *m)
 {
     struct contact *s = contact_to(t, to);
-    if (s == NULL || (msg_needs(m->type) & ~s->peer.understands) != 0)
+    if (s == NULL || (msg_needs_of(m) & ~s->peer.understands) != 0)
         return ASSENT_UNREACHABLE;
     return contact_send(s, m);
+}
+
+uint32_t transport_understood(const struct transport *t, struct addr to)
+{
+    const struct contact *s = contact_to(t, to);
+    return s == NULL ? 0 : s->peer.understands;
 }
 
 const struct peer *transport_peer(const struct transport *t, node_id node)

@@ -88,6 +88,8 @@ void transport_hang_up(struct transport *t, node_id node);
  * one whose build does not know such messages, and would close the connection;
  * ASSENT_OVERLOADED: the queue of that connection is full, nothing was queued; ASSENT_TOO_LARGE. */
 assent_status transport_send(struct transport *t, struct addr to, const struct msg *m);
+/* The feature bits of a connected node or client, or 0 if it is not connected. */
+uint32_t transport_understood(const struct transport *t, struct addr to);
 /* The connected peer of a node, or NULL. */
 const struct peer *transport_peer(const struct transport *t, node_id node);
 /* Whether a connected node has said nothing for PEER_AWAY_MS: then others are asked first. */

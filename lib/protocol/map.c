@@ -10,6 +10,9 @@
 
 /* What the cluster file says of a replica: a bit each. */
 enum { REPLICA_GOES = 1, REPLICA_FOLLOWS = 2, REPLICA_APART = 4 };
+enum { MAJORITY_WANTED = 1, MAJORITY_ACTIVE = 2, MAJORITY_PAUSED = 4, MAJORITY_FOUNDED = 8 };
+/* This bit in the number of replicas announces the fields of a majority prefix behind them. */
+#define HAS_MAJORITY 0x80u
 
 const char *replica_state_name(enum replica_state state)
 {
@@ -140,6 +143,50 @@ static uint8_t replica_flags(const struct map_replica *r)
                      (r->apart != 0 ? REPLICA_APART : 0));
 }
 
+static void majority_write(struct writer *w, const struct map_placement *p)
+{
+    const struct map_majority *m = &p->majority;
+    writer_u8(w,
+              (uint8_t)((m->wanted ? MAJORITY_WANTED : 0) | (m->active ? MAJORITY_ACTIVE : 0) |
+                        (m->paused ? MAJORITY_PAUSED : 0) | (m->founded ? MAJORITY_FOUNDED : 0)));
+    writer_u64(w, m->id);
+    writer_u32(w, m->term);
+    writer_u32(w, m->changed);
+    writer_u64(w, m->begins);
+    for (int k = 0; k < p->replicas; k++) {
+        writer_u8(w, p->replica[k].rank);
+        writer_u8(w, p->replica[k].member);
+        writer_u64(w, p->replica[k].ended);
+        writer_u32(w, p->replica[k].ended_term);
+    }
+}
+
+static void majority_read(struct reader *r, struct map_placement *p)
+{
+    struct map_majority *m = &p->majority;
+    const uint8_t flags = reader_u8(r);
+    int full = 0;
+    m->wanted = (flags & MAJORITY_WANTED) != 0;
+    m->active = (flags & MAJORITY_ACTIVE) != 0;
+    m->paused = (flags & MAJORITY_PAUSED) != 0;
+    m->founded = (flags & MAJORITY_FOUNDED) != 0;
+    m->id = reader_u64(r);
+    m->term = reader_u32(r);
+    m->changed = reader_u32(r);
+    m->begins = reader_u64(r);
+    for (int k = 0; k < p->replicas; k++) {
+        struct map_replica *replica = &p->replica[k];
+        replica->rank = reader_u8(r);
+        replica->member = flag_read(r);
+        replica->ended = reader_u64(r);
+        replica->ended_term = reader_u32(r);
+        full += replica->state == REPLICA_FULL;
+        r->bad |= m->active ? replica->state == REPLICA_FULL && !replica->member : replica->member;
+    }
+    r->bad |= flags >= 2 * MAJORITY_FOUNDED || !majority_is_involved(m) ||
+              (m->active && (full != 1 || map_members(p) < MAJORITY_MIN));
+}
+
 void map_write(struct writer *w, const struct map *m, bool list)
 {
     uint16_t closed = 0;
@@ -154,8 +201,9 @@ void map_write(struct writer *w, const struct map *m, bool list)
     writer_bytes(w, blob_bytes(list ? m->history : NULL));
     writer_u16(w, (uint16_t)m->placements);
     for (int i = 0; i < m->placements; i++) {
+        const bool majority = majority_is_involved(&m->placement[i].majority);
         writer_u8(w, m->placement[i].least);
-        writer_u8(w, (uint8_t)m->placement[i].replicas);
+        writer_u8(w, (uint8_t)((unsigned)m->placement[i].replicas | (majority ? HAS_MAJORITY : 0)));
         for (int k = 0; k < m->placement[i].replicas; k++) {
             writer_u16(w, m->placement[i].replica[k].node);
             writer_u8(w, (uint8_t)m->placement[i].replica[k].state);
@@ -165,6 +213,8 @@ void map_write(struct writer *w, const struct map *m, bool list)
             if (m->placement[i].replica[k].apart != 0)
                 writer_u64(w, m->placement[i].replica[k].apart);
         }
+        if (majority)
+            majority_write(w, &m->placement[i]);
     }
     writer_u32(w, m->set.at);
     writer_u64(w, m->set.ms);
@@ -197,7 +247,7 @@ void map_write(struct writer *w, const struct map *m, bool list)
 static void placement_read(struct reader *r, struct map_placement *p)
 {
     p->least = reader_u8(r);
-    uint8_t n = reader_u8(r);
+    const uint8_t count = reader_u8(r), n = count & (HAS_MAJORITY - 1);
     if (n == 0 || n > REPLICAS_MAX)
         r->bad = true;
     for (int k = 0; k < n && !r->bad; k++) {
@@ -215,6 +265,8 @@ static void placement_read(struct reader *r, struct map_placement *p)
         p->replica[k].apart = (flags & REPLICA_APART) != 0 ? reader_u64(r) : 0;
     }
     p->replicas = r->bad ? 0 : n;
+    if ((count & HAS_MAJORITY) != 0)
+        majority_read(r, p);
 }
 
 static void list_read(struct reader *r, struct map *m)
@@ -356,9 +408,10 @@ struct map *map_decode(struct bytes body)
 bool replica_goes_on(const struct map_replica *was, const struct map_replica *is)
 {
     bool took_over = was->state == REPLICA_JOINING && was->apart != 0;
-    bool begins = was->state == REPLICA_FOLLOWING || is->ts == FAILOVER_EMPTY;
+    bool begins = was->state == REPLICA_FOLLOWING || was->member || is->ts == FAILOVER_EMPTY;
+    bool succeeds = was->state == REPLICA_FOLLOWING && was->member && is->member;
     if (is->state == REPLICA_FULL)
-        return was->state == REPLICA_FULL || took_over;
+        return was->state == REPLICA_FULL || took_over || succeeds;
     return is->state == REPLICA_JOINING && is->apart != 0 && (begins || took_over);
 }
 
@@ -434,6 +487,38 @@ uint32_t map_away(const struct map *m)
             away += !replica_is_ready(&m->placement[i].replica[k]) &&
                     !replica_has_left(&m->placement[i].replica[k]);
     return away;
+}
+
+bool map_has_majority(const struct map *m)
+{
+    for (int i = 0; i < m->placements; i++)
+        if (majority_is_involved(&m->placement[i].majority))
+            return true;
+    return false;
+}
+
+const struct map_replica *map_primary(const struct map_placement *p)
+{
+    for (int i = 0; p->majority.active && i < p->replicas; i++)
+        if (p->replica[i].state == REPLICA_FULL)
+            return &p->replica[i];
+    return NULL;
+}
+
+int map_members(const struct map_placement *p)
+{
+    int n = 0;
+    for (int i = 0; i < p->replicas; i++)
+        n += p->replica[i].member;
+    return n;
+}
+
+bool map_mode_is_reached(const struct map_placement *p)
+{
+    for (int i = 0; p->majority.active && i < p->replicas; i++)
+        if (p->replica[i].member == (p->replica[i].going || p->replica[i].follows))
+            return false;
+    return p->majority.wanted == p->majority.active && !p->majority.paused;
 }
 
 static int find_listed(const void *txid, const void *listed)

@@ -37,6 +37,25 @@ struct map_replica {
     /* What was committed here after ts and up to then the others may not have: a follower took over
      * that was not so far. It takes that back. 0: there is no such time. */
     hlc_ts apart;
+    /* The remaining fields belong to majority prefixes. */
+    uint8_t rank; /* its place among the participants in the cluster file, from 0 */
+    bool member;  /* It is the primary or a standby. */
+    /* The ceiling of the last map that stopped the writes to its tables. It has every commit up to
+     * that time if `ended_term` is 0, or if it served as the primary in that term. */
+    hlc_ts ended;
+    uint32_t ended_term;
+};
+
+/* How a prefix with `writes: majority` is written (docs/internals/majority-prefixes.md). */
+struct map_majority {
+    bool wanted;   /* The cluster file asks for this mode. */
+    bool active;   /* The only full replica is the primary, and the other members are standbys. */
+    bool paused;   /* No replica serves the prefix, because the next map makes a planned change. */
+    bool founded;  /* The primary was full before its term, so it has nothing to collect. */
+    uint64_t id;   /* identifies the prefix in every cluster file */
+    uint32_t term; /* the map that named the primary */
+    uint32_t changed; /* the last map that changed the primary or the members */
+    hlc_ts begins;    /* the ceiling of map `term` */
 };
 
 /* The replicas of one prefix of the cluster file, in its order. */
@@ -44,6 +63,7 @@ struct map_placement {
     int replicas;
     struct map_replica replica[REPLICAS_MAX];
     uint8_t least; /* so many full replicas are not dropped, lost or not; 0 counts as 1 */
+    struct map_majority majority;
 };
 
 /* A set of nodes. */
@@ -196,7 +216,7 @@ bool map_closes(const struct map *m, const struct tx_head *head, const struct pa
 /* Whether it has gone that the cluster file has no more. */
 static inline bool replica_has_left(const struct map_replica *r)
 {
-    return r->going && r->state == REPLICA_OUT;
+    return r->going && r->state == REPLICA_OUT && !r->member;
 }
 
 /* Whether what a prefix has in one map goes on at this replica in the next: it is full in both, or
@@ -212,6 +232,8 @@ const struct map_listed *map_find(const struct map *m, const struct txid *txid);
 /* Whether it is what the cluster file says. */
 static inline bool replica_is_ready(const struct map_replica *r)
 {
+    if (r->member)
+        return r->state == REPLICA_FULL || r->state == REPLICA_FOLLOWING;
     return r->state == (r->follows ? REPLICA_FOLLOWING : REPLICA_FULL);
 }
 
@@ -219,10 +241,26 @@ static inline bool replica_is_ready(const struct map_replica *r)
 static inline bool map_awaits(const struct map_placement *p)
 {
     for (int i = 0; i < p->replicas; i++)
-        if (!p->replica[i].going && !p->replica[i].follows && p->replica[i].state != REPLICA_FULL)
+        if (!p->replica[i].going && !p->replica[i].follows && !replica_is_ready(&p->replica[i]))
             return true;
     return false;
 }
+
+/* Whether a prefix is a majority prefix, is becoming one, or is ceasing to be one. */
+static inline bool majority_is_involved(const struct map_majority *m)
+{
+    return m->wanted || m->active || m->paused;
+}
+
+/* Whether any prefix of the map is so. Released versions cannot read such a map. */
+bool map_has_majority(const struct map *m);
+/* The primary of an active majority prefix, or NULL for any other prefix. */
+const struct map_replica *map_primary(const struct map_placement *p);
+/* The number of members of an active majority prefix, including the primary. */
+int map_members(const struct map_placement *p);
+/* Whether the prefix has the mode, and a majority prefix the members, that the cluster file asks
+ * for. Which member is the primary does not matter. */
+bool map_mode_is_reached(const struct map_placement *p);
 
 /* The number of the last map that brought a new coordinator; 0: none did. */
 static inline uint32_t map_last_born_at(const struct map *m)

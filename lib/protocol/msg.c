@@ -58,6 +58,13 @@ static size_t msg_size(enum msg_type type)
         PART(HEALTH, health);
         PART(DETOUR, detour);
         PART(VOTE_ASK, head);
+        PART(KEEP, keep);
+        PART(RECEIPT, head);
+        PART(STANDING, members);
+        PART(COLLECT, members);
+        PART(COLLECTED, members);
+        PART(SECURE, members);
+        PART(SECURED, members);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
         PART(DOUBT_ASK, doubt_ask);
@@ -128,6 +135,16 @@ static void replicas_free(struct msg *m)
     case MSG_MERGED:
         blob_unref(m->merged.ops);
         break;
+    case MSG_KEEP:
+        blob_unref(m->keep.writes);
+        break;
+    case MSG_STANDING:
+    case MSG_COLLECT:
+    case MSG_COLLECTED:
+    case MSG_SECURE:
+    case MSG_SECURED:
+        blob_unref(m->members.body);
+        break;
     default:
         break;
     }
@@ -138,6 +155,8 @@ static void msg_free(struct msg *m)
     switch (m->type) {
     case MSG_COMMIT:
         unref_all(m->commit.ops, PARTICIPANTS_MAX);
+        unref_all(m->commit.writes, m->commit.standbys.n);
+        blob_unref(m->commit.needs);
         break;
     case MSG_PREPARE:
         blob_unref(m->prepare.ops);
@@ -145,6 +164,7 @@ static void msg_free(struct msg *m)
     case MSG_VOTE:
         blob_unref(m->vote.detail);
         blob_unref(m->vote.results);
+        blob_unref(m->vote.needs);
         break;
     case MSG_RESULT:
         blob_unref(m->result.detail);
@@ -265,6 +285,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_DOUBTS;
     if (type >= MSG_HEALTH && type <= MSG_VOTE_ASK)
         return UNDERSTANDS_HEALTH;
+    if (type >= MSG_KEEP && type <= MSG_SECURED)
+        return UNDERSTANDS_MAJORITY;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -276,6 +298,14 @@ uint32_t msg_needs(enum msg_type type)
     if (type == MSG_FOLLOWED || type == MSG_FAILOVER)
         return UNDERSTANDS_FOLLOWERS;
     return type >= MSG_MAP_ASK && type <= MSG_MAP_ORDERED ? UNDERSTANDS_MAPS : 0;
+}
+
+uint32_t msg_needs_of(const struct msg *m)
+{
+    bool majority = (m->type == MSG_COMMIT && m->commit.standbys.n > 0) ||
+                    (m->type == MSG_PREPARE && m->prepare.has_standbys) ||
+                    (m->type == MSG_VOTE && m->vote.needs != NULL);
+    return majority ? UNDERSTANDS_MAJORITY : msg_needs(m->type);
 }
 
 bool msg_has_head(enum msg_type type)
@@ -324,6 +354,11 @@ bool msg_has_head(enum msg_type type)
     case MSG_RESCUE:
     case MSG_DOUBTS:
     case MSG_FAILOVER:
+    case MSG_STANDING:
+    case MSG_COLLECT:
+    case MSG_COLLECTED:
+    case MSG_SECURE:
+    case MSG_SECURED:
         return false;
     default:
         return true;

@@ -73,7 +73,14 @@
     X(FOLLOW_ASK,  55, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(HEALTH,      56, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
     X(DETOUR,      57, ROLE_COORDINATOR,               ROLE_CLIENT)                                \
-    X(VOTE_ASK,    58, ROLE_COORDINATOR,               ROLE_PARTICIPANT)
+    X(VOTE_ASK,    58, ROLE_COORDINATOR,               ROLE_PARTICIPANT)                           \
+    X(KEEP,        59, ROLE_COORDINATOR,               ROLE_PARTICIPANT)                           \
+    X(RECEIPT,     60, ROLE_PARTICIPANT,               ROLE_COORDINATOR)                           \
+    X(STANDING,    61, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(COLLECT,     62, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(COLLECTED,   63, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(SECURE,      64, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(SECURED,     65, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -90,6 +97,10 @@ struct msg_commit {
     uint64_t placement_hash; /* of the client's placement view */
     struct participants participants;
     struct blob *ops[PARTICIPANTS_MAX]; /* encoded operations (ops_codec.h), one per participant */
+    /* The following are empty unless the transaction writes a majority prefix. */
+    struct participants standbys;
+    struct blob *writes[PARTICIPANTS_MAX]; /* one per standby */
+    struct blob *needs;                    /* as the primaries will state them (majority.h) */
 };
 
 /* leader -> participant */
@@ -100,8 +111,9 @@ struct msg_prepare {
     hlc_ts ts; /* as in COMMIT */
     uint32_t time_left_ms;
     uint64_t placement_hash;
-    uint32_t pin;   /* the participant's incarnation when the leader first sent this */
-    bool one_phase; /* the only participant decides and applies at once */
+    uint32_t pin;      /* the participant's incarnation when the leader first sent this */
+    bool one_phase;    /* the only participant decides and applies at once */
+    bool has_standbys; /* The leader sends KEEP to standbys. */
     struct blob *ops;
 };
 
@@ -114,6 +126,19 @@ struct msg_vote {
     struct blob *results;  /* encoded read results (lib/wire/ops_codec), or NULL */
     uint32_t lock_wait_us; /* PREPARE's arrival to locks held */
     uint32_t sync_us;      /* locks held to record durable */
+    struct blob *needs;    /* the receipts that must precede its acceptance (majority.h), or NULL */
+};
+
+/* leader -> standby: store these writes, and send RECEIPT to all coordinators. */
+struct msg_keep {
+    struct participants participants;
+    struct client_name client;
+    struct blob *writes;
+};
+
+/* STANDING, COLLECT, COLLECTED, SECURE and SECURED, between the replicas of a majority prefix. */
+struct msg_members {
+    struct blob *body; /* majority.h */
 };
 
 /* One participant's vote as an acceptor accepted it. */
@@ -319,11 +344,12 @@ struct msg_lease_ask {
     uint64_t sent_us; /* its own clock, comes back in LEASE */
     hlc_ts ceiling;   /* up to which it wants to tell what it found */
     /* how far the copies are that it makes: u16 prefix, u8 copy_stage; of COPY_FOLLOWS also u64, up
-     * to when it is complete */
+     * to when it is complete. The primary of a majority prefix reports its state in the same form,
+     * as majority.h describes. */
     struct blob *copies;
 };
 
-enum copy_stage { COPY_FAR = 0, COPY_NEAR = 1, COPY_WHOLE = 2, COPY_FOLLOWS = 3 };
+enum copy_stage { COPY_FAR = 0, COPY_NEAR = 1, COPY_WHOLE = 2, COPY_FOLLOWS = 3, COPY_DRAINED = 4 };
 
 struct msg_lease {
     uint32_t map; /* the coordinator's: a lease counts only with the same */
@@ -530,6 +556,8 @@ struct msg {
         struct msg_doubts doubts;
         struct msg_health health;
         struct msg_detour detour;
+        struct msg_keep keep;
+        struct msg_members members;
         struct msg_ping ping; /* PONG too */
     };
 };
@@ -549,5 +577,7 @@ bool msg_allowed(enum msg_type type, enum role from, enum role to);
 bool msg_has_head(enum msg_type type);
 /* What its receiver must understand (UNDERSTANDS_MAPS, ...); 0: every build knows it. */
 uint32_t msg_needs(enum msg_type type);
+/* The same for one message, which may have optional fields that need more. */
+uint32_t msg_needs_of(const struct msg *m);
 
 #endif

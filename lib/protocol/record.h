@@ -28,7 +28,11 @@
     X(FILLED, 24)    /* a piece of a prefix, copied from another participant, as of ts */          \
     X(REACHED, 25)   /* how far all prefixes are that this participant follows */                  \
     X(DATABASE, 26)  /* decisions that its database is being told; where that one differs */       \
-    X(FORCED, 28)    /* an outcome that was forced, or is contradicted; kept for good */
+    X(FORCED, 28)    /* an outcome that was forced, or is contradicted; kept for good */           \
+    X(KEPT, 29)      /* a transaction's writes, stored at a standby */                             \
+    X(SECURED, 30)   /* the commit timestamps of kept writes */                                    \
+    X(RELEASED, 31)  /* the txids whose kept writes are no longer needed */                        \
+    X(STANDING, 32)  /* a replica's position in a majority prefix, and the last term it served */
 
 enum record_kind {
 #define RECORD_ENUM(name, number) RECORD_##name = (number),

@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 #include <string.h>
 
+#include "lib/protocol/map.h"
 #include "lib/storage/sqlite/store_file.h"
 
 #define TABLE                                                                                      \
@@ -112,6 +113,14 @@ int store_notes_apply(struct sqlite3 *db, const struct record *record)
         return rc;
     return run(db, "INSERT OR REPLACE INTO notes(kind, ts, txid, body) VALUES(?1, ?2, ?3, ?4)",
                record, (int64_t)record->ts);
+}
+
+bool store_notes_need_majority(const struct record *record)
+{
+    struct map *m = record->kind == RECORD_MAP_CHOSEN ? map_decode(blob_bytes(record->body)) : NULL;
+    const bool needs = m != NULL && map_has_majority(m);
+    map_free(m);
+    return needs;
 }
 
 int store_notes_prune(struct sqlite3 *db, enum record_kind kind, hlc_ts before)

@@ -26,6 +26,8 @@ void store_notes_free(struct store_notes *notes);
 
 /* Inside an apply. SQLITE_OK or an error. */
 int store_notes_apply(struct sqlite3 *db, const struct record *record);
+/* Whether the record is a map that a program needs STORE_FORMAT_MAJORITY to read. */
+bool store_notes_need_majority(const struct record *record);
 /* Inside an apply: deletes those of a kind that are before a timestamp, but not the newest. */
 int store_notes_prune(struct sqlite3 *db, enum record_kind kind, hlc_ts before);
 

@@ -42,8 +42,11 @@ struct branch {
     struct msg *prepare; /* while LOCKING and PREPARING */
     hlc_ts prepare_ts;
     struct outcome outcome;
-    struct blob *detail;  /* of the own refusal */
-    struct blob *results; /* of the reads, for the vote again */
+    struct blob *detail;       /* of the own refusal */
+    struct blob *results;      /* of the reads, for the vote again */
+    struct blob *needs;        /* of its vote, if it writes a majority prefix here; or NULL */
+    struct uncopied *uncopied; /* while its commit must not be acknowledged; or NULL */
+    bool has_standbys;         /* Its vote goes to all coordinators. */
     bool one_phase;
     bool outcome_durable; /* ABORTED: the record is emitted; else only memory knows */
     bool abort_asked;     /* DECIDE aborted came while PREPARING */
@@ -80,6 +83,8 @@ struct branch *branch_add(struct participant *p, const struct tx_head *head);
 void branch_remove(struct participant *p, struct branch *b);
 /* It has its locks: from now on others wait for it. */
 void branch_locked(struct participant *p, struct branch *b);
+/* Whether it holds a lock for a write to the prefix with this index. */
+bool branch_writes(struct participant *p, const struct branch *b, int placement);
 /* Gives up its claim; reads that waited for it go on. */
 void branch_settled(struct participant *p, struct branch *b);
 

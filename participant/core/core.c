@@ -15,6 +15,8 @@
 
 #include "participant/core/decide.h"
 #include "participant/core/doubt.h"
+#include "participant/core/majority/collect.h"
+#include "participant/core/majority/standing.h"
 #include "participant/core/replication/base_give.h"
 #include "participant/core/replication/takeover.h"
 
@@ -107,6 +109,8 @@ void branch_remove(struct participant *p, struct branch *b)
     msg_unref(b->prepare);
     blob_unref(b->detail);
     blob_unref(b->results);
+    blob_unref(b->needs);
+    uncopied_drop(p, b);
     free(b);
 }
 
@@ -192,6 +196,25 @@ void branch_locked(struct participant *p, struct branch *b)
     TAILQ_INSERT_TAIL(&p->branches.unsettled, b, unsettled_link);
 }
 
+struct writing {
+    const struct resource *resource;
+    int placement;
+    bool writes;
+};
+
+static void look_at_key(void *arg, struct bytes key)
+{
+    struct writing *w = arg;
+    w->writes = w->writes || w->resource->placement_of(w->resource->arg, key) == w->placement;
+}
+
+bool branch_writes(struct participant *p, const struct branch *b, int placement)
+{
+    struct writing w = {p->resource, placement, false};
+    p->resource->written(p->resource->arg, b->claim, look_at_key, &w);
+    return w.writes;
+}
+
 void branch_settled(struct participant *p, struct branch *b)
 {
     if (b->unsettled)
@@ -202,6 +225,8 @@ void branch_settled(struct participant *p, struct branch *b)
     watch_wake(p);
     if (!TAILQ_EMPTY(&p->donations))
         fill_donate(p);
+    if (p->sets.members > 0 && map_closes(p->map, &b->head, &b->participants))
+        sets_branch_settled(p);
 }
 
 struct participant *participant_new(const struct participant_config *config,
@@ -232,6 +257,9 @@ struct participant *participant_new(const struct participant_config *config,
     TAILQ_INIT(&p->donations);
     TAILQ_INIT(&p->merges.masters);
     p->merges.timer.kind = TIMER_MERGE;
+    TAILQ_INIT(&p->uncopied.all);
+    sets_init(p);
+    kept_init(p);
     lease_set_map(p, config->map == NULL ? map_new(0) : map_copy(config->map));
     p->config.map = NULL;
     fill_init(p);
@@ -261,6 +289,8 @@ void participant_free(struct participant *p)
     fill_free(p);
     merge_free(p);
     base_free(p);
+    kept_free(p);
+    sets_free(p);
     map_free(p->map);
     changes_free(p->watches.changes);
     free(p);
@@ -284,6 +314,11 @@ bool participant_restore(struct participant *p, const struct record *prepared)
         return reached_restore(p, prepared);
     if (prepared->kind == RECORD_FILLED)
         return fill_restore(p, prepared);
+    if (prepared->kind == RECORD_STANDING)
+        return sets_restore(p, prepared);
+    if (prepared->kind == RECORD_KEPT || prepared->kind == RECORD_SECURED ||
+        prepared->kind == RECORD_RELEASED)
+        return kept_restore(p, prepared);
     if (MUTANT(LOSES_PREPARED))
         return true;
     if (prepared->kind != RECORD_PREPARED ||
@@ -295,6 +330,12 @@ bool participant_restore(struct participant *p, const struct record *prepared)
     b->client = r.client;
     b->prepare_ts = prepared->ts;
     b->results = r.results.len > 0 ? blob_new(r.results) : NULL;
+    b->needs = r.needs.len > 0 ? blob_new(r.needs) : NULL;
+    b->has_standbys = b->needs != NULL;
+    if (MUTANT(NEEDS_LOST_BY_RESTART)) {
+        blob_unref(b->needs);
+        b->needs = NULL;
+    }
     b->claim = p->resource->restore(p->resource->arg, &r.head.txid, r.priority_ms, ops, b);
     blob_unref(ops);
     if (b->claim == NULL)
@@ -341,6 +382,7 @@ void participant_start(struct participant *p, uint64_t now_us, uint64_t wall_ms,
     }
     past_advance(&p->past, &p->clocks, p->config.retention_ms, pins_first(p), p->effects);
     timer_set(&p->timers, &p->second, now_us + SECOND_US);
+    sets_start(p);
     force_start(p);
     lease_start(p);
     roll_map_came(p);
@@ -364,7 +406,8 @@ static void evict(struct participant *p, int most)
         uint64_t ms = txid_ms(&b->head.txid);
         if (p->now_us - b->finished_us < window_ms * 1000)
             return;
-        if (ms + window_ms > p->wall_ms) { /* from a clock that is ahead: later */
+        /* One from a clock that is ahead, or one that is not acknowledged yet, goes later. */
+        if (ms + window_ms > p->wall_ms || b->uncopied != NULL) {
             b->finished_us = p->now_us;
             TAILQ_REMOVE(&p->branches.finished, b, link);
             TAILQ_INSERT_TAIL(&p->branches.finished, b, link);
@@ -418,8 +461,42 @@ static void on_loaded(struct participant *p, const struct event *e)
     doubt_loaded(p, &e->loaded);
 }
 
+/* Returns false if others must see the message. */
+static bool majority_message(struct participant *p, const struct event *e)
+{
+    const struct msg *m = e->msg;
+    switch (m->type) {
+    case MSG_KEEP:
+        kept_message(p, e);
+        return true;
+    case MSG_DECIDE: /* A standby may also be a participant, for other keys. */
+        kept_decide(p, m);
+        return m->decide.participants.n > 0 &&
+               participants_index(&m->decide.participants, p->config.self) < 0;
+    case MSG_STANDING:
+        standing_message(p, e);
+        return true;
+    case MSG_COLLECT:
+        collect_message(p, e);
+        return true;
+    case MSG_COLLECTED:
+        succession_message(p, e);
+        return true;
+    case MSG_SECURE:
+        kept_secure(p, e);
+        return true;
+    case MSG_SECURED:
+        uncopied_secured(p, e);
+        return true;
+    default:
+        return false;
+    }
+}
+
 static void on_message(struct participant *p, const struct event *e)
 {
+    if (majority_message(p, e))
+        return;
     if (e->msg->type == MSG_LEASE) {
         lease_message(p, e);
     } else if (e->msg->type == MSG_HEALTH) {
@@ -501,6 +578,14 @@ static void on_stored(struct participant *p, const struct event_stored *s)
         fill_stored(p, s);
         return;
     }
+    if (s->kind == RECORD_KEPT) {
+        kept_stored(p, &s->txid);
+        return;
+    }
+    if (s->kind == RECORD_STANDING) {
+        sets_stored(p, &s->txid);
+        return;
+    }
     struct branch *b = branch_find(p, &s->txid);
     if (b == NULL)
         return;
@@ -561,6 +646,12 @@ static void on_timer(struct participant *p, struct timer *timer)
         break;
     case TIMER_MERGE:
         merge_timer(p);
+        break;
+    case TIMER_SETS:
+        sets_timer(p);
+        break;
+    case TIMER_KEPT:
+        kept_timer(p, timer->owner);
         break;
     case TIMER_WATCH:
         watch_timer(p, timer->owner);

@@ -99,6 +99,27 @@ bool participant_is_whole(const struct participant *p, int placement);
 /* False: this participant does not follow the prefix. */
 bool participant_follows(const struct participant *p, int placement, struct followed *out);
 
+/* Whether any prefix of the map here is a majority prefix, or is changing its mode. */
+bool participant_has_majority(const struct participant *p);
+/* Whether this participant is the primary of the prefix, has taken over, and is not paused. */
+bool participant_serves(const struct participant *p, int placement);
+/* Whether it is the primary of the prefix, and has not finished taking over. */
+bool participant_is_taking_over(const struct participant *p, int placement);
+
+struct majority_stats {
+    uint32_t kept, kept_in_doubt; /* transactions whose writes a standby keeps */
+    uint64_t kept_bytes;
+    uint64_t kept_in_doubt_oldest_us; /* age */
+    uint64_t kept_refused;            /* KEEP messages that got no receipt for lack of space */
+    uint32_t uncopied;                /* commits that a primary has not acknowledged yet */
+    uint32_t takeovers;               /* completed since the start */
+};
+void participant_majority_stats(const struct participant *p, uint64_t now_us,
+                                struct majority_stats *out);
+/* Whether the participant has stored the writes of the transaction as a standby, and still has
+ * them. */
+bool participant_keeps(const struct participant *p, const struct txid *txid);
+
 /* A prefix that is copied: bytes that have come, and about how many there will be; 0: not known.
  * False: it is not copied here. */
 bool participant_copy(const struct participant *p, int placement, uint64_t *bytes, uint64_t *total);

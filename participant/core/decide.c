@@ -12,6 +12,16 @@ static void send_decided(struct participant *p, const struct tx_head *head, node
     participant_send(p, to, m);
 }
 
+/* Answers a DECIDE for a transaction that has ended here. */
+static void acknowledge(struct participant *p, struct branch *b, node_id to)
+{
+    bool waits = b->state == BRANCH_COMMITTED && uncopied_withholds(p, b, b->outcome.commit_ts, to);
+    if (MUTANT(DECIDE_AGAIN_ACKNOWLEDGES))
+        waits = false;
+    if (!waits)
+        send_decided(p, &b->head, to, b->outcome.kind);
+}
+
 static void halt(struct participant *p, const struct txid *txid, const char *what)
 {
     char text[TXID_TEXT_BYTES];
@@ -36,6 +46,8 @@ static void decide_unknown(struct participant *p, const struct event *e)
              "decided committed, but this participant holds neither a prepared nor an applied "
              "record");
         return;
+    } else if (uncopied_withholds(p, NULL, m->decide.outcome.commit_ts, 0)) {
+        return;
     }
     send_decided(p, &m->head, e->from.node, m->decide.outcome.kind);
 }
@@ -59,6 +71,8 @@ static void decide_commit_prepared(struct participant *p, struct branch *b, hlc_
     m->decided.outcome = OUTCOME_COMMITTED;
     if (MUTANT(DECIDED_BEFORE_DURABLE))
         participant_send(p, decider, m);
+    else if (uncopied_add(p, b, decider))
+        msg_unref(m);
     else
         effect_then_send(persist, addr_node(decider), m);
     if (MUTANT(RELEASES_BEFORE_APPLIED))
@@ -88,7 +102,7 @@ static void decide_forgotten(struct participant *p, const struct event *e, struc
     if (b->state == BRANCH_PREPARED)
         decide_abort_prepared(p, b, ASSENT_RECOVERED, e->from.node);
     else if (b->state == BRANCH_COMMITTED || b->state == BRANCH_ABORTED)
-        send_decided(p, &b->head, e->from.node, b->outcome.kind);
+        acknowledge(p, b, e->from.node);
 }
 
 void decide_message(struct participant *p, const struct event *e, struct branch *b)
@@ -137,7 +151,7 @@ void decide_message(struct participant *p, const struct event *e, struct branch 
             (commit && outcome->commit_ts != b->outcome.commit_ts))
             halt(p, &b->head.txid, "decided otherwise before (I1)");
         else
-            send_decided(p, &b->head, from, outcome->kind);
+            acknowledge(p, b, from);
         break;
     }
 }
@@ -233,9 +247,9 @@ void settle_ask(struct participant *p, const struct event *e)
     m->settled.floor = p->past.watermark;
     m->settled.txid = xcalloc(ask->n, sizeof *m->settled.txid);
     for (uint16_t i = 0; i < ask->n; i++) {
-        const struct branch *b = branch_find(p, &ask->txid[i]);
+        struct branch *b = branch_find(p, &ask->txid[i]);
         bool open = b != NULL && b->state != BRANCH_COMMITTED && b->state != BRANCH_ABORTED;
-        open |= force_is_untold(p, &ask->txid[i]);
+        open |= force_is_untold(p, &ask->txid[i]) || uncopied_withholds_any(p, b);
         if (MUTANT(SETTLED_WHILE_PREPARED))
             open = false;
         if (!open && below_floor(p, &ask->txid[i]))

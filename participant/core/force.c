@@ -213,12 +213,14 @@ void force_rescue_message(struct participant *p, const struct event *e)
 
 /* ---- the coordinators ---- */
 
-/* The vote is repeated only where it helps them to the same outcome. */
+/* The vote is repeated only where it helps them to the same outcome. FORCED does not have the needs
+ * of a vote, so a member of a majority prefix never repeats one. */
 static void inquire(struct participant *p, struct force *f)
 {
     const struct forced *forced = &f->forced;
     uint32_t n = (uint32_t)p->config.coordinators;
-    for (uint32_t i = 0; i < n && forced->outcome.kind == OUTCOME_COMMITTED; i++) {
+    const bool votes = forced->outcome.kind == OUTCOME_COMMITTED && p->sets.members == 0;
+    for (uint32_t i = 0; i < n && votes; i++) {
         struct msg *vote = msg_new(MSG_VOTE, &forced->head);
         vote->vote.participants = forced->participants;
         vote->vote.vote = (struct vote){VOTE_PREPARED, forced->prepare_ts, ASSENT_OK};
@@ -308,6 +310,11 @@ bool force_takes(struct participant *p, const struct event *e, struct branch *b)
     const struct force *f = find(p, &e->msg->head.txid);
     if (e->msg->type != MSG_DECIDE || e->msg->decide.outcome.kind == OUTCOME_NONE)
         return f != NULL;
+    const struct outcome *told = &e->msg->decide.outcome;
+    const bool ended = b == NULL || b->state == BRANCH_COMMITTED;
+    if ((f != NULL || (ended && is_before_rescue(p, &e->msg->head))) &&
+        told->kind == OUTCOME_COMMITTED && uncopied_withholds(p, b, told->commit_ts, 0))
+        return true; /* The decider repeats it. */
     if (f != NULL) {
         decide_forced(p, e, f);
         return true;

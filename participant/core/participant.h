@@ -14,6 +14,9 @@
 #include "participant/core/branch.h"
 #include "participant/core/core.h"
 #include "participant/core/force.h"
+#include "participant/core/majority/kept.h"
+#include "participant/core/majority/sets.h"
+#include "participant/core/majority/uncopied.h"
 #include "participant/core/prepare.h"
 #include "participant/core/read/former.h"
 #include "participant/core/read/pins.h"
@@ -38,6 +41,8 @@ enum core_timer {
     TIMER_ROLL,
     TIMER_FILL,
     TIMER_MERGE,
+    TIMER_SETS,
+    TIMER_KEPT,
 };
 
 struct participant {
@@ -88,6 +93,9 @@ struct participant {
     struct reached reached;
     struct merges merges;
     struct base base;
+    struct sets sets;
+    struct kept_writes kept;
+    struct uncopied_commits uncopied;
 };
 
 bool below_floor(const struct participant *p, const struct txid *txid);

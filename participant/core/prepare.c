@@ -18,6 +18,7 @@ static struct msg *vote_msg(const struct branch *b, struct vote vote, bool to_le
     m->vote.participants = b->participants;
     m->vote.vote = vote;
     m->vote.one_phase = b->one_phase;
+    m->vote.needs = vote.kind == VOTE_PREPARED ? blob_ref(b->needs) : NULL;
     if (to_leader) {
         m->vote.detail = blob_ref(b->detail);
         m->vote.results = blob_ref(b->results);
@@ -50,11 +51,14 @@ static uint64_t acceptor_rank(const struct participant *p, const struct branch *
     return rank + 1 + (p->rtt_us[node] == 0 ? UINT32_MAX : p->rtt_us[node]);
 }
 
-/* VOTE prepared to the F+1 acceptors that answer soonest, or to all of them. */
+/* VOTE prepared to the F+1 acceptors that answer soonest, or to all of them. A transaction with
+ * standbys must not wait for any one coordinator, so its votes always go to all. */
 static void vote_prepared(struct participant *p, struct branch *b, bool all)
 {
     bool sent[COORDINATORS_MAX] = {false};
-    int n = all ? p->config.coordinators : p->f + 1;
+    int n = all || b->has_standbys ? p->config.coordinators : p->f + 1;
+    if (MUTANT(MAJORITY_VOTES_THRIFTY) && !all)
+        n = p->f + 1;
     for (int k = 0; k < n; k++) {
         int best = -1;
         for (int i = 0; i < p->config.coordinators; i++) {
@@ -108,6 +112,9 @@ static void prepare_again(struct participant *p, struct branch *b)
             say_applied(p, b);
             break;
         }
+        if (uncopied_withholds(p, b, b->outcome.commit_ts, 0) &&
+            !MUTANT(PREPARE_AGAIN_ACKNOWLEDGES))
+            break;
         m = msg_new(MSG_DECIDED, &b->head);
         m->decided.outcome = OUTCOME_COMMITTED;
         participant_send(p, b->head.home.node, m);
@@ -146,9 +153,9 @@ static assent_status refuse_early(const struct participant *p, const struct msg_
         snprintf(why, why_size, "this participant is shutting down");
         return ASSENT_STOPPING;
     }
-    if (p->branches.active >= PREPARING_MAX) {
-        snprintf(why, why_size, "%u transactions are in flight at this participant",
-                 p->branches.active);
+    const uint32_t in_flight = p->branches.active + (m->has_standbys ? p->uncopied.n : 0);
+    if (in_flight >= PREPARING_MAX) {
+        snprintf(why, why_size, "%u transactions are in flight at this participant", in_flight);
         return ASSENT_OVERLOADED;
     }
     char ahead[CLOCKS_WHY_BYTES];
@@ -214,7 +221,12 @@ void prepare_message(struct participant *p, const struct event *e, struct branch
     b = branch_add(p, &m->head);
     b->participants = prepare->participants;
     b->one_phase = prepare->one_phase;
+    b->has_standbys = prepare->has_standbys;
     b->arrived_us = p->now_us;
+    if (b->has_standbys && m->head.epoch > p->map->number) { /* Its standbys are not known here. */
+        keep_early(p, e, b);
+        return;
+    }
     assent_status early = refuse_early(p, prepare, why, sizeof why);
     if (early != ASSENT_OK) {
         vote_aborted(p, b, early, sentence(why));
@@ -277,6 +289,8 @@ void prepare_locked(struct participant *p, struct branch *b)
         vote_aborted(p, b, refused, sentence(why));
         return;
     }
+    b->needs = b->has_standbys ? sets_needs(p, b) : NULL;
+    record.needs = blob_bytes(b->needs);
     b->locked_us = p->now_us;
     b->lock_wait_us = (uint32_t)(p->now_us - b->arrived_us);
     if (!MUTANT(TS_BEFORE_LOCKS))
@@ -295,11 +309,15 @@ void prepare_locked(struct participant *p, struct branch *b)
 
 /* The whole time-out before the first question, half of it before the second and third, then up to
  * twice it: whoever cannot answer because too many ask should not be asked more. */
+uint64_t in_doubt_wait_us(const struct participant *p, uint32_t inquiries)
+{
+    const uint64_t wait_us = p->config.in_doubt_timeout_ms * UINT64_C(1000);
+    return inquiries == 0 ? wait_us : wait_us / 2 << (inquiries < 5 ? (inquiries - 1) / 2 : 2);
+}
+
 static void in_doubt_timer(struct participant *p, struct branch *b)
 {
-    uint64_t wait_us = p->config.in_doubt_timeout_ms * UINT64_C(1000);
-    if (b->inquiries > 0)
-        wait_us = wait_us / 2 << (b->inquiries < 5 ? (b->inquiries - 1) / 2 : 2);
+    const uint64_t wait_us = in_doubt_wait_us(p, b->inquiries);
     timer_set(&p->timers, &b->timer, p->now_us + participant_jitter(p, wait_us));
 }
 
@@ -348,38 +366,43 @@ void prepare_stored(struct participant *p, struct branch *b, const struct event_
         branch_settled(p, b);
 }
 
-static void inquire(struct participant *p, struct branch *b, node_id to)
+static void inquire(struct participant *p, const struct tx_head *head,
+                    const struct participants *participants, node_id to)
 {
-    struct msg *m = msg_new(MSG_INQUIRE, &b->head);
-    m->inquire.participants = b->participants;
+    struct msg *m = msg_new(MSG_INQUIRE, head);
+    m->inquire.participants = *participants;
     p->stats.inquiries++;
     participant_send(p, to, m);
 }
 
-/* Asks one coordinator at a time, the home first: all at once would only outbid each other. Who is
- * silent is asked only if all are. */
+/* Asks one coordinator at a time: all at once would only outbid each other. Who is silent is asked
+ * only if all are. */
+void inquire_next(struct participant *p, const struct tx_head *head,
+                  const struct participants *participants, node_id first, uint32_t *inquiries)
+{
+    const int n = p->config.coordinators, at = participant_coordinator_index(p, first);
+    const uint32_t from = at < 0 ? 0 : (uint32_t)at;
+    for (int tried = 0; tried < 2 * n; tried++) {
+        node_id to = p->config.coordinator[(from + (*inquiries)++) % (uint32_t)n];
+        if (p->up[to] == 0 || (tried < n && p->silent[to]))
+            continue;
+        if (MUTANT(ASKS_HOME_ONLY) && to != head->home.node)
+            continue;
+        inquire(p, head, participants, to);
+        break;
+    }
+}
+
 static void in_doubt(struct participant *p, struct branch *b)
 {
     if (MUTANT(IN_DOUBT_TIMES_OUT)) {
         decide_abort_prepared(p, b, ASSENT_TIMED_OUT, b->head.home.node);
         return;
     }
-    int n = p->config.coordinators, home = 0;
-    for (int i = 0; i < n; i++)
-        if (p->config.coordinator[i] == b->head.home.node)
-            home = i;
     vote_prepared(p, b, true);
     if (p->leases.by_roll) /* its own ways to the coordinators may be cut */
         lease_ask(p);
-    for (int tried = 0; tried < 2 * n; tried++) {
-        node_id to = p->config.coordinator[((uint32_t)home + b->inquiries++) % (uint32_t)n];
-        if (p->up[to] == 0 || (tried < n && p->silent[to]))
-            continue;
-        if (MUTANT(ASKS_HOME_ONLY) && to != b->head.home.node)
-            continue;
-        inquire(p, b, to);
-        break;
-    }
+    inquire_next(p, &b->head, &b->participants, b->head.home.node, &b->inquiries);
     if (!MUTANT(ASKS_ONCE))
         in_doubt_timer(p, b);
 }
@@ -399,6 +422,7 @@ void prepare_coordinator_up(struct participant *p, struct branch *b, node_id nod
     if (node != b->head.home.node)
         return;
     participant_send(p, node, vote_msg(b, prepared_vote(b), true));
+    /* the leader is gone; who restarted in its place can decide */
     if (incarnation != b->head.home.incarnation)
-        inquire(p, b, node); /* the leader is gone; who restarted in its place can decide */
+        inquire(p, &b->head, &b->participants, node);
 }

@@ -22,6 +22,12 @@ void prepare_vote_asked(struct participant *p, struct branch *b);
 void prepare_timer(struct participant *p, struct branch *b);
 void prepare_coordinator_up(struct participant *p, struct branch *b, node_id node,
                             uint32_t incarnation);
+/* How long a transaction in doubt waits before the next inquiry, after this many. */
+uint64_t in_doubt_wait_us(const struct participant *p, uint32_t inquiries);
+/* Sends INQUIRE to one connected coordinator. They take turns, beginning with `first`, and
+ * *inquiries counts the turns. */
+void inquire_next(struct participant *p, const struct tx_head *head,
+                  const struct participants *participants, node_id first, uint32_t *inquiries);
 /* Votes *aborted*, to the leader, and remembers it. Takes over `detail`. */
 void vote_aborted(struct participant *p, struct branch *b, assent_status reason,
                   struct blob *detail);

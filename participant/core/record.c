@@ -2,6 +2,11 @@
 
 #include <string.h>
 
+#include "lib/protocol/majority.h"
+
+/* Stands where the length of the operations would, if the needs come before them. */
+#define NEEDS_FOLLOW UINT32_MAX
+
 struct blob *prepared_record_encode(const struct prepared_record *p)
 {
     struct writer w = {0};
@@ -10,6 +15,10 @@ struct blob *prepared_record_encode(const struct prepared_record *p)
     writer_u64(&w, p->priority_ms);
     writer_bytes(&w, bytes_of_text(p->client.text));
     writer_bytes(&w, p->results);
+    if (p->needs.len > 0) {
+        writer_u32(&w, NEEDS_FOLLOW);
+        writer_bytes(&w, p->needs);
+    }
     writer_bytes(&w, p->ops);
     struct blob *body = blob_new(writer_view(&w));
     writer_free(&w);
@@ -27,7 +36,30 @@ bool prepared_record_decode(struct bytes body, struct prepared_record *out)
     if (client.len > 0)
         memcpy(out->client.text, client.data, client.len);
     out->results = reader_bytes(&r, RESULTS_BYTES_MAX);
+    struct reader ahead = r;
+    if (reader_u32(&ahead) == NEEDS_FOLLOW) {
+        r = ahead;
+        out->needs = reader_bytes(&r, NEEDS_BYTES_MAX);
+    }
     out->ops = reader_bytes(&r, OPS_BYTES_MAX);
+    return reader_done(&r) && participants_valid(&out->participants) && needs_valid(out->needs);
+}
+
+struct blob *kept_record_encode(const struct kept_record *k)
+{
+    struct writer w = {0};
+    tx_head_write(&w, &k->head);
+    participants_write(&w, &k->participants);
+    writer_bytes(&w, k->writes);
+    return writer_blob(&w);
+}
+
+bool kept_record_decode(struct bytes body, struct kept_record *out)
+{
+    struct reader r = reader_of(body);
+    tx_head_read(&r, &out->head);
+    participants_read(&r, &out->participants);
+    out->writes = reader_bytes(&r, OPS_BYTES_MAX);
     return reader_done(&r) && participants_valid(&out->participants);
 }
 
@@ -62,7 +94,13 @@ struct outcome outcome_of_record(const struct record *r)
     return (struct outcome){OUTCOME_ABORTED, 0, aborted_record_decode(blob_bytes(r->body))};
 }
 
-enum { FILLED_LAST = 1, FILLED_APART = 2, FILLED_FOLLOWS = 4, FILLED_BASE = 8 };
+enum {
+    FILLED_LAST = 1,
+    FILLED_APART = 2,
+    FILLED_FOLLOWS = 4,
+    FILLED_BASE = 8,
+    FILLED_REPLAYS = 16
+};
 
 struct blob *filled_record_encode(const struct filled_record *f)
 {
@@ -70,7 +108,8 @@ struct blob *filled_record_encode(const struct filled_record *f)
     writer_u16(&w, f->placement);
     writer_u32(&w, f->map);
     writer_u8(&w, (uint8_t)((f->last ? FILLED_LAST : 0) | (f->apart != 0 ? FILLED_APART : 0) |
-                            (f->follows ? FILLED_FOLLOWS : 0) | (f->base ? FILLED_BASE : 0)));
+                            (f->follows ? FILLED_FOLLOWS : 0) | (f->base ? FILLED_BASE : 0) |
+                            (f->replays ? FILLED_REPLAYS : 0)));
     if (f->apart != 0) {
         writer_u64(&w, f->kept);
         writer_u64(&w, f->apart);
@@ -94,13 +133,15 @@ bool filled_record_decode(struct bytes body, struct filled_record *out)
     out->last = (flags & FILLED_LAST) != 0;
     out->follows = (flags & FILLED_FOLLOWS) != 0;
     out->base = (flags & FILLED_BASE) != 0;
+    out->replays = (flags & FILLED_REPLAYS) != 0;
     out->kept = (flags & FILLED_APART) != 0 ? reader_u64(&r) : 0;
     out->apart = (flags & FILLED_APART) != 0 ? reader_u64(&r) : 0;
     out->from = reader_u64(&r);
     out->to = reader_u64(&r);
     out->key = reader_bytes(&r, KEY_BYTES_MAX);
     out->ops = reader_bytes(&r, OPS_BYTES_MAX);
-    out->rows = reader_bytes(&r, FILL_BYTES_MAX);
+    /* All commits of one timestamp are replayed together, however large they are. */
+    out->rows = reader_bytes(&r, out->replays ? UINT32_MAX : FILL_BYTES_MAX);
     return reader_done(&r);
 }
 

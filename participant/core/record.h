@@ -12,6 +12,7 @@ struct prepared_record {
     uint64_t priority_ms;
     struct client_name client;
     struct bytes results; /* of its reads; empty: none */
+    struct bytes needs;   /* of its vote (lib/protocol/majority.h); empty: none */
     struct bytes ops;
 };
 
@@ -23,6 +24,17 @@ bool prepared_record_decode(struct bytes body, struct prepared_record *out);
  * restart. */
 void prepared_record_add_results(struct record *record, struct blob *results);
 
+/* The body of KEPT. */
+struct kept_record {
+    struct tx_head head;
+    struct participants participants;
+    struct bytes writes;
+};
+
+struct blob *kept_record_encode(const struct kept_record *k);
+/* False if damaged; on success `writes` points into `body`. */
+bool kept_record_decode(struct bytes body, struct kept_record *out);
+
 /* The body of FILLED: a piece of a prefix, copied from another participant. */
 struct filled_record {
     uint16_t placement; /* index of the prefix */
@@ -30,6 +42,7 @@ struct filled_record {
     bool last;          /* it belongs to the last part */
     bool follows;       /* it has all versions of its keys, in the order of their commits */
     bool base;          /* it is for a new master, and `rows` is such a piece */
+    bool replays;       /* `rows` has kept commits, and `ops` the ranges of the prefix (replay.h) */
     /* Where a follower took over: what is here from after `kept` and up to `apart` is taken back.
      * 0: nothing. */
     hlc_ts kept, apart;

@@ -82,6 +82,12 @@ struct resource {
     const struct followed *(*followed)(void *arg, const struct claim *claim);
     /* Operations that read all keys of a prefix from `key` on; the caller's reference. */
     struct blob *(*part)(void *arg, int placement, struct bytes key);
+    /* The index of the prefix that has the key, or -1. */
+    int (*placement_of)(void *arg, struct bytes key);
+    /* Calls back with the key of each operation that a standby is asked to keep. Returns false
+     * unless all are plain writes that the client may make; a NULL client may make any. */
+    bool (*each_write)(void *arg, const struct client_name *client, struct blob *ops,
+                       void (*each)(void *each_arg, struct bytes key), void *each_arg);
     /* Whether another participant's piece of a prefix can be stored: what was committed after
      * `from` and up to `to`. */
     bool (*is_piece)(void *arg, struct bytes rows, hlc_ts from, hlc_ts to);

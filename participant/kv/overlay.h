@@ -43,7 +43,10 @@ struct kv_write {
     struct blob *value; /* NULL: deleted */
     struct version version;
     int64_t value_id; /* in the open apply: kv_values has the value already, for this write */
-    hlc_ts back;      /* versions after then are taken back by this write; 0: none */
+    /* The transaction that wrote it. The version names another one if two adds have one timestamp.
+     */
+    struct txid commit;
+    hlc_ts back; /* versions after then are taken back by this write; 0: none */
     bool late;
     bool fresh;     /* and no other write is older: the tables have no row of the key */
     bool in_tables; /* since the open apply, with all before it of the key */

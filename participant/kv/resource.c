@@ -24,6 +24,7 @@ struct claim {
     bool dated;    /* a read that may be of an earlier state */
     bool follows;  /* of keys that are only followed here */
     bool former;   /* It reads the history of keys that have moved away. */
+    bool has_standbys;
     struct followed followed;
     struct lock_want want[];
 };
@@ -43,6 +44,7 @@ struct asking {
     bool own;                                /* brings what another master has committed */
     bool newest;                             /* a read of what nobody has written since */
     bool dated;                              /* a read that may be of an earlier state */
+    bool has_standbys;                       /* as in PREPARE */
     struct kv_say say;
     bool shared; /* what they have found */
     hlc_ts begins;
@@ -226,6 +228,43 @@ static assent_status ask_merge(struct asking *a, const struct op *op)
     return merge->node == 0 ? misplaced(a->resource) : ASSENT_MALFORMED;
 }
 
+/* Of a key of a majority prefix. A transaction waits while the replica does not serve, because that
+ * ends soon; a read is refused, because another replica may be able to answer it. */
+static assent_status ask_majority(struct asking *a, const struct op *op,
+                                  const struct map_replica *own)
+{
+    const struct kv_policy *policy = &a->resource->policy;
+    struct subject s;
+    bool serves;
+    const struct map_majority *m =
+        policy->majority == NULL ? NULL : policy->majority(policy->arg, op->key, &serves);
+    if (m == NULL || own->state != REPLICA_FULL)
+        return ASSENT_OK;
+    a->shared = true;
+    if (!serves) {
+        kv_say(&a->say, "%s: the prefix is changing its primary or its mode; try again",
+               subject_of(op, &s));
+        return a->participants != NULL ? ASSENT_PENDING : ASSENT_MAP_CHANGED;
+    }
+    if (!op_is_write(op->kind))
+        return ASSENT_OK;
+    bool outdated = a->map < m->changed;
+    if (MUTANT(PLACED_BEFORE_STANDBY))
+        outdated = a->map < m->term;
+    if (outdated) {
+        kv_say(&a->say, "%s: its standbys changed with map %u, but the transaction uses map %u",
+               subject_of(op, &s), (unsigned)m->changed, (unsigned)a->map);
+        return ASSENT_MAP_CHANGED;
+    }
+    if (a->has_standbys)
+        return ASSENT_OK;
+    kv_say(&a->say,
+           "%s: its prefix has 'writes: majority', which this version of the client library "
+           "cannot write; upgrade the library",
+           subject_of(op, &s));
+    return ASSENT_MALFORMED;
+}
+
 static assent_status ask_replicas(struct asking *a, const struct op *op)
 {
     const struct placed p = placed_of(a->resource, op);
@@ -245,6 +284,8 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
         return misplaced(a->resource);
     }
     assent_status status = ask_state(a, op, own);
+    if (status == ASSENT_OK)
+        status = ask_majority(a, op, own);
     /* A copy of all keys does not tell of those that were made and deleted meanwhile. */
     if (status == ASSENT_OK && op->kind == OP_READ_CHANGED && op->version.ts != 0 &&
         op->version.ts < own->ts) {
@@ -376,6 +417,7 @@ static struct claim *claim_ask(struct asking *a, struct blob *source, void *owne
         claim->dated = a->dated;
         claim->follows = a->follows;
         claim->followed = a->followed;
+        claim->has_standbys = a->has_standbys;
     } else {
         refuse(refusal, status, &a->say);
     }
@@ -415,7 +457,8 @@ static enum claim_state kv_claim(void *arg, const struct tx_head *head, const st
                        .client = m->client.text,
                        .participants = &m->participants,
                        .map = head->epoch,
-                       .own = head->home.node == r->policy.self};
+                       .own = head->home.node == r->policy.self,
+                       .has_standbys = m->has_standbys};
     *out = NULL;
     if (!a.own && m->placement_hash != r->policy.placement_hash &&
         misplaced(r) == ASSENT_WRONG_PLACEMENT) {
@@ -641,8 +684,11 @@ static const struct followed *kv_followed(void *arg, const struct claim *claim)
 static bool kv_placed(void *arg, struct claim *claim, const struct participants *participants,
                       uint32_t map)
 {
-    struct asking a = {
-        .resource = arg, .participants = participants, .map = map, .dated = claim->dated};
+    struct asking a = {.resource = arg,
+                       .participants = participants,
+                       .map = map,
+                       .dated = claim->dated,
+                       .has_standbys = claim->has_standbys};
     struct ops ops;
     char why[DETAIL_BYTES_MAX];
     if (claim->former)
@@ -661,6 +707,30 @@ static struct blob *kv_part(void *arg, int placement, struct bytes key)
 {
     const struct kv_resource *r = arg;
     return r->policy.part(r->policy.arg, placement, key);
+}
+
+static int kv_placement_of(void *arg, struct bytes key)
+{
+    const struct kv_resource *r = arg;
+    return r->policy.placement_of(r->policy.arg, key);
+}
+
+static bool kv_each_write(void *arg, const struct client_name *client, struct blob *source,
+                          void (*each)(void *each_arg, struct bytes key), void *each_arg)
+{
+    const struct kv_policy *policy = &((const struct kv_resource *)arg)->policy;
+    struct ops ops;
+    char why[DETAIL_BYTES_MAX];
+    bool good = ops_decode(source, &ops, why, sizeof why) == ASSENT_OK;
+    for (uint32_t i = 0; good && i < ops.n; i++) {
+        const struct op *op = &ops.op[i];
+        good = op_is_write(op->kind) && op->merge.node == 0 &&
+               (client == NULL || policy->granted(policy->arg, client->text, op->key, true));
+        if (good)
+            each(each_arg, op->key);
+    }
+    ops_free(&ops);
+    return good;
 }
 
 static bool kv_is_piece(void *arg, struct bytes rows, hlc_ts from, hlc_ts to)
@@ -759,6 +829,8 @@ struct resource kv_resource_ops(struct kv_resource *r)
                              .oldest_merge = kv_oldest_merge,
                              .followed = kv_followed,
                              .part = kv_part,
+                             .placement_of = kv_placement_of,
+                             .each_write = kv_each_write,
                              .is_piece = kv_is_piece,
                              .reads_of = kv_reads_of,
                              .restore = kv_restore,

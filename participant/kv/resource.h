@@ -34,6 +34,11 @@ struct kv_policy {
     bool (*followed)(void *arg, struct bytes key, struct followed *out);
     /* Operations that read all keys of a prefix from `key` on; the caller's reference. */
     struct blob *(*part)(void *arg, int placement, struct bytes key);
+    /* The index of the prefix that has the key, or -1. */
+    int (*placement_of)(void *arg, struct bytes key);
+    /* The mode of the key's prefix if that is an active or paused majority prefix, or else NULL.
+     * *serves tells whether a full replica here may serve it now. The function may be NULL. */
+    const struct map_majority *(*majority)(void *arg, struct bytes key, bool *serves);
 };
 
 struct kv_resource *kv_resource_new(const struct kv_policy *policy);

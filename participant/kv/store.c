@@ -28,6 +28,7 @@ struct kv_store *kv_store_new(void)
     kv_overlay_init(&kv->overlay);
     kv_pending_init(&kv->pending);
     TAILQ_INIT(&kv->notes);
+    kv_kept_init(&kv->kept);
     return kv;
 }
 
@@ -46,6 +47,7 @@ void kv_store_free(struct kv_store *kv)
     kv_commits_connect(&kv->commits, NULL);
     kv_written_connect(&kv->written, NULL);
     kv_masters_connect(&kv->merge.tables, NULL);
+    kv_kept_free(&kv->kept);
     outcomes_close(&kv->outcomes);
     kv_run_clear(&kv->run);
     kv_overlay_free(&kv->overlay);
@@ -70,6 +72,7 @@ static void store_rolled_back(void *arg)
     kv_written_forget(&kv->written);
     kv_masters_rolled_back(&kv->merge.tables);
     kv_left_rolled_back(&kv->left);
+    kv_kept_rolled_back(&kv->kept);
     kv->flushed = NULL;
     kv_run_clear(&kv->run);
     all_due(kv);
@@ -84,6 +87,7 @@ int store_connect(void *arg, struct sqlite3 *db)
     kv_written_connect(&kv->written, db);
     kv_masters_connect(&kv->merge.tables, db);
     kv_left_connect(&kv->left, db);
+    kv_kept_connect(&kv->kept, db);
     outcomes_close(&kv->outcomes);
     kv->db = db;
     if (db == NULL)

@@ -97,6 +97,7 @@ static void pursue(struct call *call, uint64_t deadline_us)
     config.priority_ms = txn->priority_ms;
     config.participants = &txn->participants;
     config.ops = txn->encoded;
+    config.standbys = &txn->standbys;
     pursuit_init(&call->pursuit, &config);
 }
 

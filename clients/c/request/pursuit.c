@@ -119,6 +119,13 @@ static struct msg *commit_message(const struct pursuit *s, const struct call_eve
     m->commit.participants = *participants;
     for (int i = 0; i < participants->n; i++)
         m->commit.ops[i] = blob_ref(s->config.ops[i]);
+    const struct txn_standbys *standbys = s->config.standbys;
+    if (standbys == NULL)
+        return m;
+    m->commit.standbys = standbys->nodes;
+    m->commit.needs = blob_ref(standbys->needs);
+    for (int i = 0; i < standbys->nodes.n; i++)
+        m->commit.writes[i] = blob_ref(standbys->writes[i]);
     return m;
 }
 

@@ -20,6 +20,7 @@
 #define CLIENTS_C_REQUEST_PURSUIT_H
 
 #include "clients/c/request/roster.h"
+#include "clients/c/txn/standbys.h"
 #include "lib/protocol/msg.h"
 #include "lib/base/prng.h"
 
@@ -35,6 +36,7 @@ struct pursuit_config {
     uint64_t placement_hash;
     const struct participants *participants; /* borrowed, as ops, until the pursuit is done */
     struct blob *const *ops;
+    const struct txn_standbys *standbys; /* borrowed likewise; may be NULL */
     uint64_t databases; /* mask of the participants that are waited for (finishing.h) */
 };
 

@@ -49,6 +49,7 @@ void assent_txn_free(assent_txn *t)
     }
     for (uint32_t i = 0; i < t->statements; i++)
         free(t->rows[i].values);
+    standbys_clear(&t->standbys);
     free(t->rows);
     free(t->joined);
     free(t->savepoint);
@@ -623,7 +624,9 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
         return ASSENT_OK;
     if (t->n == 0)
         return error_set(ASSENT_INVALID, "the transaction is empty: add an operation first");
-    assent_status status = place_guards(t);
+    assent_status status = standbys_seal(t);
+    if (status == ASSENT_OK)
+        status = place_guards(t);
     if (status != ASSENT_OK)
         return status;
     t->databases = 0;
@@ -644,7 +647,7 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
     }
     t->participants.n = (uint16_t)t->parts;
     /* a database and its participant's log are two disks: that takes two phases */
-    bool alone = t->parts == 1 && t->databases == 0;
+    bool alone = t->parts == 1 && t->databases == 0 && t->standbys.nodes.n == 0;
     if (t->tag != 0)
         random = random << 32 | t->tag;
     t->txid = txid_make(wall_ms, alone ? t->part[0].node : 0, random);

@@ -12,6 +12,7 @@
 
 #include <assent/sql.h>
 
+#include "clients/c/txn/standbys.h"
 #include "lib/cluster/view.h"
 #include "lib/protocol/ops.h"
 
@@ -85,6 +86,7 @@ struct assent_txn {
     /* since the seal */
     struct participants participants;
     struct blob *encoded[PARTICIPANTS_MAX];
+    struct txn_standbys standbys;
 
     /* since the commit */
     assent_status results_status;

@@ -7,6 +7,8 @@
  * a member, so every other clique then has a home as well, and one map settles the matter. */
 #include "coordinator/core/txn.h"
 
+#include "coordinator/core/map/majority.h"
+
 #define HOMELESS_US 400000u /* longer than a report takes to correct a passing observation */
 
 /* Sets of replicas are masks with one bit for each place in their map_placement. */
@@ -97,7 +99,8 @@ static bool is_slower_than_peers(const struct coordinator *c, const struct map_p
     for (int second = 0; second < 8; second++) {
         int punctual = 0;
         for (int i = 0; i < p->replicas; i++)
-            punctual += (staying >> i & 1) != 0 && p->replica[i].state == REPLICA_FULL &&
+            punctual += (staying >> i & 1) != 0 &&
+                        (p->replica[i].state == REPLICA_FULL || p->replica[i].member) &&
                         (health_late_seconds(c, p->replica[i].node) >> second & 1) == 0;
         if (punctual < majority_of(p))
             alone &= (uint8_t) ~(1u << second);
@@ -145,6 +148,22 @@ static uint32_t victims_of(const struct coordinator *c, const struct map_placeme
     return full >= (p->least == 0 ? 1 : p->least) ? written & ~staying : 0;
 }
 
+/* The place of the standby that should replace a primary that is in the way, or -1. */
+static int successor_of(const struct coordinator *c, int placement)
+{
+    const struct map_placement *p = &c->maps.map->placement[placement];
+    const int primary = (int)(map_primary(p) - p->replica);
+    uint32_t members = 0;
+    if (has_home(c, p, UINT32_C(1) << primary))
+        return -1;
+    for (int i = 0; i < p->replicas; i++)
+        members |= (uint32_t)p->replica[i].member << i;
+    const uint32_t staying = usable_by_clique(c, p, members);
+    if ((staying >> primary & 1) != 0 || !may_drop(c, p, primary, staying))
+        return -1;
+    return majority_successor(c, placement, staying);
+}
+
 struct map *replicas_evict(struct coordinator *c, struct node_set *close)
 {
     const struct map *now = c->maps.map;
@@ -154,7 +173,14 @@ struct map *replicas_evict(struct coordinator *c, struct node_set *close)
     if (MUTANT(HOMELESS_PREFIX_STAYS))
         possible = false;
     for (int p = 0; possible && p < now->placements; p++) {
-        uint32_t victims = maps_has_masters(c, p) ? 0 : victims_of(c, &now->placement[p]);
+        const bool majority = now->placement[p].majority.active;
+        const int successor = majority ? successor_of(c, p) : -1;
+        if (successor >= 0) {
+            m = m == NULL ? map_copy(now) : m;
+            majority_depose(m, p, successor, close);
+        }
+        uint32_t victims =
+            majority || maps_has_masters(c, p) ? 0 : victims_of(c, &now->placement[p]);
         for (int i = 0; victims >> i != 0; i++) {
             if ((victims >> i & 1) == 0)
                 continue;

@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 
+#include "coordinator/core/map/majority.h"
 #include "lib/protocol/health.h"
 
 #define TURN_US       150000u  /* each coordinator begins so much after the one before it */
@@ -146,6 +147,14 @@ static bool completes_takeover(const struct map *now, const struct map *want)
     return false;
 }
 
+static bool has_paused_prefix(const struct map *m)
+{
+    for (int p = 0; p < m->placements; p++)
+        if (m->placement[p].majority.paused)
+            return true;
+    return false;
+}
+
 static bool promise_is_old(const struct coordinator *c)
 {
     return c->now_us - c->maps.promised_us > ABANDONED_US + c->maps.promised_wait_us;
@@ -200,7 +209,7 @@ static bool is_due(const struct coordinator *c, const struct map *want, bool evi
     if (want->cause == MAP_LOST && !evicts && awaits_another_loss(c))
         return false;
     bool urgent = want->cause == MAP_LOST || completes_takeover(s->map, want) ||
-                  (want->cause == MAP_AGAIN && s->freezes);
+                  has_paused_prefix(s->map) || (want->cause == MAP_AGAIN && s->freezes);
     uint64_t turn_us = (urgent ? TURN_US : CALM_TURN_US) * (uint64_t)c->self_index;
     if (health_is_shared(c) && !health_can_lead(c, c->self_index))
         turn_us += IMPAIRED_US;
@@ -466,6 +475,10 @@ static void note_ts(const struct map *before, struct map *m)
             if ((was == REPLICA_JOINING && r->state == REPLICA_FOLLOWING) ||
                 (was == REPLICA_FOLLOWING && r->state == REPLICA_JOINING))
                 continue;
+            /* A primary and its standbys have the same history. */
+            if ((was == REPLICA_FULL || r->state == REPLICA_FULL) &&
+                (r->member || before->placement[p].replica[i].member))
+                continue;
             if ((was == REPLICA_FULL) != (r->state == REPLICA_FULL))
                 r->ts = m->ceiling;
             else if ((was == REPLICA_FOLLOWING) != (r->state == REPLICA_FOLLOWING))
@@ -550,6 +563,7 @@ static struct map *build(struct coordinator *c)
             m->closed_at[node] = m->number;
     date_members(c, m);
     note_ts(c->maps.map, m);
+    majority_date(m);
     note_history(c, m);
     if (m->cause == MAP_FAILOVER) /* its client is in the history; here is the one of the file */
         m->by = c->maps.map->by;

@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 
+#include "coordinator/core/map/majority.h"
 #include "lib/protocol/failover.h"
 #include "lib/base/limits.h"
 
@@ -33,15 +34,15 @@ static bool is_asked(const struct who *who, int placement)
 }
 
 /* Whether nobody is heard any more who has all of the prefix. *heard_us: when one was, last. */
-static bool is_orphan(const struct coordinator *c, const struct map_placement *p,
-                      uint64_t *heard_us)
+static bool is_orphan(const struct coordinator *c, int placement, uint64_t *heard_us)
 {
+    const struct map_placement *p = &c->maps.map->placement[placement];
     uint64_t last_us = 0;
     for (int i = 0; i < p->replicas; i++) {
         node_id node = p->replica[i].node;
         if (p->replica[i].state != REPLICA_FULL)
             continue;
-        if (!leases_lost(c, node))
+        if (!leases_lost(c, node) && !majority_is_stuck(c, placement))
             return false;
         last_us = c->maps.heard_us[node] > last_us ? c->maps.heard_us[node] : last_us;
     }
@@ -84,7 +85,9 @@ static hlc_ts complete_to(const struct coordinator *c, const struct who *who, in
                  c->maps.has_map[r->node] == c->maps.map->number;
     if (who->empty)
         return there && may_begin_empty(&c->maps.map->placement[placement], r) ? FAILOVER_EMPTY : 0;
-    bool ready = there && r->state == REPLICA_FOLLOWING;
+    /* A primary that has not finished taking over reports its position as a follower does. */
+    bool ready =
+        there && (r->state == REPLICA_FOLLOWING || (r->state == REPLICA_FULL && r->member));
     return ready && copied.stage == COPY_FOLLOWS && copied.upto >= r->ts ? copied.upto : 0;
 }
 
@@ -112,7 +115,7 @@ static struct failover_plan plan_of(const struct coordinator *c, const struct wh
     uint64_t heard_us = 0;
     plan.prefix = xcalloc((size_t)m->placements + 1, sizeof *plan.prefix);
     for (int p = 0; p < m->placements; p++) {
-        if (!is_asked(who, p) || !is_orphan(c, &m->placement[p], &heard_us))
+        if (!is_asked(who, p) || !is_orphan(c, p, &heard_us))
             continue;
         const struct failover_prefix f = look_at(c, who, p);
         plan.prefix[plan.n++] = f;
@@ -189,6 +192,7 @@ static void take_over(const struct coordinator *c, const struct who *who, int pl
             r->ts = complete_to(c, who, placement, &c->maps.map->placement[placement].replica[i]);
         r->apart = UINT64_MAX; /* up to the map's ceiling, when that is known */
     }
+    majority_end(p);
 }
 
 /* Whether all that was ordered can be done at this moment. */

@@ -59,8 +59,8 @@ struct copied leases_copied(const struct coordinator *c, node_id node, int place
     while (r.rest.len > 0 && !r.bad) {
         uint16_t at = reader_u16(&r);
         uint8_t stage = reader_u8(&r);
-        hlc_ts upto = stage == COPY_FOLLOWS ? reader_u64(&r) : 0;
-        if (!r.bad && at == placement && stage <= COPY_FOLLOWS)
+        hlc_ts upto = stage == COPY_FOLLOWS || stage == COPY_DRAINED ? reader_u64(&r) : 0;
+        if (!r.bad && at == placement && stage <= COPY_DRAINED)
             return (struct copied){(enum copy_stage)stage, upto};
     }
     return (struct copied){COPY_FAR, 0};

@@ -4,6 +4,7 @@
  *   map.c           learning one that was chosen, and what that decides
  *   map/acceptor.c  promises and acceptances for the next one
  *   wanted.c        what the next one should be
+ *   majority.c      the same for majority prefixes
  *   drive.c         has it decided, with a ballot of its own
  *   carry.c         what a map has left open
  *   order.c         cluster files that somebody wants to be in force
@@ -140,9 +141,10 @@ struct maps {
     hlc_ts ceiling_next;
     struct node_set short_of_ceiling; /* who has asked for more than was durable */
 
-    struct node_set outdated;    /* whose build, when they were last met, knew no maps */
-    struct node_set unfollowing; /* or no followers */
-    struct node_set unmastering; /* or no new masters */
+    struct node_set outdated;      /* whose build, when they were last met, knew no maps */
+    struct node_set unfollowing;   /* or no followers */
+    struct node_set unmastering;   /* or no new masters */
+    struct node_set lack_majority; /* or no majority prefixes */
     struct node_set knows_deltas;
     /* Nothing changes in this map while all in `calm_with` are heard; 0: none. */
     uint32_t calm_map;
@@ -209,6 +211,9 @@ void maps_propose(struct coordinator *c, struct ballot b, const struct map *m, n
 /* wanted.c: the caller's, and whom it closes; NULL: nothing should change. *evicts: it drops
  * replicas that some coordinators still hear. */
 struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evicts);
+/* Whether a node that may have been dropped has been heard again for one `part`th of the time that
+ * it must wait. */
+bool wanted_has_returned(const struct coordinator *c, node_id node, uint32_t part);
 /* Whether the prefix with this index is a multi-master prefix. */
 bool maps_has_masters(const struct coordinator *c, int placement);
 
@@ -249,7 +254,7 @@ void leases_roll(struct coordinator *c, const struct event *e);
 /* How far the node is with its copy of a prefix, as it said last. */
 struct copied {
     enum copy_stage stage;
-    hlc_ts upto; /* COPY_FOLLOWS: it is complete up to then */
+    hlc_ts upto; /* COPY_FOLLOWS: it is complete up to then; COPY_DRAINED: see majority.h */
 };
 struct copied leases_copied(const struct coordinator *c, node_id node, int placement);
 /* Whether nothing was heard of the node for LEASE_LOST_US. */

@@ -153,6 +153,14 @@ static bool outdates(const struct coordinator *c, const struct map *m, char *why
                  "upgrade %s first: with that version of Assent, no master can be added", names);
         return true;
     }
+    if (files->has_writes != NULL && say_names(c, &c->maps.lack_majority, names, sizeof names) &&
+        files->has_writes(blob_bytes(c->maps.order.text))) {
+        snprintf(why, why_size,
+                 "upgrade %s first: the version of Assent that runs there does not know the "
+                 "setting writes",
+                 names);
+        return true;
+    }
     const char *setting;
     if (files->new_setting != NULL && say_names(c, &c->health.outdated, names, sizeof names) &&
         (setting = files->new_setting(blob_bytes(c->maps.order.text))) != NULL) {

@@ -1,6 +1,8 @@
 /* What the next map should be: by who is lost or back, how far copies are, and what was ordered. */
 #include "coordinator/core/txn.h"
 
+#include "coordinator/core/map/majority.h"
+
 /* How long a replica that was dropped must be heard again before it is written; twice as long after
  * each drop that is remembered: writes stop for more than a second when it is lost once more. A
  * copy stops nobody, and begins at the half. */
@@ -60,7 +62,7 @@ static enum replica_state wanted_of_going(const struct coordinator *c,
 }
 
 /* Whether it was heard for one `part`th of the time that it must be. */
-static bool has_returned(const struct coordinator *c, node_id node, uint32_t part)
+bool wanted_has_returned(const struct coordinator *c, node_id node, uint32_t part)
 {
     const struct maps *s = &c->maps;
     const struct kept_map *k;
@@ -79,13 +81,13 @@ static bool may_copy(const struct coordinator *c, const struct map_replica *r, b
                      bool knows)
 {
     return r->ts == 0 ? !lost && knows
-                      : has_returned(c, r->node, 2); /* a new one was not dropped */
+                      : wanted_has_returned(c, r->node, 2); /* a new one was not dropped */
 }
 
 static bool may_join(const struct coordinator *c, const struct map_replica *r,
                      enum copy_stage stage)
 {
-    return stage == COPY_NEAR && (r->ts == 0 || has_returned(c, r->node, 1));
+    return stage == COPY_NEAR && (r->ts == 0 || wanted_has_returned(c, r->node, 1));
 }
 
 /* Nobody waits for a follower, so one that is lost stays as it is. One that says that it is far
@@ -178,14 +180,16 @@ static enum replica_state wanted(const struct coordinator *c, const struct map *
     enum copy_stage stage = knows ? leases_copied(c, r->node, placement).stage : COPY_FAR;
     if (r->apart != 0 && r->state == REPLICA_JOINING) /* it took over, and nobody else has more */
         return stage == COPY_WHOLE ? REPLICA_FULL : REPLICA_JOINING;
-    if (r->going)
+    if (r->member && r->state == REPLICA_FULL) /* majority.c replaces a primary */
+        return REPLICA_FULL;
+    if (r->going && !r->member)
         return wanted_of_going(c, &m->placement[placement], i, lost, knows);
     bool master = maps_has_masters(c, placement);
     if (MUTANT(MASTER_DROPPED) && r->state == REPLICA_FULL)
         master = false;
     if (master)
         return wanted_of_master(r, lost, knows, stage);
-    if (r->follows)
+    if (r->follows || m->placement[placement].majority.active)
         return wanted_of_follower(c, m, placement, i, lost, knows, stage);
     switch (r->state) {
     case REPLICA_OUT:
@@ -217,6 +221,8 @@ static bool is_calm(struct coordinator *c)
     if (s->calm_map != s->map->number) {
         s->calm_with = (struct node_set){0};
         for (int p = 0; p < s->map->placements; p++) {
+            if (majority_is_involved(&s->map->placement[p].majority))
+                return false;
             for (int i = 0; i < s->map->placement[p].replicas; i++) {
                 const struct map_replica *r = &s->map->placement[p].replica[i];
                 if (r->state == REPLICA_FULL && !r->going && !r->follows)
@@ -236,9 +242,39 @@ static bool may_decide(const struct coordinator *c, int placement, const struct 
 {
     if (leases_lost(c, r->node) && !leases_starting(c, r->node))
         return false; /* Other coordinators hear it, and have its latest state. */
-    bool returns = (r->state == REPLICA_OUT && !r->follows) || state == REPLICA_JOINING;
+    bool returns =
+        (r->state == REPLICA_OUT && !r->follows && !r->member) || state == REPLICA_JOINING;
     return !returns || maps_has_masters(c, placement) ||
            replicas_may_return(c, &c->maps.map->placement[placement], r->node);
+}
+
+static void replace_lost_primary(const struct coordinator *c, int placement, struct map **next,
+                                 struct node_set *close)
+{
+    const struct map_replica *primary = map_primary(&c->maps.map->placement[placement]);
+    const int successor = primary != NULL && is_lost(c, primary->node)
+                              ? majority_successor(c, placement, MAJORITY_ANY)
+                              : -1;
+    if (successor < 0)
+        return;
+    if (*next == NULL)
+        *next = map_copy(c->maps.map);
+    majority_depose(*next, placement, successor, close);
+}
+
+/* A primary that cannot finish taking over may finish at any moment, so it is evicted. */
+static struct map *replace_stuck_primaries(const struct coordinator *c, struct node_set *close)
+{
+    struct map *m = NULL;
+    for (int p = 0; p < c->maps.map->placements; p++) {
+        const int successor = majority_rescuer(c, p);
+        if (successor < 0)
+            continue;
+        m = m == NULL ? map_copy(c->maps.map) : m;
+        m->cause = MAP_LOST;
+        majority_depose(m, p, successor, close);
+    }
+    return m;
 }
 
 /* The map as it should be for those who are lost, or for the others, and whom it closes; NULL: it
@@ -268,21 +304,36 @@ static struct map *change_of(const struct coordinator *c, bool lost, struct node
                 node_set_add(close, r->node);
             left |= r->going;
         }
+        if (lost)
+            replace_lost_primary(c, p, &m, close);
+        else
+            majority_plan(c, p, &m, close);
     }
     if (m != NULL)
         m->cause = lost ? MAP_LOST : left ? MAP_LEFT : MAP_COPIES;
     return m;
 }
 
-/* Those who are written no more. */
-static void close_dropped(const struct map *now, const struct map *next, struct node_set *close)
+/* Closes the replicas that a failover stops writing, and the primaries whose term it ends. Returns
+ * whether one of these is a stuck primary, which the coordinators still hear. */
+static bool close_dropped(const struct coordinator *c, const struct map *next,
+                          struct node_set *close)
 {
+    const struct map *now = c->maps.map;
+    bool heard = false;
     *close = (struct node_set){0};
-    for (int p = 0; p < now->placements; p++)
-        for (int i = 0; i < now->placement[p].replicas; i++)
-            if (replica_written(now->placement[p].replica[i].state) &&
-                !replica_written(next->placement[p].replica[i].state))
-                node_set_add(close, now->placement[p].replica[i].node);
+    for (int p = 0; p < now->placements; p++) {
+        for (int i = 0; i < now->placement[p].replicas; i++) {
+            const struct map_replica *was = &now->placement[p].replica[i];
+            const struct map_replica *is = &next->placement[p].replica[i];
+            if (!replica_written(was->state) ||
+                (replica_written(is->state) && was->member == is->member))
+                continue;
+            node_set_add(close, was->node);
+            heard |= majority_is_stuck(c, p);
+        }
+    }
+    return heard;
 }
 
 /* With the coordinators, if they change: the ids of those that go are then known, and not given
@@ -307,12 +358,14 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     if (m != NULL)
         return m;
     m = replicas_evict(c, close);
+    if (m == NULL && !calm)
+        m = replace_stuck_primaries(c, close);
     *evicts = m != NULL;
     if (m != NULL)
         return m;
     m = failover_map(c);
     if (m != NULL) {
-        close_dropped(c->maps.map, m, close);
+        *evicts = close_dropped(c, m, close);
         return m;
     }
     m = order_plan(c);

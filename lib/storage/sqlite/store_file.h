@@ -15,6 +15,8 @@
 #define STORE_FORMAT_NOTES 3
 /* the same with long values in a table of their own (participant/kv/tables/values.h) */
 #define STORE_FORMAT_VALUES 4
+/* The node has stored a map with a majority prefix. A participant has the tables of format 4. */
+#define STORE_FORMAT_MAJORITY 5
 
 struct store_paths {
     char dir[STORE_PATH_BYTES];

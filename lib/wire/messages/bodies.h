@@ -86,7 +86,14 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(RESCUE, doubt_ask)                                                                           \
     X(HEALTH, health)                                                                              \
     X(DETOUR, detour)                                                                              \
-    X(VOTE_ASK, vote_ask)
+    X(VOTE_ASK, head_only)                                                                         \
+    X(KEEP, keep)                                                                                  \
+    X(RECEIPT, head_only)                                                                          \
+    X(STANDING, members)                                                                           \
+    X(COLLECT, members)                                                                            \
+    X(COLLECTED, members)                                                                          \
+    X(SECURE, members)                                                                             \
+    X(SECURED, members)
 
 #define BODY_FUNCTIONS(type, functions)                                                            \
     void functions##_pack(struct pack *p, const struct msg *m);                                    \

@@ -1,6 +1,8 @@
 /* Messages of the commit protocol, including recovery and the forgetting of outcomes. */
 #include "lib/wire/messages/bodies.h"
 
+#include "lib/protocol/majority.h"
+
 /* One phase is for a transaction of one participant: several could each decide for themselves. */
 static bool one_phase_unpack(struct unpack *u, const struct participants *participants)
 {
@@ -18,11 +20,47 @@ static void reserved_unpack(struct unpack *u)
         unpack_fail(u, ASSENT_MALFORMED, "reserved", "missing or not nil");
 }
 
+/* Returns the number of bytes in the writes. */
+static size_t standbys_pack(struct pack *p, const struct msg_commit *c)
+{
+    size_t total = 0;
+    participants_pack(p, &c->standbys);
+    pack_array(p, c->standbys.n);
+    for (uint32_t i = 0; i < c->standbys.n; i++) {
+        total += blob_bytes(c->writes[i]).len;
+        pack_blob(p, c->writes[i], OPS_BYTES_MAX);
+    }
+    pack_blob(p, c->needs, NEEDS_BYTES_MAX);
+    return total;
+}
+
+static struct blob *needs_unpack(struct unpack *u)
+{
+    struct blob *needs = unpack_blob(u, 1, NEEDS_BYTES_MAX, "needs");
+    if (unpack_good(u) && !needs_valid(blob_bytes(needs)))
+        unpack_fail(u, ASSENT_MALFORMED, "needs", "not a list of standbys");
+    return needs;
+}
+
+/* `total` is the number of bytes in the participants' operations. */
+static void standbys_unpack(struct unpack *u, struct msg_commit *c, size_t total)
+{
+    c->standbys = participants_unpack(u, 1);
+    struct unpack writes = unpack_array(u, c->standbys.n, c->standbys.n, "writes");
+    for (uint32_t i = 0; writes.left > 0 && unpack_good(u); i++) {
+        c->writes[i] = unpack_blob(&writes, 1, OPS_BYTES_MAX, "writes");
+        total += blob_bytes(c->writes[i]).len;
+        if (total > TXN_BYTES_MAX)
+            unpack_fail(u, ASSENT_TOO_LARGE, "writes", "too long together");
+    }
+    c->needs = needs_unpack(u);
+}
+
 void commit_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_commit *c = &m->commit;
     size_t total = 0;
-    message_pack(p, m, 7);
+    message_pack(p, m, c->standbys.n > 0 ? 10 : 7);
     pack_uint(p, c->priority_ms);
     pack_uint(p, c->timeout_ms);
     pack_uint(p, c->ts);
@@ -33,8 +71,10 @@ void commit_pack(struct pack *p, const struct msg *m)
         total += blob_bytes(c->ops[i]).len;
         pack_blob(p, c->ops[i], OPS_BYTES_MAX);
     }
-    p->refused |= total > TXN_BYTES_MAX;
     pack_nil(p);
+    if (c->standbys.n > 0)
+        total += standbys_pack(p, c);
+    p->refused |= total > TXN_BYTES_MAX;
 }
 
 void commit_unpack(struct unpack *u, struct msg *m)
@@ -54,12 +94,14 @@ void commit_unpack(struct unpack *u, struct msg *m)
             unpack_fail(u, ASSENT_TOO_LARGE, "ops", "too long together");
     }
     reserved_unpack(u);
+    if (u->left > 0)
+        standbys_unpack(u, c, total);
 }
 
 void prepare_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_prepare *c = &m->prepare;
-    message_pack(p, m, 10);
+    message_pack(p, m, c->has_standbys ? 11 : 10);
     participants_pack(p, &c->participants);
     pack_uint(p, c->priority_ms);
     client_pack(p, &c->client);
@@ -70,6 +112,8 @@ void prepare_pack(struct pack *p, const struct msg *m)
     pack_bool(p, c->one_phase);
     pack_blob(p, c->ops, OPS_BYTES_MAX);
     pack_nil(p);
+    if (c->has_standbys)
+        pack_bool(p, true);
 }
 
 void prepare_unpack(struct unpack *u, struct msg *m)
@@ -85,12 +129,15 @@ void prepare_unpack(struct unpack *u, struct msg *m)
     c->one_phase = one_phase_unpack(u, &c->participants);
     c->ops = unpack_blob(u, 1, OPS_BYTES_MAX, "ops");
     reserved_unpack(u);
+    c->has_standbys = u->left > 0;
+    if (c->has_standbys && (!unpack_bool(u, "has_standbys") || c->one_phase))
+        unpack_fail(u, ASSENT_MALFORMED, "has_standbys", "false, or with one phase");
 }
 
 void vote_message_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_vote *c = &m->vote;
-    message_pack(p, m, 7);
+    message_pack(p, m, c->needs != NULL ? 8 : 7);
     participants_pack(p, &c->participants);
     vote_pack(p, &c->vote);
     pack_bool(p, c->one_phase);
@@ -98,6 +145,8 @@ void vote_message_pack(struct pack *p, const struct msg *m)
     pack_blob(p, c->results, RESULTS_BYTES_MAX);
     pack_uint(p, c->lock_wait_us);
     pack_uint(p, c->sync_us);
+    if (c->needs != NULL)
+        pack_blob(p, c->needs, NEEDS_BYTES_MAX);
 }
 
 void vote_message_unpack(struct unpack *u, struct msg *m)
@@ -110,6 +159,8 @@ void vote_message_unpack(struct unpack *u, struct msg *m)
     c->results = unpack_blob_or_nil(u, RESULTS_BYTES_MAX, "results");
     c->lock_wait_us = u32_unpack(u, "lock_wait_us");
     c->sync_us = u32_unpack(u, "sync_us");
+    if (u->left > 0)
+        c->needs = needs_unpack(u);
 }
 
 void accepted_pack(struct pack *p, const struct msg *m)

@@ -47,12 +47,12 @@ void detour_unpack(struct unpack *u, struct msg *m)
     m->detour.participants = unpack_blob_or_nil(u, NODE_LIST_BYTES_MAX, "participants");
 }
 
-void vote_ask_pack(struct pack *p, const struct msg *m)
+void head_only_pack(struct pack *p, const struct msg *m)
 {
     message_pack(p, m, 0);
 }
 
-void vote_ask_unpack(struct unpack *u, struct msg *m)
+void head_only_unpack(struct unpack *u, struct msg *m)
 {
     (void)u;
     (void)m;

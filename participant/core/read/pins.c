@@ -60,7 +60,9 @@ hlc_ts pins_first(struct participant *p)
         p->pins.n = 0;
     for (int i = 0; i < p->pins.n; i++)
         first = p->pins.pin[i].ts < first ? p->pins.pin[i].ts : first;
+    const hlc_ts copied = sets_keep_versions(p);
     hlc_ts back = takeover_keeps(p);
+    back = copied < back ? copied : back;
     return back < first ? back : first;
 }
 

@@ -20,6 +20,7 @@
 
 #include <stdlib.h>
 
+#include "participant/core/majority/standing.h"
 #include "participant/core/participant.h"
 #include "participant/core/replication/takeover.h"
 
@@ -74,7 +75,14 @@ void fill_free(struct participant *p)
 static enum replica_state own_state(const struct participant *p, int placement)
 {
     const struct map_replica *r = map_replica(p->map, placement, p->config.self);
+    if (participant_is_taking_over(p, placement))
+        return REPLICA_FOLLOWING;
     return r == NULL ? REPLICA_FULL : r->state;
+}
+
+bool fill_follows(const struct participant *p, int placement)
+{
+    return own_state(p, placement) == REPLICA_FOLLOWING;
 }
 
 static bool fills(const struct participant *p, int placement)
@@ -98,12 +106,14 @@ struct blob *fill_stages(const struct participant *p)
     struct writer w = {0};
     for (int k = 0; k < p->holds; k++) {
         int i = p->held[k];
-        if (!fills(p, i))
+        enum copy_stage stage = stage_told(p, i);
+        hlc_ts upto = p->fills.prefix[i].reached;
+        if (!sets_stage(p, i, &stage, &upto) && !fills(p, i))
             continue;
         writer_u16(&w, (uint16_t)i);
-        writer_u8(&w, (uint8_t)stage_told(p, i));
-        if (stage_told(p, i) == COPY_FOLLOWS)
-            writer_u64(&w, p->fills.prefix[i].reached);
+        writer_u8(&w, (uint8_t)stage);
+        if (stage == COPY_FOLLOWS || stage == COPY_DRAINED)
+            writer_u64(&w, upto);
     }
     struct blob *stages = w.len == 0 ? NULL : blob_new(writer_view(&w));
     writer_free(&w);
@@ -119,7 +129,7 @@ bool participant_follows(const struct participant *p, int placement, struct foll
 {
     const struct fill *f = &p->fills.prefix[placement];
     const struct map_replica *r = map_replica(p->map, placement, p->config.self);
-    if (r == NULL || r->state != REPLICA_FOLLOWING)
+    if (!fill_follows(p, placement))
         return false;
     *out = (struct followed){f->reached, f->fresh_us};
     if (f->stage != COPY_FOLLOWS || f->reached < r->ts)
@@ -162,6 +172,8 @@ static void begin_anew_if_needed(struct participant *p, int placement)
 {
     const struct map_placement *m = &p->map->placement[placement];
     struct fill *f = &p->fills.prefix[placement];
+    if (participant_is_taking_over(p, placement))
+        return; /* It copies from the standbys. */
     for (int k = 0; k < m->replicas; k++)
         if (can_give(p, &m->replica[k], f->at.from))
             return;
@@ -171,11 +183,25 @@ static void begin_anew_if_needed(struct participant *p, int placement)
     f->anew = true;
 }
 
+/* A standby that does not hear the primary copies from another standby, as a successor does. */
+static node_id standby_donor(const struct participant *p, int placement)
+{
+    const struct replica_set *s = p->sets.of[placement];
+    const struct fill *f = &p->fills.prefix[placement];
+    if (s == NULL || f->stage != COPY_FOLLOWS ||
+        standing_is_fresh(p, s, map_primary(set_placement(p, s))->node))
+        return 0;
+    return standing_donor(p, s, f->at.from, f->turn);
+}
+
 /* The donors take turns: one that is connected. */
 static node_id donor(const struct participant *p, int placement)
 {
     const struct map_placement *m = &p->map->placement[placement];
     const struct fill *f = &p->fills.prefix[placement];
+    const node_id standby = standby_donor(p, placement);
+    if (standby != 0)
+        return standby;
     for (int k = 0; k < m->replicas; k++) {
         const struct map_replica *r = &m->replica[(f->turn + (uint32_t)k) % (uint32_t)m->replicas];
         if (can_give(p, r, f->at.from) && p->up[r->node] != 0)
@@ -253,6 +279,22 @@ static bool in_doubt(const struct participant *p)
     return false;
 }
 
+/* Whether the prefix has no reason to wait any longer for the answer to its request. */
+static bool is_idle(const struct participant *p, int placement)
+{
+    const struct fill *f = &p->fills.prefix[placement];
+    if (f->request == 0 || p->now_us - f->heard_us >= SILENT_US)
+        return true;
+    const node_id standby = standby_donor(p, placement);
+    return standby != 0 && !standing_is_fresh(p, p->sets.of[placement], f->donor);
+}
+
+void fill_soon(struct participant *p)
+{
+    if (!p->fills.timer.set || p->fills.timer.at_us > p->now_us)
+        timer_set(&p->timers, &p->fills.timer, p->now_us);
+}
+
 void fill_timer(struct participant *p)
 {
     bool any = false, waits = in_doubt(p);
@@ -269,7 +311,9 @@ void fill_timer(struct participant *p)
                 takeover_begin(p, i);
             continue;
         }
-        if (waits || f->storing > 0 || (f->request != 0 && p->now_us - f->heard_us < SILENT_US))
+        /* A standby that follows has resolved its own transactions of the prefix (sets.c). */
+        const struct replica_set *s = fill_follows(p, i) ? p->sets.of[i] : NULL;
+        if ((s != NULL ? set_is_ending(p, s) : waits) || f->storing > 0 || !is_idle(p, i))
             continue;
         f->turn += f->request != 0;
         ask(p, i);
@@ -291,6 +335,24 @@ static void follow_map_came(struct fill *f)
     if (f->storing == 0)
         f->reached = f->at.from;
     f->stage = f->anew || f->gaps || f->at.from == 0 ? COPY_FAR : COPY_FOLLOWS;
+}
+
+/* A member of a majority prefix continues from its position, which it may have reached as the
+ * primary. No piece of a new copy is stored before a map says that it copies. */
+static void member_map_came(struct participant *p, const struct replica_set *s, struct fill *f)
+{
+    if (set_is_ending(p, s)) {
+        f->stage = COPY_NEAR;
+        return;
+    }
+    if (s->written != 0 && s->written >= set_member(p, s, p->config.self)->ts &&
+        s->written >= f->at.from) {
+        begin_round(f, s->written);
+        f->anew = f->gaps = false;
+    }
+    follow_map_came(f);
+    if (f->stage == COPY_FOLLOWS && f->storing + s->storing > 0)
+        f->reached = s->position;
 }
 
 /* Where a follower took over that was not as far, what is here beside that goes, and all is copied
@@ -331,6 +393,11 @@ void fill_map_came(struct participant *p)
         f->promoted = stays_promoted(f, r);
         if (f->promoted)
             promoted_map_came(f);
+        if (p->sets.of[i] != NULL && fill_follows(p, i)) {
+            member_map_came(p, p->sets.of[i], f);
+            any = true;
+            continue;
+        }
         if (r == NULL || r->state == REPLICA_FULL || r->state == REPLICA_LEAVING) {
             f->anew = false;
             f->stage = COPY_FAR;
@@ -430,6 +497,32 @@ static void store_piece(struct participant *p, int i, const struct msg_fill *m)
     p->stats.copied_bytes += m->rows->len;
 }
 
+void fill_skip_to(struct participant *p, int placement, hlc_ts upto)
+{
+    struct fill *f = &p->fills.prefix[placement];
+    f->request = 0;
+    begin_round(f, upto > f->at.from ? upto : f->at.from);
+}
+
+void fill_replay(struct participant *p, int placement, hlc_ts upto, struct bytes rows)
+{
+    struct fill *f = &p->fills.prefix[placement];
+    struct blob *ranges = p->resource->part(p->resource->arg, placement, bytes_of(NULL, 0));
+    const struct filled_record record = {.placement = (uint16_t)placement,
+                                         .map = p->map->number,
+                                         .follows = true,
+                                         .replays = true,
+                                         .from = f->at.from,
+                                         .to = upto,
+                                         .ops = blob_bytes(ranges),
+                                         .rows = rows};
+    const struct txid id = record_id((uint32_t)placement);
+    effect_persist(p->effects, RECORD_FILLED, &id, upto, filled_record_encode(&record));
+    blob_unref(ranges);
+    f->storing++;
+    fill_skip_to(p, placement, upto);
+}
+
 /* The end of a round that had nothing for a follower: that needs no record of its own. */
 static bool is_nothing_new(const struct fill *f, hlc_ts to, const struct reader *rows,
                            const struct filled_head *head)
@@ -449,7 +542,11 @@ void fill_message(struct participant *p, const struct event *e)
     struct filled_head head;
     struct reader rows = reader_of(blob_bytes(m->rows));
     f->request = 0;
-    if (m->status == ASSENT_PRUNED && f->promoted && f->versions) {
+    struct replica_set *set = p->sets.of[i];
+    if (m->status != ASSENT_OK && set != NULL &&
+        f->donor != map_primary(set_placement(p, set))->node) {
+        f->turn++; /* Another member may have what this standby lacks. */
+    } else if (m->status == ASSENT_PRUNED && f->promoted && f->versions) {
         end_promotion(p, f); /* the donor may still have the newest versions */
     } else if (m->status ==
                ASSENT_PRUNED) { /* what was deleted since `from` may be forgotten there */
@@ -475,6 +572,8 @@ void fill_message(struct participant *p, const struct event *e)
             round_over(p, i);
         else
             begin_round(f, f->at.from); /* reads at `to` must wait for the ceiling: so can this */
+        if (set != NULL && f->at.from == m->to && m->to > set->written)
+            succession_step(p, set);
         return;
     }
     store_piece(p, i, m);
@@ -483,6 +582,10 @@ void fill_message(struct participant *p, const struct event *e)
     if (MUTANT(PIECE_COUNTS_EARLY))
         f->reached = f->at.from;
     f->pieces++;
+    if (set != NULL) {
+        set_advance(p, set);
+        succession_step(p, set);
+    }
 }
 
 /* The next round begins when the timer says so. Who was told a commit before this one began, but

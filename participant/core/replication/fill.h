@@ -63,6 +63,16 @@ void fill_init(struct participant *p);
 void fill_free(struct participant *p);
 /* Behind a piece with this head. False: it is the last of a round up to `to`. */
 bool fill_place_move(struct place *at, const struct filled_head *head, hlc_ts to);
+/* Whether this participant copies every version of the prefix: as a follower, as a standby, or as a
+ * primary that has not finished taking over. */
+bool fill_follows(const struct participant *p, int placement);
+/* Lets every prefix that is idle ask for its next round at once. */
+void fill_soon(struct participant *p);
+/* Stores a piece of kept commits (kv/replication/replay.h), after which the prefix has all commits
+ * up to `upto`. */
+void fill_replay(struct participant *p, int placement, hlc_ts upto, struct bytes rows);
+/* Ends the present request, because the prefix has all commits up to `upto`. */
+void fill_skip_to(struct participant *p, int placement, hlc_ts upto);
 /* How far each copy is, for LEASE_ASK; NULL: there are none. */
 struct blob *fill_stages(const struct participant *p);
 void fill_map_came(struct participant *p);

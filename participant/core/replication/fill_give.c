@@ -47,7 +47,26 @@ static bool is_follower(const struct participant *p, const struct donation *d)
     const struct map_replica *r = ask->placement < p->map->placements
                                       ? map_replica(p->map, ask->placement, d->from.node)
                                       : NULL;
-    return r != NULL && r->state == REPLICA_FOLLOWING;
+    return r != NULL && (r->state == REPLICA_FOLLOWING || (r->member && r->state == REPLICA_FULL));
+}
+
+/* Only the writers of its own prefix hold up the position of a follower. */
+static bool holds_up(struct participant *p, const struct donation *d, const struct branch *b)
+{
+    return !is_follower(p, d) || branch_writes(p, b, d->ask->fill_ask.placement);
+}
+
+/* The time up to which this participant can give versions as a standby, or 0. */
+static hlc_ts standby_position(const struct participant *p, const struct donation *d)
+{
+    const struct msg_fill_ask *ask = &d->ask->fill_ask;
+    const struct replica_set *s = p->sets.of[ask->placement];
+    struct followed followed = {0};
+    if (s == NULL || set_member(p, s, d->from.node) == NULL || !is_follower(p, d) ||
+        ask->from == 0 || ask->from < set_member(p, s, p->config.self)->ts)
+        return 0;
+    participant_follows(p, ask->placement, &followed);
+    return followed.upto;
 }
 
 static bool gets_versions(const struct participant *p, const struct donation *d)
@@ -118,28 +137,29 @@ static bool waits_for_asker(const struct participant *p, const struct donation *
 
 /* Whether something is still undecided that may be committed at or below `to`; of the last part all
  * that was locked before the question. */
-static bool must_wait(const struct participant *p, const struct donation *d)
+static bool must_wait(struct participant *p, const struct donation *d)
 {
     const struct branch *b;
     if (MUTANT(LAST_PART_HURRIES))
         return false;
     TAILQ_FOREACH (b, &p->branches.unsettled, unsettled_link) {
         bool counts = d->to == 0 ? b->locked_us <= d->fence_us : b->prepare_ts <= d->to;
-        if (counts && !waits_for_asker(p, d, b))
+        if (counts && !waits_for_asker(p, d, b) && holds_up(p, d, b))
             return true;
     }
     return false;
 }
 
 /* As late as needs no waiting: below all that is under way. */
-static hlc_ts latest(struct participant *p, uint32_t *stale_us)
+static hlc_ts latest(struct participant *p, struct donation *d)
 {
+    uint32_t *stale_us = &d->stale_us;
     const struct branch *b, *oldest = NULL;
     hlc_ts ts = hlc_now(&p->clock, p->stamp_ms);
     TAILQ_FOREACH (b, &p->branches.unsettled, unsettled_link) {
         if (MUTANT(PREPARING_NOT_COUNTED) && b->state == BRANCH_PREPARING)
             continue;
-        if (b->prepare_ts > ts)
+        if (b->prepare_ts > ts || !holds_up(p, d, b))
             continue;
         ts = b->prepare_ts - 1;
         oldest = b;
@@ -158,10 +178,17 @@ static hlc_ts latest(struct participant *p, uint32_t *stale_us)
 static bool is_ready(struct participant *p, struct donation *d)
 {
     const struct msg_fill_ask *ask = &d->ask->fill_ask;
+    if (fill_follows(p, ask->placement)) { /* A standby gives what it has. */
+        const hlc_ts position = standby_position(p, d);
+        if (d->pieces == 0)
+            d->to = position > ask->from ? position : ask->from;
+        d->stale_us = STALE_UNKNOWN;
+        return true;
+    }
     if (d->pieces == 0 && (ask->last || d->to != 0) && must_wait(p, d))
         return false;
     if (d->to == 0) {
-        hlc_ts to = ask->last ? hlc_now(&p->clock, p->stamp_ms) : latest(p, &d->stale_us);
+        hlc_ts to = ask->last ? hlc_now(&p->clock, p->stamp_ms) : latest(p, d);
         d->to = to > ask->from ? to : ask->from;
     }
     hlc_merge(&p->clock, d->to);
@@ -171,11 +198,14 @@ static bool is_ready(struct participant *p, struct donation *d)
     return d->to <= p->ceiling_durable && d->to <= lease_ceiling(p);
 }
 
-static bool may_give(const struct participant *p, const struct msg_fill_ask *ask)
+static bool may_give(const struct participant *p, const struct donation *d)
 {
+    const struct msg_fill_ask *ask = &d->ask->fill_ask;
     if (ask->map != p->map->number || ask->placement >= p->map->placements ||
         merge_has_masters(p, ask->placement))
         return false;
+    if (fill_follows(p, ask->placement))
+        return standby_position(p, d) != 0;
     const struct map_replica *own = map_replica(p->map, ask->placement, p->config.self);
     return own == NULL || own->state == REPLICA_FULL;
 }
@@ -187,6 +217,7 @@ static void read_piece(struct participant *p, struct donation *d)
                                .since = d->at.from,
                                .copy = true,
                                .versions = gets_versions(p, d),
+                               .txids = p->sets.of[d->ask->fill_ask.placement] != NULL,
                                .resumes = d->at.key != NULL};
     d->token = ++p->read_token;
     effect_read(
@@ -200,7 +231,8 @@ static bool give_nothing_new(struct participant *p, struct donation *d)
 {
     const struct filled_head head = {.upto = d->to};
     struct writer w = {0};
-    bool has_all = d->at.from >= p->applied || d->at.from == d->to;
+    const bool applies = !fill_follows(p, d->ask->fill_ask.placement);
+    bool has_all = (applies && d->at.from >= p->applied) || d->at.from == d->to;
     if (!is_follower(p, d) || !has_all || d->pieces > 0)
         return false;
     filled_head_write(&w, &head);
@@ -218,7 +250,7 @@ void fill_donate(struct participant *p)
     TAILQ_FOREACH_SAFE (d, &p->donations, link, next) {
         if (d->token != 0)
             continue;
-        if (!may_give(p, &d->ask->fill_ask)) {
+        if (!may_give(p, d)) {
             answer(p, d, ASSENT_MAP_CHANGED, NULL);
             donation_free(p, d);
         } else if (d->pieces - d->stored < FILL_AHEAD && d->ahead < FILL_AHEAD * FILL_PIECE_BYTES &&

@@ -114,12 +114,17 @@ static bool is_leaving(const struct participant *p)
         const struct map_replica *r = map_replica(p->map, i, p->config.self);
         if (r != NULL && r->state == REPLICA_LEAVING)
             return true;
+        if (MUTANT(PAUSE_NOT_DURABLE))
+            continue;
+        if (r != NULL && r->state == REPLICA_FULL && p->map->placement[i].majority.paused)
+            return true;
     }
     return false;
 }
 
 /* A leaving replica is taken out once it has named its map in a request, and nobody waits for its
- * leases. It must therefore never restart with an earlier map, under which it would serve reads. */
+ * leases. It must therefore never restart with an earlier map, under which it would serve reads.
+ * The same holds for a full replica of a paused prefix. */
 static bool map_must_be_durable_first(const struct participant *p)
 {
     if (MUTANT(LEAVES_BEFORE_DURABLE))
@@ -238,6 +243,7 @@ void lease_set_map(struct participant *p, struct map *m)
     for (int i = 0; i < m->placements; i++)
         if (map_replica(m, i, p->config.self) != NULL)
             p->held[p->holds++] = (uint16_t)i;
+    sets_attach(p);
 }
 
 /* Leases and ceilings of the ones before count for nothing. */
@@ -295,6 +301,7 @@ void lease_adopt(struct participant *p, struct map *m)
 {
     char why[DETAIL_BYTES_MAX];
     former_map_comes(p, m);
+    sets_map_goes(p);
     if (!work_by(p, m, why, sizeof why)) {
         effect_halt(p->effects, "map %u contains a cluster file that this version cannot use: %s",
                     m->number, why);
@@ -307,6 +314,7 @@ void lease_adopt(struct participant *p, struct map *m)
     for (int i = 0; i < COORDINATORS_MAX; i++)
         if (!MUTANT(OLD_GRANTS_COUNT))
             p->leases.from[i].until_us = 0;
+    sets_map_came(p);
     lease_ask(p);
     roll_map_came(p);
     ask_about_doubts(p);

@@ -11,10 +11,13 @@
 
 #define HEAD_BYTES (KEY_BYTES_MAX + 16)
 
+/* The flags of a row. With ROW_COMMIT, the txid of the commit follows the value. */
+enum { ROW_LIVE = 1, ROW_COMMIT = 2 };
+
 _Static_assert(KEY_BYTES_MAX + VALUE_BYTES_MAX + 64 <=
                    FILL_BYTES_MAX - FILL_PIECE_BYTES - HEAD_BYTES,
                "the last row of a piece may be the largest");
-_Static_assert(OPS_BYTES_MAX + OPS_MAX * 64 <= FILL_BYTES_MAX - FILL_PIECE_BYTES - HEAD_BYTES,
+_Static_assert(OPS_BYTES_MAX + OPS_MAX * 80 <= FILL_BYTES_MAX - FILL_PIECE_BYTES - HEAD_BYTES,
                "what one transaction writes fits a piece");
 
 /* ---- the donor ---- */
@@ -26,6 +29,8 @@ struct reading {
     struct writer rows;
     hlc_ts since, to;
     bool versions;
+    bool txids;
+    const struct txid *commit; /* whose rows are being read, if txids are wanted */
     hlc_ts then;
     uint32_t looked;
     uint8_t next[KEY_BYTES_MAX];
@@ -47,11 +52,14 @@ static int row_write(struct reading *r, const struct kv_cell *cell)
         return SQLITE_OK;
     int rc = kv_tables_load(r->view->tables, &loaded);
     writer_bytes(w, cell->key);
-    writer_u8(w, cell->live);
+    const bool other = r->commit != NULL && !txid_equal(r->commit, &cell->version.txid);
+    writer_u8(w, (uint8_t)((cell->live ? ROW_LIVE : 0) | (other ? ROW_COMMIT : 0)));
     writer_u64(w, cell->version.ts);
     writer_raw(w, cell->version.txid.b, TXID_BYTES);
     writer_u32(w, cell->version.applies);
     writer_bytes(w, cell->live ? loaded.value : bytes_of(NULL, 0));
+    if (other)
+        writer_raw(w, r->commit->b, TXID_BYTES);
     return rc;
 }
 
@@ -143,6 +151,7 @@ static int read_versions(const struct kv_view *view, struct kv_commit *commit,
     struct bytes key;
     int rc = SQLITE_OK;
     then.at = commit->ts;
+    r->commit = r->txids ? &commit->txid : NULL;
     while (rc == SQLITE_OK && kv_commit_key(commit, &key)) {
         struct kv_cell cell;
         r->looked++;
@@ -211,6 +220,7 @@ assent_status kv_fill_read(const struct kv_view *view, struct kv_commits *commit
                         .since = point->since,
                         .to = point->at,
                         .versions = point->versions,
+                        .txids = point->txids,
                         .then = point->then};
     struct filled_head head = {0};
     struct writer w = {0};
@@ -245,15 +255,25 @@ assent_status kv_fill_read(const struct kv_view *view, struct kv_commits *commit
 
 /* ---- who is filled ---- */
 
-static bool row_read(struct reader *r, struct kv_cell *cell)
+static bool row_read_with_commit(struct reader *r, struct kv_cell *cell, struct txid *commit)
 {
     cell->key = reader_bytes(r, KEY_BYTES_MAX);
-    cell->live = reader_u8(r) != 0;
+    const uint8_t flags = reader_u8(r);
+    cell->live = (flags & ROW_LIVE) != 0;
     cell->version.ts = reader_u64(r);
     reader_raw(r, cell->version.txid.b, TXID_BYTES);
     cell->version.applies = reader_u32(r);
     cell->value = reader_bytes(r, VALUE_BYTES_MAX);
+    *commit = cell->version.txid;
+    if ((flags & ROW_COMMIT) != 0)
+        reader_raw(r, commit->b, TXID_BYTES);
     return !r->bad && cell->key.len > 0;
+}
+
+static bool row_read(struct reader *r, struct kv_cell *cell)
+{
+    struct txid commit;
+    return row_read_with_commit(r, cell, &commit);
 }
 
 /* Of all keys only those that are there are told, in their order. */
@@ -405,8 +425,14 @@ int kv_fill_compute(struct kv_entry *entry, const struct kv_view *view,
     int rc = filled_head_read(&r, &head) ? SQLITE_OK : SQLITE_CORRUPT;
     rows = r;
     entry->by_time = f->follows;
-    while (rc == SQLITE_OK && r.rest.len > 0)
-        rc = row_read(&r, &cell) ? take_newer(entry, view, f, &gap, &cell) : SQLITE_CORRUPT;
+    while (rc == SQLITE_OK && r.rest.len > 0) {
+        const uint32_t taken = entry->n;
+        struct txid commit;
+        rc = row_read_with_commit(&r, &cell, &commit) ? take_newer(entry, view, f, &gap, &cell)
+                                                      : SQLITE_CORRUPT;
+        if (entry->n > taken)
+            entry->write[taken]->commit = commit;
+    }
     if (rc == SQLITE_OK && f->from == 0)
         rc = drop_others(entry, view, f, rows, head.next);
     return rc;

@@ -1,8 +1,8 @@
 /* Pieces of a prefix that go from one participant to another. What is told are the last versions of
  * keys, not those between: whoever is filled does not answer for earlier times.
  *
- *   piece = next key, up to when all has come (record.h), then for each row: key, flag live,
- *           version, value
+ *   piece = next key, up to when all has come (record.h), then for each row: key, flags,
+ *           version, value, and for a standby the txid of the commit if the version has another
  *
  * A copy goes by the time of the changes as far back as these are known (tables/commits.h): then it
  * takes as long as there are changes. Else it goes through all keys. A piece that begins at

@@ -10,6 +10,7 @@
 #include "participant/core/record.h"
 #include "participant/kv/replication/kv_base.h"
 #include "participant/kv/replication/kv_fill.h"
+#include "participant/kv/replication/replay.h"
 #include "participant/kv/tables/bodies.h"
 #include "participant/kv/writes.h"
 
@@ -78,11 +79,12 @@ static int note_filled(struct kv_store *kv, struct kv_entry *entry, struct bytes
         return SQLITE_CORRUPT;
     bool begins = sqlite3_get_autocommit(kv->db) != 0;
     entry->never_in_doubt = true;
-    view.lazy = true;
+    view.lazy = !f.replays; /* A replayed add needs the value. */
     int rc = begins ? sqlite3_exec(kv->db, "BEGIN", NULL, NULL, NULL) : SQLITE_OK;
     if (rc == SQLITE_OK)
-        rc = f.base ? kv_base_compute(&kv->merge, entry, &view, &f)
-                    : kv_fill_compute(entry, &view, &f);
+        rc = f.base      ? kv_base_compute(&kv->merge, entry, &view, &f)
+             : f.replays ? kv_replay_compute(entry, &view, &f)
+                         : kv_fill_compute(entry, &view, &f);
     if (begins && !sqlite3_get_autocommit(kv->db)) {
         int ended = sqlite3_exec(kv->db, "COMMIT", NULL, NULL, NULL);
         rc = rc == SQLITE_OK ? ended : rc;
@@ -228,6 +230,8 @@ int store_load(void *arg, struct sqlite3 *db)
         rc = store_notes_load(&kv->notes, db);
     load_map(kv);
     if (rc == SQLITE_OK)
+        rc = kv_kept_load(&kv->kept);
+    if (rc == SQLITE_OK)
         rc = kv_tables_prepared_each(kv->tables, load_prepared, kv);
     return rc;
 }
@@ -243,6 +247,8 @@ int store_replay(void *arg, const struct record *record)
 {
     if (is_note(record->kind))
         replay_note(arg, record);
+    if (kv_kept_owns(record->kind))
+        kv_kept_replay(&((struct kv_store *)arg)->kept, record);
     if (record->kind == RECORD_MAP_CHOSEN)
         note_map(arg, blob_bytes(record->body));
     if (!of_role(record->kind))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/base/mutant.h"
+#include "lib/storage/sqlite/store_file.h"
 #include "participant/kv/tables/bodies.h"
 #include "participant/kv/tables/kv_history.h"
 
@@ -158,6 +159,10 @@ int store_apply(void *arg, const struct record *record)
         rc = store_notes_apply(kv->db, &note);
         blob_unref(note.body);
     }
+    if (rc == SQLITE_OK && store_notes_need_majority(record))
+        rc = kv_values_raise_format(store_values(kv), STORE_FORMAT_MAJORITY);
+    if (rc == SQLITE_OK && kv_kept_owns(record->kind))
+        rc = kv_kept_apply(&kv->kept, record);
     return rc;
 }
 
@@ -169,7 +174,7 @@ int store_flush(void *arg, const struct store_step *step, bool *more)
     struct kv_entry *entry = first;
     uint32_t decided = 0, writes = 0;
     uint64_t rows = 0, work = 0;
-    int rc = kv->failed;
+    int rc = kv->failed == SQLITE_OK ? kv_kept_flush(&kv->kept) : kv->failed;
     if (rc != SQLITE_OK)
         return rc;
     if (kv->flushed == NULL)

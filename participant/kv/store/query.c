@@ -158,7 +158,10 @@ bool kv_store_each_note(struct kv_store *kv, bool (*each)(void *arg, const struc
     bool good = true;
     TAILQ_FOREACH (note, &kv->notes, link)
         good = good && each(arg, &note->record);
+    TAILQ_FOREACH (note, &kv->kept.found, link)
+        good = good && each(arg, &note->record);
     store_notes_free(&kv->notes);
+    store_notes_free(&kv->kept.found);
     return good;
 }
 

@@ -10,6 +10,7 @@
 #include "participant/kv/replication/kv_left.h"
 #include "participant/kv/replication/merge.h"
 #include "participant/kv/store.h"
+#include "participant/kv/store/kept.h"
 #include "participant/kv/tables/commits.h"
 #include "participant/kv/tables/kv_run.h"
 #include "participant/kv/tables/kv_written.h"
@@ -30,6 +31,7 @@ struct kv_store {
     struct kv_written written;
     struct kv_merge merge;
     struct kv_left left;
+    struct kv_kept kept;
     struct kv_entry *flushed; /* the last of the open apply, NULL: none */
     struct kv_run run;        /* its keys that are left */
     bool outcomes_due;        /* pruning has not reached the watermark yet */
@@ -61,7 +63,8 @@ static inline bool of_role(enum record_kind kind)
 static inline bool is_note(enum record_kind kind)
 {
     return kind == RECORD_FILLED || kind == RECORD_REACHED || kind == RECORD_MAP_CHOSEN ||
-           kind == RECORD_LEASED || kind == RECORD_FORCED || kind == RECORD_DATABASE;
+           kind == RECORD_LEASED || kind == RECORD_FORCED || kind == RECORD_DATABASE ||
+           kind == RECORD_STANDING;
 }
 
 static inline void all_due(struct kv_store *kv)

@@ -116,8 +116,9 @@ static int prepare(struct kv_commits *c, sqlite3_stmt **s, const char *sql)
 
 /* ---- writing ---- */
 
-/* The transaction may have written here, too, or to another prefix that is followed here: each is
- * listed by itself. The piece's own id is that of its prefix. */
+/* The transaction may have written here, too, or to another prefix that is followed here. Each part
+ * is listed by itself, so a row that begins with one of them needs a key of its own. The piece's id
+ * is that of its prefix. */
 static struct txid followed_id(const struct kv_entry *piece, const struct txid *txid)
 {
     struct txid id = *txid;
@@ -131,15 +132,20 @@ static struct txid followed_id(const struct kv_entry *piece, const struct txid *
  * that a follower got has several, one after the other. */
 static struct kv_listed listed_at(const struct kv_entry *entry, uint32_t at)
 {
-    struct kv_listed l = {.ts = entry->ts, .txid = entry->txid, .write = entry->write + at};
+    struct kv_listed l = {
+        .ts = entry->ts, .txid = entry->txid, .row = entry->txid, .write = entry->write + at};
     if (at == entry->n)
         return l;
     if (entry->kind == RECORD_COMMITTED || entry->kind == RECORD_APPLIED) {
         l.n = entry->n;
     } else if (entry->by_time) {
         l.ts = entry->write[at]->version.ts;
-        l.txid = followed_id(entry, &entry->write[at]->version.txid);
-        while (at + l.n < entry->n && entry->write[at + l.n]->version.ts == l.ts)
+        l.txid = entry->write[at]->commit;
+        l.row = followed_id(entry, &l.txid);
+        if (MUTANT(FOLLOWED_TXIDS_ALTERED))
+            l.txid = l.row;
+        while (at + l.n < entry->n && entry->write[at + l.n]->version.ts == l.ts &&
+               txid_equal(&entry->write[at + l.n]->commit, &entry->write[at]->commit))
             l.n++;
     }
     return l;
@@ -181,7 +187,7 @@ static int put_sorted(struct kv_commits *c, const struct kv_listed *l, size_t n)
         commit_write(&w, &l[i]);
         if (i + 1 < n && slot_of(l[i + 1].ts) == slot_of(l[i].ts))
             continue;
-        rc = put_row(c, slot_of(l[i].ts), &l[first].txid, writer_view(&w));
+        rc = put_row(c, slot_of(l[i].ts), &l[first].row, writer_view(&w));
         w.len = 0;
         first = i + 1;
     }
@@ -283,7 +289,10 @@ int kv_commits_open(struct kv_commits_read *r, struct kv_commits *tables,
 static int commit_compare(const void *a, const void *b)
 {
     const struct kv_commit *x = a, *y = b;
-    return x->ts != y->ts ? (x->ts > y->ts ? 1 : -1) : txid_compare(&x->txid, &y->txid);
+    if (x->ts != y->ts)
+        return x->ts > y->ts ? 1 : -1;
+    const int order = txid_compare(&x->txid, &y->txid);
+    return order != 0 ? order : bytes_compare(x->all_keys, y->all_keys);
 }
 
 /* False: damaged. Bytes that are cut off are noticed as well. */
@@ -299,6 +308,7 @@ static bool commits_read(struct kv_commits_read *r)
             reader_bytes(&all, KEY_BYTES_MAX);
         if (all.bad)
             return false;
+        commit.all_keys = bytes_of(commit.keys.rest.data, commit.keys.rest.len - all.rest.len);
         if (commit.ts <= r->since || commit.ts > r->upto)
             continue;
         if (r->n == r->room) {
@@ -342,7 +352,7 @@ int kv_commits_next(struct kv_commits_read *r, struct kv_commit **out)
 {
     /* What an open apply has written is in memory, too. */
     const struct kv_commit *last = r->at > 0 ? &r->commit[r->at - 1] : NULL;
-    while (last != NULL && r->at < r->n && txid_equal(&r->commit[r->at].txid, &last->txid))
+    while (last != NULL && r->at < r->n && commit_compare(&r->commit[r->at], last) == 0)
         r->at++;
     while (r->at == r->n) {
         if (r->rc == SQLITE_DONE && r->memory_at == r->memory_n)

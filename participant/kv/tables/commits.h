@@ -44,14 +44,16 @@ int kv_commits_prune(struct kv_commits *c, hlc_ts before, int rows, int *n);
 struct kv_commit {
     hlc_ts ts;
     struct txid txid;
-    struct reader keys; /* kv_commit_key() */
-    uint32_t n;         /* keys that are left */
+    struct reader keys;    /* kv_commit_key() */
+    uint32_t n;            /* keys that are left */
+    struct bytes all_keys; /* distinguishes the parts of a transaction that came separately */
 };
 
 /* One that is in memory: writes of an entry. */
 struct kv_listed {
     hlc_ts ts;
     struct txid txid;
+    struct txid row; /* the key of a row that begins with it */
     struct kv_write *const *write;
     uint32_t n;
 };

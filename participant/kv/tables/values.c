@@ -39,6 +39,12 @@ static int make(struct kv_values *v)
     return rc;
 }
 
+int kv_values_raise_format(struct kv_values *v, int format)
+{
+    int rc = make(v);
+    return rc == SQLITE_OK ? store_file_format_set(v->db, format) : rc;
+}
+
 bool kv_values_allowed(const struct kv_values *v)
 {
     int format;

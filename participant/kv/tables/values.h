@@ -42,4 +42,8 @@ int kv_values_drop(struct kv_values *v, int64_t id);
  * ts, txid and applies of the keys from ?1 on that are not deleted, in order. */
 int kv_values_prepare_keys(struct sqlite3 *db, struct sqlite3_stmt **out);
 
+/* Sets a format above STORE_FORMAT_VALUES in a database that has notes. Every such format includes
+ * the table of long values, so it is made first. */
+int kv_values_raise_format(struct kv_values *v, int format);
+
 #endif

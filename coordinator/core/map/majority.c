@@ -1,0 +1,423 @@
+/* A planned change takes two maps. The first pauses the prefix. The second is proposed when the
+ * replicas that will stop serving have stored the first, so it waits for no lease.
+ *
+ *   T1  A successor has reported a position under the active map. It has then dealt with the end
+ *       of its previous term, so the next map that deposes it may overwrite `ended`.
+ *   M1  A map adds or removes one standby, and keeps the primary.
+ *   M2  It does so only after the primary has reported that the previous change is complete. */
+#include "coordinator/core/map/majority.h"
+
+#include "coordinator/core/txn.h"
+
+#define AT_CEILING  UINT64_MAX /* stands for the new map's ceiling until majority_date() */
+#define NEAR_MS     2000u      /* A standby is near if it is at most this far behind the best. */
+#define PAUSE_US    3000000u   /* A pause is given up after this long. */
+#define STRAGGLE_US 1500000u   /* The end of the mode waits this long for a standby to catch up. */
+#define REST_US     3000000u   /* between a map and a pause that nobody has asked for */
+#define STUCK_US    5000000u   /* A takeover that lasts longer is stuck. */
+#define HOPELESS_US 30000000u  /* Then even a standby that has no more data may try. */
+
+static const struct map_placement *placement_of(const struct coordinator *c, int placement)
+{
+    return &c->maps.map->placement[placement];
+}
+
+static uint64_t map_age_us(const struct coordinator *c)
+{
+    const struct maps *s = &c->maps;
+    return c->now_us - (s->adopted_us > s->started_us ? s->adopted_us : s->started_us);
+}
+
+static bool has_map(const struct coordinator *c, node_id node)
+{
+    return !leases_lost(c, node) && c->maps.has_map[node] == c->maps.map->number;
+}
+
+static struct copied report_of(const struct coordinator *c, int placement, node_id node)
+{
+    return has_map(c, node) ? leases_copied(c, node, placement) : (struct copied){COPY_FAR, 0};
+}
+
+/* The position that a following replica has reported under the active map, or 0. */
+static hlc_ts position_of(const struct coordinator *c, int placement, int i)
+{
+    const struct map_replica *r = &placement_of(c, placement)->replica[i];
+    const struct copied copied = report_of(c, placement, r->node);
+    bool valid = r->state == REPLICA_FOLLOWING && copied.stage == COPY_FOLLOWS;
+    return valid && copied.upto >= r->ts ? copied.upto : 0;
+}
+
+static hlc_ts best_position(const struct coordinator *c, int placement, uint32_t usable)
+{
+    const struct map_placement *p = placement_of(c, placement);
+    hlc_ts best = 0;
+    for (int i = 0; i < p->replicas; i++)
+        if ((usable >> i & 1) != 0 && p->replica[i].member && position_of(c, placement, i) > best)
+            best = position_of(c, placement, i);
+    return best;
+}
+
+static bool is_near(hlc_ts position, hlc_ts best)
+{
+    return position != 0 && position + hlc_from_ms(NEAR_MS) >= best;
+}
+
+static int responsive_members(const struct coordinator *c, const struct map_placement *p,
+                              uint32_t usable)
+{
+    int n = 0;
+    for (int i = 0; i < p->replicas; i++)
+        n += (usable >> i & 1) != 0 && p->replica[i].member && !leases_lost(c, p->replica[i].node);
+    return n;
+}
+
+static bool stays(const struct map_replica *r)
+{
+    return !r->going && !r->follows;
+}
+
+/* Whether no coordinator finds the node slow or unheard. */
+static bool is_healthy(const struct coordinator *c, node_id node)
+{
+    for (int i = 0; health_is_shared(c) && i < c->config.coordinators; i++) {
+        const struct health_report *report = health_report_of(c, i);
+        if (report != NULL && health_lists(report, node))
+            return false;
+    }
+    return !leases_lost(c, node);
+}
+
+/* ---- takeover ---- */
+
+/* Lower is better. A replica that the cluster file has removed has the highest rank. */
+static int preference(const struct coordinator *c, const struct map_replica *r)
+{
+    const bool impaired = health_is_shared(c) && health_majority_lists(c, r->node, true);
+    return (impaired ? 2 * REPLICAS_MAX : 0) + (stays(r) ? r->rank : REPLICAS_MAX);
+}
+
+int majority_successor(const struct coordinator *c, int placement, uint32_t usable)
+{
+    const struct map_placement *p = placement_of(c, placement);
+    const hlc_ts best = best_position(c, placement, usable);
+    int chosen = -1;
+    if (responsive_members(c, p, usable) <= map_members(p) / 2)
+        return -1;
+    for (int i = 0; i < p->replicas; i++) {
+        const struct map_replica *r = &p->replica[i];
+        if ((usable >> i & 1) != 0 && r->member && is_near(position_of(c, placement, i), best) &&
+            (chosen < 0 || preference(c, r) < preference(c, &p->replica[chosen])))
+            chosen = i;
+    }
+    return chosen;
+}
+
+static void end_writes(struct map_replica *r, uint32_t term, struct node_set *close)
+{
+    r->state = REPLICA_FOLLOWING;
+    r->ended = AT_CEILING;
+    r->ended_term = term;
+    if (!MUTANT(PRIMARY_NOT_CLOSED))
+        node_set_add(close, r->node);
+}
+
+static void begin_term(struct map *next, struct map_majority *m, bool founded)
+{
+    m->active = true;
+    m->paused = false;
+    m->founded = founded;
+    m->term = m->changed = next->number + 1;
+    m->begins = AT_CEILING;
+}
+
+void majority_depose(struct map *next, int placement, int successor, struct node_set *close)
+{
+    struct map_placement *p = &next->placement[placement];
+    struct map_replica *primary = &p->replica[map_primary(p) - p->replica];
+    uint32_t term = p->majority.founded ? 0 : p->majority.term;
+    if (MUTANT(UNFINISHED_SUCCESSOR_HAS_ALL))
+        term = 0;
+    end_writes(primary, term, close);
+    p->replica[successor].state = REPLICA_FULL;
+    begin_term(next, &p->majority, false);
+}
+
+bool majority_is_stuck(const struct coordinator *c, int placement)
+{
+    const struct map_replica *primary = map_primary(placement_of(c, placement));
+    if (primary == NULL || placement_of(c, placement)->majority.founded ||
+        !has_map(c, primary->node) || map_age_us(c) < STUCK_US)
+        return false;
+    const enum copy_stage stage = report_of(c, placement, primary->node).stage;
+    return stage == COPY_FAR || stage == COPY_FOLLOWS;
+}
+
+int majority_rescuer(const struct coordinator *c, int placement)
+{
+    const struct map_placement *p = placement_of(c, placement);
+    if (!majority_is_stuck(c, placement) ||
+        responsive_members(c, p, MAJORITY_ANY) <= map_members(p) / 2)
+        return -1;
+    const hlc_ts best = best_position(c, placement, MAJORITY_ANY);
+    const hlc_ts own = report_of(c, placement, map_primary(p)->node).upto;
+    if (best == 0 || best < own || (best == own && map_age_us(c) < HOPELESS_US))
+        return -1;
+    int i = 0;
+    while (!p->replica[i].member || position_of(c, placement, i) != best)
+        i++;
+    return i;
+}
+
+/* ---- planned changes ---- */
+
+struct planning {
+    const struct coordinator *c;
+    int placement;
+    const struct map_placement *now;
+    struct map **next;
+    struct node_set *close;
+};
+
+/* The placement in the next map, which is made when it is first needed. */
+static struct map_placement *edit(const struct planning *p)
+{
+    if (*p->next == NULL)
+        *p->next = map_copy(p->c->maps.map);
+    return &(*p->next)->placement[p->placement];
+}
+
+/* A pause that was given up is not repeated at once. */
+static bool may_pause(const struct coordinator *c)
+{
+    const enum map_cause cause = c->maps.map->cause;
+    return cause == MAP_FIRST || cause == MAP_ORDERED || map_age_us(c) >= REST_US;
+}
+
+static void resume_if_late(const struct planning *p)
+{
+    if (map_age_us(p->c) >= PAUSE_US)
+        edit(p)->majority.paused = false;
+}
+
+/* Whether exactly the participants that the cluster file names are written, and all are full. */
+static bool may_begin(const struct planning *p)
+{
+    for (int i = 0; i < p->now->replicas; i++) {
+        const struct map_replica *r = &p->now->replica[i];
+        if (stays(r) ? r->state != REPLICA_FULL || leases_lost(p->c, r->node)
+                     : replica_written(r->state))
+            return false;
+    }
+    return p->now->majority.wanted;
+}
+
+static bool all_have_map(const struct planning *p)
+{
+    for (int i = 0; i < p->now->replicas; i++)
+        if (stays(&p->now->replica[i]) && !has_map(p->c, p->now->replica[i].node))
+            return false;
+    return true;
+}
+
+static void begin_mode(const struct planning *p)
+{
+    struct map_placement *next = edit(p);
+    for (int i = 0; i < next->replicas; i++) {
+        struct map_replica *r = &next->replica[i];
+        r->member = stays(r);
+        if (r->member && r->rank != 0)
+            end_writes(r, 0, p->close);
+    }
+    begin_term(*p->next, &next->majority, true);
+}
+
+static void plan_beginning(const struct planning *p)
+{
+    if (!p->now->majority.paused) {
+        if (may_begin(p) && all_have_map(p) && may_pause(p->c))
+            edit(p)->majority.paused = true;
+    } else if (!may_begin(p)) {
+        edit(p)->majority.paused = false;
+    } else if (all_have_map(p) || MUTANT(CHANGE_BEFORE_REPORT)) {
+        begin_mode(p);
+    } else {
+        resume_if_late(p);
+    }
+}
+
+/* The number of standbys that have every commit up to `ts`, or that are near it. */
+static int standbys_at(const struct planning *p, hlc_ts ts, bool or_near)
+{
+    int n = 0;
+    for (int i = 0; i < p->now->replicas; i++) {
+        const hlc_ts position = position_of(p->c, p->placement, i);
+        n += p->now->replica[i].member && position != 0 &&
+             (position >= ts || (or_near && is_near(position, ts)));
+    }
+    return n;
+}
+
+void majority_end(struct map_placement *p)
+{
+    p->majority = (struct map_majority){.wanted = p->majority.wanted, .id = p->majority.id};
+    for (int i = 0; i < p->replicas; i++) {
+        p->replica[i].member = false;
+        p->replica[i].ended = 0;
+        p->replica[i].ended_term = 0;
+    }
+}
+
+/* The prefix has no commit after `last`, so a standby that has reached it is full. A standby that
+ * is behind continues as a follower, and then joins like any other replica. */
+static void end_mode(const struct planning *p, hlc_ts last)
+{
+    struct map_placement *next = edit(p);
+    if (MUTANT(STANDBY_FULL_TOO_EARLY))
+        last = 1;
+    for (int i = 0; i < next->replicas; i++) {
+        struct map_replica *r = &next->replica[i];
+        const hlc_ts position = position_of(p->c, p->placement, i);
+        if (!r->member || r->state == REPLICA_FULL)
+            continue;
+        if (position != 0 && position >= last) {
+            r->state = REPLICA_FULL;
+            r->since = (*p->next)->number + 1;
+        } else if (position == 0) { /* Its tables may have commits beyond its last position. */
+            r->state = REPLICA_OUT;
+            r->ts = 0;
+        }
+    }
+    majority_end(next);
+}
+
+static void plan_end(const struct planning *p, const struct map_replica *primary,
+                     struct copied report)
+{
+    const int needed = p->now->least > 1 ? p->now->least - 1 : 0;
+    const int responsive = responsive_members(p->c, p->now, MAJORITY_ANY) - 1;
+    const bool serves = report.stage == COPY_NEAR || report.stage == COPY_WHOLE;
+    if (!p->now->majority.paused) {
+        const hlc_ts best = best_position(p->c, p->placement, MAJORITY_ANY);
+        if (serves && may_pause(p->c) && standbys_at(p, best, true) >= needed) {
+            edit(p)->majority.paused = true;
+            node_set_add(p->close, primary->node); /* Nothing may stay in doubt during the pause. */
+        }
+        return;
+    }
+    const int complete = report.stage == COPY_DRAINED ? standbys_at(p, report.upto, false) : -1;
+    if (complete >= needed && (complete >= responsive || map_age_us(p->c) >= STRAGGLE_US))
+        end_mode(p, report.upto);
+    else
+        resume_if_late(p);
+}
+
+/* The place of the standby that the cluster file prefers to the primary, or -1. */
+static int better_primary(const struct planning *p, const struct map_replica *primary)
+{
+    const int i = majority_successor(p->c, p->placement, MAJORITY_ANY);
+    const struct map_replica *r = i < 0 ? NULL : &p->now->replica[i];
+    if (r == NULL || !stays(r))
+        return -1;
+    if (!stays(primary))
+        return i;
+    const bool fit = is_healthy(p->c, r->node) &&
+                     (p->now->majority.paused || wanted_has_returned(p->c, r->node, 1));
+    return r->rank < primary->rank && fit ? i : -1;
+}
+
+/* Returns whether a handover is under way. */
+static bool plan_handover(const struct planning *p, const struct map_replica *primary, bool serves)
+{
+    const int successor = better_primary(p, primary);
+    const bool paused = p->now->majority.paused;
+    if (!paused && successor >= 0 && serves && may_pause(p->c)) {
+        edit(p)->majority.paused = true;
+        return true;
+    }
+    if (paused && successor >= 0 &&
+        (has_map(p->c, primary->node) || MUTANT(CHANGE_BEFORE_REPORT))) {
+        edit(p);
+        majority_depose(*p->next, p->placement, successor, p->close);
+    } else if (paused) {
+        resume_if_late(p);
+    }
+    return paused;
+}
+
+/* The place of a replica that may become a standby or cease to be one, or -1. Standbys are added
+ * first, so the prefix never has fewer members than the cluster file names. */
+static int member_to_change(const struct planning *p)
+{
+    const hlc_ts best = best_position(p->c, p->placement, MAJORITY_ANY);
+    const int members = map_members(p->now);
+    const int responsive = responsive_members(p->c, p->now, MAJORITY_ANY);
+    int named = 0, leaves = -1;
+    for (int i = 0; i < p->now->replicas; i++) {
+        const struct map_replica *r = &p->now->replica[i];
+        const int remain = responsive - !leases_lost(p->c, r->node);
+        named += stays(r);
+        if (stays(r) && !r->member && is_near(position_of(p->c, p->placement, i), best) &&
+            responsive + 1 > (members + 1) / 2)
+            return i;
+        if (!stays(r) && r->member && r->state != REPLICA_FULL && remain > (members - 1) / 2 &&
+            (leaves < 0 || leases_lost(p->c, r->node)))
+            leaves = i;
+    }
+    return members > named ? leaves : -1;
+}
+
+static void plan_members(const struct planning *p)
+{
+    const int i = member_to_change(p);
+    if (i < 0)
+        return;
+    struct map_placement *next = edit(p);
+    struct map_replica *r = &next->replica[i];
+    r->member = !r->member;
+    r->ended = 0;
+    r->ended_term = 0;
+    if (r->member) /* A mere follower may have listed earlier commits under other txids. */
+        r->ts = AT_CEILING;
+    else if (position_of(p->c, p->placement, i) == 0)
+        *r = (struct map_replica){.node = r->node, .going = r->going, .follows = r->follows};
+    next->majority.changed = (*p->next)->number + 1;
+}
+
+void majority_plan(const struct coordinator *c, int placement, struct map **next,
+                   struct node_set *close)
+{
+    const struct planning p = {c, placement, placement_of(c, placement), next, close};
+    const struct map_replica *primary = map_primary(p.now);
+    if (!majority_is_involved(&p.now->majority))
+        return;
+    if (primary == NULL) {
+        plan_beginning(&p);
+        return;
+    }
+    const struct copied report = report_of(c, placement, primary->node);
+    bool settled = report.stage == COPY_WHOLE;
+    const bool serves = settled || report.stage == COPY_NEAR;
+    if (MUTANT(MEMBERS_CHANGE_UNREPORTED))
+        settled = true;
+    if (!p.now->majority.wanted)
+        plan_end(&p, primary, report);
+    else if (!plan_handover(&p, primary, serves) && settled)
+        plan_members(&p);
+}
+
+static void date(hlc_ts *ts, hlc_ts ceiling)
+{
+    if (*ts == AT_CEILING)
+        *ts = ceiling;
+}
+
+void majority_date(struct map *m)
+{
+    for (int p = 0; p < m->placements; p++) {
+        date(&m->placement[p].majority.begins, m->ceiling);
+        for (int i = 0; i < m->placement[p].replicas; i++) {
+            date(&m->placement[p].replica[i].ended, m->ceiling);
+            date(&m->placement[p].replica[i].ts, m->ceiling);
+        }
+    }
+}
