@@ -63,6 +63,21 @@ const struct cluster *chosen_file(const struct chosen *c)
     return c->step[c->steps - 1].file;
 }
 
+const struct map *chosen_map(const struct chosen *c, uint32_t number)
+{
+    return number < c->steps ? c->step[number].map : NULL;
+}
+
+const struct cluster *chosen_file_of(const struct chosen *c, uint32_t number)
+{
+    return c->step[number].file;
+}
+
+uint32_t chosen_held(const struct chosen *c, node_id node)
+{
+    return c->durable[node];
+}
+
 bool chosen_alone(const struct chosen *c)
 {
     for (uint32_t i = 0; i < c->steps; i++)
@@ -106,8 +121,25 @@ static void count(struct chosen *c, const struct map *before, const struct map *
         }
 }
 
+static void count_majority(struct chosen *c, const struct map *before, const struct map *map)
+{
+    for (int i = 0; i < map->placements; i++) {
+        const struct map_majority *was = &before->placement[i].majority;
+        const struct map_majority *is = &map->placement[i].majority;
+        if (was->active != is->active)
+            c->stats.conversions++;
+        else if (was->term != is->term)
+            c->stats.takeovers++;
+        else if (was->changed != is->changed)
+            c->stats.members++;
+    }
+}
+
 static bool keep_a_full_one(const struct map_placement *before, const struct map_placement *now)
 {
+    if (before->majority.active && now->majority.active &&
+        before->majority.term != now->majority.term)
+        return true; /* The successor collects what it lacks. */
     for (int i = 0; i < before->replicas; i++)
         for (int k = 0; k < now->replicas; k++)
             if (before->replica[i].node == now->replica[k].node &&
@@ -136,7 +168,7 @@ static void check_kept(struct chosen *c, const struct step *before, const struct
 static bool is_whole(const struct map_placement *p)
 {
     for (int i = 0; i < p->replicas; i++)
-        if (!p->replica[i].going && !p->replica[i].follows && p->replica[i].state != REPLICA_FULL)
+        if (!p->replica[i].going && !p->replica[i].follows && !replica_is_ready(&p->replica[i]))
             return false;
     return true;
 }
@@ -190,6 +222,23 @@ static void check_leases_over(struct chosen *c, const struct map *before, const 
         }
 }
 
+/* A replica that ceases to be written has no lease, or knows durably that the prefix is paused. */
+static void check_writes_end(struct chosen *c, const struct map *before, const struct map *map)
+{
+    for (int i = 0; i < map->placements; i++)
+        for (int k = 0; k < map->placement[i].replicas; k++) {
+            const struct map_replica *r = &map->placement[i].replica[k];
+            const struct net_end *end = net_end_of(c->net, r->node);
+            if (!r->member || r->state == REPLICA_FULL ||
+                before->placement[i].replica[k].state != REPLICA_FULL)
+                continue;
+            if (!before->placement[i].majority.paused || c->durable[r->node] < before->number)
+                if (machine_status(end->arg, "has_lease") == 1)
+                    sim_fail(c->sim, "lease", "map %u makes %s a standby, which may still serve",
+                             map->number, end->name);
+        }
+}
+
 /* One line for each prefix that is not held as the file says, or of which something changes. */
 static void say(struct chosen *c, const struct step *before, const struct step *now)
 {
@@ -204,14 +253,16 @@ static void say(struct chosen *c, const struct step *before, const struct step *
         bool same = now->file == before->file &&
                     memcmp(p, &before->map->placement[i], sizeof *p) == 0 && is_whole(p);
         for (int k = 0; k < p->replicas && at < sizeof text - 32; k++)
-            at += (size_t)snprintf(text + at, sizeof text - at, " %s %s%s",
+            at += (size_t)snprintf(text + at, sizeof text - at, " %s %s%s%s",
                                    net_end_of(c->net, p->replica[k].node)->name,
+                                   p->replica[k].member ? "member " : "",
                                    replica_state_name(p->replica[k].state),
                                    p->replica[k].going     ? ", to leave;"
                                    : p->replica[k].follows ? ", to follow;"
                                                            : ";");
         if (!same)
-            sim_say(c->sim, "    %.*s%s", (int)prefix.len, (const char *)prefix.data, text);
+            sim_say(c->sim, "    %.*s%s%s", (int)prefix.len, (const char *)prefix.data, text,
+                    p->majority.paused ? " paused" : "");
     }
 }
 
@@ -239,6 +290,8 @@ static void follow(struct chosen *c, struct map *map)
     check_leaving(c, before->map, map);
     check_masters_stay(c, before->map, now);
     check_leases_over(c, before->map, map);
+    check_writes_end(c, before->map, map);
+    count_majority(c, before->map, map);
 }
 
 /* ---- what is heard ---- */
@@ -312,6 +365,9 @@ static void check_said(struct chosen *c, const struct cluster_node *node, uint32
         const struct map_replica *r = map_replica(map, i, node->id);
         if (r != NULL && r->state == REPLICA_LEAVING)
             sim_fail(c->sim, "map", "%s confirms that it leaves before map %u is durable there",
+                     node->name, number);
+        if (r != NULL && r->state == REPLICA_FULL && map->placement[i].majority.paused)
+            sim_fail(c->sim, "map", "%s confirms a pause before map %u is durable there",
                      node->name, number);
     }
 }

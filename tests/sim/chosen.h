@@ -16,6 +16,11 @@ void chosen_free(struct chosen *c);
 const struct map *chosen_newest(const struct chosen *c);
 /* The cluster file that is in force by the newest one. */
 const struct cluster *chosen_file(const struct chosen *c);
+/* The map with this number, or NULL if it is not known, and the cluster file in force by it. */
+const struct map *chosen_map(const struct chosen *c, uint32_t number);
+const struct cluster *chosen_file_of(const struct chosen *c, uint32_t number);
+/* The number of the newest map that the node has durably. */
+uint32_t chosen_held(const struct chosen *c, node_id node);
 /* Whether there was only one coordinator by one of them. */
 bool chosen_alone(const struct chosen *c);
 /* With whom a coordinator accepts a vote of a transaction that began under the map `epoch`: which
@@ -36,6 +41,8 @@ void chosen_ordered(struct chosen *c, uint32_t number, const struct blob *text);
 struct chosen_stats {
     uint64_t maps, dropped, returned, listed; /* maps; replicas dropped, full again; outcomes */
     uint64_t sets;                            /* maps with other coordinators */
+    /* Of majority prefixes: new primaries, changes of the mode, and members that came or went. */
+    uint64_t takeovers, conversions, members;
 };
 struct chosen_stats chosen_stats(const struct chosen *c);
 

@@ -62,6 +62,30 @@ static void draw_workload(struct workload_config *w, struct prng *p, int partici
     draw_placements(w, p, participants);
 }
 
+/* Replaces the prefixes with one or two majority prefixes, and perhaps one of another kind. Faults
+ * of other kinds are rarer, so that there is time to commit between the takeovers. */
+static void draw_majority(struct sim_config *c, uint64_t seed)
+{
+    struct workload_config *w = &c->workload;
+    struct prng prng, *p = &prng;
+    if (seed % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
+        return;
+    prng_seed(p, seed ^ UINT64_C(0x3a10417e3a10417));
+    c->majority = true;
+    c->lease_ms = 1200;
+    c->participants = (int)between(p, 3, 5);
+    c->duration_us += between(p, 2000000, 6000000);
+    c->fault_every_us *= between(p, 1, 4);
+    w->prefixes = 0;
+    snprintf(w->prefix[w->prefixes++], sizeof w->prefix[0], "q%d/",
+             one_in(p, 2) ? 3 : c->participants);
+    if (one_in(p, 3))
+        snprintf(w->prefix[w->prefixes++], sizeof w->prefix[0], "t%d/", c->participants);
+    if (one_in(p, 2))
+        snprintf(w->prefix[w->prefixes++], sizeof w->prefix[0], "%c%d/", one_in(p, 3) ? 'r' : 'p',
+                 (int)between(p, 2, (uint64_t)c->participants));
+}
+
 /* In some of the runs that replicate something; from a source of its own, so that the others stay
  * what they are without it. */
 static void draw_leases(struct sim_config *c, uint64_t seed)
@@ -166,6 +190,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     if (!one_in(p, 4)) /* otherwise no batch comes between */
         c->apply_step = one_in(p, 3) ? 5 : 1;
     c->all_long = seed % 2 == 1;
+    draw_majority(c, seed);
     draw_leases(c, seed);
     draw_orders(c, seed);
     draw_spares(c, seed);
@@ -234,16 +259,21 @@ struct cluster_node sim_config_spare(const struct sim_config *c, int spare)
     return n;
 }
 
-/* "p3/" is held by participant 3, "r4/" by the first four; the next one follows. */
+/* "p3/" is held by participant 3, "r4/" by the first four; the next one follows. "q4/" is like
+ * "r4/", but is a majority prefix. So is "t5/", which participants 5, 4 and 3 hold, in that order. */
 static void add_placements(struct cluster *cluster, const struct sim_config *c)
 {
     for (int i = 0; i < c->workload.prefixes; i++) {
         struct placement *at = &cluster->placement[cluster->placements++];
         const char *prefix = c->workload.prefix[i];
         int number = atoi(prefix + 1), first = prefix[0] == 'p' ? number : 1;
+        first = prefix[0] == 't' ? number - 2 : first;
         at->prefix = bytes_of_text(prefix);
+        at->majority = prefix[0] == 'q' || prefix[0] == 't';
         for (int p = first; p <= number; p++)
             at->replica[at->replicas++] = (node_id)(c->coordinators + p);
+        for (int k = 0; k < at->replicas; k++)
+            at->ranked[k] = at->replica[prefix[0] == 't' ? at->replicas - 1 - k : k];
         int next = number % c->participants + 1;
         if (c->followers && at->replicas < c->participants)
             at->follower[at->followers++] = (node_id)(c->coordinators + next);
@@ -339,6 +369,8 @@ void sim_config_say(const struct sim_config *c, struct sim *sim)
         sim_say(sim, "leases are renewed through p1");
     if (c->followers)
         sim_say(sim, "prefixes have followers");
+    if (c->majority)
+        sim_say(sim, "some prefixes are written at a majority");
     if (c->backups)
         sim_say(sim, "backups are made");
     sim_say(sim, "faults every %llu ms:%s", (unsigned long long)(c->fault_every_us / 1000), faults);

@@ -26,6 +26,10 @@ enum nemesis_kind {
 #define SIM_MASTERS 4 /* who write a prefix with several masters: behind these */
 #define SIM_SPARES  2 /* coordinators that may be added, with ids behind all others */
 
+/* A seed has majority prefixes if it leaves the remainder SIM_MAJORITY_SEED. */
+#define SIM_MAJORITY_SEEDS 5
+#define SIM_MAJORITY_SEED  2
+
 struct sim_config {
     int coordinators, participants, datacenters;
     bool coded;
@@ -43,6 +47,7 @@ struct sim_config {
     int spares;           /* SIM_SPARES: coordinators come and go; 0: they do not */
     bool roll;            /* the first participant renews the leases of the others */
     bool followers;       /* somebody follows each prefix that not all hold */
+    bool majority;        /* Some prefixes are written at a majority. */
     bool backups;         /* the last client of the cluster file makes them */
     uint64_t later_us;    /* between the end and the last questions, without restarts; 0: drawn */
     uint64_t duration_us; /* of the load with faults */

@@ -1,6 +1,6 @@
 /* assent-sim: runs seeds of the simulator and judges them.
  *
- *     sim --seeds N [--from SEED] [--scale S] [--jobs J] [--quiet]
+ *     sim --seeds N [--from SEED] [--scale S] [--jobs J] [--majority] [--quiet]
  *     sim --seed SEED [--scale S]          the same run again, with its whole trace
  *     sim --worlds [--jobs J]              all crashes of small worlds
  *     sim --calm                           a fixed load without faults, for counting instructions
@@ -22,6 +22,7 @@ struct options {
     bool one;
     bool worlds;
     bool calm;
+    bool majority;
     int scale;
     int jobs;
     int seconds; /* 0: as long as it takes */
@@ -35,6 +36,7 @@ static const struct argp_option argp_options[] = {
     {"seed", 's', "SEED", 0, "Run this one, with its whole trace", 0},
     {"worlds", 'w', NULL, 0, "Every crash of small worlds, singly and in pairs", 0},
     {"calm", 'c', NULL, 0, "A fixed load without faults", 0},
+    {"majority", 'M', NULL, 0, "Skip the seeds that have no majority prefix", 0},
     {"scale", 'S', "S", 0, "Runs last S times as long", 0},
     {"jobs", 'j', "J", 0, "Processes (default: one a processor)", 0},
     {"seconds", 't', "T", 0, "Begin no more seeds after so long", 0},
@@ -64,6 +66,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'c':
         o->calm = true;
+        return 0;
+    case 'M':
+        o->majority = true;
         return 0;
     case 'S':
         o->scale = atoi(arg);
@@ -128,6 +133,9 @@ static void add(struct totals *t, uint64_t seed, const struct run_result *r)
     t->oracle.maps.maps += r->oracle.maps.maps;
     t->oracle.maps.dropped += r->oracle.maps.dropped;
     t->oracle.maps.returned += r->oracle.maps.returned;
+    t->oracle.maps.takeovers += r->oracle.maps.takeovers;
+    t->oracle.maps.conversions += r->oracle.maps.conversions;
+    t->oracle.maps.members += r->oracle.maps.members;
     t->oracle.maps.sets += r->oracle.maps.sets;
     t->oracle.maps.listed += r->oracle.maps.listed;
     t->workload.ok += r->workload.ok;
@@ -206,6 +214,8 @@ static void seeds_share(const struct options *o, int job, void *own)
         if ((o->until_failed && t->failed > 0) || (o->seconds > 0 && now_s() - began > o->seconds))
             break;
         seed_now = o->from + i;
+        if (o->majority && seed_now % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
+            continue;
         mutant_begin_seed(seed_now);
         run_seed(o->from + i, o->scale, NULL, o->seeds > 100 ? 30 : 60, &r);
         add(t, o->from + i, &r);
@@ -333,6 +343,10 @@ static void summary(const struct totals *t, double began)
         (unsigned long long)(t->orders.accepted + t->orders.refused + t->orders.unknown),
         (unsigned long long)t->orders.accepted, (unsigned long long)t->oracle.maps.sets,
         (unsigned long long)t->orders.refused);
+    printf("majority prefixes: %llu takeovers, %llu conversions, %llu changes of members\n",
+           (unsigned long long)t->oracle.maps.takeovers,
+           (unsigned long long)t->oracle.maps.conversions,
+           (unsigned long long)t->oracle.maps.members);
     printf("client operations: %llu ok, %llu failed, %llu without an answer\n",
            (unsigned long long)t->workload.ok, (unsigned long long)t->workload.failed,
            (unsigned long long)t->workload.unknown);

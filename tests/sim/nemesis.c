@@ -722,17 +722,10 @@ static void on_next(void *arg)
     sim_at(n->sim, &n->next, n->sim->now_us + sim_below(n->sim, 2 * n->config->fault_every_us));
 }
 
-/* With leases: now and then one participant is lost for long enough to be dropped. It dies, or
- * stands still, or sees no coordinator any more, or is only not heard by them. */
-static void on_loss(void *arg)
+/* The participant dies, or stands still, or sees no coordinator any more, or is only not heard by
+ * them. */
+static void lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64_t us)
 {
-    struct nemesis *n = arg;
-    uint64_t how = sim_below(n->sim, 4), us = sim_between(n->sim, 1300000, 5000000);
-    struct machine *m;
-    do
-        m = some_machine(n);
-    while (machine_is_coordinator(m));
-    sim_at(n->sim, &n->loss, n->sim->now_us + sim_between(n->sim, 2000000, 15000000));
     sim_say(n->sim, "%s is lost for %llu ms", m->self->name, (unsigned long long)us / 1000);
     if (how == 0) {
         crash(n, m, DISKS_LOSE_POWER);
@@ -749,6 +742,19 @@ static void on_loss(void *arg)
                 cut(h, coordinator[i]->end.index, m->end.index);
         }
     }
+}
+
+/* With leases: now and then one participant is lost for long enough to be dropped. */
+static void on_loss(void *arg)
+{
+    struct nemesis *n = arg;
+    uint64_t how = sim_below(n->sim, 4), us = sim_between(n->sim, 1300000, 5000000);
+    struct machine *m;
+    do
+        m = some_machine(n);
+    while (machine_is_coordinator(m));
+    sim_at(n->sim, &n->loss, n->sim->now_us + sim_between(n->sim, 2000000, 15000000));
+    lose_for(n, m, how, us);
 }
 
 struct nemesis *nemesis_new(struct sim *sim, struct net *net, struct disks *disks,
@@ -948,6 +954,23 @@ void nemesis_kill(struct nemesis *n, node_id node)
     for (int i = 0; i < n->machines && !n->stopped; i++)
         if (n->machine[i].self->id == node)
             crash(n, &n->machine[i], DISKS_LOSE_PROCESS);
+}
+
+void nemesis_interrupt(struct nemesis *n, node_id participant)
+{
+    const uint64_t how = sim_below(n->sim, 4);
+    lose_for(n, machine_of(n, participant), how, sim_between(n->sim, 1300000, 5000000));
+}
+
+void nemesis_cut(struct nemesis *n, node_id from, node_id to, uint64_t us)
+{
+    struct harm *h = harm_new(n, us, undo_cut);
+    const struct machine *a = machine_of(n, from), *b = machine_of(n, to);
+    if (h == NULL)
+        return;
+    sim_say(n->sim, "cut %s to %s for %llu ms", a->self->name, b->self->name,
+            (unsigned long long)us / 1000);
+    cut(h, a->end.index, b->end.index);
 }
 
 void nemesis_restart_all(struct nemesis *n)

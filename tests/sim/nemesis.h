@@ -32,6 +32,10 @@ void nemesis_remove(struct nemesis *n, node_id node);
 const struct machine *nemesis_machine(const struct nemesis *n, node_id node);
 /* This node dies, and comes back after a while. */
 void nemesis_kill(struct nemesis *n, node_id node);
+/* The participant is lost for long enough to be dropped. */
+void nemesis_interrupt(struct nemesis *n, node_id participant);
+/* Cuts one direction of the link between two nodes for `us` microseconds. */
+void nemesis_cut(struct nemesis *n, node_id from, node_id to, uint64_t us);
 /* After nemesis_stop: all machines are killed once more, and started again. */
 void nemesis_restart_all(struct nemesis *n);
 

@@ -10,6 +10,7 @@
 #include "coordinator/core/record.h"
 #include "participant/core/record.h"
 #include "lib/wire/ops_codec.h"
+#include "tests/sim/standbys.h"
 
 #define IDS_MAX      24  /* node ids of a simulated cluster are small */
 #define BALLOTS_MAX  256 /* accepted (participant, ballot, vote) of one transaction */
@@ -71,6 +72,7 @@ struct oracle {
     struct seen *seen;
     bool replaying; /* the record may be known already, or older than what is */
     struct chosen *chosen;
+    struct standbys *standbys;
     hlc_ts begins_at[IDS_MAX];    /* where a node's clock would begin if it started now, at least */
     hlc_ts watermark[IDS_MAX];    /* The last one that a node has made durable. */
     struct writer taken[IDS_MAX]; /* by master: the timestamps of what another one has of it */
@@ -83,6 +85,7 @@ struct oracle *oracle_new(const struct net *net, const struct cluster *cluster)
     o->sim = net->sim;
     o->net = net;
     o->chosen = chosen_new(net, cluster);
+    o->standbys = standbys_new(net, o->chosen);
     return o;
 }
 
@@ -99,6 +102,7 @@ void oracle_free(struct oracle *o)
     }
     for (int i = 0; i < IDS_MAX; i++)
         writer_free(&o->taken[i]);
+    standbys_free(o->standbys);
     chosen_free(o->chosen);
     free(o);
 }
@@ -231,6 +235,7 @@ static void tell(struct oracle *o, struct seen *t, struct outcome outcome, const
         o->stats.committed += outcome.kind == OUTCOME_COMMITTED;
         o->stats.aborted += outcome.kind == OUTCOME_ABORTED;
         o->stats.one_phase += txid_route(&t->txid) != 0;
+        standbys_decided(o->standbys, &t->txid, outcome);
         if (outcome.kind == OUTCOME_COMMITTED)
             check_committed(o, t, outcome.commit_ts);
         else
@@ -272,6 +277,8 @@ static void note_quorum(struct oracle *o, struct seen *t, node_id acceptor, uint
             (struct quorum_seen){participant, (uint16_t)set, ballot, (uint8_t)vote, (uint8_t)f, 0};
     }
     t->quorum[i].acceptors |= 1u << acceptor;
+    if (vote == VOTE_PREPARED)
+        standbys_accepted(o->standbys, &t->txid, participant);
     check_chosen(o, t);
 }
 
@@ -421,6 +428,8 @@ static void durable_map(struct oracle *o, const struct machine *m, const struct 
         t->listed = map->list[i].outcome.kind != OUTCOME_NONE;
         tell(o, t, map->list[i].outcome, "a map");
     }
+    if (map != NULL)
+        standbys_map(o->standbys, map);
 }
 
 static void on_durable(void *arg, struct machine *m, const struct record *record)
@@ -434,7 +443,10 @@ static void on_durable(void *arg, struct machine *m, const struct record *record
         o->watermark[m->self->id] = record->ts;
     if (record->kind == RECORD_MAP_CHOSEN)
         durable_map(o, m, record);
-    if (record->kind < RECORD_ACCEPT)
+    standbys_durable(o->standbys, m, record, o->replaying);
+    if (record->kind < RECORD_ACCEPT || record->kind == RECORD_KEPT ||
+        record->kind == RECORD_SECURED || record->kind == RECORD_RELEASED ||
+        record->kind == RECORD_STANDING)
         return;
     if (record->kind == RECORD_MAP_PROMISE || record->kind == RECORD_MAP_ACCEPT ||
         record->kind == RECORD_FILLED || record->kind == RECORD_REACHED)
@@ -606,6 +618,7 @@ static void on_sent(void *arg, struct machine *m, struct addr to, const struct m
     struct oracle *o = arg;
     (void)to;
     chosen_sent(o->chosen, m, msg);
+    standbys_sent(o->standbys, m, msg);
     if (!msg_has_head(msg->type))
         return;
     struct seen *t = see(o, &msg->head.txid);

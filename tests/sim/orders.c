@@ -39,6 +39,7 @@ struct orders {
     uint64_t every_us;
     uint32_t retention_ms; /* at the beginning */
     bool faults;
+    bool majority; /* Prefixes may be written at a majority. */
     struct oracle *oracle;
     struct nemesis *nemesis;
     struct admin admin[SIM_ADMINS];
@@ -231,9 +232,46 @@ static void change_times(struct draft *d, uint32_t retention_ms)
     d->file.retention_ms = (uint32_t)sim_between(d->sim, retention_ms, 2 * retention_ms);
 }
 
+/* Keeps the order of preference among the replicas that remain, and puts new ones last. A prefix
+ * with too few replicas ceases to be a majority prefix. */
+static void rank_replicas(struct placement *p)
+{
+    node_id ranked[REPLICAS_MAX] = {0};
+    int n = 0;
+    p->majority &= p->replicas >= MAJORITY_MIN;
+    for (int i = 0; i < 2 * REPLICAS_MAX; i++) {
+        const node_id node = i < REPLICAS_MAX ? p->ranked[i] : p->replica[i - REPLICAS_MAX];
+        if (holds(p, node) && place_in(ranked, n, node) < 0)
+            ranked[n++] = node;
+    }
+    memcpy(p->ranked, ranked, sizeof ranked);
+    p->least = p->majority ? 1 : p->least;
+}
+
+/* Changes the mode, the preferred primary, or the members. */
+static void change_majority(struct draft *d, struct placement *p)
+{
+    const uint64_t how = sim_below(d->sim, 5);
+    if (!p->majority || how == 0) {
+        p->majority = !p->majority;
+    } else if (how == 1) {
+        const node_id first = p->ranked[0];
+        node_id *other = &p->ranked[sim_between(d->sim, 1, (uint64_t)p->replicas - 1)];
+        p->ranked[0] = *other;
+        *other = first;
+    } else {
+        for (int i = 0; i < 3; i++)
+            add_replica(d, p);
+        while (p->replicas > MAJORITY_MIN && !sim_one_in(d->sim, 3))
+            remove_replica(d, p);
+    }
+}
+
 static struct blob *draft_end(struct draft *d)
 {
     struct writer text = {0};
+    for (int i = 0; i < d->file.placements; i++)
+        rank_replicas(&d->placement[i]);
     cluster_text(&d->file, &text);
     struct blob *blob = blob_new(writer_view(&text));
     writer_free(&text);
@@ -269,6 +307,10 @@ static struct blob *changed_file(const struct orders *o, const struct cluster *n
     struct draft *d = xmalloc(sizeof *d);
     draft_begin(d, sim, now);
     struct placement *p = some_placement(d);
+    if (o->majority && !sim_one_in(sim, 3)) {
+        change_majority(d, p);
+        return draft_end(d);
+    }
     if (has_followers(now) && sim_one_in(sim, 3)) {
         change_followers(d, p);
         return draft_end(d);
@@ -617,6 +659,7 @@ struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster
     o->sim = sim;
     o->every_us = config->order_every_us;
     o->faults = config->fault_every_us > 0;
+    o->majority = config->majority;
     o->retention_ms = config->retention_ms;
     o->oracle = oracle;
     o->nemesis = nemesis;

@@ -102,7 +102,8 @@ bool replicas_whole(const struct map *newest, const struct cluster *file,
     for (int p = 0; p < newest->placements; p++)
         for (int i = 0; i < newest->placement[p].replicas; i++) {
             const struct map_replica *r = &newest->placement[p].replica[i];
-            if (r->going ? r->state != REPLICA_OUT : !replica_is_ready(r))
+            if ((r->going ? r->state != REPLICA_OUT : !replica_is_ready(r)) ||
+                !map_mode_is_reached(&newest->placement[p]))
                 return false;
         }
     return true;

@@ -6,6 +6,7 @@
 #include "tests/sim/failovers.h"
 #include "tests/sim/masters.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/primaries.h"
 #include "tests/sim/replicas.h"
 #include "tests/sim/rescue/rescues.h"
 #include "tests/sim/trace.h"
@@ -130,6 +131,9 @@ static uint64_t status_of(const struct machine *m, const char *name)
  * is away who must be told to forget. */
 static uint64_t open_work(const struct machine *m, bool all_are_here)
 {
+    const uint64_t kept = machine_status(m, "kept");
+    if (all_are_here && kept != UINT64_MAX && kept + status_of(m, "uncopied") > 0)
+        return 1;
     if (!machine_is_coordinator(m))
         return status_of(m, "in_doubt") + status_of(m, "locking") + status_of(m, "preparing") +
                status_of(m, "deciding") + status_of(m, "locks_held") +
@@ -191,9 +195,10 @@ static uint64_t some_stay_away(struct run *r)
 
 static void say_what_is_open(struct run *r)
 {
-    static const char *const names[] = {"in_doubt",   "locking",       "preparing",    "deciding",
-                                        "locks_held", "leading",       "recovering",   "undecided",
-                                        "unsettled",  "reads_waiting", "replicas_away"};
+    static const char *const names[] = {"in_doubt",   "locking",       "preparing",     "deciding",
+                                        "locks_held", "leading",       "recovering",    "undecided",
+                                        "unsettled",  "reads_waiting", "replicas_away", "kept",
+                                        "uncopied"};
     char text[700] = "";
     size_t at = 0;
     for (int i = 0; i < r->machines; i++)
@@ -304,7 +309,8 @@ static void compare_replicas(struct run *r)
         say_what_is_open(r);
     if (r->config.masters > 0)
         run_until(r, r->sim.now_us + EXCHANGED_US, NULL);
-    if (r->config.followers) /* they are behind, a while longer when they have just begun */
+    if (r->config.followers ||
+        r->config.majority) /* they are behind, a while longer when they have just begun */
         run_until(r, r->sim.now_us + FOLLOWED_US, NULL);
     if (!r->sim.failed)
         replicas_check(&r->sim, file_in_force(r), r->machine, r->machines);
@@ -324,7 +330,10 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     orders_start(r->orders);
     masters_start(r->masters);
     backups_start(r->backups);
+    struct primaries *primaries =
+        primaries_new(&r->sim, &r->config, oracle_chosen(r->oracle), r->nemesis);
     run_until(r, r->config.duration_us, NULL);
+    primaries_free(primaries);
     settle(r);
     await_watermarks(r);
     workload_read_all(r->workload);
