@@ -80,7 +80,8 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
             continue;
         if (!may_answer(p->replica[i].state, op, config))
             config->not_full |= UINT32_C(1) << config->replicas;
-        config->only_followers &= p->replica[i].follows && p->replica[i].state != REPLICA_FULL &&
+        config->only_followers &= (p->replica[i].follows || p->replica[i].member) &&
+                                  p->replica[i].state != REPLICA_FULL &&
                                   p->replica[i].state != REPLICA_JOINING;
         config->replica[config->replicas++] = node->id;
     }

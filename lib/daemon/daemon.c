@@ -329,6 +329,8 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
                       .from = {peer->node, peer->conn},
                       .client = peer->node == 0 ? &peer->name : NULL,
                       .msg = m};
+    if (m->type == MSG_MAP_ORDER)
+        e.client_lacks = UNDERSTANDS_ALL & ~transport_understood(d->transport, e.from);
     if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
         figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), now_us());
     if (m->type != MSG_STATUS || d->role->role == ROLE_COORDINATOR)

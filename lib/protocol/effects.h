@@ -70,6 +70,7 @@ struct event {
     uint64_t wall_ms;                 /* Unix time; may jump */
     struct addr from;                 /* EVENT_MESSAGE, EVENT_CLIENT_DOWN */
     const struct client_name *client; /* EVENT_MESSAGE from a client: its authenticated name */
+    uint32_t client_lacks;            /* with MAP_ORDER: the UNDERSTANDS_ bits that it lacks */
     union {
         struct msg *msg; /* borrowed */
         struct event_stored stored;

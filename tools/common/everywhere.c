@@ -45,7 +45,8 @@ static bool key_at(const struct view *view, node_id node, const struct everywher
 {
     for (int i = 0; i < view->map->placements; i++) {
         const struct map_replica *r = map_replica(view->map, i, node);
-        if (r != NULL && r->state == REPLICA_FULL && some_key(view->cluster, i, keys, out))
+        if (r != NULL && (r->state == REPLICA_FULL || r->member) &&
+            some_key(view->cluster, i, keys, out))
             return true;
     }
     return false;

@@ -133,7 +133,8 @@ void explain_read(const struct explain *x, const struct read *r, char out[ERROR_
     else if (r->status == ASSENT_INVALID && r->config.only_followers)
         snprintf(out, ERROR_TEXT_MAX,
                  "%s only follows these keys, so it cannot serve strong reads: read at level "
-                 "eventual, bounded, session or snapshot, or read from another replica",
+                 "eventual, bounded, session or snapshot, or read from another replica, such as "
+                 "the primary of a majority prefix",
                  node_name(x, r->answered));
     else if (r->status == ASSENT_READ_TIMED_OUT && r->heard)
         snprintf(out, ERROR_TEXT_MAX, "nothing changed before the timeout");

@@ -162,7 +162,8 @@ static void pursuit_commit(struct pursuit *s, const struct call_event *e, struct
         s->wake_us = s->near_until_us;
         return;
     }
-    node_id better = roster_follow_detour(e->roster, home, s->config.participants, e->now_us);
+    node_id better = roster_follow_detour(e->roster, home, &s->config.head.txid,
+                                          s->config.participants, e->now_us);
     bool detoured = better != home && better != s->avoid;
     if (detoured) {
         home = better;
@@ -248,9 +249,9 @@ static void pursuit_result(struct pursuit *s, const struct call_event *e)
         return;
     if (r->status == ASSENT_OK || r->status == ASSENT_EXPIRED || status_is_abort(r->status)) {
         node_id home = s->config.head.home.node;
-        s->try_elsewhere =
-            r->status == ASSENT_UNREACHABLE && !s->config.question &&
-            roster_follow_detour(e->roster, home, s->config.participants, e->now_us) != home;
+        s->try_elsewhere = r->status == ASSENT_UNREACHABLE && !s->config.question &&
+                           roster_follow_detour(e->roster, home, &s->config.head.txid,
+                                                s->config.participants, e->now_us) != home;
         pursuit_take_result(s, e->node, r);
         return;
     }

@@ -70,14 +70,14 @@ void roster_hear_detour(struct roster *r, node_id from, const struct msg_detour 
     node_set_add_list(&r->detour[n].participants, m->participants);
 }
 
-node_id roster_follow_detour(const struct roster *r, node_id home,
+node_id roster_follow_detour(const struct roster *r, node_id home, const struct txid *txid,
                              const struct participants *participants, uint64_t now_us)
 {
     int n = roster_number(r, home);
     if (n < 0 || now_us >= r->detour[n].until_us)
         return home;
     const struct roster_detour *d = &r->detour[n];
-    bool applies = d->all && participants->n > 1;
+    bool applies = d->all && txid_route(txid) == 0;
     for (int i = 0; i < participants->n; i++)
         applies |= node_set_has(&d->participants, participants->id[i]);
     bool usable = roster_is_up(r, d->home, ROLE_COORDINATOR) && !r->node[d->home].silent;

@@ -48,7 +48,7 @@ void roster_hear_detour(struct roster *r, node_id from, const struct msg_detour 
                         uint64_t now_us);
 /* The connected coordinator that `home` has recommended for a transaction with these participants,
  * or `home` itself. */
-node_id roster_follow_detour(const struct roster *r, node_id home,
+node_id roster_follow_detour(const struct roster *r, node_id home, const struct txid *txid,
                              const struct participants *participants, uint64_t now_us);
 /* The place of a coordinator in `coordinator`, or -1. */
 int roster_number(const struct roster *r, node_id coordinator);

@@ -57,6 +57,7 @@ struct health {
     uint64_t period_us;                        /* between reports that bring no change */
     uint64_t reported_us;                      /* when the own report was last sent */
     uint64_t homeless_us;                      /* since when some prefix has had no home, or 0 */
+    uint64_t unheard_us;                       /* when any report last changed its unheard nodes */
 };
 
 /* Notes the state of the log. Call it at the start of every step. */
@@ -131,6 +132,12 @@ void routes_give_up(struct coordinator *c);
 /* Returns a map, owned by the caller, without the replicas that keep this coordinator's clients
  * from committing promptly, and sets `close` to those replicas. Returns NULL if there are none. */
 struct map *replicas_evict(struct coordinator *c, struct node_set *close);
+/* Whether every coordinator that is running can use the node. It is false if this coordinator does
+ * not hear one that others hear. */
+bool replicas_all_can_use(const struct coordinator *c, node_id node);
+/* Whether a coordinator that can lead does not hear the node. Its clients can commit through
+ * another coordinator, but probably cannot read at that node. */
+bool replicas_is_cut_off(const struct coordinator *c, node_id node);
 /* Whether a replica that is not written may return without being dropped again at once. */
 bool replicas_may_return(const struct coordinator *c, const struct map_placement *p, node_id node);
 

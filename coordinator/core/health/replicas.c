@@ -204,6 +204,39 @@ struct map *replicas_evict(struct coordinator *c, struct node_set *close)
     return m;
 }
 
+/* ---- choosing a primary ---- */
+
+static bool is_heard_by_some(const struct coordinator *c, node_id node)
+{
+    for (int i = 0; i < c->config.coordinators; i++) {
+        const struct health_report *report = health_report_of(c, i);
+        if (report != NULL && !node_set_has(&report->unheard, node))
+            return true;
+    }
+    return false;
+}
+
+bool replicas_all_can_use(const struct coordinator *c, node_id node)
+{
+    for (int i = 0; health_is_shared(c) && i < c->config.coordinators; i++) {
+        const struct health_report *report = health_report_of(c, i);
+        if (report != NULL ? health_lists(report, node)
+                           : is_heard_by_some(c, c->config.coordinator[i]))
+            return false;
+    }
+    return !leases_lost(c, node);
+}
+
+bool replicas_is_cut_off(const struct coordinator *c, node_id node)
+{
+    if (MUTANT(CUT_OFF_PRIMARY_STAYS))
+        return false;
+    for (int i = 0; health_is_shared(c) && i < c->config.coordinators; i++)
+        if (health_can_lead(c, i) && node_set_has(&health_report_of(c, i)->unheard, node))
+            return true;
+    return false;
+}
+
 /* ---- returning ---- */
 
 static bool hears_all_coordinators(const struct coordinator *c)

@@ -72,6 +72,8 @@ void health_tick(struct coordinator *c)
 {
     if (!c->member)
         return;
+    const struct node_set *own = &c->health.peer[c->self_index].report.unheard;
+    const struct node_set unheard = *own;
     if (health_assess(c) || c->now_us - c->health.reported_us >= c->health.period_us) {
         for (int i = 0; i < c->config.coordinators; i++) {
             node_id node = c->config.coordinator[i];
@@ -80,6 +82,8 @@ void health_tick(struct coordinator *c)
         }
         c->health.reported_us = c->now_us;
     }
+    if (memcmp(&unheard, own, sizeof unheard) != 0)
+        c->health.unheard_us = c->now_us;
     if (c->health.troubled)
         routes_give_up(c);
 }
@@ -90,8 +94,11 @@ static void take_report(struct coordinator *c, int from, const struct msg_health
     node_id node = c->config.coordinator[from];
     bool first = peer->received_us == 0;
     uint64_t gap_us = c->now_us - peer->received_us;
+    const struct node_set unheard = peer->report.unheard;
     peer->report = (struct health_report){0};
     node_set_add_list(&peer->report.unheard, m->unheard);
+    if (memcmp(&unheard, &peer->report.unheard, sizeof unheard) != 0)
+        c->health.unheard_us = c->now_us;
     node_set_add_list(&peer->report.slow, m->slow);
     node_set_add_list(&peer->report.unbacked, m->unbacked);
     peer->sent_us = m->sent_us;

@@ -14,6 +14,7 @@
 #define PAUSE_US    3000000u   /* A pause is given up after this long. */
 #define STRAGGLE_US 1500000u   /* The end of the mode waits this long for a standby to catch up. */
 #define REST_US     3000000u   /* between a map and a pause that nobody has asked for */
+#define STEADY_US   2000000u   /* A link counts as cut when no report has changed for this long. */
 #define STUCK_US    5000000u   /* A takeover that lasts longer is stuck. */
 #define HOPELESS_US 30000000u  /* Then even a standby that has no more data may try. */
 
@@ -74,17 +75,6 @@ static int responsive_members(const struct coordinator *c, const struct map_plac
 static bool stays(const struct map_replica *r)
 {
     return !r->going && !r->follows;
-}
-
-/* Whether no coordinator finds the node slow or unheard. */
-static bool is_healthy(const struct coordinator *c, node_id node)
-{
-    for (int i = 0; health_is_shared(c) && i < c->config.coordinators; i++) {
-        const struct health_report *report = health_report_of(c, i);
-        if (report != NULL && health_lists(report, node))
-            return false;
-    }
-    return !leases_lost(c, node);
 }
 
 /* ---- takeover ---- */
@@ -311,18 +301,28 @@ static void plan_end(const struct planning *p, const struct map_replica *primary
         resume_if_late(p);
 }
 
-/* The place of the standby that the cluster file prefers to the primary, or -1. */
+/* The place of the standby that should get a planned handover, or -1. The primary gives way if the
+ * cluster file removes it or prefers the standby, or if some datacenter reaches only the standby. */
 static int better_primary(const struct planning *p, const struct map_replica *primary)
 {
-    const int i = majority_successor(p->c, p->placement, MAJORITY_ANY);
-    const struct map_replica *r = i < 0 ? NULL : &p->now->replica[i];
-    if (r == NULL || !stays(r))
-        return -1;
-    if (!stays(primary))
-        return i;
-    const bool fit = is_healthy(p->c, r->node) &&
-                     (p->now->majority.paused || wanted_has_returned(p->c, r->node, 1));
-    return r->rank < primary->rank && fit ? i : -1;
+    const struct coordinator *c = p->c;
+    const bool paused = p->now->majority.paused;
+    const int successor = majority_successor(c, p->placement, MAJORITY_ANY);
+    if (successor < 0 || !stays(primary))
+        return successor >= 0 && stays(&p->now->replica[successor]) ? successor : -1;
+    const bool cut_off = (paused || c->now_us - c->health.unheard_us >= STEADY_US) &&
+                         replicas_is_cut_off(c, primary->node);
+    const hlc_ts best = best_position(c, p->placement, MAJORITY_ANY);
+    int chosen = -1;
+    for (int i = 0; i < p->now->replicas; i++) {
+        const struct map_replica *r = &p->now->replica[i];
+        if (r->member && stays(r) && (cut_off || r->rank < primary->rank) &&
+            (chosen < 0 || r->rank < p->now->replica[chosen].rank) &&
+            is_near(position_of(c, p->placement, i), best) && replicas_all_can_use(c, r->node) &&
+            (paused || wanted_has_returned(c, r->node, 1)))
+            chosen = i;
+    }
+    return chosen;
 }
 
 /* Returns whether a handover is under way. */

@@ -120,6 +120,10 @@ void order_message(struct coordinator *c, const struct event *e)
         tell_history(c, e->from, m->request);
     } else if (in_force(map, m->text)) { /* the answer was lost, and it is asked again */
         order_answer(c, e->from, m->request, ASSENT_OK, NULL);
+    } else if ((e->client_lacks & UNDERSTANDS_MAJORITY) != 0 && map_has_majority(map)) {
+        order_answer(c, e->from, m->request, ASSENT_CONFIG,
+                     "the cluster has majority prefixes, which this version of the assent command "
+                     "does not know and would convert back: upgrade it, and apply the file again");
     } else if (order_is_unready(c, why, sizeof why)) {
         order_answer(c, e->from, m->request, ASSENT_CONFIG, why);
     } else if (m->described > map->number) { /* This coordinator is behind: ask another one. */

@@ -222,7 +222,8 @@ static void list_key(void *arg, struct bytes key)
     l->foreign |= !set_list_add(l->p, &l->sets, key);
 }
 
-/* The primary refuses whatever a standby refuses here, so the client gets its message from there.
+/* A refusal is silent. The client gets its message from the primary, which refuses the same writes,
+ * or the transaction times out if a majority of standbys is over its limits.
  * Writes from an earlier term are refused because a successor may already have collected from this
  * standby, and the deposed primary could otherwise count it when it secures the outcome. */
 static bool may_keep(struct participant *p, const struct msg *m, struct listing *l)

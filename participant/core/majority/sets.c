@@ -168,7 +168,13 @@ void set_advance(struct participant *p, struct replica_set *s)
         return;
     if (f->at.from >= begins)
         s->written = MAX(s->written, f->at.from);
-    if (f->reached >= begins)
+    /* Rounds without changes have no record, so a restart could fall back to before `begins`. */
+    bool first = s->position < begins;
+    if (MUTANT(FIRST_POSITION_NOT_NOTED))
+        first = false;
+    if (first && s->written >= begins && s->noted < begins)
+        set_note(p, s, s->noted_served);
+    if (!first && f->reached >= begins)
         s->position = MAX(s->position, f->reached);
 }
 

@@ -277,16 +277,17 @@ static void read_at(struct participant *p, struct read *r, const struct msg_read
 {
     const struct followed *followed =
         p->config.lease_ms > 0 ? p->resource->followed(p->resource->arg, r->claim) : NULL;
-    if (followed != NULL) {
-        read_followed(p, r, followed, m);
+    if (followed == NULL && !choose_point(p, r, m))
         return;
-    }
-    if (!choose_point(p, r, m))
-        return;
-    if (m->level == READ_SNAPSHOT && m->stale_ms > 0 &&
+    /* A standby holds snapshots too, because it may be the primary by the time they are read. */
+    if (m->level == READ_SNAPSHOT && m->stale_ms > 0 && (followed == NULL || p->sets.members > 0) &&
         !pin_snapshot(p, client, m->at, m->stale_ms)) {
         refuse(p, r, ASSENT_OVERLOADED,
                blob_new(bytes_of_text("too many snapshots are held at this participant")));
+        return;
+    }
+    if (followed != NULL) {
+        read_followed(p, r, followed, m);
         return;
     }
     if (p->config.lease_ms > 0 && r->point.at < p->resource->begins(p->resource->arg, r->claim)) {

@@ -16,6 +16,8 @@
 
 #define PROMPT_MS   3000 /* the longest write where a failure is evident */
 #define MEASURED_MS 5000 /* where slowness or a pattern of cuts must first be measured */
+#define UNPAUSED_MS 500  /* the longest write where the failure must not be felt */
+#define TAKEOVER_MS 500  /* what a successor needs after its map */
 #define TIMEOUT_MS  10000
 
 static const struct named {
@@ -124,6 +126,35 @@ static void try_others(struct session *s)
     try(s, "3/most-replicas-slow", t, true);
 }
 
+/* The ailment is at the primary, or at standbys only. No write may wait for an ailing standby. */
+static void try_majority(struct session *s, int datacenters, bool at_primary)
+{
+    char name[64];
+    for (int i = 0; i < AILMENTS; i++) {
+        const bool felt = at_primary || ailments[i].ailment == AILMENT_FAR;
+        struct trial t = {.datacenters = datacenters,
+                          .majority = true,
+                          .longest_ms = felt ? ailments[i].longest_ms + TAKEOVER_MS : UNPAUSED_MS,
+                          .keeps_primary = !at_primary || ailments[i].keeps_replicas};
+        for (int k = 0; k < datacenters / 2; k++)
+            t.ailment[k + !at_primary] = ailments[i].ailment;
+        snprintf(name, sizeof name, "%d/%s/%s", datacenters, at_primary ? "primary" : "standby",
+                 ailments[i].name);
+        try(s, name, t, true);
+    }
+}
+
+static void try_one_in_doubt(struct session *s)
+{
+    struct trial t = {.datacenters = 3,
+                      .majority = true,
+                      .one_in_doubt = true,
+                      .longest_ms = UNPAUSED_MS,
+                      .keeps_primary = true};
+    t.ailment[2] = AILMENT_REPLICA_DISK_HANGS;
+    try(s, "3/majority/one-in-doubt", t, true);
+}
+
 /* Each bit of `cuts` is one direction of one link. */
 static struct trial graph(int datacenters, uint32_t cuts, uint32_t longest_ms)
 {
@@ -140,8 +171,12 @@ static void try_graphs_of_three(struct session *s)
 {
     char name[64];
     for (uint32_t cuts = 1; cuts < 64; cuts++) {
+        struct trial t = graph(3, cuts, PROMPT_MS);
         snprintf(name, sizeof name, "3/graph-%u", cuts);
-        try(s, name, graph(3, cuts, PROMPT_MS), false);
+        try(s, name, t, false);
+        t.majority = true;
+        snprintf(name, sizeof name, "3/majority/graph-%u", cuts);
+        try(s, name, t, false);
     }
 }
 
@@ -153,9 +188,12 @@ static void try_sample_of_five(struct session *s)
     prng_seed(&prng, s->seed);
     for (int i = 0; i < 20; i++)
         cuts |= (uint32_t)(prng_below(&prng, 5) == 0) << i;
-    try(s, "5/graph", graph(5, cuts, MEASURED_MS), false);
+    struct trial t = graph(5, cuts, MEASURED_MS);
+    t.majority = s->seed % 3 == 0;
+    try(s, "5/graph", t, false);
     /* One write may wait for two maps, if the faults are detected one after the other. */
-    struct trial t = {.datacenters = 5, .longest_ms = MEASURED_MS + PROMPT_MS};
+    t = (struct trial){
+        .datacenters = 5, .longest_ms = MEASURED_MS + PROMPT_MS, .majority = t.majority};
     for (int k = 0; k < 2; k++) /* not AILMENT_FAR, which would stay the slowest replica */
         t.ailment[prng_below(&prng, 5)] = ailments[prng_below(&prng, AILMENTS - 1)].ailment;
     try(s, "5/two-ailments", t, false);
@@ -178,6 +216,9 @@ int main(int argc, char **argv)
     try_ailments(&s, 3);
     try_ailments(&s, 5);
     try_others(&s);
+    for (int i = 0; i < 4; i++)
+        try_majority(&s, i < 2 ? 3 : 5, i % 2 == 1);
+    try_one_in_doubt(&s);
     try_graphs_of_three(&s);
     for (uint64_t i = 0; i < samples; i++, s.seed++)
         try_sample_of_five(&s);

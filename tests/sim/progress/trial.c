@@ -51,6 +51,7 @@ struct world {
     struct oracle *oracle;
     struct machine machine[2 * TRIAL_DATACENTERS_MAX];
     struct site site[TRIAL_DATACENTERS_MAX];
+    assent_txn *doubt; /* the write of `one_in_doubt`, or NULL */
     uint64_t fault_us; /* when the fault begins */
     bool cut[TRIAL_DATACENTERS_MAX][TRIAL_DATACENTERS_MAX];
     bool stalled[NET_ENDS_MAX][NET_ENDS_MAX]; /* by packet loss */
@@ -66,6 +67,26 @@ static struct machine *replica_in(struct world *w, int datacenter)
     return &w->machine[w->trial->datacenters + datacenter];
 }
 
+static const struct map *newest_map(const struct world *w)
+{
+    return chosen_newest(oracle_chosen(w->oracle));
+}
+
+/* The replicas of the prefix that the sites write. */
+static const struct map_placement *replicas_of(const struct world *w)
+{
+    int i = 0;
+    while (w->cluster->placement[i].replicas == 1)
+        i++;
+    return &newest_map(w)->placement[i];
+}
+
+/* A cluster with a far datacenter needs this much more time to convert the prefix. */
+static uint64_t converted_us(const struct world *w)
+{
+    return w->trial->majority ? 5 * SECOND_US : 0;
+}
+
 /* ---- the applications ---- */
 
 static bool is_judged(const struct site *s)
@@ -75,15 +96,15 @@ static bool is_judged(const struct site *s)
     enum ailment ailment = s->world->trial->ailment[s->number];
     bool served =
         ailment == AILMENT_COORDINATOR_DISK_HANGS || ailment == AILMENT_REPLICA_DISK_HANGS;
-    return (s->healthy || served) && now_us >= CALM_FROM_US &&
+    return (s->healthy || served) && now_us >= CALM_FROM_US + converted_us(s->world) &&
            now_us < s->world->fault_us + FAULT_US;
 }
 
 /* Each site has its own keys, so no write waits for another site's. */
 static size_t key_of(const struct site *s, uint32_t write, char key[32])
 {
-    return (size_t)snprintf(key, 32, "r%d/%d/%u", s->world->trial->datacenters, s->number,
-                            write % 16);
+    return (size_t)snprintf(key, 32, "%c%d/%d/%u", s->world->trial->majority ? 'q' : 'r',
+                            s->world->trial->datacenters, s->number, write % 16);
 }
 
 static void note_write(struct site *s)
@@ -135,11 +156,22 @@ static void on_write(void *arg)
     client_commit(&s->client, s->txn, s->retry.deadline_us - sim->now_us, on_written, s);
 }
 
+/* Strong reads of a majority prefix go to the primary. One that every healthy site reaches is sure
+ * to exist only among three datacenters. */
+static bool can_read(const struct site *s)
+{
+    const struct trial *t = s->world->trial;
+    for (int other = 0; t->majority && t->datacenters > 3 && other < t->datacenters; other++)
+        if (t->cut[s->number][other] || t->cut[other][s->number])
+            return false;
+    return true;
+}
+
 static void on_read_done(struct call *call)
 {
     struct site *s = call->arg;
     struct sim *sim = &s->world->sim;
-    if (is_judged(s) && call->read.status != ASSENT_OK)
+    if (is_judged(s) && can_read(s) && call->read.status != ASSENT_OK)
         sim_fail(sim, "progress", "a strong read in d%d ended with %s", s->number + 1,
                  assent_status_name(call->read.status));
     sim_at(sim, &s->read, sim->now_us + sim_below(sim, 4 * THINK_US));
@@ -324,7 +356,11 @@ static void begin(struct world *w)
                                 .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
                                 .lease_ms = LEASE_MS_NEW,
                                 .workload = {.clients = t->datacenters, .prefixes = 1}};
-    snprintf(config.workload.prefix[0], sizeof config.workload.prefix[0], "r%d/", t->datacenters);
+    snprintf(config.workload.prefix[0], sizeof config.workload.prefix[0], "%c%d/",
+             t->majority ? 'q' : 'r', t->datacenters);
+    if (t->one_in_doubt)
+        snprintf(config.workload.prefix[config.workload.prefixes++],
+                 sizeof config.workload.prefix[0], "p%d/", t->datacenters);
     w->cluster = sim_config_cluster(&config);
     w->cluster->slow_replica_ms = t->slow_replica_ms;
     w->disks = disks_new(t->seed);
@@ -357,7 +393,7 @@ static void begin(struct world *w)
         sim_at(&w->sim, &s->write, 2 * SECOND_US);
         sim_at(&w->sim, &s->read, 2 * SECOND_US);
     }
-    w->fault_us = FAULT_AT_US + sim_below(&w->sim, SECOND_US);
+    w->fault_us = FAULT_AT_US + converted_us(w) + sim_below(&w->sim, SECOND_US);
 }
 
 static void end(struct world *w)
@@ -366,6 +402,7 @@ static void end(struct world *w)
         client_free(&w->site[i].client);
         assent_txn_free(w->site[i].txn);
     }
+    assent_txn_free(w->doubt);
     for (int i = 0; i < w->cluster->nodes; i++)
         machine_free(&w->machine[i]);
     net_free(&w->net);
@@ -376,9 +413,31 @@ static void end(struct world *w)
     free(w);
 }
 
-static const struct map *newest_map(const struct world *w)
+static void on_doubt_ended(struct call *call)
 {
-    return chosen_newest(oracle_chosen(w->oracle));
+    (void)call;
+}
+
+/* No position passes a transaction in doubt, but the commits after it must be settled. */
+static void stay_in_doubt(struct world *w)
+{
+    char key[32];
+    w->doubt = txn_new(NULL, client_view(&w->site[0].client));
+    assent_put(w->doubt, key, (size_t)snprintf(key, sizeof key, "q%d/x", w->trial->datacenters),
+               "v", 1);
+    key[0] = 'p';
+    assent_put(w->doubt, key, strlen(key), "v", 1);
+    beat(w, true);
+    client_commit(&w->site[0].client, w->doubt, FAULT_US, on_doubt_ended, w);
+    while (w->sim.now_us < w->fault_us + ADAPT_US && !w->sim.failed)
+        beat(w, true);
+    const uint64_t doubt_ms = machine_status(replica_in(w, 0), "in_doubt_oldest_ms");
+    const uint64_t uncopied = machine_status(replica_in(w, 0), "uncopied");
+    if (doubt_ms < ADAPT_US / 2000 || doubt_ms == UINT64_MAX)
+        sim_fail(&w->sim, "trial", "the transaction did not stay in doubt");
+    if (uncopied > w->site[0].writes)
+        sim_fail(&w->sim, "progress", "%llu commits wait behind the transaction in doubt",
+                 (unsigned long long)uncopied);
 }
 
 static void heal(struct world *w)
@@ -410,8 +469,15 @@ void trial_run(const struct trial *trial, FILE *trace, struct trial_result *resu
         for (int b = 0; b < trial->datacenters; b++)
             if (trial->cut[a][b])
                 sim_say(&w->sim, "the link from d%d to d%d is cut", a + 1, b + 1);
+    const uint32_t term = replicas_of(w)->majority.term;
+    if (trial->majority && term == 0)
+        sim_fail(&w->sim, "mode", "the prefix did not become a majority prefix");
+    if (trial->one_in_doubt)
+        stay_in_doubt(w);
     while (!w->sim.failed && w->sim.now_us < w->fault_us + FAULT_US) {
         beat(w, true);
+        if (trial->keeps_primary && replicas_of(w)->majority.term != term)
+            sim_fail(&w->sim, "drop", "the primary was replaced without need");
         if (trial->keeps_replicas && map_away(newest_map(w)) > 0)
             sim_fail(&w->sim, "drop", "a replica was dropped without need");
         if (trial->ends_at_drop && map_away(newest_map(w)) > 0)

@@ -33,6 +33,8 @@ struct trial {
     bool cut[TRIAL_DATACENTERS_MAX][TRIAL_DATACENTERS_MAX]; /* from, to */
     uint32_t slow_replica_ms;                               /* as in the cluster file */
     bool ends_at_drop; /* the fault ends with the first drop, and only the return is judged */
+    bool majority;     /* The prefix is written at a majority, with the primary in d1. */
+    bool one_in_doubt; /* One write also needs the last replica, for a prefix that only it holds. */
     uint64_t seed;
 
     /* The requirements for clients in the healthy datacenters. No write or strong read may fail. */
@@ -40,6 +42,7 @@ struct trial {
     bool any_latency;      /* writes need not return to their latency without the fault */
     bool keeps_replicas;   /* no replica may be dropped */
     uint32_t stays_out_ms; /* the least time from the end of the fault to the next map */
+    bool keeps_primary;    /* no takeover may happen */
     bool one_map;          /* all replicas must be dropped at once */
 };
 
