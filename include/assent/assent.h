@@ -248,7 +248,7 @@ ASSENT_API assent_status assent_rollback(assent_txn *t);
 ASSENT_API assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms,
                                         assent_ts *ts);
 
-/* ---- strong reads: linearizable, from the nearest replica ---- */
+/* ---- strong reads: linearizable, from the nearest in-sync replica or from the primary ---- */
 
 ASSENT_API void assent_list_free(assent_list *list);
 ASSENT_API size_t assent_list_size(const assent_list *list);
@@ -338,7 +338,8 @@ ASSENT_API const assent_read_info *assent_list_info(const assent_list *list);
  * A watch follows one key or one range at the nearest replica. It starts at a timestamp, which can
  * come from a commit, a snapshot or the position of another watch of the same keys. Every later
  * change is reported at least once, but if a key changes several times, you may get only its newest
- * value. The participant keeps no state for the watch between calls.
+ * value. The participant keeps no state for the watch between calls. In a prefix with
+ * `writes: majority`, only the primary serves watches.
  *
  * A watch that falls too far behind, or starts too far back, returns ASSENT_BEHIND. In that case,
  * scan at ASSENT_SNAPSHOT with assent_now(), and open a new watch at that timestamp. Only one
