@@ -291,6 +291,26 @@ static bool changes_mode(const struct placement *was, const struct placement *is
     return memcmp(was->ranked, is->ranked, sizeof is->ranked) != 0;
 }
 
+/* `continues` says that the sentence already names a change of the replicas. */
+static void tail_mode(const struct compare *c, struct part *p, const struct placement *was,
+                      const struct placement *is, bool continues)
+{
+    const char *comma = continues ? "," : "";
+    if (!changes_mode(was, is))
+        return;
+    if (!is->majority) {
+        tail(p, "%s written at all replicas", comma);
+        return;
+    }
+    const char *first = cluster_node(c->next, is->ranked[0])->name;
+    if (was == NULL || !was->majority)
+        tail(p, "%s written at a majority, with %s as the preferred primary", comma, first);
+    else if (was->ranked[0] != is->ranked[0])
+        tail(p, "%s with %s as the preferred primary", comma, first);
+    else if (!continues)
+        tail(p, " with another order of preference among its standbys");
+}
+
 /* `was`: where its keys are; NULL: nowhere. */
 static void compare_placement(struct compare *c, const struct placement *was,
                               const struct placement *is)
@@ -326,11 +346,7 @@ static void compare_placement(struct compare *c, const struct placement *was,
         tail(p, "%s", is->merge ? " with several masters" : " without merge");
     else if (!merge && is->least != least) /* of masters it is their number */
         tail(p, " with min-replicas %d instead of %d", is->least, least);
-    if (changes_mode(was, is) && is->majority)
-        tail(p, " written at a majority, with %s as the preferred primary",
-             cluster_node(c->next, is->ranked[0])->name);
-    else if (changes_mode(was, is))
-        tail(p, " written at all replicas");
+    tail_mode(c, p, was, is, more.n + less.n + follow.n + stop.n > 0);
     tail_copies(p, was, is);
 }
 

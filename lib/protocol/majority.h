@@ -16,7 +16,7 @@
 
 #include "lib/protocol/map.h"
 
-/* ---- needs: for each set of standbys, u8 how many must send a receipt, u8 n, and n node ids ---- */
+/* ---- needs: for each set of standbys, u8 the number of receipts, u8 n, and n node ids ---- */
 
 /* Appends the needs of a write to this active majority prefix, unless `needs` has them already. */
 void needs_add(struct writer *needs, const struct map_placement *p);

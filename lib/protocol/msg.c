@@ -150,6 +150,39 @@ static void replicas_free(struct msg *m)
     }
 }
 
+/* Frees the parts of a message that an operator sends or receives. It passes on any other. */
+static void operator_free(struct msg *m)
+{
+    switch (m->type) {
+    case MSG_MAP_ORDER:
+        blob_unref(m->map_order.text);
+        break;
+    case MSG_DOUBT_ASK:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+        blob_unref(m->doubt_ask.body);
+        break;
+    case MSG_DOUBTS:
+        blob_unref(m->doubts.detail);
+        blob_unref(m->doubts.body);
+        break;
+    case MSG_FAILOVER:
+        blob_unref(m->failover.to);
+        blob_unref(m->failover.prefixes);
+        break;
+    case MSG_MAP_ORDERED:
+        blob_unref(m->map_ordered.detail);
+        blob_unref(m->map_ordered.history);
+        break;
+    case MSG_STATUS_RESULT:
+        blob_unref(m->status_result.text);
+        break;
+    default:
+        replicas_free(m);
+        break;
+    }
+}
+
 static void msg_free(struct msg *m)
 {
     switch (m->type) {
@@ -201,31 +234,8 @@ static void msg_free(struct msg *m)
     case MSG_MAP_CHOSEN:
         blob_unref(m->map.body);
         break;
-    case MSG_MAP_ORDER:
-        blob_unref(m->map_order.text);
-        break;
-    case MSG_DOUBT_ASK:
-    case MSG_FORCE:
-    case MSG_RESCUE:
-        blob_unref(m->doubt_ask.body);
-        break;
-    case MSG_DOUBTS:
-        blob_unref(m->doubts.detail);
-        blob_unref(m->doubts.body);
-        break;
-    case MSG_FAILOVER:
-        blob_unref(m->failover.to);
-        blob_unref(m->failover.prefixes);
-        break;
-    case MSG_MAP_ORDERED:
-        blob_unref(m->map_ordered.detail);
-        blob_unref(m->map_ordered.history);
-        break;
-    case MSG_STATUS_RESULT:
-        blob_unref(m->status_result.text);
-        break;
     default:
-        replicas_free(m);
+        operator_free(m);
         break;
     }
     free(m);

@@ -112,8 +112,9 @@ static void prepare_again(struct participant *p, struct branch *b)
             say_applied(p, b);
             break;
         }
-        if (uncopied_withholds(p, b, b->outcome.commit_ts, 0) &&
-            !MUTANT(PREPARE_AGAIN_ACKNOWLEDGES))
+        if (MUTANT(PREPARE_AGAIN_ACKNOWLEDGES))
+            uncopied_drop(p, b);
+        if (uncopied_withholds(p, b, b->outcome.commit_ts, 0))
             break;
         m = msg_new(MSG_DECIDED, &b->head);
         m->decided.outcome = OUTCOME_COMMITTED;

@@ -80,7 +80,8 @@ void kv_store_durable(struct kv_store *kv, const struct record *record);
 void kv_store_read(struct kv_store *kv, struct sqlite3 *db, const struct read_point *point,
                    struct blob *ops, struct kv_verdict *out);
 
-/* After log_store_open, once: the map, how far copies have come, and kept writes. False: each() said so. */
+/* Call it once, after log_store_open. It calls back with the map, the progress of copies, and the
+ * kept writes. It returns false if each() does. */
 bool kv_store_each_note(struct kv_store *kv, bool (*each)(void *arg, const struct record *record),
                         void *arg);
 /* Calls back for every prepared transaction without a decision, and for every outcome with a txid

@@ -260,7 +260,7 @@ struct cluster_node sim_config_spare(const struct sim_config *c, int spare)
 }
 
 /* "p3/" is held by participant 3, "r4/" by the first four; the next one follows. "q4/" is like
- * "r4/", but is a majority prefix. So is "t5/", which participants 5, 4 and 3 hold, in that order. */
+ * "r4/", but is a majority prefix. So is "t5/", whose replicas are 5, 4 and 3, in that order. */
 static void add_placements(struct cluster *cluster, const struct sim_config *c)
 {
     for (int i = 0; i < c->workload.prefixes; i++) {

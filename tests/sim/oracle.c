@@ -10,7 +10,7 @@
 #include "coordinator/core/record.h"
 #include "participant/core/record.h"
 #include "lib/wire/ops_codec.h"
-#include "tests/sim/standbys.h"
+#include "tests/sim/majority/standbys.h"
 
 #define IDS_MAX      24  /* node ids of a simulated cluster are small */
 #define BALLOTS_MAX  256 /* accepted (participant, ballot, vote) of one transaction */

@@ -6,7 +6,7 @@
 #include "tests/sim/failovers.h"
 #include "tests/sim/masters.h"
 #include "tests/sim/nemesis.h"
-#include "tests/sim/primaries.h"
+#include "tests/sim/majority/primaries.h"
 #include "tests/sim/replicas.h"
 #include "tests/sim/rescue/rescues.h"
 #include "tests/sim/trace.h"

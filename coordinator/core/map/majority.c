@@ -223,12 +223,15 @@ static void begin_mode(const struct planning *p)
 
 static void plan_beginning(const struct planning *p)
 {
+    bool stored = all_have_map(p);
+    if (MUTANT(CHANGE_BEFORE_REPORT))
+        stored = true;
     if (!p->now->majority.paused) {
         if (may_begin(p) && all_have_map(p) && may_pause(p->c))
             edit(p)->majority.paused = true;
     } else if (!may_begin(p)) {
         edit(p)->majority.paused = false;
-    } else if (all_have_map(p) || MUTANT(CHANGE_BEFORE_REPORT)) {
+    } else if (stored) {
         begin_mode(p);
     } else {
         resume_if_late(p);
@@ -302,7 +305,7 @@ static void plan_end(const struct planning *p, const struct map_replica *primary
 }
 
 /* The place of the standby that should get a planned handover, or -1. The primary gives way if the
- * cluster file removes it or prefers the standby, or if some datacenter reaches only the standby. */
+ * cluster file removes it or prefers the standby, or if a datacenter reaches only the standby. */
 static int better_primary(const struct planning *p, const struct map_replica *primary)
 {
     const struct coordinator *c = p->c;
@@ -334,8 +337,10 @@ static bool plan_handover(const struct planning *p, const struct map_replica *pr
         edit(p)->majority.paused = true;
         return true;
     }
-    if (paused && successor >= 0 &&
-        (has_map(p->c, primary->node) || MUTANT(CHANGE_BEFORE_REPORT))) {
+    bool stored = has_map(p->c, primary->node);
+    if (MUTANT(CHANGE_BEFORE_REPORT))
+        stored = true;
+    if (paused && successor >= 0 && stored) {
         edit(p);
         majority_depose(*p->next, p->placement, successor, p->close);
     } else if (paused) {

@@ -336,11 +336,11 @@ void kept_decide(struct participant *p, const struct msg *decide)
             halt_for(p, k);
         return;
     }
-    if (outcome->kind == OUTCOME_COMMITTED) {
-        mark_committed(p, k, outcome->commit_ts);
-        review(p, k);
-    } else if (MUTANT(REPLAYS_ABORTED) && fenced) {
-        mark_committed(p, k, k->sets.set[0]->written + 1);
+    hlc_ts commit_ts = outcome->kind == OUTCOME_COMMITTED ? outcome->commit_ts : 0;
+    if (MUTANT(REPLAYS_ABORTED) && fenced && commit_ts == 0)
+        commit_ts = k->sets.set[0]->written + 1;
+    if (commit_ts != 0) {
+        mark_committed(p, k, commit_ts);
         review(p, k);
     } else {
         release(p, k);

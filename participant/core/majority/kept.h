@@ -1,5 +1,5 @@
-/* The writes that a standby keeps: it stores them, sends a receipt, learns the outcome, and releases
- * them when the transaction is aborted or copied. They are applied only in a takeover. */
+/* The writes that a standby keeps. It stores them, sends a receipt, learns the outcome, and
+ * releases them when the transaction is aborted or copied. They are applied only in a takeover. */
 #ifndef PARTICIPANT_CORE_MAJORITY_KEPT_H
 #define PARTICIPANT_CORE_MAJORITY_KEPT_H
 

@@ -59,12 +59,13 @@ static void send_to(struct participant *p, node_id node)
 {
     const struct replica_set *s;
     struct writer w = {0};
-    TAILQ_FOREACH (s, &p->sets.all, link)
+    TAILQ_FOREACH (s, &p->sets.all, link) {
+        struct standing own = {s->id, s->term, s->position, s->copied, s->cleared};
+        if (MUTANT(POSITION_NOT_DURABLE))
+            own.position = s->written;
         if (s->placement >= 0 && set_member(p, s, node) != NULL)
-            standing_write(
-                &w, &(struct standing){s->id, s->term,
-                                       MUTANT(POSITION_NOT_DURABLE) ? s->written : s->position,
-                                       s->copied, s->cleared});
+            standing_write(&w, &own);
+    }
     struct msg *m = msg_new(MSG_STANDING, NULL);
     m->members.body = writer_blob(&w);
     participant_send(p, node, m);
@@ -136,8 +137,10 @@ void standing_count(struct participant *p, struct replica_set *s)
         return;
     const uint32_t changed = standing_changed(p, s);
     const hlc_ts position = majority_position(p, s);
-    if (s->clearing != changed && p->maps_storing == 0 &&
-        (!set_has_undecided(p, s, changed) || MUTANT(CLEARED_WHILE_IN_DOUBT))) {
+    uint32_t before = changed;
+    if (MUTANT(CLEARED_WHILE_IN_DOUBT))
+        before = 0;
+    if (s->clearing != changed && p->maps_storing == 0 && !set_has_undecided(p, s, before)) {
         s->clearing = changed;
         s->clearing_ts = p->clock.last;
     }

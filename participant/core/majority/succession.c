@@ -78,10 +78,13 @@ static void begin_confirming(struct participant *p, struct succession *s)
 {
     const int before = s->sources;
     s->sources = 0;
-    for (int i = 0; i < before; i++)
-        if (s->source[i].done || MUTANT(CONFIRMS_WITH_OTHERS))
+    for (int i = 0; i < before; i++) {
+        if (MUTANT(CONFIRMS_WITH_OTHERS))
+            s->source[i].done = true;
+        if (s->source[i].done)
             s->source[s->sources++] =
                 (struct source){.node = s->source[i].node, .after = commit_id_after(INT64_MAX)};
+    }
     if (MUTANT(CONFIRMS_WITH_OTHERS))
         s->target = 0;
     move(p, s, SUCCESSION_CONFIRMING);
@@ -172,9 +175,10 @@ static void replay(struct participant *p, struct replica_set *set)
                     "a kept commit is later than the map that ended its primary's term");
         return;
     }
-    while (next < s->commits.n && s->commits.commit[next].id.ts <= set->written &&
-           !MUTANT(REPLAYS_ALL))
+    while (next < s->commits.n && s->commits.commit[next].id.ts <= set->written)
         next++;
+    if (MUTANT(REPLAYS_ALL))
+        next = 0;
     while (next < s->commits.n)
         next = replay_piece(p, set, next);
     fill_skip_to(p, set->placement, begins);

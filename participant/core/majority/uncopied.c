@@ -1,5 +1,5 @@
-/* No record says which commits are unacknowledged. After a restart, any earlier commit that is later
- * than what a set has copied may be one, so it is treated as one.
+/* No record says which commits are unacknowledged. After a restart, the primary assumes this of
+ * every earlier commit that some set has not copied.
  *
  * A position stays below every transaction in doubt, so one slow transaction keeps all later
  * commits from being copied. They would fill PREPARING_MAX, which bounds what a map must list. The

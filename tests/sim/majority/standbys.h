@@ -1,7 +1,7 @@
 /* The oracle's checks of majority prefixes. They compare what the members say and store with the
  * commits that really happened; the labels are those of docs/internals/majority-prefixes.md. */
-#ifndef TESTS_SIM_STANDBYS_H
-#define TESTS_SIM_STANDBYS_H
+#ifndef TESTS_SIM_MAJORITY_STANDBYS_H
+#define TESTS_SIM_MAJORITY_STANDBYS_H
 
 #include "tests/sim/chosen.h"
 

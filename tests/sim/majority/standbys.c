@@ -1,4 +1,4 @@
-#include "tests/sim/standbys.h"
+#include "tests/sim/majority/standbys.h"
 
 #include <sys/param.h>
 #include <uthash.h>

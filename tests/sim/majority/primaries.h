@@ -1,7 +1,7 @@
 /* Faults that are aimed at majority prefixes. Some standbys fall behind, each in its own way. Then
  * the primary is lost, and often its successor is harmed while it takes over. */
-#ifndef TESTS_SIM_PRIMARIES_H
-#define TESTS_SIM_PRIMARIES_H
+#ifndef TESTS_SIM_MAJORITY_PRIMARIES_H
+#define TESTS_SIM_MAJORITY_PRIMARIES_H
 
 #include "tests/sim/chosen.h"
 #include "tests/sim/nemesis.h"

@@ -1,4 +1,4 @@
-#include "tests/sim/primaries.h"
+#include "tests/sim/majority/primaries.h"
 
 #define LOOK_US     20000u
 #define TAKEOVER_US 4000000u /* A successor is awaited for this long. */
