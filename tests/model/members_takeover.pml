@@ -25,8 +25,8 @@
  *   A successor collects from a majority of the present set.                         COLLECTS_HALF
  *   It reads their positions after all writes have arrived.                          ONE_ROUND
  *   A primary or successor uses only reports and answers of its own term.            ANY_TERM
- *   A standby answers SECURE only in the sender's term,                              SECURES_ANY_TERM
- *     and only if it has the writes.                                                 SECURES_WITHOUT_WRITES
+ *   A standby refuses a KEEP from an earlier term.                                   KEEPS_OLD_TERM
+ *   It answers SECURE only if it has the writes.                                     SECURES_WITHOUT_WRITES
  *   The primary acknowledges the commit only when a majority has answered.           SECURED_BY_TWO
  */
 #ifndef SET
@@ -116,6 +116,38 @@ inline adopt(n, t) {
         adopt(n, term); map++; term++; set[map] = set[map - 1]; primary[term] = n; view[term] = map; \
         last_map[term] = map; collecting[term] = 1; printf("map %d names %d\n", map, n) }
 
+/* A KEEP that a standby accepts after the commit is stored with the commit here. It matters only to SECURE. */
+#ifdef SECURE
+#define KEEPERS(n) ((n) >= COUNT(set[judged]) / 2)
+#else
+#define KEEPERS(n) ((n) == COUNT(set[judged]) / 2)
+#endif
+#if defined(KEEPS_OLD_TERM) || defined(SECURES_WITHOUT_WRITES)
+#define SECURES(n) IN(n, set[judged] & ~BIT(OWNER))
+#else
+#define SECURES(n) IN(n, kept)
+#endif
+#ifdef SECURED_BY_TWO
+#define ENOUGH_SECURED true
+#else
+#define ENOUGH_SECURED MAJORITY(secured | BIT(OWNER), set[judged])
+#endif
+
+/* The primary that prepared the transaction sends SECURE even after it has been replaced. It counts the answers in the
+ * set under which it prepared the transaction. */
+inline secure(n) {
+#ifdef KEEPS_OLD_TERM
+    kept = kept | BIT(n);
+#endif
+    secured = secured | BIT(n);
+    printf("%d answers SECURED\n", n);
+    if
+    :: ENOUGH_SECURED -> forgotten = 1; kept = kept & secured; secured = 0; printf("the coordinators forget T\n")
+    :: else
+    fi
+}
+#define SECURE_AT(n) :: d_step { committed && !released && !forgotten && !IN(n, secured) && SECURES(n) -> secure(n) }
+
 active proctype coordinators() {
     byte standbys;
 end:
@@ -125,7 +157,7 @@ end:
         select (standbys : 1 .. 31);
         d_step {
             if
-            :: (standbys & ~set[judged]) == 0 && !IN(OWNER, standbys) && COUNT(standbys) == COUNT(set[judged]) / 2 ->
+            :: (standbys & ~set[judged]) == 0 && !IN(OWNER, standbys) && KEEPERS(COUNT(standbys)) ->
                 committed = 1; past = BIT(OWNER); kept = (epoch < cleared -> 0 : standbys);
                 printf("T is committed, kept by %d\n", standbys)
             :: else
@@ -134,6 +166,9 @@ end:
         } }
     EACH(CHANGE)
     EACH(NAME)
+#ifdef SECURE
+    EACH(SECURE_AT)
+#endif
     od
 }
 
@@ -163,11 +198,6 @@ end:
 #else
 #define ALL_PASSED (!APPLIED || MOST_PASSED)
 #endif
-#ifdef SECURED_BY_TWO
-#define ENOUGH_SECURED (secured != 0)
-#else
-#define ENOUGH_SECURED MAJORITY(secured | heard[t] | BIT(ME), MEMBERS)
-#endif
 
 /* The primary does this after every step that gives it new information. */
 inline conclude() {
@@ -181,12 +211,7 @@ inline conclude() {
     if
     :: committed && !released && (copied[t] || epoch < cleared) ->
         released = 1; kept = 0; secured = 0; forgotten = 0; printf("the standbys drop T\n")
-    :: else ->
-        if
-        :: OWNS && secured && !forgotten && ENOUGH_SECURED ->
-            forgotten = 1; kept = kept & secured; printf("%d acknowledges T, and the coordinators forget it\n", ME)
-        :: else
-        fi
+    :: else
     fi
 }
 
@@ -243,23 +268,6 @@ inline collect(n) {
 #define COLLECT(n) \
     :: d_step { COLLECTS && !HAS_WRITES && IN(n, MEMBERS & ~gave[t]) && ANSWERS(n) -> collect(n) }
 
-#ifdef SECURES_ANY_TERM
-#define SECURES(n) true
-#else
-#define SECURES(n) (term_of[n] <= t)
-#endif
-#ifdef SECURES_WITHOUT_WRITES
-#define LATE_KEEP(n) 0
-#else
-#define LATE_KEEP(n) BIT(n)
-#endif
-/* If the standby lacks the writes, a delayed KEEP arrives first. */
-#define SECURE_AT(n) \
-    :: d_step { SERVES && OWNS && committed && !released && !forgotten && n != ME && \
-                IN(n, MEMBERS & set[judged] & ~secured) && SECURES(n) -> \
-        adopt(n, t); kept = kept | LATE_KEEP(n); secured = secured | BIT(n); \
-        printf("%d answers SECURED\n", n); conclude() }
-
 inline prepare(placed) {
     prepared = 1; epoch = placed; judged = view[t]; its_term = t;
     printf("%d prepares T of map %d\n", ME, epoch)
@@ -278,8 +286,5 @@ end:
     :: d_step { SERVES && t == term && !prepared && view[t] > 0 -> prepare(view[t] - 1) }
 #endif
     EACH(FOLLOW)
-#ifdef SECURE
-    EACH(SECURE_AT)
-#endif
     od
 }
