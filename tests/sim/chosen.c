@@ -222,7 +222,7 @@ static void check_leases_over(struct chosen *c, const struct map *before, const 
         }
 }
 
-/* A replica that ceases to be written has no lease, or knows durably that the prefix is paused. */
+/* A replica that becomes a standby is fenced. It has no lease, or has stored the pause. */
 static void check_writes_end(struct chosen *c, const struct map *before, const struct map *map)
 {
     for (int i = 0; i < map->placements; i++)
@@ -232,6 +232,9 @@ static void check_writes_end(struct chosen *c, const struct map *before, const s
             if (!r->member || r->state == REPLICA_FULL ||
                 before->placement[i].replica[k].state != REPLICA_FULL)
                 continue;
+            if (map->closed_at[r->node] != map->number)
+                sim_fail(c->sim, "T1", "map %u makes %s a standby without fencing it", map->number,
+                         end->name);
             if (!before->placement[i].majority.paused || c->durable[r->node] < before->number)
                 if (machine_status(end->arg, "has_lease") == 1)
                     sim_fail(c->sim, "lease", "map %u makes %s a standby, which may still serve",

@@ -37,17 +37,20 @@ static bool is_asked(const struct who *who, int placement)
 static bool is_orphan(const struct coordinator *c, int placement, uint64_t *heard_us)
 {
     const struct map_placement *p = &c->maps.map->placement[placement];
+    const bool stuck = majority_is_stuck(c, placement);
     uint64_t last_us = 0;
     for (int i = 0; i < p->replicas; i++) {
         node_id node = p->replica[i].node;
-        if (p->replica[i].state != REPLICA_FULL)
+        /* A stuck successor has committed nothing, so the members that are lost count instead. */
+        if (stuck ? !p->replica[i].member || !leases_lost(c, node)
+                  : p->replica[i].state != REPLICA_FULL)
             continue;
-        if (!leases_lost(c, node) && !majority_is_stuck(c, placement))
+        if (!leases_lost(c, node))
             return false;
         last_us = c->maps.heard_us[node] > last_us ? c->maps.heard_us[node] : last_us;
     }
     *heard_us = last_us > *heard_us ? last_us : *heard_us;
-    return last_us > 0;
+    return last_us > 0 || stuck;
 }
 
 /* A coordinator that has just started would take lost replicas for live ones, and one that lacks

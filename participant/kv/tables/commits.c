@@ -118,12 +118,16 @@ static int prepare(struct kv_commits *c, sqlite3_stmt **s, const char *sql)
 
 /* The transaction may have written here, too, or to another prefix that is followed here. Each part
  * is listed by itself, so a row that begins with one of them needs a key of its own. The piece's id
- * is that of its prefix. */
-static struct txid followed_id(const struct kv_entry *piece, const struct txid *txid)
+ * is the index of its prefix, which a new cluster file may give to another prefix, so the part's
+ * first key is mixed in too. */
+static struct txid followed_id(const struct kv_entry *piece, uint32_t at)
 {
-    struct txid id = *txid;
+    struct txid id = piece->write[at]->commit;
+    const uint64_t hash = bytes_hash(kv_write_cell(piece->write[at]).key);
     for (int i = 0; i < TXID_BYTES; i++)
         id.b[i] ^= piece->txid.b[i];
+    for (int i = 0; i < 8; i++)
+        id.b[1 + i] ^= (uint8_t)(hash >> 8 * i);
     id.b[0] ^= 0xff;
     return id;
 }
@@ -141,7 +145,7 @@ static struct kv_listed listed_at(const struct kv_entry *entry, uint32_t at)
     } else if (entry->by_time) {
         l.ts = entry->write[at]->version.ts;
         l.txid = entry->write[at]->commit;
-        l.row = followed_id(entry, &l.txid);
+        l.row = followed_id(entry, at);
         if (MUTANT(FOLLOWED_TXIDS_ALTERED))
             l.txid = l.row;
         while (at + l.n < entry->n && entry->write[at + l.n]->version.ts == l.ts &&
