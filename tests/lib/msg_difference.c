@@ -56,6 +56,10 @@ static const char *commit_difference(const struct msg_commit *a, const struct ms
     SAME_WITH(participants_equal, participants);
     for (int i = 0; i < a->participants.n; i++)
         SAME_BLOB(ops[i]);
+    SAME_WITH(participants_equal, standbys);
+    for (int i = 0; i < a->standbys.n; i++)
+        SAME_BLOB(writes[i]);
+    SAME_BLOB(needs);
     return NULL;
 }
 
@@ -69,6 +73,7 @@ static const char *prepare_difference(const struct msg_prepare *a, const struct 
     SAME(placement_hash);
     SAME(pin);
     SAME(one_phase);
+    SAME(has_standbys);
     SAME_BLOB(ops);
     return NULL;
 }
@@ -82,6 +87,7 @@ static const char *vote_message_difference(const struct msg_vote *a, const struc
     SAME_BLOB(results);
     SAME(lock_wait_us);
     SAME(sync_us);
+    SAME_BLOB(needs);
     return NULL;
 }
 
@@ -148,6 +154,29 @@ static const char *forget_difference(const struct msg_forget *a, const struct ms
     return NULL;
 }
 
+static const char *majority_difference(const struct msg *a, const struct msg *b)
+{
+    switch (a->type) {
+    case MSG_KEEP:
+        SAME_WITH(participants_equal, keep.participants);
+        EXPECT(strcmp(a->keep.client.text, b->keep.client.text) == 0, keep.client);
+        SAME_BLOB(keep.writes);
+        break;
+    case MSG_RECEIPT:
+        break;
+    case MSG_STANDING:
+    case MSG_COLLECT:
+    case MSG_COLLECTED:
+    case MSG_SECURE:
+    case MSG_SECURED:
+        SAME_BLOB(members.body);
+        break;
+    default:
+        return "type";
+    }
+    return NULL;
+}
+
 static const char *health_difference(const struct msg *a, const struct msg *b)
 {
     switch (a->type) {
@@ -171,7 +200,7 @@ static const char *health_difference(const struct msg *a, const struct msg *b)
     case MSG_VOTE_ASK:
         break;
     default:
-        return "type";
+        return majority_difference(a, b);
     }
     return NULL;
 }

@@ -108,6 +108,23 @@ static struct outcome outcome(struct prng *p, bool may_be_none)
     return o;
 }
 
+/* One to three sets of standbys, encoded as lib/protocol/majority.h describes. */
+static struct blob *needs(struct prng *p)
+{
+    struct writer w = {0};
+    for (uint64_t sets = 1 + prng_below(p, 3); sets > 0; sets--) {
+        const uint8_t n = (uint8_t)(1 + prng_below(p, REPLICAS_MAX - 1));
+        node_id last = 0;
+        writer_u8(&w, (uint8_t)(1 + prng_below(p, n)));
+        writer_u8(&w, n);
+        for (int i = 0; i < n; i++) {
+            last = (node_id)(last + 1 + prng_below(p, NODES_MAX / REPLICAS_MAX));
+            writer_u16(&w, last);
+        }
+    }
+    return writer_blob(&w);
+}
+
 static void fill_commit(struct prng *p, struct msg_commit *c)
 {
     c->priority_ms = number(p);
@@ -117,6 +134,12 @@ static void fill_commit(struct prng *p, struct msg_commit *c)
     c->participants = participants(p, 1);
     for (int i = 0; i < c->participants.n; i++)
         c->ops[i] = blob(p);
+    if (coin(p))
+        return;
+    c->standbys = participants(p, 1);
+    for (int i = 0; i < c->standbys.n; i++)
+        c->writes[i] = blob(p);
+    c->needs = needs(p);
 }
 
 static void fill_prepare(struct prng *p, struct msg_prepare *c)
@@ -129,6 +152,7 @@ static void fill_prepare(struct prng *p, struct msg_prepare *c)
     c->placement_hash = number(p);
     c->pin = number32(p);
     c->one_phase = c->participants.n == 1 && coin(p);
+    c->has_standbys = !c->one_phase && coin(p);
     c->ops = blob(p);
 }
 
@@ -141,6 +165,14 @@ static void fill_vote(struct prng *p, struct msg_vote *c)
     c->results = blob_or_null(p);
     c->lock_wait_us = number32(p);
     c->sync_us = number32(p);
+    c->needs = coin(p) ? NULL : needs(p);
+}
+
+static void fill_keep(struct prng *p, struct msg_keep *c)
+{
+    c->participants = participants(p, 1);
+    memset(c->client.text, 'a', prng_below(p, NAME_BYTES_MAX + 1));
+    c->writes = blob(p);
 }
 
 static void fill_promise(struct prng *p, struct msg_promise *c)
@@ -390,6 +422,18 @@ static void fill_rest(struct prng *p, struct msg *m)
         break;
     case MSG_EXPIRED:
         m->expired.floor = number(p);
+        break;
+    case MSG_KEEP:
+        fill_keep(p, &m->keep);
+        break;
+    case MSG_RECEIPT:
+        break;
+    case MSG_STANDING:
+    case MSG_COLLECT:
+    case MSG_COLLECTED:
+    case MSG_SECURE:
+    case MSG_SECURED:
+        m->members.body = blob(p);
         break;
     default:
         fill_reads(p, m);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "coordinator/core/record.h"
+#include "lib/protocol/majority.h"
 #include "participant/core/record.h"
 
 void say(struct writer *out, const char *format, ...)
@@ -129,16 +130,84 @@ static void say_txids(struct writer *out, const struct say_names *names, const s
         say_txid(out, names, &txid[i]);
 }
 
+static void say_needs(struct writer *out, const struct say_names *names, const struct blob *needs)
+{
+    const struct node_set standbys = needs_standbys(blob_bytes(needs));
+    if (needs != NULL)
+        say(out, " standbys");
+    for (node_id id = 1; needs != NULL && id <= NODES_MAX; id++) {
+        if (!node_set_has(&standbys, id))
+            continue;
+        say(out, " ");
+        say_node(out, names, id);
+    }
+}
+
+/* The messages between the members of a majority prefix. */
+static void say_members(struct writer *out, const struct say_names *names, const struct msg *m)
+{
+    struct reader r = reader_of(blob_bytes(m->members.body));
+    struct standing standing;
+    struct collect collect;
+    struct kept_commit commit;
+    if (!names->details)
+        return;
+    while (m->type == MSG_STANDING && standing_read(&r, &standing))
+        say(out, " [term %u position %llx copied %llx cleared %u]", standing.term,
+            (unsigned long long)standing.position, (unsigned long long)standing.copied,
+            standing.cleared);
+    if ((m->type == MSG_COLLECT || m->type == MSG_COLLECTED) && collect_read(&r, &collect))
+        say(out, " term %u after %llx position %llx%s", collect.term,
+            (unsigned long long)collect.after.ts, (unsigned long long)collect.position,
+            collect.more ? " more" : "");
+    while (m->type == MSG_COLLECTED && kept_commit_read(&r, &commit))
+        say_txid(out, names, &commit.id.txid);
+    while ((m->type == MSG_SECURE || m->type == MSG_SECURED) && commit_id_read(&r, &commit.id))
+        say_txid(out, names, &commit.id.txid);
+}
+
+static void say_replication(struct writer *out, const struct say_names *names, const struct msg *m)
+{
+    switch (m->type) {
+    case MSG_FILL_ASK:
+    case MSG_FOLLOW_ASK:
+        if (names->details)
+            say(out, " prefix %u after %llx", m->fill_ask.placement,
+                (unsigned long long)m->fill_ask.from);
+        break;
+    case MSG_FILL:
+    case MSG_FOLLOWED:
+        if (names->details)
+            say(out, " %s up to %llx, %zu bytes", assent_status_name(m->fill.status),
+                (unsigned long long)m->fill.to, blob_bytes(m->fill.rows).len);
+        break;
+    case MSG_STANDING:
+    case MSG_COLLECT:
+    case MSG_COLLECTED:
+    case MSG_SECURE:
+    case MSG_SECURED:
+        say_members(out, names, m);
+        break;
+    default:
+        break;
+    }
+}
+
 static void say_fields(struct writer *out, const struct say_names *names, const struct msg *m)
 {
     switch (m->type) {
+    case MSG_COMMIT:
+        say_needs(out, names, m->commit.needs);
+        break;
     case MSG_PREPARE:
         say(out, " pin=%u%s", m->prepare.pin, m->prepare.one_phase ? " one-phase" : "");
+        say(out, "%s", m->prepare.has_standbys ? " with-standbys" : "");
         break;
     case MSG_VOTE:
         say(out, " ");
         say_vote(out, &m->vote.vote);
         say(out, "%s", m->vote.one_phase ? " one-phase" : "");
+        say_needs(out, names, m->vote.needs);
         say_detail(out, names, m->vote.detail);
         break;
     case MSG_ACCEPTED:
@@ -178,18 +247,6 @@ static void say_fields(struct writer *out, const struct say_names *names, const 
     case MSG_WATCH_RESULT:
         say_watch_result(out, &m->watch_result);
         break;
-    case MSG_FILL_ASK:
-    case MSG_FOLLOW_ASK:
-        if (names->details)
-            say(out, " prefix %u after %llx", m->fill_ask.placement,
-                (unsigned long long)m->fill_ask.from);
-        break;
-    case MSG_FILL:
-    case MSG_FOLLOWED:
-        if (names->details)
-            say(out, " %s up to %llx, %zu bytes", assent_status_name(m->fill.status),
-                (unsigned long long)m->fill.to, blob_bytes(m->fill.rows).len);
-        break;
     case MSG_SETTLED:
         say(out, " %u", m->settled.n);
         say_txids(out, names, m->settled.txid, m->settled.n);
@@ -202,6 +259,7 @@ static void say_fields(struct writer *out, const struct say_names *names, const 
             say_txid(out, names, &m->forget.entry[i].txid);
         break;
     default:
+        say_replication(out, names, m);
         break;
     }
 }

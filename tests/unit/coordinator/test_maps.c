@@ -43,11 +43,10 @@ static struct map *map_of(uint32_t number)
     m->driver = 2;
     m->made_ms = BASE_MS;
     m->closed_at[P1] = number == 1 ? 0 : 2;
-    m->placement[0] = (struct map_placement){
-        2,
-        {{P1, number == 1 ? REPLICA_FULL : REPLICA_OUT, 0, 0, false, false, 0},
-         {P2, REPLICA_FULL, 0, 0, false, false, 0}},
-        0};
+    m->placement[0] =
+        (struct map_placement){.replicas = 2,
+                               .replica = {{P1, .state = number == 1 ? REPLICA_FULL : REPLICA_OUT},
+                                           {P2, .state = REPLICA_FULL}}};
     return m;
 }
 

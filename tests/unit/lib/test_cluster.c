@@ -927,6 +927,9 @@ static void assert_same(const struct cluster *x, const struct cluster *y)
         assert_int_equal(x->placement[i].least, y->placement[i].least);
         assert_int_equal(x->placement[i].parent, y->placement[i].parent);
         assert_int_equal(x->placement[i].merge, y->placement[i].merge);
+        assert_int_equal(x->placement[i].majority, y->placement[i].majority);
+        assert_memory_equal(x->placement[i].ranked, y->placement[i].ranked,
+                            sizeof x->placement[i].ranked);
     }
 }
 

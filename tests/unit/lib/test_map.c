@@ -22,12 +22,13 @@ static struct map *two_prefixes(void)
     m->number = 7;
     m->ceiling = 70;
     m->driver = 1;
-    m->placement[0] = (struct map_placement){3,
-                                             {{4, REPLICA_FULL, 0, 0, false, false, 0},
-                                              {5, REPLICA_FULL, 0, 0, false, false, 0},
-                                              {6, REPLICA_OUT, 7, 60, false, false, 0}},
-                                             0};
-    m->placement[1] = (struct map_placement){1, {{4, REPLICA_FULL, 0, 0, false, false, 0}}, 0};
+    m->placement[0] =
+        (struct map_placement){.replicas = 3,
+                               .replica = {{4, .state = REPLICA_FULL},
+                                           {5, .state = REPLICA_FULL},
+                                           {6, .state = REPLICA_OUT, .since = 7, .ts = 60}}};
+    m->placement[1] =
+        (struct map_placement){.replicas = 1, .replica = {{4, .state = REPLICA_FULL}}};
     m->closed_at[6] = 7;
     m->listed = 2;
     m->list = xcalloc(2, sizeof *m->list);

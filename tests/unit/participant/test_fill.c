@@ -227,11 +227,10 @@ static struct map *map_of(uint32_t number, enum replica_state self, enum replica
 {
     struct map *m = map_new(1);
     m->number = number;
-    m->placement[0] =
-        (struct map_placement){2,
-                               {{SELF, self, number, hlc_from_ms(1), false, false, 0},
-                                {OTHER, other, number, hlc_from_ms(1), false, false, 0}},
-                               0};
+    m->placement[0] = (struct map_placement){
+        .replicas = 2,
+        .replica = {{SELF, .state = self, .since = number, .ts = hlc_from_ms(1)},
+                    {OTHER, .state = other, .since = number, .ts = hlc_from_ms(1)}}};
     return m;
 }
 

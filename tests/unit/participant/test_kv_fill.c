@@ -273,7 +273,7 @@ static void map_with(uint32_t number, enum replica_state state, hlc_ts ceiling)
     map->number = number;
     map->ceiling = ceiling;
     map->placement[0] = (struct map_placement){
-        2, {{1, REPLICA_FULL, 0, 0, false, false, 0}, {2, state, 0, 0, false, false, 0}}, 0};
+        .replicas = 2, .replica = {{1, .state = REPLICA_FULL}, {2, .state = state}}};
     rig_append(&donor, RECORD_MAP_CHOSEN, &id, ceiling, map_encode(map, false));
     map_free(map);
 }

@@ -48,8 +48,8 @@ static int fake_replicas(void *arg, struct bytes key, struct map_replica *out)
     if (bytes_has_prefix(key, bytes_of_text("nowhere")))
         return 0;
     bool other = bytes_has_prefix(key, bytes_of_text("other"));
-    out[0] = (struct map_replica){other ? OTHER : SELF, REPLICA_FULL, 0, 0, false, false, 0};
-    out[1] = (struct map_replica){OTHER, REPLICA_FULL, 0, 0, false, false, 0};
+    out[0] = (struct map_replica){other ? OTHER : SELF, .state = REPLICA_FULL};
+    out[1] = (struct map_replica){OTHER, .state = REPLICA_FULL};
     if (bytes_has_prefix(key, bytes_of_text("both late")))
         out[1].since = 5;
     return bytes_has_prefix(key, bytes_of_text("both")) ? 2 : 1;
