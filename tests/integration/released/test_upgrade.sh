@@ -6,6 +6,7 @@
 #
 #     tests/integration/released/test_upgrade.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/builds.sh"
 
 COMMIT=11eaef8
 NEW=$BUILD
@@ -87,19 +88,6 @@ upgrade() {
     ok 'nobody is in doubt' settled
     ok 'every node stops' stop_all
     ok 'no transaction has two outcomes on any disk, none is open' atomic
-}
-
-# build_released COMMIT VERSION [MAKE'S ARGUMENT...]: into $RELEASED, once for all runs of this clone.
-build_released() {
-    RELEASED=$ROOT/build/released-$2
-    local new=$RELEASED.$$
-    [ ! -x "$RELEASED/build/release/assent" ] || return 0
-    rm -rf "$new"
-    mkdir -p "$new"
-    git archive "$1" | tar -x -C "$new" &&
-        env -u MAKEFLAGS -u MAKELEVEL make -C "$new" -j"$(nproc)" OPT_release=-O1 WARN= "${@:3}" \
-            build/release/{assent,assent-coordinator,assent-participant,libassent.so."$2"} || return 1
-    mv -T "$new" "$RELEASED" 2>/dev/null || rm -rf "$new" # another run was faster
 }
 
 sets_slow_replica() {
