@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/cluster/older.h"
+
 /* Descriptors for clients and handshakes: with fewer a node would mostly refuse. */
 #define ROOM_MIN  8u
 #define SAME_FILE "start both with the same cluster file"
@@ -132,6 +134,13 @@ bool admission_check(const struct cluster *cluster, const struct hello *self,
         return refuse(&r,
                       "%s '%s' runs a version of Assent that does not support followers, but the "
                       "cluster file has 'followers': upgrade it",
+                      role_name(peer->role), peer->name);
+    /* Such a node could not read the maps. A client gets maps that it can read (older.h). */
+    if (peer->role != ROLE_CLIENT && (peer->understands & UNDERSTANDS_MAJORITY) == 0 &&
+        cluster_has_writes(cluster))
+        return refuse(&r,
+                      "%s '%s' runs a version of Assent that does not support majority prefixes, "
+                      "but the cluster file has 'writes': upgrade it",
                       role_name(peer->role), peer->name);
     return true;
 }

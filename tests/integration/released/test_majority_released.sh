@@ -42,18 +42,28 @@ ok 'it stops' stop_all
 is 'without the mode, no node has a format above 4' "$(formats | tail -n 1)" 4
 BUILD=$OLD ok 'so the released version still starts on the data' start_all
 stop_all
-start_all
+# dc3-c stays down, so the other coordinators do not learn that it still has the released version.
+for node in dc1-c dc2-c dc1-p dc2-p dc3-p; do start $node; done
+connected
 
 # ---- released programs ----
 
 BUILD=$OLD build_program steady tests/integration/steady.c
-"$WORK/steady" old dc1 dc2 dc3 >"$WORK/load" 2>&1 3>&- &
+"$WORK/steady" old dc1 dc2 >"$WORK/load" 2>&1 3>&- &
 load=$!
 children+=("$load")
 ok 'a released program commits' load_moves
 ok 'the prefix is converted' convert
 ok 'it has standbys' eventually has_standbys
 ok 'the released program continues' load_moves
+
+BUILD=$OLD start dc3-c
+ok 'a released node that was down is refused when it returns' \
+    eventually logged dc3-c "coordinator 'dc3-c' runs a version .* majority prefixes.*upgrade it"
+ok 'a client with the active cluster file avoids it' "$ASSENT" put --cluster "$cluster/next.yaml" --dc dc3 m/b 1
+stop dc3-c
+start dc3-c
+ok 'the node is admitted after its upgrade' connected
 
 "$ASSENT" put m/a new >/dev/null
 advice="'writes: majority'.*upgrade the library"
