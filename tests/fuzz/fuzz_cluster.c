@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/older.h"
 #include "lib/cluster/text.h"
 #include "lib/cluster/write.h"
+#include "lib/protocol/map.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,6 +27,31 @@ static struct cluster *parse(const struct writer *text, char *why)
     return cluster_parse((const char *)text->data, text->len, "c.yaml", why, 512);
 }
 
+/* A client of an earlier version must get a map without the key `writes`. */
+static void fuzz_older(const struct cluster *c, struct bytes text)
+{
+    char why[512] = "";
+    struct map *m = cluster_map(c);
+    m->text = blob_new(text);
+    m->described = m->number = 2;
+    struct blob *encoded = map_encode(m, false);
+    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded));
+    require((older != NULL) == cluster_has_writes(c), "the wrong maps are rewritten");
+    map_free(m);
+    if (older != NULL) {
+        m = map_decode(blob_bytes(older));
+        require(m != NULL && !map_has_majority(m), "an older client cannot read the map");
+        struct cluster *seen =
+            cluster_parse((const char *)m->text->data, m->text->len, "c.yaml", why, sizeof why);
+        require(seen != NULL, why);
+        require(!cluster_has_writes(seen), "an older client gets the key writes");
+        cluster_free(seen);
+        map_free(m);
+    }
+    blob_unref(encoded);
+    blob_unref(older);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char why[512] = "";
@@ -38,6 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         require(back != NULL, why);
         cluster_text(back, &twice);
         require(bytes_equal(writer_view(&once), writer_view(&twice)), "a cluster changes");
+        fuzz_older(c, writer_view(&once));
         cluster_free(back);
     }
     cluster_free(c);
