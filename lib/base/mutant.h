@@ -27,6 +27,7 @@
     X(NEEDS_LOST_BY_RESTART, "a restarted primary repeats its vote without the needs")             \
     X(RECEIPT_BEFORE_DURABLE, "RECEIPT leaves before the writes are durable")                      \
     X(KEEPS_A_PART, "a standby gets only a part of the writes")                                    \
+    X(KEEPS_OLD_TERM, "a standby keeps writes from before a takeover")                             \
     X(PLACED_BEFORE_STANDBY, "a transaction from before a standby joined is prepared")             \
     X(KEEP_TO_ONE_STANDBY, "only one standby gets the writes")                                     \
     X(RECEIPT_TO_LEADER_ONLY, "only the leader gets the receipts")                                 \

@@ -618,6 +618,17 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
     return blob;
 }
 
+/* Only its participant can decide a one-phase transaction, so a takeover would not end it. Two
+ * phases cost no further round trip if that participant is in another datacenter anyway. */
+static bool reads_remote_primary(const assent_txn *t)
+{
+    for (uint32_t i = 0; i < t->n && !node_is_near(t, t->part[0].node); i++)
+        if (t->op[i].placement != NULL &&
+            view_replicas(t->view, t->op[i].placement)->majority.active)
+            return true;
+    return false;
+}
+
 assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
 {
     if (t->sealed)
@@ -647,7 +658,8 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
     }
     t->participants.n = (uint16_t)t->parts;
     /* a database and its participant's log are two disks: that takes two phases */
-    bool alone = t->parts == 1 && t->databases == 0 && t->standbys.nodes.n == 0;
+    bool alone =
+        t->parts == 1 && t->databases == 0 && t->standbys.nodes.n == 0 && !reads_remote_primary(t);
     if (t->tag != 0)
         random = random << 32 | t->tag;
     t->txid = txid_make(wall_ms, alone ? t->part[0].node : 0, random);

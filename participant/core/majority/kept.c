@@ -236,6 +236,8 @@ static bool may_keep(struct participant *p, const struct msg *m, struct listing 
     if (m->head.epoch > p->map->number || p->sets.members == 0 ||
         !p->resource->each_write(p->resource->arg, &m->keep.client, m->keep.writes, list_key, l))
         return false;
+    if (MUTANT(KEEPS_OLD_TERM))
+        return !l->foreign && l->sets.n > 0;
     for (uint32_t i = 0; i < l->sets.n; i++)
         if (m->head.epoch < l->sets.set[i]->term || m->head.epoch < l->sets.set[i]->cleared)
             return false;
