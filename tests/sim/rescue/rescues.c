@@ -1,6 +1,6 @@
 /* Each transaction writes a key of its own under two or three prefixes, and adds 1 to a counter
  * under each. The prefixes p1/ to p3/ have one participant each. Some runs also have r2/, which the
- * first two hold. The nemesis is at work until the operator has finished. */
+ * first two hold, or the majority prefix q3/. The nemesis is at work until the operator has finished. */
 #include "tests/sim/rescue/rescues.h"
 
 #include <ctype.h>
@@ -23,6 +23,7 @@
 #define TIMEOUT_US    2000000u
 #define WARM_UP_US    1300000u
 #define ROUND_US      400000u
+#define COPIED_US     4000000u
 #define FAULTY_ROUNDS 12  /* The operator's attempts before the faults stop, */
 #define CALM_ROUNDS   300 /* and afterwards. */
 
@@ -239,6 +240,9 @@ static bool is_quiet(struct disaster *d)
             return false;
         if (machine_is_coordinator(m) && machine_status(m, "replicas_away") != 0)
             return false;
+        if (machine_status(m, "kept") != UINT64_MAX &&
+            machine_status(m, "kept") + machine_status(m, "uncopied") > 0)
+            return false;
         for (size_t k = 0; !machine_is_coordinator(m) && k < sizeof work / sizeof *work; k++)
             if (machine_status(m, work[k]) != 0)
                 return false;
@@ -338,7 +342,9 @@ static void check_end(struct disaster *d)
     findings_free(&mixed);
     for (int i = 0; i < PARTICIPANTS; i++)
         check_data(d, i, participant(d, i));
-    for (int i = 0; i < 2 && d->replicated; i++)
+    if (d->config.majority)
+        pass(d, COPIED_US);
+    for (int i = 0; i < 2 + d->config.majority && d->replicated; i++)
         check_data(d, PARTICIPANTS, participant(d, i));
     if (!d->sim.failed)
         check_progress(d);
@@ -429,6 +435,9 @@ static void draw(struct disaster *d)
     c->workload = (struct workload_config){.clients = 2,
                                            .prefixes = PARTICIPANTS + d->replicated,
                                            .prefix = {"p1/", "p2/", "p3/", "r2/"}};
+    c->majority = d->replicated && sim->seed % 2 == 0;
+    if (c->majority)
+        strcpy(c->workload.prefix[PARTICIPANTS], "q3/");
     while (__builtin_popcount(d->lost) <= c->coordinators / 2)
         d->lost = (unsigned)sim_below(sim, UINT64_C(1) << c->coordinators);
 }
