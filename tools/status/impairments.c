@@ -257,10 +257,12 @@ static enum replica_fate fate_of_written(const struct diagnosis *d, const struct
 {
     int staying = 0, named = 0, needed = MAX(m->least, 1);
     for (const struct map_replica *r = m->replica; r < m->replica + m->replicas; r++) {
-        staying += r->state == REPLICA_FULL && is_healthy(d, r->node);
+        staying += (r->state == REPLICA_FULL || r->member) && is_healthy(d, r->node);
         named += !r->follows && !r->going;
     }
-    if (!impairment_is_failure(cause))
+    if (m->majority.active)
+        needed = map_members(m) / 2 + 1;
+    else if (!impairment_is_failure(cause))
         needed = MAX(needed, named / 2 + 1);
     if (staying < needed)
         return FATE_TOO_FEW_REPLICAS;
@@ -278,9 +280,9 @@ static bool is_beside_hung_coordinator(const struct diagnosis *d, const struct i
            is_healthy(d, replica);
 }
 
-/* No commit waits for a follower or for another master, so these have no fate. A replica at the end
- * of a link or beside a hung coordinator is itself healthy, so it is mentioned only if it was
- * dropped. */
+/* No commit waits for a follower, for one particular standby or for another master, so these have
+ * no fate. A replica at the end of a link or beside a hung coordinator is itself healthy, so it is
+ * mentioned only if it was dropped. */
 static void find_fates(const struct diagnosis *d, struct impairment *it)
 {
     for (int p = 0; p < d->view->map->placements; p++) {
@@ -291,6 +293,8 @@ static void find_fates(const struct diagnosis *d, struct impairment *it)
             bool written = replica_written(r->state);
             bool beside = is_beside_hung_coordinator(d, it, r->node);
             bool is_new = r->state == REPLICA_COPYING && r->ts == 0;
+            if (!written && m->majority.active)
+                continue;
             if (!(beside || node_set_has(&it->ends, r->node)) ||
                 (written ? beside || it->observer != 0 : r->follows || r->going || is_new))
                 continue;

@@ -11,6 +11,7 @@
 #include "lib/protocol/map.h"
 #include "lib/system/clock.h"
 #include "tools/common/show.h"
+#include "tools/status/majority_text.h"
 #include "tools/status/node_status.h"
 
 #define DOUBT_MS       2000u /* before that it is nothing to speak of */
@@ -216,12 +217,12 @@ static void find_holder(struct seen *s, int placement, bool *said)
     bool which[PLACEMENTS_MAX] = {false};
     uint64_t least_ms = UINT64_MAX;
     int n = said[placement] ? 0 : lost_holders(s, placement, holder);
-    if (n == 0)
+    if (n == 0 || map->placement[placement].majority.active)
         return;
     const char *follower = way_out_of(s, placement, "").follower;
     for (int p = placement; p < map->placements; p++) { /* those with the same advice */
-        which[p] = !s->other[p] && lost_holders(s, p, other) == n &&
-                   way_out_of(s, p, "").follower == follower &&
+        which[p] = !s->other[p] && !map->placement[p].majority.active &&
+                   lost_holders(s, p, other) == n && way_out_of(s, p, "").follower == follower &&
                    memcmp(other, holder, sizeof holder) == 0;
         said[p] |= which[p];
         memset(other, 0, sizeof other);
@@ -349,6 +350,23 @@ static void find_no_donor(struct seen *s, int placement, bool *said)
     }
 }
 
+static void find_majority_prefixes(struct seen *s, const assent_node *nodes, size_t n)
+{
+    struct majority_nodes all;
+    majority_nodes_init(&all, s->view, nodes, n);
+    struct majority_line *lines = majority_lines(&all, MAJORITY_WAIT, s->other);
+    for (const struct majority_line *line = lines; line->text != NULL; line++) {
+        const struct map_replica *primary = map_primary(&s->view->map->placement[line->placement]);
+        struct wait *w = add(s);
+        put(w, "%s", line->text);
+        if (primary != NULL && s->silent_ms[primary->node] != 0) {
+            w->node = view_node_name(s->view, primary->node);
+            since(w, s->silent_ms[primary->node]);
+        }
+    }
+    majority_lines_free(lines);
+}
+
 /* Silent, and no coordinator that answers has ever been asked for a lease by it. */
 static bool is_unleased(const struct seen *s, node_id node)
 {
@@ -465,6 +483,12 @@ static void add_contact(const struct seen *s, node_id replica, struct contact *o
     }
 }
 
+/* A primary that has not finished taking over commits nothing, although it responds. */
+static bool is_taking_over(const struct seen *s, node_id node, int placement)
+{
+    return is_reachable(s, node) && majority_is_taking_over(s->by_id[node]->text, placement);
+}
+
 struct contact *waits_contacts(const struct view *view, const assent_node *nodes, size_t n)
 {
     struct seen *s = see(view, nodes, n);
@@ -472,7 +496,7 @@ struct contact *waits_contacts(const struct view *view, const assent_node *nodes
     for (int p = 0; p < view->map->placements; p++) {
         const struct map_placement *m = &view->map->placement[p];
         for (int i = 0; i < m->replicas; i++)
-            if (m->replica[i].state == REPLICA_FULL)
+            if (m->replica[i].state == REPLICA_FULL && !is_taking_over(s, m->replica[i].node, p))
                 add_contact(s, m->replica[i].node, &contacts[p]);
     }
     free(s);
@@ -501,6 +525,8 @@ struct wait *waits_find_for(const struct view *view, const assent_node *nodes, s
         find_doubts(s, p, said + view->map->placements);
         find_no_donor(s, p, said + view->map->placements + NODES_MAX + 1);
     }
+    if (s->coordinators > 0)
+        find_majority_prefixes(s, nodes, n);
     find_unleased(s);
     find_unheard(s);
     struct wait *list = s->list;

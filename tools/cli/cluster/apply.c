@@ -16,6 +16,7 @@
 #include "lib/cluster/plan.h"
 #include "lib/cluster/write.h"
 #include "lib/protocol/figures.h"
+#include "tools/cli/cluster/apply_modes.h"
 #include "tools/cli/cluster/apply_wait.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
@@ -129,7 +130,7 @@ static bool holds(const struct map *map, node_id node)
     bool any = false;
     for (int i = 0; i < map->placements; i++) {
         const struct map_replica *r = map_replica(map, i, node);
-        any |= r != NULL && r->state != REPLICA_OUT;
+        any |= r != NULL && (r->state != REPLICA_OUT || r->member);
     }
     return any;
 }
@@ -236,7 +237,8 @@ static int wait_for(const struct command_call *call, uint32_t described,
                     const struct cluster *leaves)
 {
     const struct apply_call *own = call->own;
-    const struct apply_wait wait = {call, own->db, described, leaves};
+    const struct apply_wait wait = {call,   own->db,     described,
+                                    leaves, own->before, own->differences == 0};
     interrupt_says(EXIT_INTERRUPTED,
                    "\n"
                    "assent: apply: interrupted: the cluster goes on by itself; the same command "
@@ -427,6 +429,7 @@ static int look(const struct command_call *call)
     if (told && own->differences > 0) {
         print_difference(own);
         print_copies(own, step, plan);
+        apply_modes_print(view, step, plan);
         for (const struct wait *w = own->waits; w->text[0] != '\0'; w++)
             printf("! %s\n", w->text);
     } else if (told && own->blind) {
@@ -557,7 +560,8 @@ const struct command command_apply = {
     .summary = "Apply a changed cluster file to a running cluster",
     .detail = "The command lists the changes in FILE and asks for confirmation. It then waits "
               "until every participant has copied the keys that FILE assigns to it, and removed "
-              "participants have released theirs. If you interrupt the command, the cluster "
+              "participants have released theirs. It also waits for a change of 'writes' or of a "
+              "prefix's primary. If you interrupt the command, the cluster "
               "continues the change; run it again with the same FILE to resume waiting. If the "
               "change is not allowed, the command explains what to do and exits with status 64.",
     .connects = true,

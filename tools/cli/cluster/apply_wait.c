@@ -7,6 +7,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
+#include "tools/cli/cluster/apply_modes.h"
 #include "tools/status/copies.h"
 #include "tools/status/node_status.h"
 #include "tools/status/waits.h"
@@ -36,6 +37,7 @@ struct members {
     struct member *member; /* those that hold something, or shall */
     bool deciding;         /* enough coordinators know the change, */
     char known[64];        /* or else: */
+    struct apply_modes modes;
 };
 
 /* Said once, when it has lasted. */
@@ -71,19 +73,43 @@ static int followed_completely(const struct member *m)
 }
 
 /* One that was lost has kept what was committed up to some time. */
-static void count(struct member *m, const struct map_replica *r)
+static void count(struct member *m, const struct map_replica *r, bool majority)
 {
     if (m == NULL)
         return;
-    m->leaving += r->going && r->state != REPLICA_OUT;
+    m->leaving += r->going && !replica_has_left(r);
     m->named += !r->going;
     if (!r->going && replica_is_ready(r))
         m->full += !r->follows || m->complete-- > 0;
-    m->lost += !r->going && r->state == REPLICA_OUT && r->ts != 0 && !is_reachable(m);
+    else if (!r->going && !is_reachable(m))
+        m->lost += majority || (r->state == REPLICA_OUT && r->ts != 0);
 }
 
-static struct members members_of(const struct cluster *cluster, const struct map *map,
-                                 const assent_node *said, size_t n)
+/* Whether the node was a member of this majority prefix when the command started. The map may have
+ * no timestamp for such a replica. */
+static bool was_member(const struct apply_wait *w, const struct placement *is, node_id node)
+{
+    const struct placement *was = cluster_place(w->before, is->prefix);
+    for (int i = 0; was != NULL && was->majority && i < was->replicas; i++)
+        if (was->replica[i] == node)
+            return true;
+    return false;
+}
+
+/* A node counts these prefixes among those that it follows. */
+static int copied_for_majority(const struct map *map, node_id node)
+{
+    int n = 0;
+    for (int i = 0; i < map->placements; i++) {
+        const struct map_replica *r = map_replica(map, i, node);
+        n += r != NULL && r->state == REPLICA_FOLLOWING && !r->follows &&
+             map->placement[i].majority.active;
+    }
+    return n;
+}
+
+static struct members members_of(const struct apply_wait *w, const struct cluster *cluster,
+                                 const struct map *map, const assent_node *said, size_t n)
 {
     struct member *by_node[NODES_MAX + 1] = {NULL};
     struct members all = {.member = xcalloc((size_t)cluster->nodes, sizeof *all.member)};
@@ -94,13 +120,16 @@ static struct members members_of(const struct cluster *cluster, const struct map
             m->said = strcmp(said[k].name, m->node->name) == 0 ? &said[k] : NULL;
         if (is_reachable(m))
             node_status_number(m->said->text, "copied_bytes", &m->bytes);
-        m->complete = followed_completely(m);
+        m->complete = followed_completely(m) - copied_for_majority(map, m->node->id);
         m->copies = copies_of(cluster, map, m->node, said, n);
         by_node[m->node->id] = m;
     }
-    for (int i = 0; i < map->placements; i++)
-        for (int k = 0; k < map->placement[i].replicas; k++)
-            count(by_node[map->placement[i].replica[k].node], &map->placement[i].replica[k]);
+    for (int i = 0; i < map->placements; i++) {
+        for (int k = 0; k < map->placement[i].replicas; k++) {
+            const struct map_replica *r = &map->placement[i].replica[k];
+            count(by_node[r->node], r, was_member(w, &cluster->placement[i], r->node));
+        }
+    }
     for (int i = 0; i < cluster->nodes; i++)
         if (all.member[i].named + all.member[i].leaving > 0)
             all.member[all.n++] = all.member[i];
@@ -114,7 +143,7 @@ static int missing(const struct member *m)
 
 static bool is_done(const struct apply_wait *w, const struct members *all)
 {
-    bool done = true;
+    bool done = w->leaves != NULL || all->modes.pending == 0;
     for (int i = 0; i < all->n; i++) {
         const struct member *m = &all->member[i];
         if (w->leaves == NULL)
@@ -223,6 +252,8 @@ static void show(struct shown *shown, const struct members *all)
         if (terminal && line.len > before)
             put_bytes(&line, shown, &all->member[i]);
     }
+    if (all->modes.pending > 0)
+        writer_format(&line, "%s%s", line.len == 0 ? "" : "; ", all->modes.text);
     if (terminal)
         progress_show("%.*s", (int)line.len, (const char *)line.data);
     else if (line.len > 0 && !bytes_equal(writer_view(&line), writer_view(&shown->line)))
@@ -271,7 +302,8 @@ static bool look(const struct apply_wait *w, struct shown *shown, int *rc)
                            "map' to see the active configuration",
                            w->call->command->name, described, view->map->by.text);
     } else if (described == w->described) {
-        struct members all = members_of(view->cluster, view->map, said, n);
+        struct members all = members_of(w, view->cluster, view->map, said, n);
+        all.modes = apply_modes_pending(w, view, said, n);
         int known = know(w, view->cluster, said, n), coordinators = view->cluster->coordinators;
         all.deciding = known > coordinators / 2;
         snprintf(all.known, sizeof all.known, "%d of %d coordinators are there and know it", known,

@@ -11,6 +11,8 @@ struct apply_wait {
     uint32_t described; /* the map that brought the file */
     const struct cluster
         *leaves; /* not NULL: only until those whom it does not list hold nothing */
+    const struct cluster *before; /* the file that was active when the command started */
+    bool resumes;                 /* The command's file was active already. */
 };
 
 /* Shows on stderr how far everybody is: on a terminal in a line that replaces itself. A replica

@@ -9,6 +9,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/hlc.h"
 #include "tools/common/show.h"
+#include "tools/status/majority.h"
 #include "tools/status/map_history.h"
 #include "lib/protocol/map.h"
 #include "lib/system/file.h"
@@ -59,10 +60,36 @@ static bool may_be_old(const struct shown *v)
     return v->answered < v->cluster->coordinators / 2 + 1;
 }
 
-/* It stays in the map until the next cluster file. */
-static bool has_left(const struct map_replica *r)
+/* For example, "full", "primary" or "standby (copying)". */
+static void print_state(const struct map_replica *r)
 {
-    return r->going && r->state == REPLICA_OUT;
+    const char *role = majority_role_name(r), *state = replica_state_name(r->state);
+    if (role == NULL || replica_is_ready(r))
+        fputs(role == NULL ? state : role, stdout);
+    else
+        printf("%s (%s)", role, state);
+    if (r->going && (r->state == REPLICA_FULL || r->member))
+        fputs(" until it leaves", stdout);
+}
+
+static void print_mode(const struct map_majority *m)
+{
+    if (m->wanted != m->active)
+        printf("; converting to writes: %s", m->wanted ? "majority" : "all");
+    else if (m->active)
+        fputs("; writes: majority", stdout);
+    if (m->paused)
+        fputs(", paused for a planned change", stdout);
+}
+
+static json_t *mode_json(const struct shown *v, const struct map_placement *p)
+{
+    const struct map_replica *primary = map_primary(p);
+    if (!majority_is_involved(&p->majority))
+        return NULL;
+    return json_pack("{s:b, s:b, s:b, s:s*}", "wanted", p->majority.wanted, "active",
+                     p->majority.active, "paused", p->majority.paused, "primary",
+                     primary == NULL ? NULL : node_name(v, primary->node));
 }
 
 static void print_table(const struct shown *v)
@@ -87,12 +114,13 @@ static void print_table(const struct shown *v)
         const char *between = "  ";
         for (int k = 0; k < p->replicas; k++) {
             const struct map_replica *r = &p->replica[k];
-            bool full = r->state == REPLICA_FULL;
-            if (!has_left(r))
-                printf("%s%s %s%s", between, node_name(v, r->node), replica_state_name(r->state),
-                       r->going && full ? " until it leaves" : "");
-            between = has_left(r) ? between : ", ";
+            if (replica_has_left(r))
+                continue;
+            printf("%s%s ", between, node_name(v, r->node));
+            print_state(r);
+            between = ", ";
         }
+        print_mode(&p->majority);
         putchar('\n');
     }
 }
@@ -105,19 +133,20 @@ static void print_json(const struct shown *v)
         const struct map_placement *p = &v->map->placement[i];
         json_t *replicas = json_array();
         for (int k = 0; k < p->replicas; k++) {
-            if (has_left(&p->replica[k]))
+            if (replica_has_left(&p->replica[k]))
                 continue;
             json_t *replica =
-                json_pack("{s:s, s:s}", "participant", node_name(v, p->replica[k].node), "state",
-                          replica_state_name(p->replica[k].state));
+                json_pack("{s:s, s:s, s:s*}", "participant", node_name(v, p->replica[k].node),
+                          "state", replica_state_name(p->replica[k].state), "role",
+                          majority_role_name(&p->replica[k]));
             if (p->replica[k].going)
                 json_object_set_new(replica, "leaves", json_true());
             json_array_append_new(replicas, replica);
         }
         json_array_append_new(prefixes,
-                              json_pack("{s:o, s:o}", "prefix",
+                              json_pack("{s:o, s:o, s:o*}", "prefix",
                                         command_json_bytes(v->cluster->placement[i].prefix),
-                                        "replicas", replicas));
+                                        "replicas", replicas, "majority", mode_json(v, p)));
     }
     json_t *json = json_pack("{s:i, s:s, s:b}", "number", (int)v->map->number, "cause",
                              map_cause_text(v->map->cause), "newest", !may_be_old(v));
@@ -207,7 +236,9 @@ const struct command command_map = {
     .summary = "Show which participants hold each key prefix, and their states",
     .detail = "A replica that is in sync is 'full'. A new or dropped replica goes through the "
               "states 'out', 'copying' and 'joining' until it is full. A removed replica is listed "
-              "until it leaves. Before the first change, the map matches the cluster file. The "
+              "until it leaves. A prefix with 'writes: majority' has one 'primary', and each of "
+              "its other participants is a 'standby'. Before the first change, the map matches the "
+              "cluster file. The "
               "exit status is 69 if no coordinator is reachable.",
     .connects = true,
     .options = options,

@@ -12,6 +12,7 @@
 #include "tools/cli/cluster/status_doubt.h"
 #include "tools/cli/cluster/status_followers.h"
 #include "tools/cli/cluster/status_kept.h"
+#include "tools/cli/cluster/status_majority.h"
 #include "tools/cli/cluster/status_masters.h"
 #include "tools/common/show.h"
 #include "tools/status/impairment_text.h"
@@ -94,9 +95,10 @@ static void print_json(const struct view *view, const assent_node *nodes, size_t
     struct wait *waits = waits_find(view, nodes, n);
     struct impairments impairments = impairments_of_nodes(view, nodes, n);
     command_json_print(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away", status_away_json(view, nodes, n),
-        "followers", status_followers_json(nodes, n), "kept", status_kept_json(nodes, n), "waits",
-        waits_json(waits), "impairments", impairments_json(view, &impairments)));
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
+        status_away_json(view, nodes, n), "followers", status_followers_json(view, nodes, n),
+        "kept", status_kept_json(nodes, n), "waits", waits_json(waits), "impairments",
+        impairments_json(view, &impairments), "majority", status_majority_json(view, nodes, n)));
     impairments_free(&impairments);
     free(waits);
 }
@@ -135,7 +137,8 @@ static void show(const struct command_call *call, const struct view *view, const
     print_table(nodes, n);
     print_impairments(view, nodes, n);
     status_away_print(view, nodes, n);
-    status_followers_print(nodes, n);
+    status_majority_print(view, nodes, n);
+    status_followers_print(view, nodes, n);
     status_kept_print(nodes, n);
     status_masters_print(view, nodes, n);
     status_databases_print(nodes, n);
@@ -178,9 +181,12 @@ const struct command command_status = {
     .name = "status",
     .words = "",
     .summary = "Show the state of every node",
-    .detail = "For each node, the table shows whether it is reachable and how many transactions it "
-              "has in doubt, is leading or is recovering. Use -o json to see all of the nodes' "
-              "metrics. The exit status is 69 if no node is reachable.",
+    .detail =
+        "For each node, the table shows whether it is reachable and how many transactions it "
+        "has in doubt, is leading or is recovering. For each prefix with 'writes: majority', "
+        "the command shows the primary, the standbys and the primary that would commit fastest. "
+        "Use -o json to see all of the nodes' "
+        "metrics. The exit status is 69 if no node is reachable.",
     .connects = true,
     .run = run,
 };

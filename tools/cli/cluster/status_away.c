@@ -14,10 +14,11 @@ static uint64_t copied(const assent_node *nodes, size_t n, const char *name)
     return bytes;
 }
 
-/* Of the participants that the cluster file names; nobody waits for a follower. */
+/* Of the participants that the cluster file names; nobody waits for a follower. The members of
+ * a majority prefix are reported by status_majority.c. */
 static bool is_away(const struct map_replica *r)
 {
-    return !r->going && !r->follows && r->state != REPLICA_FULL;
+    return !r->going && !r->follows && !r->member && r->state != REPLICA_FULL;
 }
 
 static int missing(const struct map_placement *m)

@@ -10,10 +10,25 @@ struct said {
     bool behind_known;
 };
 
-static bool hear(const assent_node *node, struct said *out)
+/* A standby copies as a follower does, but status_majority.c reports it. */
+static bool is_only_standby(const struct view *view, const char *name)
+{
+    const struct cluster_node *node = cluster_node_named(view->cluster, name);
+    bool standby = false;
+    for (int p = 0; node != NULL && p < view->map->placements; p++) {
+        const struct map_replica *r = map_replica(view->map, p, node->id);
+        if (r != NULL && !r->member && (r->follows || r->state == REPLICA_FOLLOWING))
+            return false;
+        standby |= r != NULL && r->member;
+    }
+    return standby;
+}
+
+static bool hear(const struct view *view, const assent_node *node, struct said *out)
 {
     *out = (struct said){0};
-    if (!node->reachable || !node_status_number(node->text, "follows", &out->prefixes))
+    if (!node->reachable || !node_status_number(node->text, "follows", &out->prefixes) ||
+        is_only_standby(view, node->name))
         return false;
     node_status_number(node->text, "follows_far", &out->far);
     node_status_number(node->text, "follows_upto", &out->upto);
@@ -21,12 +36,12 @@ static bool hear(const assent_node *node, struct said *out)
     return true;
 }
 
-void status_followers_print(const assent_node *nodes, size_t n)
+void status_followers_print(const struct view *view, const assent_node *nodes, size_t n)
 {
     char time[COMMAND_TIME_TEXT];
     struct said said;
     for (size_t i = 0; i < n; i++) {
-        if (!hear(&nodes[i], &said))
+        if (!hear(view, &nodes[i], &said))
             continue;
         printf("%s follows %llu prefix%s", nodes[i].name, (unsigned long long)said.prefixes,
                said.prefixes == 1 ? "" : "es");
@@ -40,13 +55,13 @@ void status_followers_print(const assent_node *nodes, size_t n)
     }
 }
 
-json_t *status_followers_json(const assent_node *nodes, size_t n)
+json_t *status_followers_json(const struct view *view, const assent_node *nodes, size_t n)
 {
     json_t *all = json_array();
     char time[COMMAND_TIME_TEXT];
     struct said said;
     for (size_t i = 0; i < n; i++) {
-        if (!hear(&nodes[i], &said))
+        if (!hear(view, &nodes[i], &said))
             continue;
         json_t *json = json_pack("{s:s, s:I, s:I}", "participant", nodes[i].name, "prefixes",
                                  (json_int_t)said.prefixes, "not_complete", (json_int_t)said.far);

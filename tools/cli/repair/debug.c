@@ -54,10 +54,11 @@ static json_t *json_cluster(const struct view *view)
         for (int i = 0; i < m->replicas; i++)
             json_object_set_new(replicas, view_node_name(view, m->replica[i].node),
                                 json_string(replica_state_name(m->replica[i].state)));
-        json_array_append_new(all, json_pack("{s:o, s:b, s:i, s:o}", "prefix",
+        json_array_append_new(all, json_pack("{s:o, s:b, s:i, s:o, s:s}", "prefix",
                                              command_json_bytes(c->placement[p].prefix), "merge",
                                              c->placement[p].merge, "min_replicas", m->least,
-                                             "replicas", replicas));
+                                             "replicas", replicas, "writes",
+                                             m->majority.active ? "majority" : "all"));
     }
     return json_pack("{s:s, s:I, s:I, s:{s:I, s:I, s:I, s:I, s:I}, s:o}", "name", c->name, "epoch",
                      (json_int_t)c->epoch, "map", (json_int_t)view->map->number, "times_ms",

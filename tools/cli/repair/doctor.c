@@ -11,6 +11,7 @@
 #include "tools/common/show.h"
 #include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"
+#include "tools/status/majority_text.h"
 #include "tools/cli/cluster/status_doubt.h"
 #include "tools/status/waits.h"
 
@@ -86,6 +87,27 @@ static void look_at_work(const struct checkup *c, const struct impairments *impa
                      map_away(c->view->map) == 1 ? "replica is" : "replicas are");
 }
 
+static void add_lines(const struct checkup *c, const struct majority_nodes *all,
+                      enum majority_topic which, bool problem, const char *topic)
+{
+    struct majority_line *lines = majority_lines(all, which, NULL);
+    for (const struct majority_line *line = lines; line->text != NULL; line++)
+        findings_add(c->findings, problem, topic, "%s", line->text);
+    majority_lines_free(lines);
+}
+
+/* look_at_work() reports the majority prefixes whose writes have stopped. */
+static void look_at_majorities(const struct checkup *c)
+{
+    struct majority_nodes all;
+    struct round_trips trips;
+    majority_nodes_init(&all, c->view, c->nodes, c->n);
+    round_trips_measure(&trips, c->view->cluster, c->nodes, c->n);
+    all.trips = &trips;
+    add_lines(c, &all, MAJORITY_RISK, true, "replicas");
+    add_lines(c, &all, MAJORITY_ADVICE, false, "primaries");
+}
+
 int doctor_look(const struct command_call *call, struct checkup *c)
 {
     *c = (struct checkup){0};
@@ -109,6 +131,7 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     struct impairments impairments = impairments_find(c->view, figures);
     look_at_impairments(c, &impairments);
     look_at_work(c, &impairments);
+    look_at_majorities(c);
     findings_of_nodes(c->findings, cluster, figures, &impairments);
     impairments_free(&impairments);
     look_at_files(c, command_cluster_file(call));
@@ -163,7 +186,8 @@ const struct command command_doctor = {
     .summary = "Check a cluster for problems, and suggest fixes",
     .detail = "The command checks nodes, in-doubt transactions, replicas, clocks, disk space, "
               "fsync latency, file systems, resource limits, round-trip times, versions, key file "
-              "permissions and the placement of coordinators. The exit status is 1 if it finds a "
+              "permissions, the placement of coordinators and the choice of each primary. The exit "
+              "status is 1 if it finds a "
               "problem, and 0 if it has only advice.",
     .connects = true,
     .run = run,

@@ -309,6 +309,21 @@ static double lost_s(const struct failover_plan *plan)
     return plan->heard_ms > cut_ms ? (double)(plan->heard_ms - cut_ms) / 1000 : 0;
 }
 
+static void warn_of_majorities(const struct failover_call *own)
+{
+    const struct view *view = admin_view(own->db);
+    for (uint32_t i = 0; i < own->plan.n; i++) {
+        const struct failover_prefix *p = &own->plan.prefix[i];
+        if (p->kind != FAILOVER_TAKES_OVER || p->placement >= view->map->placements ||
+            !view->map->placement[p->placement].majority.active)
+            continue;
+        printf("! %s is written at a majority. If you can start a majority of its members on their "
+               "data directories, do that instead: a standby then takes over and loses no commit\n",
+               cluster_word_prefix(view->cluster->placement[p->placement].prefix).text);
+        return;
+    }
+}
+
 static void print_plan(const struct command_call *call)
 {
     const struct failover_call *own = call->own;
@@ -321,6 +336,7 @@ static void print_plan(const struct command_call *call)
     printf(": %s takes over, complete to %s, %.1f s behind the last that was heard of the failed "
            "participants\n",
            call->word[0], command_time_text(own->plan.cut, time), lost_s(&own->plan));
+    warn_of_majorities(own);
     for (int kind = FAILOVER_NOT_COMPLETE; kind <= FAILOVER_NOBODY; kind++) {
         bool any = false;
         for (uint32_t i = 0; i < own->plan.n; i++)
@@ -382,6 +398,8 @@ static int ask(const struct command_call *call)
 static bool is_full(const struct map_placement *p, const struct blob *to)
 {
     struct reader r = reader_of(blob_bytes(to));
+    if (p->majority.active) /* The failover ends the mode. An unfinished primary is full before. */
+        return false;
     while (r.rest.len > 0 && !r.bad) {
         node_id node = reader_u16(&r);
         for (int i = 0; i < p->replicas; i++)
@@ -476,6 +494,9 @@ const struct command command_failover = {
         "all unresponsive, or only for the given prefixes. Followers replicate asynchronously, so "
         "failover discards every commit after the recovery point, including acknowledged ones. The "
         "command shows that point and asks for confirmation.\n\n"
+        "A prefix with 'writes: majority' needs this command only if its primary and a majority of "
+        "its members are permanently lost. Otherwise a standby takes over automatically, and no "
+        "commit is lost.\n\n"
         "For a planned switchover while all participants are running, change the cluster file and "
         "run 'assent apply' instead.",
     .connects = true,

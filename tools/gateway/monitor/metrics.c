@@ -4,6 +4,7 @@
 #include "lib/protocol/hlc.h"
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
+#include "tools/gateway/monitor/majority_metrics.h"
 
 #define MS 1e-3
 #define US 1e-6
@@ -53,7 +54,18 @@ static const struct plain {
     {"feed_lag_seconds", "feed_lag_ms", MS,
      "Age of the oldest position that a feed consumer requested in the last minute."},
     {"follower_lag_seconds", "follows_behind_ms", MS,
-     "Upper bound on this follower's replication lag."},
+     "Upper bound on the replication lag of this follower or standby."},
+    {"kept_transactions", "kept", 1, "Transactions whose writes this standby keeps."},
+    {"kept_bytes", "kept_bytes", 1, "Size of the writes that this standby keeps."},
+    {"kept_in_doubt_transactions", "kept_in_doubt", 1,
+     "Transactions whose writes this standby keeps without knowing the outcome."},
+    {"kept_in_doubt_oldest_age_seconds", "kept_in_doubt_oldest_ms", MS,
+     "Age of the oldest kept transaction whose outcome this standby does not know."},
+    {"kept_refused_total", "kept_refused", 1,
+     "Transactions whose writes this standby refused to keep because it had reached a limit."},
+    {"uncopied_commits", "uncopied", 1,
+     "Commits that this primary has not acknowledged because a majority has yet to copy them."},
+    {"takeovers_total", "takeovers", 1, "Takeovers and handovers that this participant completed."},
     {"lease_held", "has_lease", 1,
      "1 if the participant holds a lease or the cluster does not use leases."},
     {"copied_bytes_total", "copied_bytes", 1, "Bytes copied from other replicas."},
@@ -242,5 +254,6 @@ void metrics_write(const struct census *c, uint64_t wall_ms, struct writer *out)
     write_peers(&x, c);
     write_masters(&x, c, wall_ms);
     write_replicas(&x, c);
+    majority_metrics_write(&x, c);
     impairment_metrics_write(&x, c);
 }

@@ -2,6 +2,7 @@
 
 #include "clients/c/admin.h"
 #include "tools/status/impairment_text.h"
+#include "tools/status/majority_text.h"
 #include "tools/status/map_history.h"
 #include "tools/status/waits.h"
 #include "lib/protocol/figures.h"
@@ -73,29 +74,13 @@ static json_t *node_json(const struct census *c, int index)
     return json;
 }
 
-/* Between two datacenters the shortest that any of their nodes measure. */
-static json_t *datacenters_json(const struct census *c)
+static json_t *datacenters_json(const struct cluster *cluster, const struct round_trips *trips)
 {
-    const struct cluster *cluster = c->view->cluster;
-    int64_t least_us[DATACENTERS_MAX][DATACENTERS_MAX] = {0}, us;
-    EACH_NODE (n, c) {
-        EACH_LINE (name, c, n->id, "peer.") {
-            if (!census_numbers(c, n->id, &us, 1, "%s", name))
-                continue;
-            const struct cluster_node *peer =
-                cluster_node(cluster, (node_id)strtoul(name + 5, NULL, 10));
-            if (peer == NULL)
-                continue;
-            int a = n->datacenter, b = peer->datacenter;
-            if (least_us[a][b] == 0 || us < least_us[a][b])
-                least_us[a][b] = least_us[b][a] = us;
-        }
-    }
     json_t *all = json_array();
     for (int a = 0; a < cluster->datacenters; a++) {
         json_t *row = json_array();
         for (int b = 0; b < cluster->datacenters; b++)
-            json_array_append_new(row, json_integer(least_us[a][b]));
+            json_array_append_new(row, json_integer(trips->us[a][b]));
         json_array_append_new(
             all, json_pack("{s:s, s:o}", "name", cluster->datacenter[a], "round_trips_us", row));
     }
@@ -121,7 +106,8 @@ static void add_slow(const struct census *c, node_id leader, json_t *all)
 
 /* ---- replicas ---- */
 
-static json_t *prefix_json(const struct census *c, int placement)
+static json_t *prefix_json(const struct census *c, const struct majority_nodes *majority,
+                           int placement)
 {
     const struct map_placement *m = &c->view->map->placement[placement];
     json_t *replicas = json_array();
@@ -130,18 +116,19 @@ static json_t *prefix_json(const struct census *c, int placement)
         if (replica_has_left(r))
             continue;
         json_t *json =
-            json_pack("{s:o, s:s, s:b, s:b, s:b}", "node", name_json(c, r->node), "state",
+            json_pack("{s:o, s:s, s:b, s:b, s:b, s:s*}", "node", name_json(c, r->node), "state",
                       replica_state_name(r->state), "ready", replica_is_ready(r), "going", r->going,
-                      "up", c->said[r->node] != NULL);
+                      "up", c->said[r->node] != NULL, "role", majority_role_name(r));
         if (census_numbers(c, r->node, bytes, 2, "copying.%d", placement)) {
             json_object_set_new(json, "copied_bytes", json_integer(bytes[0]));
             json_object_set_new(json, "total_bytes", json_integer(bytes[1]));
         }
         json_array_append_new(replicas, json);
     }
-    return json_pack("{s:o, s:b, s:o}", "prefix",
+    return json_pack("{s:o, s:b, s:o, s:o*}", "prefix",
                      key_json(c->view->cluster->placement[placement].prefix), "available",
-                     census_is_available(c, placement), "replicas", replicas);
+                     census_is_available(c, placement), "replicas", replicas, "majority",
+                     majority_json(majority, placement));
 }
 
 /* ---- what is in doubt ---- */
@@ -198,12 +185,17 @@ void overview_write(const struct census *c, const struct doubts *doubts, uint64_
 {
     const struct cluster *cluster = c->view->cluster;
     const struct map *map = c->view->map;
+    struct round_trips trips;
+    struct majority_nodes majority;
+    round_trips_measure(&trips, cluster, c->node, (size_t)cluster->nodes);
+    majority_nodes_init(&majority, c->view, c->node, (size_t)cluster->nodes);
+    majority.trips = &trips;
     json_t *json =
         json_pack("{s:s, s:I, s:i, s:b, s:o, s:o, s:{s:I, s:I, s:s}}", "cluster", cluster->name,
                   "time_ms", (json_int_t)wall_ms, "doubt_ms", OVERVIEW_DOUBT_MS, "more_doubts",
-                  doubts->more, "datacenters", datacenters_json(c), "advice", advice_json(c), "map",
-                  "number", (json_int_t)map->number, "made_ms", (json_int_t)map->made_ms, "cause",
-                  map_cause_text(map->cause));
+                  doubts->more, "datacenters", datacenters_json(cluster, &trips), "advice",
+                  advice_json(c), "map", "number", (json_int_t)map->number, "made_ms",
+                  (json_int_t)map->made_ms, "cause", map_cause_text(map->cause));
     struct impairments impairments = impairments_of_nodes(c->view, c->node, (size_t)cluster->nodes);
     json_object_set_new(json, "impairments", impairments_json(c->view, &impairments));
     impairments_free(&impairments);
@@ -212,7 +204,7 @@ void overview_write(const struct census *c, const struct doubts *doubts, uint64_
         json_array_append_new(list, node_json(c, i));
     list = add_array(json, "prefixes");
     for (int i = 0; i < map->placements; i++)
-        json_array_append_new(list, prefix_json(c, i));
+        json_array_append_new(list, prefix_json(c, &majority, i));
     list = add_array(json, "slow");
     for (int i = 0; i < cluster->coordinators; i++)
         add_slow(c, cluster->coordinator[i], list);

@@ -142,6 +142,15 @@ export function alarmsOf(o) {
       "If the directories are permanently lost, start by running 'assent indoubt'.");
   }
   raise('critical', 'Keys are unavailable', prefixes((p) => !p.available), 'No in-sync replica responds.');
+  raise('critical', 'A prefix has lost its majority', prefixes((p) => p.majority?.health === 'no_majority'),
+    'Writes have stopped, because too few members respond.');
+  raise('warning', 'A standby is taking over',
+    prefixes((p) => p.majority?.change === 'takeover' && p.majority.health !== 'no_majority'),
+    'Writes and strong reads wait until the new primary serves.');
+  raise('warning', 'A prefix tolerates no further failure', prefixes((p) => p.majority?.health === 'no_spare'),
+    'Writes stop if another member fails. Start or replace the silent members.');
+  raise('warning', 'A prefix has lost a member', prefixes((p) => p.majority?.health === 'degraded'),
+    'Writes continue. Start or replace the silent members.');
   for (const { cause, text } of o.impairments) {
     const { level, title } = IMPAIRMENTS[cause];
     alarms.push({ level, title, text: text.replace(/^(the|a) /, (word) => word[0].toUpperCase() + word.slice(1)) });

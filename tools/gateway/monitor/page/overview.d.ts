@@ -72,11 +72,29 @@ interface Prefix {
   prefix: string;
   available: boolean;
   replicas: Replica[];
+  /** Missing unless the prefix has, gets or gives up `writes: majority`. */
+  majority?: Majority;
+}
+
+interface Majority {
+  change: 'none' | 'to_majority' | 'to_all' | 'takeover' | 'handover' | 'members';
+  standbys: { participant: string; state: Replica['state']; silent: boolean; behind_ms?: number }[];
+  /** These five are missing until the prefix has been converted. */
+  primary?: string;
+  health?: 'healthy' | 'degraded' | 'no_spare' | 'no_majority';
+  members?: number;
+  responsive?: number;
+  needed?: number;
+  preferred_primary?: string;
+  /** Missing until all round trips have been measured. */
+  best_primary?: { participant: string; commit_us: number; preferred_commit_us: number };
 }
 
 interface Replica {
   node: string;
   state: 'out' | 'copying' | 'joining' | 'full' | 'leaving' | 'following';
+  /** Only in a majority prefix. */
+  role?: 'primary' | 'standby';
   /** Its state is the one that the cluster file wants. */
   ready: boolean;
   going: boolean;

@@ -11,6 +11,15 @@ import { age, bytes, duration, number, quoted, sum } from './units.js';
 export const CHART_MS = 120000;
 const FEW = 5;
 const NONE = '–';
+/** @type {Record<Majority['change'], string>} */
+const MAJORITY_CHANGES = {
+  none: '',
+  to_majority: 'is being converted to writes at a majority',
+  to_all: 'is being converted to writes at all replicas',
+  takeover: 'is waiting for a standby to take over',
+  handover: 'is being handed over to another primary',
+  members: 'is changing its standbys',
+};
 const PHASES = /** @type {const} */ (['network', 'locks', 'disk', 'decision']);
 
 /** @type {(level: Level, text: string) => Element} */
@@ -123,8 +132,11 @@ export function changes(o) {
   const running = o.prefixes
     .flatMap(({ prefix, replicas }) => replicas.filter((r) => r.going || !r.ready).map((r) => ({ prefix, r })))
     .sort((a, b) => (b.r.copied_bytes ?? -1) - (a.r.copied_bytes ?? -1));
+  const modes = o.prefixes.flatMap(({ prefix, majority }) =>
+    majority && majority.change !== 'none' ? [[`${quoted(prefix)} ${MAJORITY_CHANGES[majority.change]}`]] : []);
+  const items = [...modes, ...running.map(({ prefix, r }) => change(prefix, r))];
   return [
-    running.length > 0 ? shortList(running.map(({ prefix, r }) => change(prefix, r))) : el('p', {}, 'Nothing is under way.'),
+    items.length > 0 ? shortList(items) : el('p', {}, 'Nothing is under way.'),
     o.map.made_ms ? note(`Last change ${age(o.time_ms - o.map.made_ms)} ago (map ${o.map.number}): ${o.map.cause}.`) : '',
   ];
 }
@@ -174,16 +186,37 @@ export const nodeRows = (o) => o.nodes.map((node) => {
 
 export const REPLICA_HEADS = ['Prefix', 'Replicas'];
 
+/** @type {(replica: Replica, majority: Majority | undefined) => string} */
+const replicaText = (r, majority) => {
+  const behind_ms = majority?.standbys.find(({ participant }) => participant === r.node)?.behind_ms;
+  return `${r.node}: ` + [
+    r.role,
+    r.role && r.ready ? '' : r.state,
+    behind_ms === undefined ? '' : `${duration(behind_ms * 1000)} behind`,
+    r.going ? 'leaving' : '',
+    r.up ? '' : 'no answer',
+  ].filter(Boolean).join(', ');
+};
+
+/** @param {Majority | undefined} majority */
+const fasterPrimary = (majority) => {
+  const best = majority?.best_primary;
+  return !best || best.participant === majority?.preferred_primary ? '' :
+    note(`With ${best.participant} as the primary, commits would take ${duration(best.commit_us)} instead of ` +
+      `${duration(best.preferred_commit_us)}. To change the primary, list it first in the cluster file.`);
+};
+
 /** @type {(o: Overview) => Row[]} */
-export const replicaRows = (o) => o.prefixes.map(({ prefix, available, replicas }) => {
-  const texts = replicas.map((r) => `${r.node}: ${r.state}${r.going ? ', leaving' : ''}${r.up ? '' : ', no answer'}`);
+export const replicaRows = (o) => o.prefixes.map(({ prefix, available, replicas, majority }) => {
+  const texts = replicas.map((r) => replicaText(r, majority));
+  const serves = available && majority?.health !== 'no_majority';
   const well = replicas.map((r) => r.up && r.ready && !r.going);
   return {
     words: [prefix, ...texts].join(' '),
-    trouble: !available ? 2 : well.includes(false) ? 1 : 0,
+    trouble: !serves ? 2 : well.includes(false) ? 1 : 0,
     cells: () => [
       wraps(prefix === '' ? quoted(prefix) : el('code', {}, prefix)),
-      wraps(...texts.map((text, i) => badge(well[i] ? 'good' : available ? 'warning' : 'critical', text))),
+      wraps(...texts.map((text, i) => badge(well[i] ? 'good' : serves ? 'warning' : 'critical', text)), fasterPrimary(majority)),
     ],
   };
 });
