@@ -45,6 +45,38 @@ groups:
           summary: "{{ $value }} key prefixes have no reachable in-sync replica"
           description: "Run 'assent status' to list the prefixes and to see whether you can promote a follower."
 
+      - alert: AssentPrefixMajorityLost
+        expr: min by (job) (assent_majority_prefixes{health="no_majority"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes to {{ $value }} majority prefixes have stopped because too few members respond"
+          description: "Restart the silent participants on their data directories. Run 'assent status' to see what to do if they are permanently lost."
+
+      - alert: AssentTakeoverStuck
+        expr: max by (job, node) (assent_taking_over_prefixes) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} has not finished taking over {{ $value }} majority prefixes"
+          description: "Writes and strong reads of these prefixes wait. Run 'assent status' to see why."
+
+      - alert: AssentPrefixNoSpare
+        expr: min by (job) (assent_majority_prefixes{health="no_spare"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes to {{ $value }} majority prefixes stop if another member fails"
+          description: "Run 'assent status' to find the silent participants, and restart or replace them."
+
+      - alert: AssentStandbyRefusesWrites
+        expr: max by (job, node) (rate(assent_kept_refused_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} refuses to keep the writes of majority prefixes"
+          description: "The standby has reached its limit of kept writes, so commits depend on the other standbys. Run 'assent indoubt', and check the node's disk."
+
       - alert: AssentDiskFull
         expr: max by (job, node) (max_over_time(assent_disk_full[2m])) == 1
         labels: {severity: critical}
@@ -129,7 +161,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} has a replication lag of {{ $value | humanizeDuration }}"
-          description: "If its source fails permanently, the writes of that period are lost. Check the network between the two."
+          description: "If its source fails permanently, a follower or master loses the writes of that period, and a standby takes longer to take over. Check the network between the two."
 
       - alert: AssentFeedBehind
         expr: max by (job, node) (assent_feed_lag_seconds) > 300

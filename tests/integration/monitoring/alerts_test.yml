@@ -198,3 +198,24 @@ tests:
           - {labels: '{alertname="AssentNodeImpaired", node="flapping"}', value: 1}
           - {labels: '{alertname="AssentLinkImpaired", peer_datacenter="c"}', value: 1}
           - {labels: '{alertname="AssentImpairedReplicaKept", node="bad"}', value: 1}
+
+  - name: majority prefixes in lasting trouble
+    interval: 1m
+    input_series:
+      - {series: 'assent_majority_prefixes{job="good", health="healthy"}', values: 1x20}
+      - {series: 'assent_majority_prefixes{job="good", health="no_spare"}', values: 0x17 1x2}
+      - {series: 'assent_majority_prefixes{job="good", health="no_majority"}', values: 0x19 1}
+      - {series: 'assent_majority_prefixes{job="bad", health="no_spare"}', values: 1x20}
+      - {series: 'assent_majority_prefixes{job="bad", health="no_majority"}', values: 1x20}
+      - {series: 'assent_taking_over_prefixes{job="good"}', values: 0x19 1}
+      - {series: 'assent_taking_over_prefixes{job="bad"}', values: 1x20}
+      - {series: 'assent_kept_refused_total{job="good"}', values: 0x17 5x2}
+      - {series: 'assent_kept_refused_total{job="bad"}', values: 0+5x20}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentPrefixMajorityLost", job="bad"}', value: 1}
+          - {labels: '{alertname="AssentPrefixNoSpare", job="bad"}', value: 1}
+          - {labels: '{alertname="AssentTakeoverStuck", job="bad"}', value: 1}
+          - {labels: '{alertname="AssentStandbyRefusesWrites", job="bad"}', value: 1}

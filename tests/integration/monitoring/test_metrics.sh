@@ -75,6 +75,7 @@ leases=1 cluster_make everything --database "ledger=postgresql://app@/bank?host=
 cat >>"$cluster/cluster.yaml" <<'END'
   - {prefix: 'followed/', participants: [dc1-p], followers: [dc2-p]}
   - {prefix: 'merged/', participants: [dc1-p, dc2-p], merge: last-write}
+  - {prefix: 'majority/', participants: [dc1-p, dc2-p, dc3-p], writes: majority}
 END
 start_all
 gateway_start
@@ -116,7 +117,7 @@ ok 'Prometheus, set up as in the manual, has data for every query of the dashboa
 
 metric 'a database without a server is down' 'database_up.node="ledger"' 'x == 0'
 ok 'and the page is told why' eventually probed /overview.json '"text":"ledger: '
-metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 9'
+metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 10'
 kill9 dc3-p
 metric 'a lost replica is out' 'replicas.node="dc3-p",state="out"' 'x == 1'
 metric 'and the keys that only it has are unavailable' prefixes_unavailable 'x == 1'

@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# What the CLI and the gateway report while a prefix becomes a majority prefix, changes its primary, loses its standbys
+# and is converted back.
+. "$(dirname "$0")/../lib.sh"
+. tests/integration/gateway.sh
+. tests/integration/monitoring/lib.sh
+
+# apply_entry FIELDS: applies the original cluster file with these fields for the prefix m/.
+apply_entry() {
+    { cat "$WORK/base.yaml" && echo "  - {prefix: 'm/', $1}"; } >"$WORK/next.yaml"
+    timeout "$DEADLINE" "$ASSENT" apply --yes "$WORK/next.yaml" 2>&1
+}
+
+status_has() {
+    "$ASSENT" status >"$WORK/status" && grep -qE -- "$1" "$WORK/status"
+}
+
+# shows SENTENCE REGEX: waits until `assent status` prints a matching line.
+shows() {
+    eventually status_has "$2"
+    report $? "$1" "$(cat "$WORK/status")"
+}
+
+leases=1 cluster_make majority
+cp "$cluster/cluster.yaml" "$WORK/base.yaml"
+echo "  - {prefix: 'm/', participants: [dc1-p, dc2-p, dc3-p]}" >>"$cluster/cluster.yaml"
+for node in dc1-c dc2-c dc3-c dc1-p dc2-p; do start $node; done
+start dc3-p ASSENT_TEST_UNDERSTANDS=2047
+connected && eventually all_leased
+
+like 'apply names a node that is too old' "$(apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority')" \
+    'upgrade dc3-p first'
+kill9 dc3-p
+start dc3-p
+connected
+gateway_start
+like 'apply announces the conversion' "$(apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority')" \
+    'written at a majority, with dc1-p as the preferred primary' "'m/' pauses briefly while dc1-p becomes" '^done: '
+like 'and returns when it is complete' "$("$ASSENT" map)" \
+    "^'m/'  dc1-p primary, dc2-p standby, dc3-p standby; writes: majority$"
+
+shows 'status shows the roles, the lag and the best primary' \
+    "^'m/': .* primary dc1-p; standbys dc2-p \([0-9.]+ s behind\), dc3-p \([0-9.]+ s behind\); best primary .*: dc.-p$"
+is 'and does not warn about the prefix' "$(grep -cE "WARNING.*'m/'| follows " "$WORK/status")" 0
+is 'its JSON says the same' \
+    "$("$ASSENT" status -o json | jq -c '[(.away[] | select(.prefix == "m/")), (.majority[] | .prefix, .primary, .health)]')" \
+    '["m/","dc1-p","healthy"]'
+is 'doctor finds no problem with it' "$("$ASSENT" doctor | grep -c "^PROBLEM.*'m/'")" 0
+metric 'the metrics count it as healthy' 'majority_prefixes.health="healthy"' 'x == 1'
+
+like 'apply announces a change of the primary' "$(apply_entry 'participants: [dc2-p, dc1-p, dc3-p], writes: majority')" \
+    'dc1-p hands over to dc2-p' '^done: '
+is 'and returns after the handover' "$("$ASSENT" map -o json | jq -r '.prefixes[].majority.primary // empty')" dc2-p
+metric 'which the metrics count' 'takeovers_total.node="dc2-p"' 'x >= 1'
+
+kill9 dc3-p
+shows 'status warns of a lost standby' "^WARNING: 'm/': dc3-p is silent, .* Writes stop if another one fails"
+fails 'so does doctor' 1 "^PROBLEM  replicas: 'm/': dc3-p is silent" "$ASSENT" doctor
+metric 'and so do the metrics' 'majority_prefixes.health="no_spare"' 'x == 1'
+
+kill9 dc1-p
+shows 'status says what to do when the majority is lost' "^WARNING: 'm/': writes have stopped, .* with 'writes: all'"
+metric 'the metrics report that' 'majority_prefixes.health="no_majority"' 'x == 1'
+is 'and so does the overview' "$(fetch /overview.json | jq -c '.prefixes[] | select(.prefix == "m/") |
+    [.majority.health, .replicas[].role]')" '["no_majority","standby","primary","standby"]'
+
+like 'the advice can be followed' "$(apply_entry 'participants: [dc2-p], writes: all')" '^done: '
+like 'and apply returns when the mode has ended' "$("$ASSENT" map)" "^'m/'  dc2-p full$"
+ok 'writes resume' "$ASSENT" put m/key 1
+gateway_stop
+finish
