@@ -334,6 +334,8 @@ static void find_no_donor(struct seen *s, int placement, bool *said)
     for (int i = 0; i < m->replicas; i++) {
         node_id node = m->replica[i].node;
         node_id holder[REPLICAS_MAX];
+        if (&m->replica[i] == map_primary(m)) /* It copies while it takes over. */
+            continue;
         if (said[node] || !is_reachable(s, node) || lost_holders(s, placement, holder) > 0 ||
             !node_status_number(s->by_id[node]->text, name, &none))
             continue;

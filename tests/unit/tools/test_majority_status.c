@@ -202,7 +202,7 @@ static void failover_is_advised_only_if_no_takeover_is_possible(void **state)
 static void a_primary_that_is_still_taking_over_does_not_prevent_a_failover(void **state)
 {
     (void)state;
-    says(TP, "taking_over.1 1");
+    says(TP, "taking_over.1 1\nno_donor.1 1");
     assert_wait("'b/': writes and strong reads wait until tp has finished taking over");
     struct contact *contacts = waits_contacts(&w.view, w.node, NODES);
     assert_non_null(contacts[0].coordinator);

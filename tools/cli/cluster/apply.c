@@ -230,6 +230,11 @@ static int order(struct command_call *call, struct bytes text, uint32_t *describ
     assent_status status = admin_order(own->db, text, *described, timeout_ms, described);
     interrupt_forget();
     own->ordered |= status == ASSENT_OK;
+    /* This command has parsed the file, so the coordinator's parser is the older one. */
+    if (status != ASSENT_OK && strstr(assent_error(), "Unexpected key: writes") != NULL)
+        return command_fail_status(call, status,
+                                   "upgrade all nodes first: a coordinator runs a version of "
+                                   "Assent that does not know the setting writes");
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
 }
 

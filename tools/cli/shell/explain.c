@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "clients/c/admin.h"
 #include "tools/common/show.h"
 
 /* What no commit over these links can do without: the slowest participant's network, and the way
@@ -43,7 +44,28 @@ static void print_times(const assent_commit_info *info)
     command_print_parts(info);
 }
 
-void shell_explain_commit(assent_status status, const assent_commit_info *info)
+static bool is_primary(const struct view *view, const char *participant)
+{
+    const struct cluster_node *node = cluster_node_named(view->cluster, participant);
+    for (int p = 0; node != NULL && p < view->map->placements; p++) {
+        const struct map_replica *primary = map_primary(&view->map->placement[p]);
+        if (primary != NULL && primary->node == node->id)
+            return true;
+    }
+    return false;
+}
+
+/* The leader counts a primary's vote only when enough standbys have stored the writes. */
+static void print_primaries(assent *db, const assent_commit_info *info)
+{
+    for (int i = 0; i < info->parts; i++)
+        if (is_primary(admin_view(db), info->part[i].participant))
+            printf("%s is the primary of a majority prefix. For a write to that prefix, its "
+                   "network time includes the wait for the nearest standbys.\n",
+                   info->part[i].participant);
+}
+
+void shell_explain_commit(assent *db, assent_status status, const assent_commit_info *info)
 {
     static const assent_txid none;
     char text[COMMAND_TIME_TEXT], txid[ASSENT_TXID_TEXT];
@@ -67,6 +89,7 @@ void shell_explain_commit(assent_status status, const assent_commit_info *info)
         printf("total        %s\n"
                "The breakdown is not known, because no participant's vote was returned.\n",
                command_us_text(info->total_us, text));
+    print_primaries(db, info);
 }
 
 void shell_explain_read(const assent_read_info *info)

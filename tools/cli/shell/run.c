@@ -365,7 +365,7 @@ static int run_explain(struct shell *s)
         if (s->json != NULL)
             shell_json_add(s, command_json_commit(s->last_status, &s->last_commit));
         else
-            shell_explain_commit(s->last_status, &s->last_commit);
+            shell_explain_commit(s->db, s->last_status, &s->last_commit);
         return 0;
     case SHELL_LAST_READ:
         if (s->json != NULL)

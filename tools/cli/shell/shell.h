@@ -77,7 +77,7 @@ void shell_json_help(struct shell *s, const struct shell_command *topic);
 
 /* ---- shell/explain.c ---- */
 
-void shell_explain_commit(assent_status status, const assent_commit_info *info);
+void shell_explain_commit(assent *db, assent_status status, const assent_commit_info *info);
 void shell_explain_read(const assent_read_info *info);
 
 /* ---- shell/call.c ---- */
