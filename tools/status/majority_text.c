@@ -33,10 +33,12 @@ static bool is_lost(const struct subject *s, node_id node)
     return node_set_has(&s->all->lost, node);
 }
 
+/* The best primary may be the lost member, so none is named until all have returned. */
 static struct best_primary best_of(const struct subject *s)
 {
-    return s->all->trips == NULL ? (struct best_primary){0}
-                                 : best_primary_of(s->all->view->cluster, s->all->trips, s->p);
+    if (s->all->trips == NULL || s->state.responsive < s->state.members)
+        return (struct best_primary){0};
+    return best_primary_of(s->all->view->cluster, s->all->trips, s->p);
 }
 
 const char *majority_change_text(enum majority_change change)

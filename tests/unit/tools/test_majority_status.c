@@ -183,6 +183,7 @@ static void lost_standbys_stop_writes_only_without_a_majority(void **state)
     lose(IP);
     assert_line(MAJORITY_RISK, "ip is silent, so 2 of 3 members remain. Writes stop if");
     assert_wait(NULL);
+    assert_line(MAJORITY_ADVICE, NULL);
     lose(VP);
     assert_line(MAJORITY_RISK, NULL);
     assert_wait("writes have stopped, because vp and ip are silent");
