@@ -33,6 +33,7 @@ like 'apply names a node that is too old' "$(apply_entry 'participants: [dc1-p, 
 kill9 dc3-p
 start dc3-p
 connected
+# shellcheck disable=SC2119 # The gateway needs no options here.
 gateway_start
 like 'apply announces the conversion' "$(apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority')" \
     'written at a majority, with dc1-p as the preferred primary' "'m/' pauses briefly while dc1-p becomes" '^done: '

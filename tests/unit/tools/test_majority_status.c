@@ -134,7 +134,7 @@ static void the_latency_depends_on_the_primary(void **state)
 {
     static const uint64_t ms[3][3] = {{80, 80, 140}, {80, 80, 220}, {140, 220, 140}};
     (void)state;
-    for (node_id primary = VP; primary <= TP; primary++)
+    for (node_id primary = VP; primary <= (node_id)TP; primary++)
         for (int from = VIRGINIA; from <= TOKYO; from++)
             assert_int_equal(
                 primary_commit_us(w.cluster, &w.trips, w.cluster->placement, primary, from),
