@@ -33,9 +33,16 @@ like 'apply names a node that is too old' "$(apply_entry 'participants: [dc1-p, 
 kill9 dc3-p
 start dc3-p
 connected
-# shellcheck disable=SC2119 # The gateway needs no options here.
-gateway_start
-like 'apply announces the conversion' "$(apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority')" \
+
+kill9 dc3-p
+shows 'a lost replica is dropped before the conversion' "^WARNING: 'm/' is held by 2 of 3"
+apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority' >"$WORK/apply" &
+applying=$!
+children+=("$applying")
+ok 'apply says what the conversion waits for' eventually grep -q "^waiting: 'm/': dc3-p is silent" "$WORK/apply"
+start dc3-p
+wait $applying
+like 'it has announced the conversion' "$(cat "$WORK/apply")" \
     'written at a majority, with dc1-p as the preferred primary' "'m/' pauses briefly while dc1-p becomes" '^done: '
 like 'and returns when it is complete' "$("$ASSENT" map)" \
     "^'m/'  dc1-p primary, dc2-p standby, dc3-p standby; writes: majority$"
@@ -47,6 +54,8 @@ is 'its JSON says the same' \
     "$("$ASSENT" status -o json | jq -c '[(.away[] | select(.prefix == "m/")), (.majority[] | .prefix, .primary, .health)]')" \
     '["m/","dc1-p","healthy"]'
 is 'doctor finds no problem with it' "$("$ASSENT" doctor | grep -c "^PROBLEM.*'m/'")" 0
+# shellcheck disable=SC2119 # The gateway needs no options here.
+gateway_start
 metric 'the metrics count it as healthy' 'majority_prefixes.health="healthy"' 'x == 1'
 
 like 'apply announces a change of the primary' "$(apply_entry 'participants: [dc2-p, dc1-p, dc3-p], writes: majority')" \
