@@ -48,6 +48,7 @@
     X(PRIMARY_NOT_CLOSED, "the map that deposes a primary fences nothing")                         \
     X(COLLECTS_FROM_TOO_FEW, "a successor collects from less than a majority")                     \
     X(COLLECTS_UNRESOLVED, "kept writes are collected before their outcomes are known")            \
+    X(POSITION_RESOLVES_NOTHING, "a takeover waits for outcomes that the tables already have")     \
     X(POSITIONS_NOT_CONFIRMED, "one round of COLLECT is enough for five replicas")                 \
     X(CONFIRMS_WITH_OTHERS, "a successor takes positions from another majority")                   \
     X(SUCCESSOR_DOES_NOT_COPY, "a successor ignores the positions of the others")                  \

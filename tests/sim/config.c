@@ -197,6 +197,8 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     draw_masters(c, seed);
     draw_followers_and_roll(c, seed);
     draw_backups(c, seed);
+    /* A mere follower, which an order may promote, lists commits under other txids. */
+    c->workload.true_txids = c->majority && c->order_every_us == 0;
 }
 
 void sim_config_calm(struct sim_config *c)

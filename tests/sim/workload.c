@@ -681,6 +681,10 @@ static void note_changes(struct worker *w, struct blob *blob)
             if (bytes_equal(r->key, bytes_of(key.text, key.len)))
                 break;
         }
+        if (w->watch.feed && w->all->config.true_txids &&
+            oracle_outcome(w->all->oracle, &r->version.txid).commit_ts != r->version.ts)
+            sim_fail(w->all->sim, "T7", "a feed names a change by %s, which did not commit then",
+                     sim_txid(&r->version.txid).text);
         seen.n = numbers_of((const char *)r->value.data, r->value.len, numbers);
         seen.values = numbers;
         watch_log_add(&w->all->watches, &seen);

@@ -40,6 +40,7 @@ struct workload_config {
     uint64_t hasty_operations;
     uint64_t timeout_us;
     uint32_t repeat_one_in; /* COMMITs that are sent once more; 0: none */
+    bool true_txids;        /* A feed must name each change by the txid of its commit. */
     int prefixes;           /* placements; key i of any kind is in placement i % prefixes */
     char prefix[WORKLOAD_KEYS_MAX][NAME_BYTES_MAX + 2];
 };

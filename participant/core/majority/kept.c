@@ -379,15 +379,32 @@ void kept_secure(struct participant *p, const struct event *e)
 
 /* ---- for a takeover ---- */
 
-bool kept_is_resolved(const struct participant *p, const struct replica_set *s)
+static bool has_doubts_between(const struct participant *p, const struct replica_set *s,
+                               uint32_t from, uint32_t before)
 {
     const struct kept *k;
-    if (MUTANT(COLLECTS_UNRESOLVED))
-        return true;
     TAILQ_FOREACH (k, &p->kept.in_doubt, link)
-        if (k->head.epoch < s->term && is_needed_for(k, s))
-            return false;
-    return true;
+        if (k->head.epoch >= from && k->head.epoch < before && is_needed_for(k, s))
+            return true;
+    return false;
+}
+
+bool kept_has_doubts(const struct participant *p, const struct replica_set *s, uint32_t before)
+{
+    return has_doubts_between(p, s, 0, before);
+}
+
+/* After a rescue, only the former primary may know an outcome. Its tables then stand for it. */
+bool kept_is_resolved(const struct participant *p, const struct replica_set *s)
+{
+    uint32_t covered = s->position >= s->fence_ts ? s->fence_term : 0;
+    if (s->position >= set_placement(p, s)->majority.begins)
+        covered = s->term;
+    if (MUTANT(COLLECTS_UNRESOLVED))
+        covered = s->term;
+    if (MUTANT(POSITION_RESOLVES_NOTHING))
+        covered = 0;
+    return !has_doubts_between(p, s, covered, s->term);
 }
 
 void kept_each_commit(const struct participant *p, const struct replica_set *s,

@@ -41,7 +41,10 @@ void kept_map_came(struct participant *p);
 /* Emits one RELEASED record for the writes that were released since the last one. */
 void kept_flush(struct participant *p);
 
-/* Whether the outcome is known of every kept transaction of the set from before its term. */
+/* Whether the outcome is unknown of some kept transaction of the set from before this map. */
+bool kept_has_doubts(const struct participant *p, const struct replica_set *s, uint32_t before);
+/* Whether every kept transaction of the set from before its term has a known outcome, or could
+ * only have committed within the position. */
 bool kept_is_resolved(const struct participant *p, const struct replica_set *s);
 /* Calls back for each kept commit of the set, in no order. The writes are borrowed. */
 void kept_each_commit(const struct participant *p, const struct replica_set *s,

@@ -202,6 +202,8 @@ void set_note(struct participant *p, struct replica_set *s, uint32_t served)
     s->storing++;
     writer_u64(&w, s->noted);
     writer_u32(&w, served);
+    writer_u32(&w, s->fence_term);
+    writer_u64(&w, s->fence_ts);
     effect_persist(p->effects, RECORD_STANDING, &record, 0, writer_blob(&w));
 }
 
@@ -211,6 +213,8 @@ bool sets_restore(struct participant *p, const struct record *record)
     struct reader r = reader_of(blob_bytes(record->body));
     s->position = s->written = s->noted = reader_u64(&r);
     s->served = s->noted_served = reader_u32(&r);
+    s->fence_term = reader_u32(&r);
+    s->fence_ts = reader_u64(&r);
     return reader_done(&r);
 }
 
@@ -403,6 +407,15 @@ static void leave(struct participant *p, struct replica_set *s)
     begin_serving(p);
 }
 
+static void note_fence(struct participant *p, struct replica_set *s)
+{
+    if (kept_has_doubts(p, s, s->fence_term) || !kept_has_doubts(p, s, s->term))
+        return;
+    s->fence_term = s->term;
+    s->fence_ts = set_placement(p, s)->majority.begins;
+    set_note(p, s, s->noted_served);
+}
+
 void sets_map_came(struct participant *p)
 {
     struct replica_set *s;
@@ -414,6 +427,7 @@ void sets_map_came(struct participant *p)
             continue;
         s->term = set_placement(p, s)->majority.term;
         succession_reset(&s->succession);
+        note_fence(p, s);
     }
     kept_map_came(p);
     uncopied_look(p);

@@ -37,6 +37,10 @@ struct replica_set {
     /* The contents of the last STANDING record, and how many such records are not durable yet. */
     hlc_ts noted;
     uint32_t noted_served, storing;
+    /* The first term that began after the oldest kept transaction in doubt, and the ceiling of its
+     * map. No transaction from before that term commits later than `fence_ts`. */
+    uint32_t fence_term;
+    hlc_ts fence_ts;
     hlc_ts copied;    /* as in struct standing */
     uint32_t cleared; /* likewise */
     /* `cleared` becomes `clearing` when a majority has reached `clearing_ts`. */

@@ -1,6 +1,7 @@
 /* Each transaction writes a key of its own under two or three prefixes, and adds 1 to a counter
  * under each. The prefixes p1/ to p3/ have one participant each. Some runs also have r2/, which the
- * first two hold, or the majority prefix q3/. The nemesis is at work until the operator has finished. */
+ * first two hold, or the majority prefix q3/. The nemesis is at work until the operator has
+ * finished. */
 #include "tests/sim/rescue/rescues.h"
 
 #include <ctype.h>

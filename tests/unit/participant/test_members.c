@@ -376,6 +376,24 @@ static void a_standby_answers_a_successor_only_when_it_knows_its_outcomes(void *
     assert_int_equal(kept.id.ts, at(500));
 }
 
+/* After a rescue, no coordinator may be able to tell the outcome. */
+static void a_standby_needs_no_outcome_once_it_has_copied_all_of_that_term(void **state)
+{
+    (void)state;
+    begin(3, SELF + 1);
+    keep(1);
+    name_primary(SELF + 2, at(3000));
+    name_primary(SELF + 1, at(5000));
+    collect(SELF + 1);
+    pass_ms(200);
+    give(SELF + 1, at(2999));
+    pass_ms(200);
+    assert_null(sent(MSG_COLLECTED, SELF + 1));
+    give(SELF + 1, at(3000));
+    pass_ms(200);
+    must_send(MSG_COLLECTED, SELF + 1);
+}
+
 static void a_standby_refuses_the_writes_of_an_earlier_term(void **state)
 {
     (void)state;
@@ -528,6 +546,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_standby_answers_a_successor_only_when_it_knows_its_outcomes),
+        TEST(a_standby_needs_no_outcome_once_it_has_copied_all_of_that_term),
         TEST(a_standby_refuses_the_writes_of_an_earlier_term),
         TEST(a_standby_that_copies_all_keys_again_keeps_its_position),
         TEST(the_first_position_in_a_new_history_survives_a_restart),
