@@ -2,8 +2,8 @@
  *
  * One thread for each datacenter moves money between the accounts m/account/0 to m/account/3, none
  * of which may be overdrawn, and counts its commits at m/count/DATACENTER. Every second commit also
- * adds 1 to m/both and to the key "both", which belongs to another prefix. After SIGTERM, each thread
- * prints its datacenter and the number of its commits. Any unexpected status ends the program. */
+ * adds 1 to m/both and to the key "both", which belongs to another prefix. After SIGTERM, the
+ * program prints the number of commits of each datacenter. Any unexpected status ends it. */
 #include <assent/assent.h>
 #include <pthread.h>
 #include <signal.h>

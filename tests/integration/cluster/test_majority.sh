@@ -31,7 +31,7 @@ load_moves() {
     local dc before
     for dc in dc1 dc2 dc3; do
         kill -0 "$load" || { cat "$WORK/load.err" && return 1; }
-        before=$(eventually counted $dc) && eventually has_counted $dc $((before + 5)) || return 1
+        before=$(eventually counted "$dc") && eventually has_counted "$dc" $((before + 5)) || return 1
     done
 }
 # money PREFIX [OPTION...]: the sum of the accounts, and how many are overdrawn
@@ -56,6 +56,7 @@ ok 'the prefix is converted under load' place majority 'dc1-p, dc2-p, dc3-p'
 ok 'the first participant is its primary' eventually placed dc1-p 'dc2-p dc3-p' || finish
 ok 'the load continues' load_moves
 is 'the prefix keeps its data' "$(value_of m/before)" old
+fails 'a strong read at a standby is refused with advice' 64 'level eventual' "$ASSENT" get --at dc3-p m/before
 ok 'another primary is preferred' place majority 'dc2-p, dc1-p, dc3-p'
 ok 'the primary hands over' eventually placed dc2-p 'dc1-p dc3-p'
 ok 'the load continues after the handover' load_moves

@@ -77,6 +77,9 @@ reads_standby() { [ "$("$OLD/assent" get --at dc3-p --level eventual m/a)" = new
 ok 'it reads a standby as it reads a follower' eventually reads_standby
 ok 'it checks the prefix in a transaction that writes another one' "$OLD/assent" txn value m/a new , put dc2/a old
 like 'it shows the map' "$("$OLD/assent" map 2>&1)" "^'m/' +dc1-p full, dc2-p following, dc3-p following"
+"$OLD/assent" map --save - | sed 's/clock-ahead: .*/clock-ahead: 7s/' >"$cluster/other.yaml"
+fails 'it may not apply its copy of the file, which would end the mode' 78 'would convert back: upgrade it' \
+    "$OLD/assent" apply --yes "$cluster/other.yaml"
 
 kill9 dc1-p
 ok 'a standby takes over' "$ASSENT" put --timeout 80s m/a newer

@@ -113,7 +113,7 @@ static void a_standing_is_read_whole_or_not_at_all(void **state)
 {
     (void)state;
     const struct standing s = {UINT64_MAX - 1, 2, UINT64_C(3) << 40, UINT64_C(4) << 40, 5};
-    struct standing back;
+    struct standing back = {0};
     struct writer w = {0};
     standing_write(&w, &s);
     for (size_t len = 0; len <= w.len; len++) {
@@ -133,8 +133,8 @@ static void collected_commits_are_read_whole_or_not_at_all(void **state)
     prng_seed(&p, 1);
     const struct collect c = {prng_u64(&p), 2, 3, any_commit(&p), true, prng_u64(&p)};
     const struct kept_commit k = {any_commit(&p), bytes_of_text("writes")};
-    struct collect back;
-    struct kept_commit kept;
+    struct collect back = {0};
+    struct kept_commit kept = {0};
     struct writer w = {0};
     collect_write(&w, &c);
     const size_t head = w.len;

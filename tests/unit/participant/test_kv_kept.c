@@ -186,7 +186,7 @@ static void expect_same(const struct read_point *point)
     assert_int_equal(rig_read_at(&standby, point, &all, 1, &b), ASSENT_OK);
     assert_int_equal(a.n, b.n);
     assert_true(!point->feed || a.n > 0);
-    for (uint32_t i = 0; i < a.n; i++) {
+    for (uint32_t i = 0; i < a.n && i < b.n; i++) {
         const struct result *x = &a.result[i], *y = &b.result[i];
         assert_true(bytes_equal(x->key, y->key) && bytes_equal(x->value, y->value));
         assert_int_equal(x->found, y->found);
