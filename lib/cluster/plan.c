@@ -230,7 +230,7 @@ static bool refuse_for_majority(struct plan *p, struct bytes prefix, const char 
 {
     return refuse(p,
                   "%s cannot be %s while %s is written at a majority: apply a file with 'writes: "
-                  "all' for that prefix first, and restore 'writes: majority' with this change",
+                  "all' for that prefix first. The next file may set 'writes: majority' again",
                   cluster_word_prefix(prefix).text, what, cluster_word_prefix(majority).text);
 }
 

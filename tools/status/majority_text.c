@@ -45,7 +45,7 @@ const char *majority_change_text(enum majority_change change)
 {
     static const char *const text[MAJORITY_CHANGES] = {
         [MAJORITY_STEADY] = "",
-        [MAJORITY_STARTING] = "the conversion to 'writes: majority' is in progress",
+        [MAJORITY_STARTING] = "the conversion to 'writes: majority' is not complete",
         [MAJORITY_ENDING] = "the conversion to 'writes: all' is in progress",
         [MAJORITY_TAKEOVER] = "a takeover is in progress",
         [MAJORITY_HANDOVER] = "a handover to another primary is in progress",

@@ -351,7 +351,8 @@ static void member_map_came(struct participant *p, const struct replica_set *s, 
         f->anew = f->gaps = false;
     }
     follow_map_came(f);
-    if (f->stage == COPY_FOLLOWS && f->storing + s->storing > 0)
+    const bool durable = f->storing == 0 && (s->storing == 0 || f->at.from > s->written);
+    if (f->stage == COPY_FOLLOWS && !durable)
         f->reached = s->position;
 }
 

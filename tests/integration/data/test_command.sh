@@ -179,6 +179,10 @@ verdict 'with the key that it had made' "$(cmp two/next.yaml after.yaml; echo $?
 check 'a data directory is not made anew elsewhere' 78 '' 'already, and there is no away/late-p/node.key' \
     node init --cluster two/next.yaml late-p away
 verdict 'and nothing is made there' "$([ ! -e away ]; echo $?)"
+mv two/late-p/node.db lost.db
+check 'a node that has lost its database gets no empty one' 78 '' 'has the key of late-p, but no node.db' \
+    node init --cluster two/next.yaml late-p
+mv lost.db two/late-p/node.db
 cp two/west-p/node.key two/late-p/node.key
 check 'a key that does not fit is refused' 78 '' 'late-p/node.key is not the key that two/next.yaml lists' \
     node init --cluster two/next.yaml late-p

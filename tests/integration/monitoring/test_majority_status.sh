@@ -36,6 +36,9 @@ connected
 
 kill9 dc3-p
 shows 'a lost replica is dropped before the conversion' "^WARNING: 'm/' is held by 2 of 3"
+sed 's/dc3-p/dc3-q/; s/id: 6$/id: 7/' "$ASSENT_CLUSTER" >"$cluster/edited.yaml"
+fails 'apply refuses a first file in which a replica was replaced in place' 64 'make your changes in a copy' \
+    "$ASSENT" apply --dry-run -c "$cluster/edited.yaml" "$cluster/edited.yaml"
 apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority' >"$WORK/apply" &
 applying=$!
 children+=("$applying")

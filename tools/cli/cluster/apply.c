@@ -411,6 +411,16 @@ static void warn_of_connected(struct apply_call *own, const struct cluster_clien
     }
 }
 
+/* Until a file has been applied, the client's own file stands for the active one. */
+static bool lacks_a_replica(const struct view *view)
+{
+    for (int p = 0; view->map->described == 0 && p < view->map->placements; p++)
+        for (int i = 0; i < view->map->placement[p].replicas; i++)
+            if (cluster_node(view->cluster, view->map->placement[p].replica[i].node) == NULL)
+                return true;
+    return false;
+}
+
 /* What would change, and that it can be done. */
 static int look(const struct command_call *call)
 {
@@ -418,6 +428,12 @@ static int look(const struct command_call *call)
     const struct view *view = admin_view(own->db);
     struct writer text = {0};
     char why[DETAIL_BYTES_MAX] = "";
+    if (lacks_a_replica(view))
+        return command_fail(EX_USAGE,
+                            "apply: %s lacks a participant that still holds keys, so it is not the "
+                            "file with which the nodes were started: restore that file, and make "
+                            "your changes in a copy",
+                            command_cluster_file(call));
     own->before = view->cluster;
     own->blind = view->map->described == 0 && same_file(own->file, command_cluster_file(call));
     own->difference = cluster_compare(view->cluster, own->next);

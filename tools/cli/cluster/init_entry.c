@@ -187,6 +187,13 @@ static int make_store(const struct command_call *call, const struct entry_call *
     memcpy(node.key[0], own->public_key, NOISE_KEY_BYTES);
     snprintf(db, sizeof db, "%s/node.db", own->data);
     bool there = access(db, F_OK) == 0;
+    /* The key is listed only after the database was made, so this node has lost its data. */
+    if (!there && !own->lacks_key)
+        return command_fail(EX_CONFIG,
+                            "%s: %s has the key of %s, but no node.db. An empty database under "
+                            "that key would pass for the node's data and could lose commits: put "
+                            "the files back, or replace the node with one that has a new key",
+                            call->command->name, own->data, own->name);
     return (there ? node_files_check : node_files_store)(call, own->cluster, &node, own->data);
 }
 
