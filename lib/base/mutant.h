@@ -62,6 +62,7 @@
     X(POSITION_OF_NEWEST_MAP, "a deposed primary takes the newest map's ceiling")                  \
     X(UNFINISHED_SUCCESSOR_HAS_ALL, "a deposed successor claims what it never collected")          \
     X(FIRST_POSITION_NOT_NOTED, "a new member reports a position that a restart forgets")          \
+    X(FULL_PRIMARY_STAYS, "a primary whose disk is full is not replaced")                          \
     X(CUT_OFF_PRIMARY_STAYS, "a primary stays although a datacenter reaches only a standby")       \
     X(CHANGE_BEFORE_REPORT, "a planned change does not wait for the pause")                        \
     X(PAUSE_NOT_DURABLE, "a pause is acknowledged before its map is durable")                      \

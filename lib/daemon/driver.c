@@ -48,6 +48,8 @@ static void step(struct driver *d, struct event *e, bool progress)
     e->now_us = d->host.now_us(d->host.arg);
     e->wall_ms = d->host.wall_ms(d->host.arg);
     e->log_wait_us = d->jobs > 0 || progress ? log_wait_us(d, e->now_us) : 0;
+    if (e->kind == EVENT_TICK && d->host.disk_full != NULL)
+        e->disk_full = d->host.disk_full(d->host.arg);
     if (d->jobs == 0 || progress)
         d->progress_us = e->now_us;
     d->role->step(d->role->arg, e, &effects);

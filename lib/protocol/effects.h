@@ -66,6 +66,7 @@ struct event {
     /* For how long the storage has had work and completed none of it, in microseconds. In the event
      * that ends such a wait, this is its whole length. */
     uint32_t log_wait_us;
+    bool disk_full;                   /* EVENT_TICK: the last write found no room */
     uint64_t now_us;                  /* monotonic, never goes back */
     uint64_t wall_ms;                 /* Unix time; may jump */
     struct addr from;                 /* EVENT_MESSAGE, EVENT_CLIENT_DOWN */

@@ -665,6 +665,8 @@ void participant_step(struct participant *p, const struct event *e, struct effec
         set_time(p, e->now_us, e->wall_ms);
     p->effects = effects;
     vitals_step(&p->vitals, e, timers_next(&p->timers));
+    if (e->disk_full)
+        sets_disk_full(p);
     switch (e->kind) {
     case EVENT_MESSAGE:
         on_message(p, e);

@@ -53,17 +53,39 @@ uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant,
     return c->config.lease_ms > 0 && silent_us >= LEASE_LOST_US ? silent_us : 0;
 }
 
+static int by_placement(const void *a, const void *b)
+{
+    return ((const struct copied *)a)->placement - ((const struct copied *)b)->placement;
+}
+
+/* Decodes the reports of a LEASE_ASK once, because there may be thousands. */
+static void take_copies(struct copies *copies, const struct blob *encoded)
+{
+    struct reader r = reader_of(blob_bytes(encoded));
+    free(copies->of);
+    *copies = (struct copies){0};
+    if (encoded == NULL)
+        return;
+    copies->of = xcalloc(r.rest.len / 3 + 1, sizeof *copies->of);
+    while (r.rest.len > 0 && !r.bad) {
+        struct copied one = {.placement = reader_u16(&r)};
+        const uint8_t stage = reader_u8(&r);
+        one.stage = (enum copy_stage)(stage & ~COPY_NO_ROOM);
+        one.no_room = (stage & COPY_NO_ROOM) != 0;
+        one.upto = one.stage == COPY_FOLLOWS || one.stage == COPY_DRAINED ? reader_u64(&r) : 0;
+        if (!r.bad && one.stage <= COPY_DRAINED)
+            copies->of[copies->n++] = one;
+    }
+    qsort(copies->of, copies->n, sizeof *copies->of, by_placement);
+}
+
 struct copied leases_copied(const struct coordinator *c, node_id node, int placement)
 {
-    struct reader r = reader_of(blob_bytes(c->maps.copies[node]));
-    while (r.rest.len > 0 && !r.bad) {
-        uint16_t at = reader_u16(&r);
-        uint8_t stage = reader_u8(&r);
-        hlc_ts upto = stage == COPY_FOLLOWS || stage == COPY_DRAINED ? reader_u64(&r) : 0;
-        if (!r.bad && at == placement && stage <= COPY_DRAINED)
-            return (struct copied){(enum copy_stage)stage, upto};
-    }
-    return (struct copied){COPY_FAR, 0};
+    const struct copies *copies = &c->maps.copies[node];
+    const struct copied none = {.placement = (uint16_t)placement, .stage = COPY_FAR};
+    const struct copied *found =
+        copies->n == 0 ? NULL : bsearch(&none, copies->of, copies->n, sizeof none, by_placement);
+    return found == NULL ? none : *found;
 }
 
 /* One that was started without leases would go on answering when it is dropped. Who has once asked
@@ -208,8 +230,7 @@ void leases_ask(struct coordinator *c, const struct event *e)
     if (working)
         s->heard_us[node] = c->now_us;
     s->has_map[node] = ask->map;
-    blob_unref(s->copies[node]);
-    s->copies[node] = blob_ref(ask->copies);
+    take_copies(&s->copies[node], ask->copies);
     if (c->config.lease_ms == 0)
         return;
     note_leased(c);
@@ -235,7 +256,7 @@ static bool may_renew(const struct coordinator *c, node_id node, uint32_t map)
     const struct maps *s = &c->maps;
     bool answers = s->unanswered_us[node] == 0 || c->now_us - s->unanswered_us[node] < LEASE_ASK_US;
     return c->up[node] != 0 && answers && !leases_lost(c, node) && s->has_map[node] == map &&
-           s->copies[node] == NULL && may_grant(c, node, map);
+           s->copies[node].of == NULL && may_grant(c, node, map);
 }
 
 void leases_roll(struct coordinator *c, const struct event *e)

@@ -36,7 +36,8 @@ static bool has_map(const struct coordinator *c, node_id node)
 
 static struct copied report_of(const struct coordinator *c, int placement, node_id node)
 {
-    return has_map(c, node) ? leases_copied(c, node, placement) : (struct copied){COPY_FAR, 0};
+    return has_map(c, node) ? leases_copied(c, node, placement)
+                            : (struct copied){.stage = COPY_FAR};
 }
 
 /* The position that a following replica has reported under the active map, or 0. */
@@ -80,9 +81,10 @@ static bool stays(const struct map_replica *r)
 /* ---- takeover ---- */
 
 /* Lower is better. A replica that the cluster file has removed has the highest rank. */
-static int preference(const struct coordinator *c, const struct map_replica *r)
+static int preference(const struct coordinator *c, int placement, const struct map_replica *r)
 {
-    const bool impaired = health_is_shared(c) && health_majority_lists(c, r->node, true);
+    const bool impaired = report_of(c, placement, r->node).no_room ||
+                          (health_is_shared(c) && health_majority_lists(c, r->node, true));
     return (impaired ? 2 * REPLICAS_MAX : 0) + (stays(r) ? r->rank : REPLICAS_MAX);
 }
 
@@ -96,7 +98,8 @@ int majority_successor(const struct coordinator *c, int placement, uint32_t usab
     for (int i = 0; i < p->replicas; i++) {
         const struct map_replica *r = &p->replica[i];
         if ((usable >> i & 1) != 0 && r->member && is_near(position_of(c, placement, i), best) &&
-            (chosen < 0 || preference(c, r) < preference(c, &p->replica[chosen])))
+            (chosen < 0 ||
+             preference(c, placement, r) < preference(c, placement, &p->replica[chosen])))
             chosen = i;
     }
     return chosen;
@@ -142,14 +145,33 @@ bool majority_is_stuck(const struct coordinator *c, int placement)
     return stage == COPY_FAR || stage == COPY_FOLLOWS;
 }
 
+/* The place of the successor of a primary whose disk is full, or -1. Writes could resume only if a
+ * majority has room. A pause is of no use, because the primary might be unable to store it. */
+static int successor_with_room(const struct coordinator *c, int placement)
+{
+    const struct map_placement *p = placement_of(c, placement);
+    uint32_t roomy = 0;
+    if (MUTANT(FULL_PRIMARY_STAYS))
+        return -1;
+    for (int i = 0; i < p->replicas; i++)
+        roomy |= (uint32_t)!leases_copied(c, p->replica[i].node, placement).no_room << i;
+    return majority_successor(c, placement, roomy);
+}
+
 int majority_rescuer(const struct coordinator *c, int placement)
 {
     const struct map_placement *p = placement_of(c, placement);
-    if (!majority_is_stuck(c, placement) ||
+    const struct map_replica *primary = map_primary(p);
+    if (primary != NULL && leases_copied(c, primary->node, placement).no_room) {
+        const int successor = successor_with_room(c, placement);
+        if (successor >= 0)
+            return successor;
+    }
+    if (primary == NULL || !majority_is_stuck(c, placement) ||
         responsive_members(c, p, MAJORITY_ANY) <= map_members(p) / 2)
         return -1;
     const hlc_ts best = best_position(c, placement, MAJORITY_ANY);
-    const hlc_ts own = report_of(c, placement, map_primary(p)->node).upto;
+    const hlc_ts own = report_of(c, placement, primary->node).upto;
     if (best == 0 || best < own || (best == own && map_age_us(c) < HOPELESS_US))
         return -1;
     int i = 0;
@@ -322,6 +344,7 @@ static int better_primary(const struct planning *p, const struct map_replica *pr
         if (r->member && stays(r) && (cut_off || r->rank < primary->rank) &&
             (chosen < 0 || r->rank < p->now->replica[chosen].rank) &&
             is_near(position_of(c, p->placement, i), best) && replicas_all_can_use(c, r->node) &&
+            !report_of(c, p->placement, r->node).no_room &&
             (paused || wanted_has_returned(c, r->node, 1)))
             chosen = i;
     }

@@ -151,7 +151,7 @@ void maps_free(struct coordinator *c)
     while (!TAILQ_EMPTY(&s->kept))
         forget_oldest(s);
     for (int i = 0; i <= NODES_MAX; i++)
-        blob_unref(s->copies[i]);
+        free(s->copies[i].of);
     map_free(s->adopting);
     map_free(s->first);
 }

@@ -96,6 +96,19 @@ struct takeover {
     bool proposed; /* A failover map was proposed since the order came, so it may be chosen. */
 };
 
+/* How far a node is with its copy of a prefix. */
+struct copied {
+    enum copy_stage stage;
+    uint16_t placement;
+    bool no_room; /* It is a member of a majority prefix, and its disk was recently full. */
+    hlc_ts upto;  /* COPY_FOLLOWS: it is complete up to then; COPY_DRAINED: see majority.h */
+};
+
+struct copies {
+    size_t n;
+    struct copied *of; /* sorted by prefix; NULL if the node has reported none */
+};
+
 struct maps {
     uint64_t *settled;    /* carry.c: a mask of participants for each of map->list; or NULL */
     struct map *map;      /* in force, and durable here; the last of `kept`, or the first map */
@@ -133,7 +146,7 @@ struct maps {
     uint64_t granted_us[NODES_MAX + 1];    /* until when */
     uint64_t unanswered_us[NODES_MAX + 1]; /* the first message to it since its last; 0: none */
     uint32_t has_map[NODES_MAX + 1];
-    struct blob *copies[NODES_MAX + 1];
+    struct copies copies[NODES_MAX + 1];
     hlc_ts ceiling; /* emitted: at or above all that was granted or accepted */
     hlc_ts ceiling_durable;
     uint32_t ceilings;         /* records on their way to the disk */
@@ -251,11 +264,7 @@ void failover_end(struct coordinator *c, assent_status status, const char *why);
 void leases_ask(struct coordinator *c, const struct event *e);
 void leases_ceiling_stored(struct coordinator *c);
 void leases_roll(struct coordinator *c, const struct event *e);
-/* How far the node is with its copy of a prefix, as it said last. */
-struct copied {
-    enum copy_stage stage;
-    hlc_ts upto; /* COPY_FOLLOWS: it is complete up to then; COPY_DRAINED: see majority.h */
-};
+/* The node's last report on a prefix. The stage is COPY_FAR if there is none. */
 struct copied leases_copied(const struct coordinator *c, node_id node, int placement);
 /* Whether nothing was heard of the node for LEASE_LOST_US. */
 bool leases_lost(const struct coordinator *c, node_id node);

@@ -262,7 +262,7 @@ static void replace_lost_primary(const struct coordinator *c, int placement, str
     majority_depose(*next, placement, successor, close);
 }
 
-/* A primary that cannot finish taking over may finish at any moment, so it is evicted. */
+/* A primary that cannot finish taking over, or cannot write, is still running, so it is evicted. */
 static struct map *replace_stuck_primaries(const struct coordinator *c, struct node_set *close)
 {
     struct map *m = NULL;

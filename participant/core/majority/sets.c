@@ -11,7 +11,8 @@
 #include "participant/core/participant.h"
 
 #define TICK_US 100000u
-#define EACH_US 100u /* more for each prefix, because there may be thousands */
+#define FULL_US 5000000u /* A disk that was full counts as full for this long. */
+#define EACH_US 100u     /* more for each prefix, because there may be thousands */
 
 /* ---- the table ---- */
 
@@ -200,6 +201,7 @@ void set_note(struct participant *p, struct replica_set *s, uint32_t served)
     s->noted = s->written;
     s->noted_served = served;
     s->storing++;
+    p->sets.storing++;
     writer_u64(&w, s->noted);
     writer_u32(&w, served);
     writer_u32(&w, s->fence_term);
@@ -225,11 +227,8 @@ static void begin_serving(struct participant *p)
     changes_missed(p->watches.changes, p->clock.last);
 }
 
-void sets_stored(struct participant *p, const struct txid *record)
+static void set_stored(struct participant *p, struct replica_set *s)
 {
-    struct replica_set *s = lookup_or_add(p, id_of(record));
-    if (--s->storing > 0)
-        return;
     const bool ended = s->placement >= 0 && set_is_ending(p, s);
     const bool took_over = s->served != s->noted_served;
     s->position = MAX(s->position, s->noted);
@@ -238,13 +237,30 @@ void sets_stored(struct participant *p, const struct txid *record)
         p->sets.takeovers++;
         begin_serving(p);
     }
-    if (!ended && !took_over)
-        return;
-    fill_map_came(p);
-    lease_ask(p);
-    prepare_early(p);
-    if (s->placement >= 0)
+    p->sets.roles_changed |= ended || took_over;
+    if (ended && s->placement >= 0)
         collect_answer(p, s);
+}
+
+void sets_catch_up(struct participant *p)
+{
+    const bool roles = p->sets.roles_changed, stage = p->sets.stage_changed;
+    p->sets.roles_changed = p->sets.stage_changed = false;
+    if (roles)
+        fill_map_came(p);
+    if (roles || stage)
+        lease_ask(p);
+    if (roles)
+        prepare_early(p);
+}
+
+void sets_stored(struct participant *p, const struct txid *record)
+{
+    struct replica_set *s = lookup_or_add(p, id_of(record));
+    if (--s->storing == 0)
+        set_stored(p, s);
+    if (--p->sets.storing == 0)
+        sets_catch_up(p);
 }
 
 bool set_has_undecided(struct participant *p, const struct replica_set *s, uint32_t before)
@@ -280,7 +296,7 @@ static void finish_draining(struct participant *p, struct replica_set *s)
         set_has_undecided(p, s, UINT32_MAX))
         return;
     s->drained = MAX(p->applied, m->begins);
-    lease_ask(p);
+    p->sets.stage_changed = true;
 }
 
 bool sets_stage(const struct participant *p, int placement, enum copy_stage *stage, hlc_ts *ts)
@@ -375,6 +391,17 @@ void sets_branch_settled(struct participant *p)
     }
 }
 
+void sets_disk_full(struct participant *p)
+{
+    p->sets.stage_changed |= !sets_lack_room(p);
+    p->sets.full_until_us = p->now_us + FULL_US;
+}
+
+bool sets_lack_room(const struct participant *p)
+{
+    return p->now_us < p->sets.full_until_us;
+}
+
 void sets_start(struct participant *p)
 {
     struct replica_set *s;
@@ -447,6 +474,7 @@ void sets_timer(struct participant *p)
         succession_step(p, s);
         collect_answer(p, s);
     }
+    sets_catch_up(p);
     standing_send(p);
     uncopied_look(p);
     uncopied_secure(p);

@@ -99,8 +99,7 @@ static void learn(struct participant *p, struct replica_set *s, hlc_ts copied, u
     if (cleared > s->cleared) {
         s->cleared = cleared;
         kept_review(p);
-        if (set_has_taken_over(p, s))
-            lease_ask(p);
+        p->sets.stage_changed |= set_has_taken_over(p, s);
     }
 }
 

@@ -111,7 +111,8 @@ struct blob *fill_stages(const struct participant *p)
         if (!sets_stage(p, i, &stage, &upto) && !fills(p, i))
             continue;
         writer_u16(&w, (uint16_t)i);
-        writer_u8(&w, (uint8_t)stage);
+        const bool no_room = p->sets.of[i] != NULL && sets_lack_room(p);
+        writer_u8(&w, (uint8_t)(stage | (no_room ? COPY_NO_ROOM : 0)));
         if (stage == COPY_FOLLOWS || stage == COPY_DRAINED)
             writer_u64(&w, upto);
     }
@@ -313,7 +314,8 @@ void fill_timer(struct participant *p)
         }
         /* A standby that follows has resolved its own transactions of the prefix (sets.c). */
         const struct replica_set *s = fill_follows(p, i) ? p->sets.of[i] : NULL;
-        if ((s != NULL ? set_is_ending(p, s) : waits) || f->storing > 0 || !is_idle(p, i))
+        const bool unready = s != NULL ? set_is_ending(p, s) || p->sets.roles_changed : waits;
+        if (unready || f->storing > 0 || !is_idle(p, i))
             continue;
         f->turn += f->request != 0;
         ask(p, i);

@@ -144,6 +144,14 @@ static void try_majority(struct session *s, int datacenters, bool at_primary)
     }
 }
 
+/* The preferred successor has no room either, so it must be passed over. */
+static void try_full_disks(struct session *s)
+{
+    struct trial t = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
+    t.ailment[0] = t.ailment[1] = AILMENT_REPLICA_DISK_FULL;
+    try(s, "5/primary/disks-full", t, true);
+}
+
 static void try_one_in_doubt(struct session *s)
 {
     struct trial t = {.datacenters = 3,
@@ -218,6 +226,7 @@ int main(int argc, char **argv)
     try_others(&s);
     for (int i = 0; i < 4; i++)
         try_majority(&s, i < 2 ? 3 : 5, i % 2 == 1);
+    try_full_disks(&s);
     try_one_in_doubt(&s);
     try_graphs_of_three(&s);
     for (uint64_t i = 0; i < samples; i++, s.seed++)

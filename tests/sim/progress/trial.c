@@ -129,7 +129,10 @@ static void on_written(struct call *call)
     assent_txn_free(s->txn);
     s->txn = NULL;
     if (status == ASSENT_OK || !retry_next(&s->retry, status, sim->now_us, &wait_us)) {
-        if (is_judged(s) && status != ASSENT_OK)
+        /* A primary whose disk has filled up refuses writes until it is replaced. */
+        const bool excused =
+            status == ASSENT_DISK_FULL && sim->now_us < s->world->fault_us + ADAPT_US;
+        if (is_judged(s) && status != ASSENT_OK && !excused)
             sim_fail(sim, "progress", "a write in d%d ended with %s", s->number + 1,
                      assent_status_name(status));
         else if (is_judged(s))
@@ -238,6 +241,9 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
     if (ailment ==
         (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_HANGS : AILMENT_REPLICA_DISK_HANGS))
         machine_hang_disk(m, w->fault_us + FAULT_US);
+    if (w->trial->ailment[m->self->datacenter] == AILMENT_REPLICA_DISK_FULL &&
+        !machine_is_coordinator(m))
+        disks_set_room(w->disks, m->dir, faulty ? 0 : UINT64_MAX);
     bool slow = ailment == AILMENT_SLOW_DISKS ||
                 (ailment == AILMENT_SLOW_REPLICA_DISK && !machine_is_coordinator(m));
     m->sync_us = slow ? 500000 : 500;
