@@ -570,7 +570,8 @@ void fill_message(struct participant *p, const struct event *e)
     f->heard_us = p->now_us;
     f->to = m->to;
     cover_ts(p, m->to);
-    if (is_nothing_new(f, m->to, &rows, &head)) {
+    /* A member may have resumed from a position that is still on its way to the disk. */
+    if (is_nothing_new(f, m->to, &rows, &head) && (set == NULL || set->storing == 0)) {
         if (m->to <= p->ceiling_durable)
             round_over(p, i);
         else
