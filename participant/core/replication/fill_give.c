@@ -103,6 +103,8 @@ static void pieces_stored(struct donation *d, uint32_t stored)
         d->ahead -= d->bytes[d->stored % FILL_AHEAD];
 }
 
+static void donate(struct participant *p, struct donation *d);
+
 void fill_ask_message(struct participant *p, const struct event *e)
 {
     const struct msg_fill_ask *ask = &e->msg->fill_ask;
@@ -122,7 +124,7 @@ void fill_ask_message(struct participant *p, const struct event *e)
     d->at = (struct place){ask->from, blob_ref(ask->key)};
     d->to = ask->to;
     TAILQ_INSERT_TAIL(&p->donations, d, link);
-    fill_donate(p);
+    donate(p, d);
 }
 
 /* What writes the asker waits for it. What is of an older map does not, even if the asker takes
@@ -244,20 +246,25 @@ static bool give_nothing_new(struct participant *p, struct donation *d)
     return true;
 }
 
+/* Reads the next piece if that is possible now. It may free the donation. */
+static void donate(struct participant *p, struct donation *d)
+{
+    if (d->token != 0)
+        return;
+    if (!may_give(p, d)) {
+        answer(p, d, ASSENT_MAP_CHANGED, NULL);
+        donation_free(p, d);
+    } else if (d->pieces - d->stored < FILL_AHEAD && d->ahead < FILL_AHEAD * FILL_PIECE_BYTES &&
+               is_ready(p, d) && !give_nothing_new(p, d)) {
+        read_piece(p, d);
+    }
+}
+
 void fill_donate(struct participant *p)
 {
     struct donation *d, *next;
-    TAILQ_FOREACH_SAFE (d, &p->donations, link, next) {
-        if (d->token != 0)
-            continue;
-        if (!may_give(p, d)) {
-            answer(p, d, ASSENT_MAP_CHANGED, NULL);
-            donation_free(p, d);
-        } else if (d->pieces - d->stored < FILL_AHEAD && d->ahead < FILL_AHEAD * FILL_PIECE_BYTES &&
-                   is_ready(p, d) && !give_nothing_new(p, d)) {
-            read_piece(p, d);
-        }
-    }
+    TAILQ_FOREACH_SAFE (d, &p->donations, link, next)
+        donate(p, d);
 }
 
 /* The next piece is read while this one is on its way. */
@@ -269,7 +276,7 @@ static void gave(struct participant *p, struct donation *d, struct blob *rows)
     d->bytes[d->pieces++ % FILL_AHEAD] = rows->len;
     d->ahead += rows->len;
     if (filled_head_read(&r, &head) && fill_place_move(&d->at, &head, d->to))
-        fill_donate(p);
+        donate(p, d);
     else
         donation_free(p, d);
 }
