@@ -1,5 +1,5 @@
 # Benchmarks. docs/performance.md has their results.
-.PHONY: availability bench-quick bench-peers bench-databases bench-managers bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
+.PHONY: availability with-namespaces bench-majority bench-quick bench-peers bench-databases bench-managers bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
 
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
@@ -25,13 +25,34 @@ $(BUILD)/bench/fill_writes: $(BUILD)/bench/fill_writes.o $(LIB)
 $(BUILD)/bench/availability/client: $(BUILD)/bench/availability/client.o $(call archives,$(CHAOS_LAYERS))
 	$(LINK)
 
+$(BUILD)/bench/majority/writer: $(BUILD)/bench/majority/writer.o $(call archives,$(CHAOS_LAYERS))
+	$(LINK)
+
+$(BUILD)/bench/majority/load: $(BUILD)/bench/majority/load.o $(BUILD)/bench/closed_loop.o $(call archives,$(CLIENT_LAYERS))
+	$(LINK)
+
 AVAILABILITY_PACKAGES := etcd-server etcd-client iproute2 nftables python3
-availability: ## bench: writes during partial failures, compared with etcd; FAULTS DATACENTERS SECONDS PARALLEL ETCD LOAD_SECONDS DAEMONS
+with-namespaces:
 	@$(call install-missing,$(PACKAGES) $(AVAILABILITY_PACKAGES))
-	@+$(BUILD_NOW) all $(BUILD)/bench/availability/client
-	@python3 -B bench/availability $(BUILD) $(call pass,FAULTS,--faults) $(call pass,DATACENTERS,--datacenters) \
-	  $(call pass,SECONDS,--seconds) $(call pass,PARALLEL,--parallel) $(call pass,ETCD,--etcd) \
-	  $(call pass,LOAD_SECONDS,--load-seconds) $(call pass,DAEMONS,--daemons)
+	@+$(BUILD_NOW) all $(addprefix $(BUILD)/bench/,availability/client majority/writer majority/load)
+
+# $(call majority,PARTS) measures prefixes with `writes: majority`.
+majority = PYTHONPATH=bench/availability python3 -B bench/majority $(BUILD) $(1) $(call pass,SECONDS,--seconds) \
+  $(call pass,PARALLEL,--parallel) $(call pass,ETCD,--etcd) $(call pass,RUNS,--runs) $(call pass,ROUNDS,--rounds) \
+  $(call pass,ONLY,--only)
+
+# The modes that `make availability` measures. FAULTS, DATACENTERS and DAEMONS apply only to `writes: all`.
+WRITES ?= all $(if $(FAULTS)$(DATACENTERS)$(DAEMONS),,majority)
+availability: with-namespaces ## bench: writes during partial failures, compared with etcd; WRITES FAULTS DATACENTERS SECONDS PARALLEL ETCD LOAD_SECONDS DAEMONS PARTS RUNS ONLY
+	$(if $(filter-out all majority,$(WRITES)),$(error WRITES must be all or majority))
+	@status=0; $(if $(filter all,$(WRITES)),python3 -B bench/availability $(BUILD) $(call pass,FAULTS,--faults) \
+	  $(call pass,DATACENTERS,--datacenters) $(call pass,SECONDS,--seconds) $(call pass,PARALLEL,--parallel) \
+	  $(call pass,ETCD,--etcd) $(call pass,LOAD_SECONDS,--load-seconds) $(call pass,DAEMONS,--daemons) || status=$$?;) \
+	  $(if $(filter majority,$(WRITES)),$(call majority,$(or $(PARTS),standby primary losses)) || status=$$?;) \
+	  exit $$status
+
+bench-majority: with-namespaces ## bench: throughput of a majority prefix, also while a transaction is in doubt; PARTS ROUNDS
+	@$(call majority,$(or $(PARTS),loopback in-doubt))
 
 bench-quick: ## bench: instructions per commit in a fixed simulated workload, compared with the stored figure
 	@$(call install-missing,$(PACKAGES) valgrind)

@@ -67,6 +67,7 @@ static void operation_done(struct client *c, assent_status status, const char *w
     if (r->phase == PHASE_MEASURED) {
         r->out->done += status == ASSENT_OK;
         r->out->failed += status != ASSENT_OK;
+        r->out->conflicts += status == ASSENT_CONFLICT;
         if (status == ASSENT_OK)
             histogram_add(&r->out->latency, (uint32_t)(now_us - c->began_us));
     }

@@ -31,6 +31,7 @@ struct loop_load {
 
 struct loop_result {
     uint64_t done, failed;
+    uint64_t conflicts; /* of those that failed */
     double seconds;
     struct histogram latency; /* us, of what was done */
 };

@@ -50,9 +50,11 @@ chaos-long: all ## long: inject faults for half an hour; SEED=n
 	@rm -rf chaos-runs/long && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run long --dir chaos-runs/long $(if $(SEED),--seed $(SEED))
 
-latency: all ## bench: commit latency between datacenters, compared with the round trip; COORDINATORS=1 or 3
+# Majority prefixes are measured only with three coordinators.
+latency: $(if $(filter 1,$(COORDINATORS)),all,with-namespaces) ## bench: commit latency between datacenters, compared with the round trip and with etcd; COORDINATORS=1 or 3, ETCD
 	@rm -rf demo-cluster
 	$(BUILD)/assent-chaos latency --dir demo-cluster $(if $(COORDINATORS),--coordinators $(COORDINATORS))
+	@$(if $(filter 1,$(COORDINATORS)),,$(call majority,latency))
 
 loss: all ## bench: how long writes pause when a datacenter fails
 	@rm -rf demo-cluster

@@ -93,7 +93,8 @@ static void judge_end(const struct result *r, bool all_read, struct judgement *j
     j->verdict = settled && all_read ? VERDICT_HELD : VERDICT_FAILED;
     if (!settled)
         snprintf(j->text, sizeof j->text,
-                 "transactions were still in doubt %u ms after the workloads ended",
+                 "transactions were still in doubt or kept at a standby, or a replica was not in sync, "
+"%u ms after the workloads ended",
                  r->scenario->settle_ms);
     else if (!all_read)
         snprintf(j->text, sizeof j->text,

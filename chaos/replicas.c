@@ -94,12 +94,15 @@ static bool compare(const struct cluster *cluster, const struct placement *p, st
     return what[0] == '\0' || fail(j, p, what);
 }
 
-/* All replicas of a prefix but those of lost nodes, followers, and those that have left. */
+/* Compares all replicas of a prefix, including its standbys, except those of lost nodes, followers,
+ * and those that have left. */
 static bool judge_prefix(const struct cluster *cluster, const struct map_placement *m,
                          const struct placement *p, const char *const *dir, uint64_t *keys,
                          struct judgement *j)
 {
     const struct cluster_node *first = NULL;
+    if (p->majority && map_primary(m) == NULL)
+        return fail(j, p, "it has 'writes: majority', but had no primary in the end");
     for (int i = 0; i < m->replicas; i++) {
         const struct map_replica *r = &m->replica[i];
         const struct cluster_node *node = cluster_node(cluster, r->node);
@@ -107,7 +110,7 @@ static bool judge_prefix(const struct cluster *cluster, const struct map_placeme
         char what[128];
         if (where == NULL || r->follows || (r->going && r->state == REPLICA_OUT))
             continue;
-        if (r->state != REPLICA_FULL || r->going) {
+        if (!replica_is_ready(r) || r->going) {
             snprintf(what, sizeof what, "%s was still '%s' in the end", node->name,
                      replica_state_name(r->state));
             return fail(j, p, what);

@@ -272,7 +272,7 @@ static void run_load(struct run *r)
 }
 
 /* Until all that was ordered is done, all nodes that are not lost answer, every prefix has all its
- * replicas, and nothing is in doubt. */
+ * replicas, nothing is in doubt, and no standby keeps writes. */
 static void settle(struct run *r)
 {
     uint64_t bound_us = (uint64_t)r->scenario->settle_ms * 1000, end_us = chaos_now_us() + bound_us;
@@ -284,7 +284,7 @@ static void settle(struct run *r)
         struct site_look seen;
         site_look(r->site, r->observer, LOOK_MS, &seen);
         bool whole = seen.away == 0 || r->site->lost != 0;
-        if (seen.in_doubt == 0 && changed && whole)
+        if (seen.in_doubt == 0 && seen.kept == 0 && changed && whole)
             r->result->settled_us = chaos_now_us();
         else
             chaos_sleep_us(LOOK_EVERY_US);

@@ -6,7 +6,6 @@ reader run in each datacenter. The exit status is 0 if Assent meets all requirem
 """
 
 import argparse
-import os
 import shutil
 import sys
 import tempfile
@@ -16,7 +15,7 @@ from pathlib import Path
 import faults
 import table
 import trial
-from network import SetupError
+from network import SetupError, become_root
 
 Results = dict[tuple[faults.Fault, bool], trial.Result]  # By fault, and by whether the system is etcd.
 
@@ -112,11 +111,7 @@ def report(options: argparse.Namespace, results: Results) -> bool:
 
 def main() -> int:
     options = parse_arguments()
-    if os.geteuid() != 0:
-        # In a user namespace of its own, an ordinary user may create network namespaces.
-        os.execvp("unshare", ["unshare", "--user", "--map-root-user", *sys.orig_argv])
-    os.environ["PATH"] += ":/usr/sbin"
-    os.environ["NO_PROXY"] = "*"  # The namespaces cannot reach an HTTP proxy, which etcd would use.
+    become_root()
     directory = Path(tempfile.mkdtemp(prefix="assent-availability."))
     results, complete = run_trials(options, directory)
     met = report(options, results)

@@ -9,6 +9,7 @@ source and port. The servers need no special configuration, so Assent and etcd r
 
 import os
 import subprocess
+import sys
 import time
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -22,6 +23,15 @@ COMMAND_TIMEOUT_S = 60
 
 class SetupError(Exception):
     """A cluster could not be set up or measured."""
+
+
+def become_root() -> None:
+    """Prepare this program to create namespaces. That may restart it."""
+    if os.geteuid() != 0:
+        # In a user namespace of its own, an ordinary user may create network namespaces.
+        os.execvp("unshare", ["unshare", "--user", "--map-root-user", *sys.orig_argv])
+    os.environ["PATH"] += ":/usr/sbin"
+    os.environ["NO_PROXY"] = "*"  # The namespaces cannot reach an HTTP proxy, which etcd would use.
 
 
 def read_line(process: Process) -> str:
@@ -76,7 +86,7 @@ class Network:
     def _inside(self, dc: int, command: Command) -> list[str]:
         return [*DIES_WITH_PARENT, "nsenter", f"--target={self._holders[dc]}", "--net", *map(str, command)]
 
-    def run(self, dc: int, command: Command, stdin: str = "") -> str:
+    def run(self, dc: int, command: Command, stdin: str = "", *, check: bool = True) -> str:
         """Run a command in a datacenter and return its output."""
         try:
             done = subprocess.run(
@@ -85,7 +95,7 @@ class Network:
             )  # fmt: skip
         except subprocess.TimeoutExpired as error:
             raise SetupError(f"{command[0]} did not finish in {COMMAND_TIMEOUT_S} s") from error
-        if done.returncode != 0:
+        if check and done.returncode != 0:
             raise SetupError(f"{command[0]} failed: {done.stderr.strip()}")
         return done.stdout
 

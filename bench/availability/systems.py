@@ -37,16 +37,19 @@ class Assent:
 
     def start(self) -> None:
         for dc in self.network.datacenters:
-            for role in ("coordinator", "participant"):
-                node = f"dc{dc}-{role[0]}"
-                self._disk_file(node).write_bytes(struct.pack("=II", 0, 0))
-                env = {
-                    "LD_PRELOAD": str(self.build / "chaos/preload/slow_disk.so"),
-                    "ASSENT_CHAOS_DISK": str(self._disk_file(node)),
-                }
-                command: list[str | Path] = [self.daemons / f"assent-{role}", "--cluster", self.file]
-                command += ["--node", node, "--data", self.directory / node]
-                self.processes[dc].append(self.network.start(dc, node, command, env))
+            for role in "cp":
+                self.start_node(dc, f"dc{dc}-{role}")
+
+    def start_node(self, dc: int, node: str) -> None:
+        role = "coordinator" if node.endswith("-c") else "participant"
+        self._disk_file(node).write_bytes(struct.pack("=II", 0, 0))
+        env = {
+            "LD_PRELOAD": str(self.build / "chaos/preload/slow_disk.so"),
+            "ASSENT_CHAOS_DISK": str(self._disk_file(node)),
+        }
+        command: list[str | Path] = [self.daemons / f"assent-{role}", "--cluster", self.file]
+        command += ["--node", node, "--data", self.directory / node]
+        self.processes[dc].append(self.network.start(dc, node, command, env))
 
     def client(self, dc: int) -> Command:
         return [self.build / "bench/availability/client", self.directory, dc]

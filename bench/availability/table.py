@@ -1,7 +1,7 @@
 """Turns results into the table, and compares Assent's with the requirements."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from dataclasses import dataclass
 
 import faults
@@ -97,12 +97,13 @@ def row(fault: faults.Fault, result: Result, misses: list[str] | None) -> list[s
     return [fault.label, "Assent", *cells, str(len(result.dropped)), "MISSED" if misses else "met"]
 
 
-def markdown(rows: list[list[str]]) -> str:
-    widths = [max(map(len, column)) for column in zip(HEADINGS, *rows, strict=True)]
-    rule = ["-" * width if i in TEXT_COLUMNS else "-" * (width - 1) + ":" for i, width in enumerate(widths)]
+def markdown(rows: list[list[str]], headings: list[str] = HEADINGS, texts: Container[int] = TEXT_COLUMNS) -> str:
+    """Return a table in which the columns `texts` are aligned left, and the others right."""
+    widths = [max(map(len, column)) for column in zip(headings, *rows, strict=True)]
+    rule = ["-" * width if i in texts else "-" * (width - 1) + ":" for i, width in enumerate(widths)]
 
     def line(cells: list[str]) -> str:
-        padded = [c.ljust(widths[i]) if i in TEXT_COLUMNS else c.rjust(widths[i]) for i, c in enumerate(cells)]
+        padded = [c.ljust(widths[i]) if i in texts else c.rjust(widths[i]) for i, c in enumerate(cells)]
         return "| " + " | ".join(padded) + " |"
 
-    return "\n".join(map(line, [HEADINGS, rule, *rows]))
+    return "\n".join(map(line, [headings, rule, *rows]))

@@ -50,17 +50,20 @@ class Trial:
     directory: Path
 
 
-def _sleep(seconds: float) -> None:
+def sleep(seconds: float) -> None:
     if interrupted.wait(seconds):
         raise SetupError("interrupted")
 
 
-def _distances(trial: Trial) -> Callable[[int, int], float]:
-    if trial.fault is not faults.LOAD:
-        return lambda _source, _target: RTT_MS
+def region_distances() -> Callable[[int, int], float]:
+    """Return the round trip between two datacenters that are numbered like REGIONS, from 1."""
     lines = [line for line in REGIONS_FILE.read_text().splitlines() if not line.startswith("#")]
     rows = {row[""]: row for row in csv.DictReader(lines)}
     return lambda source, target: float(rows[REGIONS[source - 1]][REGIONS[target - 1]] or 0)
+
+
+def _distances(trial: Trial) -> Callable[[int, int], float]:
+    return region_distances() if trial.fault is faults.LOAD else lambda _source, _target: RTT_MS
 
 
 def _start_system(trial: Trial, network: Network) -> System:
@@ -94,13 +97,13 @@ def _wait_until_in_sync(system: Assent) -> int:
             number, dropped = system.cluster_map(1)
             if not dropped:
                 return number
-        _sleep(1)
+        sleep(1)
     raise SetupError("the cluster did not get all replicas in sync before the fault")
 
 
 def _collect(client: Process, fault_begin_us: int, seconds: int) -> list[Operation]:
     """Stop a client when the time is up, and return the operations that the fault overlapped."""
-    _sleep(seconds)
+    sleep(seconds)
     output, _ = client.communicate()
     if client.returncode != 0:
         raise SetupError(f"a client exited with status {client.returncode}")
@@ -117,7 +120,7 @@ def _measure(trial: Trial, system: System) -> Result:
     if isinstance(system, Assent) and trial.fault is faults.LOAD:
         first_map = _wait_until_in_sync(system)  # A drop while the load ramps up counts, too.
     clients = _start_clients(trial, system)
-    _sleep(WARM_UP_S)
+    sleep(WARM_UP_S)
     if isinstance(system, Assent) and trial.fault is not faults.LOAD:
         first_map = _wait_until_in_sync(system)
     begin_us = time.monotonic_ns() // 1000
@@ -126,7 +129,7 @@ def _measure(trial: Trial, system: System) -> Result:
         collected = {dc: pool.submit(_collect, client, begin_us, trial.seconds) for dc, client in clients.items()}
         # The fault lasts until the last operation has ended, so that its end cannot rescue any.
         for pause_s in steps or ():
-            _sleep(pause_s)
+            sleep(pause_s)
             if all(future.done() for future in collected.values()):
                 break
         result.operations = {dc: future.result() for dc, future in collected.items()}
@@ -137,7 +140,7 @@ def _measure(trial: Trial, system: System) -> Result:
 
 
 def run(trial: Trial) -> Result:
-    _sleep(0)
+    sleep(0)
     trial.directory.mkdir()
     network = Network(trial.datacenters, trial.directory)
     try:

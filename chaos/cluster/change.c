@@ -161,6 +161,8 @@ static void hold(struct placement *p, node_id from, node_id to)
 {
     int n = 0;
     bool has = to == 0;
+    if (p->majority)
+        memcpy(p->replica, p->ranked, sizeof p->replica);
     for (int i = 0; i < p->replicas; i++) {
         has |= p->replica[i] == to;
         if (p->replica[i] != from)
@@ -169,6 +171,7 @@ static void hold(struct placement *p, node_id from, node_id to)
     if (!has)
         p->replica[n++] = to;
     p->replicas = n;
+    memcpy(p->ranked, p->replica, sizeof p->ranked);
     follow(p, to, false);
 }
 

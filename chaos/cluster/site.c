@@ -11,13 +11,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "clients/c/admin.h"
 #include "lib/cluster/write.h"
+#include "lib/protocol/map.h"
 #include "lib/system/file.h"
 
 #define LOOK_MS       2000
 #define CLIENT_MS     15000 /* of calls without a time of their own */
 #define LOOK_AGAIN_US 50000
-#define PREFIX_BYTES  (NAME_BYTES_MAX + 8)
 
 uint64_t chaos_now_us(void)
 {
@@ -114,18 +115,35 @@ static node_id keeper(const struct cluster *c, const struct scenario *s, int dc)
     return found;
 }
 
+/* Gives the prefix `writes: majority` if the scenario asks for it. Its first replica is the
+ * preferred primary, and each of the following datacenters has a standby. */
+static void choose_writes(const struct cluster *c, const struct scenario *s, const char *prefix,
+                          struct placement *p)
+{
+    p->majority = scenario_is_majority(s, prefix);
+    if (!p->majority)
+        return;
+    int first = cluster_node(c, p->replica[0])->datacenter;
+    for (p->replicas = 1; p->replicas < c->datacenters; p->replicas++)
+        p->replica[p->replicas] = keeper(c, s, (first + p->replicas) % c->datacenters);
+    memcpy(p->ranked, p->replica, sizeof p->ranked);
+}
+
 /* Adds "all/", on one participant of every datacenter, and "p/<name>/" on each. `text` keeps the
  * prefixes. Where nodes are lost for good two always have all: if a second one falls silent, too,
  * it is waited for. */
-static void add_placements(struct cluster *c, const struct scenario *s, char (*text)[PREFIX_BYTES])
+static void add_placements(struct cluster *c, const struct scenario *s, char (*text)[SCENARIO_PREFIX_BYTES])
 {
     struct placement all = {.prefix = bytes_of_text("all/"), .least = scenario_changes(s) ? 2 : 1};
     int n = 0;
     for (int i = 0; i < c->nodes; i++) {
         snprintf(text[i], sizeof text[i], "p/%s/", c->node[i].name);
-        if (cluster_holds_keys(&c->node[i]))
-            c->placement[c->placements++] = (struct placement){
-                .prefix = bytes_of_text(text[i]), .replicas = 1, .replica = {c->node[i].id}};
+        if (!cluster_holds_keys(&c->node[i]))
+            continue;
+        struct placement *own = &c->placement[c->placements++];
+        *own = (struct placement){
+            .prefix = bytes_of_text(text[i]), .replicas = 1, .replica = {c->node[i].id}};
+        choose_writes(c, s, text[i], own);
     }
     all.merge = s->keeping == KEEPING_MASTERS;
     for (int dc = 0; dc < c->datacenters; dc++) {
@@ -142,6 +160,7 @@ static void add_placements(struct cluster *c, const struct scenario *s, char (*t
         if (!alone || !scenario_changes(s))
             c->placement[n++] = c->placement[i];
     }
+    choose_writes(c, s, "all/", &all);
     c->placement[n++] = all;
     c->placements = n;
 }
@@ -179,7 +198,7 @@ static void add_newcomers(const struct site *s, struct cluster *c)
 /* What `assent init` made, with the scenario's times and placements, and the nodes to come. */
 static bool settle_cluster(struct site *s)
 {
-    char path[4200], why[512], text[SITE_NODES_MAX][PREFIX_BYTES];
+    char path[4200], why[512], text[SITE_NODES_MAX][SCENARIO_PREFIX_BYTES];
     struct writer whole = {0};
     snprintf(path, sizeof path, "%s/cluster.yaml", s->dir);
     struct cluster *made = cluster_load(path, why, sizeof why);
@@ -440,6 +459,8 @@ void site_look(const struct site *s, assent *observer, uint32_t timeout_ms, stru
                      !datacenter_is_lost(s, node);
         if (status_value(&nodes[i], "copied_bytes") > 0)
             out->copied_bytes += (uint64_t)status_value(&nodes[i], "copied_bytes");
+        if (status_value(&nodes[i], "kept") >= 0)
+            out->kept += (int)(status_value(&nodes[i], "kept") + status_value(&nodes[i], "uncopied"));
         if (away > out->away)
             out->away = away;
         if (node < 0 || in_doubt <= 0)
@@ -483,6 +504,20 @@ static bool all_ready(const struct site *s, assent *observer)
     return good;
 }
 
+/* A majority prefix starts as one that is written at all replicas, until a map converts it. */
+static bool modes_are_reached(const struct site *s, assent *observer)
+{
+    if (s->scenario->placements == 0)
+        return true;
+    if (!admin_learn_map(observer, LOOK_MS))
+        return false;
+    const struct map *map = admin_view(observer)->map;
+    for (int i = 0; i < map->placements; i++)
+        if (!map_mode_is_reached(&map->placement[i]))
+            return false;
+    return true;
+}
+
 /* A node that has ended will not become ready. */
 static bool all_run(struct site *s)
 {
@@ -501,7 +536,7 @@ bool site_wait_ready(struct site *s, uint64_t bound_us)
     uint64_t end_us = chaos_now_us() + bound_us;
     assent *observer = site_observer(s);
     bool good = false;
-    while (observer != NULL && !(good = all_ready(s, observer)) && all_run(s) &&
+    while (observer != NULL && !(good = all_ready(s, observer) && modes_are_reached(s, observer)) && all_run(s) &&
            chaos_now_us() < end_us)
         chaos_sleep_us(LOOK_AGAIN_US);
     assent_close(observer);

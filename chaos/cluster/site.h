@@ -51,11 +51,11 @@ void chaos_sleep_us(uint64_t us);
  * Placements: "p/<participant's name>/" on that participant, "all/" on the first participant of
  * every datacenter; and those of `assent init`. If faults change the cluster, "all/" is on the last
  * participants, which may be lost for good: workloads have no other keys there. The client "app"
- * may do everything. */
+ * may do everything. A prefix with `writes: majority` has a replica in every datacenter. */
 struct site *site_open(const struct scenario *scenario, const char *dir);
 /* Until every node that is not lost answers and is ready: connected to all others that are not
- * lost, with room on its disk. False after the bound, or once one has ended, with a line on stderr.
- */
+ * lost, with room on its disk; and until every majority prefix has its primary. False after the
+ * bound, or once a node has ended, with a line on stderr. */
 bool site_wait_ready(struct site *s, uint64_t bound_us);
 /* A client in a datacenter, whose every byte goes through the links; NULL after a line on stderr.
  * Any thread. */
@@ -70,6 +70,7 @@ struct site_look {
     int answering;
     int down;              /* for now: killed, and not started yet */
     int in_doubt;          /* transactions, summed over participants */
+    int kept; /* transactions that standbys keep, or that primaries have not seen copied */
     int away;              /* replicas that a coordinator misses; -1: none answers */
     uint64_t copied_bytes; /* by participants from others, since they started */
     uint32_t oldest_ms[SCENARIO_DATACENTERS_MAX]; /* in doubt for the longest, by datacenter */

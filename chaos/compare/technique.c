@@ -164,6 +164,12 @@ const struct technique techniques[] = {
      .keeps = "every datacenter has the data; two of three coordinators decide",
      .by_hand = "does nothing",
      .coordinators = 3},
+    {.id = "majority",
+     .name = "a majority prefix",
+     .keeps = "every datacenter has the data; a commit waits for the primary and a majority",
+     .by_hand = "does nothing",
+     .coordinators = 3,
+     .majority = true},
 };
 const int techniques_n = (int)(sizeof techniques / sizeof techniques[0]);
 
@@ -177,6 +183,8 @@ static void describe(struct scenario *s, const struct trial *t, int first)
                            .coordinators = t->technique->coordinators,
                            .participants = 1,
                            .keeping = t->technique->keeping,
+                           .placements = t->technique->majority ? 1 : 0,
+                           .placement = {{.prefix = "all/", .majority = true}},
                            .retention_ms = RETENTION_MS_DEFAULT,
                            .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                            .txid_skew_ms = TXID_SKEW_MS_DEFAULT,

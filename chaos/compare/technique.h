@@ -28,6 +28,7 @@ struct technique {
     const char *by_hand; /* what has to be done after the loss */
     int coordinators;
     enum keeping keeping;
+    bool majority; /* The keys have `writes: majority`. */
     bool backs_up;
     bool only_near; /* as in struct technique_load */
     bool moves;     /* afterwards clients work with the spare cluster */

@@ -43,7 +43,7 @@ static const struct argp_option options[] = {
     {"clients", 'n', "NUMBER", 0, "Clients per datacenter (default: 3)", 0},
     {"only", OPTION_ONLY, "NAME,...", 0,
      "Run only these techniques: backups, followers, several-masters, two-phase-commit, "
-     "paxos-commit",
+     "paxos-commit, majority",
      0},
     {"seed", 's', "NUMBER", 0, "Seed for the clients' operations (default: 1)", 0},
     {"dir", 'd', "DIR", 0,
@@ -231,7 +231,7 @@ int techniques_main(int argc, char **argv)
         options,
         parse,
         NULL,
-        "Compare five ways of keeping data in several datacenters. Each runs the same workload and "
+        "Compare six ways of keeping data in several datacenters. Each runs the same workload and "
         "then loses a datacenter. The resulting table shows consistency, read and write latency, "
         "lost writes, and the time until writes resume.\v"
         "Exit status: 0 if all techniques were measured, 1 if one violated its guarantees, 2 if "

@@ -233,6 +233,21 @@ static bool read_rtt(struct reading *r)
     return true;
 }
 
+static bool read_placements(struct reading *r)
+{
+    for (int i = 0; i < (int)r->doc->placements; i++) {
+        const struct scenario_document_placement *from = &r->doc->placement[i];
+        struct scenario_placement *p = &r->s->placement[r->s->placements++];
+        p->majority = strcmp(from->writes, "majority") == 0;
+        if (!p->majority && strcmp(from->writes, "all") != 0)
+            return complain(r->c, KEY_PLACEMENT, i,
+                            "writes \"%.40s\" is unknown: it must be all or majority", from->writes);
+        if (!copy_name(r, KEY_PLACEMENT, i, from->prefix, p->prefix, sizeof p->prefix))
+            return false;
+    }
+    return true;
+}
+
 static bool read_load(struct reading *r, int i)
 {
     const struct scenario_document_load *from = &r->doc->load[i];
@@ -327,7 +342,7 @@ static bool read_mix(struct reading *r)
 
 static bool read_all(struct reading *r)
 {
-    if (!read_top(r) || !read_datacenters(r) || !scenario_nodes_sound(r->s, r->c) || !read_rtt(r))
+    if (!read_top(r) || !read_datacenters(r) || !scenario_nodes_sound(r->s, r->c) || !read_rtt(r) || !read_placements(r))
         return false;
     for (unsigned i = 0; i < r->doc->loads; i++) {
         if (!read_load(r, (int)i))
@@ -342,6 +357,20 @@ static bool read_all(struct reading *r)
         r->s->faults++;
     }
     return read_mix(r);
+}
+
+bool scenario_is_majority(const struct scenario *s, const char *prefix)
+{
+    size_t longest = 0;
+    bool majority = false;
+    for (int i = 0; i < s->placements; i++) {
+        size_t len = strlen(s->placement[i].prefix);
+        if (len > longest && strncmp(prefix, s->placement[i].prefix, len) == 0) {
+            longest = len;
+            majority = s->placement[i].majority;
+        }
+    }
+    return majority;
 }
 
 int scenario_services(const struct scenario *s)

@@ -13,11 +13,13 @@
 
 #define SITE_NODES_MAX           64 /* of the test cluster */
 #define SCENARIO_DATACENTERS_MAX FAULT_DATACENTERS_MAX
+#define SCENARIO_PLACEMENTS_MAX 16
 #define SCENARIO_LOADS_MAX       16
 #define SCENARIO_FAULTS_MAX      64
 #define SCENARIO_CLIENTS_MAX     256 /* of all loads together */
 
 #define DATACENTER_BYTES_MAX (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
+#define SCENARIO_PREFIX_BYTES (NAME_BYTES_MAX + 8)
 
 /* X(NAME, text): workloads. */
 #define LOAD_MAP(X)                                                                                \
@@ -82,6 +84,12 @@ enum keeping {
     KEEPING_MASTERS,   /* a participant in each, and each commits by itself */
 };
 
+/* How a prefix of the workloads is written. */
+struct scenario_placement {
+    char prefix[SCENARIO_PREFIX_BYTES]; /* "all/", "p/NODE/", or "p/" for that of every node */
+    bool majority;
+};
+
 struct scenario {
     char name[NAME_BYTES_MAX + 1];
     uint64_t seed;        /* 0: by chance */
@@ -103,6 +111,8 @@ struct scenario {
     uint32_t retention_ms, in_doubt_ms, txid_skew_ms; /* of the cluster file */
     uint32_t lease_ms;                                /* the same; 0: replicas are not dropped */
     uint32_t progress_ms; /* The limit of the progress check; 0 selects the default. */
+    int placements;
+    struct scenario_placement placement[SCENARIO_PLACEMENTS_MAX];
     int loads;
     struct scenario_load load[SCENARIO_LOADS_MAX];
     uint32_t beside; /* mask of 1 << enum beside */
@@ -126,6 +136,8 @@ const char *load_text(enum load_kind kind);
 const char *beside_text(enum beside kind);
 /* Whether any of its faults changes the cluster (fault_changes). */
 bool scenario_changes(const struct scenario *s);
+/* Returns whether the prefix has `writes: majority`. The longest matching entry decides. */
+bool scenario_is_majority(const struct scenario *s, const char *prefix);
 /* Returns the number of services that the harness hosts, each with a participant of its own. */
 int scenario_services(const struct scenario *s);
 /* Returns the number of nodes with which the cluster starts. */

@@ -425,11 +425,50 @@ static bool check_mix(const struct scenario *s, struct complaint *c)
     return true;
 }
 
+/* ---- prefixes ---- */
+
+static bool prefix_exists(const struct scenario *s, const char *prefix)
+{
+    char name[SCENARIO_PREFIX_BYTES];
+    size_t len = strlen(prefix);
+    enum role role;
+    if (strcmp(prefix, "all/") == 0 || strcmp(prefix, "p/") == 0)
+        return true;
+    if (strncmp(prefix, "p/", 2) != 0 || prefix[len - 1] != '/')
+        return false;
+    snprintf(name, sizeof name, "%.*s", (int)len - 3, prefix + 2);
+    for (int i = 0; i < scenario_services(s); i++)
+        if (strcmp(reservation_service_name(i), name) == 0)
+            return false;
+    return find_node(s, name, &role) && role == ROLE_PARTICIPANT;
+}
+
+static bool check_placements(const struct scenario *s, struct complaint *c)
+{
+    for (int i = 0; i < s->placements; i++) {
+        const struct scenario_placement *p = &s->placement[i];
+        if (!prefix_exists(s, p->prefix))
+            return complain(c, KEY_PLACEMENT, i,
+                            "the workloads have no prefix \"%s\": write all/, p/, or p/NODE/ with "
+                            "the name of a participant",
+                            p->prefix);
+        for (int k = 0; k < i; k++)
+            if (strcmp(s->placement[k].prefix, p->prefix) == 0)
+                return complain(c, KEY_PLACEMENT, i, "prefix \"%s\" is listed twice: remove one",
+                                p->prefix);
+        if (p->majority && (s->lease_ms == 0 || s->datacenters < MAJORITY_MIN))
+            return complain(c, KEY_PLACEMENT, i,
+                            "'writes: majority' needs times.lease and at least %d datacenters",
+                            MAJORITY_MIN);
+    }
+    return true;
+}
+
 bool scenario_sound(const struct scenario *s, struct complaint *c)
 {
     int newcomers = 0;
     if (!scenario_nodes_sound(s, c) || !check_links(s, c) || !check_times(s, c) ||
-        !check_loads(s, c))
+        !check_placements(s, c) || !check_loads(s, c))
         return false;
     for (int i = 0; i < s->faults; i++) {
         newcomers += fault_brings_node(s->fault[i].kind);

@@ -26,6 +26,16 @@ static const cyaml_schema_field_t times_fields[] = {
     CYAML_FIELD_END,
 };
 
+static const cyaml_schema_field_t placement_fields[] = {
+    TEXT("prefix", 0, struct scenario_document_placement, prefix),
+    TEXT("writes", 0, struct scenario_document_placement, writes),
+    CYAML_FIELD_END,
+};
+
+static const cyaml_schema_value_t placement_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct scenario_document_placement, placement_fields),
+};
+
 static const cyaml_schema_field_t load_fields[] = {
     TEXT("kind", 0, struct scenario_document_load, kind),
     TEXT("clients", 0, struct scenario_document_load, clients),
@@ -77,6 +87,8 @@ static const cyaml_schema_field_t file_fields[] = {
     TEXT("coordinators", OPTIONAL, struct scenario_document, coordinators),
     TEXT("participants", OPTIONAL, struct scenario_document, participants),
     CYAML_FIELD_MAPPING("times", OPTIONAL, struct scenario_document, times, times_fields),
+    ENTRIES("placement", OPTIONAL, struct scenario_document, placement, placements,
+            &placement_value, SCENARIO_PLACEMENTS_MAX),
     ENTRIES("loads", 0, struct scenario_document, load, loads, &load_value, SCENARIO_LOADS_MAX),
     TEXTS("beside", OPTIONAL, struct scenario_document, beside, BESIDE_KINDS),
     ENTRIES("faults", OPTIONAL, struct scenario_document, fault, faults, &fault_value,

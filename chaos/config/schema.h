@@ -20,6 +20,7 @@
     X(COORDINATORS, "coordinators")                                                                \
     X(PARTICIPANTS, "participants")                                                                \
     X(TIMES, "times")                                                                              \
+    X(PLACEMENT, "placement") \
     X(LOADS, "loads")                                                                              \
     X(BESIDE, "beside")                                                                            \
     X(FAULTS, "faults")                                                                            \
@@ -35,6 +36,10 @@ enum scenario_key {
 /* Everything is a string, as in the cluster file. NULL, or none: not given. */
 struct scenario_document_times {
     char *retention, *in_doubt_timeout, *txid_skew, *lease;
+};
+
+struct scenario_document_placement {
+    char *prefix, *writes;
 };
 
 struct scenario_document_load {
@@ -56,6 +61,8 @@ struct scenario_document {
     char *progress;
     struct cluster_strings datacenters, rtt, beside;
     struct scenario_document_times times;
+    struct scenario_document_placement *placement;
+    unsigned placements;
     struct scenario_document_load *load;
     unsigned loads;
     struct scenario_document_fault *fault;

@@ -139,15 +139,25 @@ bool load_is_lost(const struct load *l, int datacenter)
     return (atomic_load(&l->all->site->lost) >> datacenter & 1) != 0;
 }
 
+/* A majority prefix has a replica in every datacenter, and survives the loss of a minority. */
+static bool majority_lives(const struct load *l, const struct load_key *key)
+{
+    const struct site *site = l->all->site;
+    return scenario_is_majority(site->scenario, key->text) &&
+           2 * __builtin_popcount(atomic_load(&site->lost)) < site->scenario->datacenters;
+}
+
 bool load_place_lives(const struct load *l, int place)
 {
     int node = l->place[place % l->places];
-    return !load_is_lost(l, l->all->site->cluster->node[node].datacenter);
+    struct load_key key = load_key_at(l, place, "", 0);
+    return !load_is_lost(l, l->all->site->cluster->node[node].datacenter) || majority_lives(l, &key);
 }
 
 bool load_everywhere_lives(const struct load *l)
 {
-    return atomic_load(&l->all->site->lost) == 0;
+    struct load_key key = load_key_everywhere(l, "", 0);
+    return atomic_load(&l->all->site->lost) == 0 || majority_lives(l, &key);
 }
 
 bool load_lives(const struct load *l)

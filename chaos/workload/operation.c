@@ -267,7 +267,9 @@ assent_status load_commit(struct load_client *c, assent_txn *t, uint32_t op, loa
 assent_status load_strong(struct load_client *c, int at, const struct load_key *key, char **text)
 {
     assent_list *list = NULL;
-    const char *where = at < 0 ? NULL : c->load->all->site->scenario->datacenter[at];
+    const struct scenario *s = c->load->all->site->scenario;
+    /* Of a majority prefix, only the primary answers strong reads, wherever it is. */
+    const char *where = at < 0 || scenario_is_majority(s, key->text) ? NULL : s->datacenter[at];
     const assent_read_options options = {
         .level = ASSENT_STRONG, .session = c->session, .where = where};
     assent_status status = assent_get_with(c->db, key->text, key->len, &options, &list);

@@ -33,7 +33,7 @@ of() {
 }
 
 is 'every technique has its row' "$(jq -r '.techniques[].id' short/techniques.json | paste -sd ' ')" \
-    'backups followers several-masters two-phase-commit paxos-commit'
+    'backups followers several-masters two-phase-commit paxos-commit majority'
 for id in $(jq -r '.techniques[].id' short/techniques.json); do
     ok "$id: writes were acknowledged" [ "$(of $id acknowledged)" -gt 0 ]
     ok "$id: and went on after the loss" [ "$(of $id writes_on_us)" != null ]
@@ -42,10 +42,12 @@ done
 ok 'backups: the writes since the last one are counted as lost' [ "$(of backups gone)" -gt 0 ]
 is 'and the checks miss them, too' "$(of backups complete.verdict) $(of backups over_loss.fresh.verdict)" 'failed failed'
 is 'before the loss all is well' "$(of backups calm.linearizable.verdict) $(of backups calm.fresh.verdict)" 'held held'
-is 'Paxos Commit: nothing is lost' "$(of paxos-commit gone) $(of paxos-commit complete.verdict)" '0 held'
-is 'and all is linearizable, over the loss, too' \
-    "$(of paxos-commit over_loss.linearizable.verdict) $(of paxos-commit over_loss.fresh.verdict)" 'held held'
-is 'nobody had to do anything' "$(of paxos-commit mended_us)" null
+for id in paxos-commit majority; do
+    is "$id: nothing is lost" "$(of $id gone) $(of $id complete.verdict)" '0 held'
+    is 'and all is linearizable, over the loss, too' \
+        "$(of $id over_loss.linearizable.verdict) $(of $id over_loss.fresh.verdict)" 'held held'
+    is 'nobody had to do anything' "$(of $id mended_us)" null
+done
 is 'several masters: neither; but nobody can read the newest value' \
     "$(of several-masters mended_us) $(of several-masters read.per_s)" 'null 0'
 like 'those that are left come to the same' "$(of several-masters promise.text)" '^the 2 that are left have the same'
