@@ -92,10 +92,11 @@ static void judge_end(const struct result *r, bool all_read, struct judgement *j
     bool settled = r->settled_us != FAULT_NEVER;
     j->verdict = settled && all_read ? VERDICT_HELD : VERDICT_FAILED;
     if (!settled)
-        snprintf(j->text, sizeof j->text,
-                 "transactions were still in doubt or kept at a standby, or a replica was not in sync, "
-"%u ms after the workloads ended",
-                 r->scenario->settle_ms);
+        snprintf(
+            j->text, sizeof j->text,
+            "transactions were still in doubt or kept at a standby, or a replica was not in sync, "
+            "%u ms after the workloads ended",
+            r->scenario->settle_ms);
     else if (!all_read)
         snprintf(j->text, sizeof j->text,
                  "nothing is in doubt, but a key or an outcome could not be read (see above)");

@@ -124,6 +124,21 @@ static bool judge_prefix(const struct cluster *cluster, const struct map_placeme
     return true;
 }
 
+/* Appends how many majority prefixes had a takeover or a handover, if there are any such prefixes. */
+static void count_successions(const struct map *map, struct judgement *j)
+{
+    int prefixes = 0, succeeded = 0;
+    size_t len = strlen(j->text);
+    for (int i = 0; i < map->placements; i++) {
+        const struct map_majority *m = &map->placement[i].majority;
+        prefixes += m->active;
+        succeeded += m->active && !m->founded;
+    }
+    if (prefixes > 0)
+        snprintf(j->text + len, sizeof j->text - len,
+                 "; the primary changed in %d of %d majority prefixes", succeeded, prefixes);
+}
+
 void replicas_judge_dirs(const struct cluster *cluster, const struct map *map,
                          const char *const *dir, struct judgements *out)
 {
@@ -142,6 +157,7 @@ void replicas_judge_dirs(const struct cluster *cluster, const struct map *map,
     j->verdict = VERDICT_HELD;
     snprintf(j->text, sizeof j->text, "%" PRIu64 " keys and their versions match between replicas",
              keys);
+    count_successions(map, j);
 }
 
 void replicas_judge(const struct site *site, const assent *observer, struct judgements *out)

@@ -323,6 +323,7 @@ bool run_scenario(const struct scenario *scenario, const struct run_options *opt
         if (r.backups != NULL)
             backups_finish(r.backups, r.loads);
         stop_looking(&r);
+        site_learn_primaries(r.site, r.observer);
         if (options->keep && !interrupted)
             wait_for_signal(&r);
         good = true;

@@ -132,7 +132,8 @@ static void choose_writes(const struct cluster *c, const struct scenario *s, con
 /* Adds "all/", on one participant of every datacenter, and "p/<name>/" on each. `text` keeps the
  * prefixes. Where nodes are lost for good two always have all: if a second one falls silent, too,
  * it is waited for. */
-static void add_placements(struct cluster *c, const struct scenario *s, char (*text)[SCENARIO_PREFIX_BYTES])
+static void add_placements(struct cluster *c, const struct scenario *s,
+                           char (*text)[SCENARIO_PREFIX_BYTES])
 {
     struct placement all = {.prefix = bytes_of_text("all/"), .least = scenario_changes(s) ? 2 : 1};
     int n = 0;
@@ -460,7 +461,8 @@ void site_look(const struct site *s, assent *observer, uint32_t timeout_ms, stru
         if (status_value(&nodes[i], "copied_bytes") > 0)
             out->copied_bytes += (uint64_t)status_value(&nodes[i], "copied_bytes");
         if (status_value(&nodes[i], "kept") >= 0)
-            out->kept += (int)(status_value(&nodes[i], "kept") + status_value(&nodes[i], "uncopied"));
+            out->kept +=
+                (int)(status_value(&nodes[i], "kept") + status_value(&nodes[i], "uncopied"));
         if (away > out->away)
             out->away = away;
         if (node < 0 || in_doubt <= 0)
@@ -504,12 +506,17 @@ static bool all_ready(const struct site *s, assent *observer)
     return good;
 }
 
+bool site_learn_primaries(const struct site *s, assent *observer)
+{
+    return s->scenario->placements == 0 || admin_learn_map(observer, LOOK_MS);
+}
+
 /* A majority prefix starts as one that is written at all replicas, until a map converts it. */
 static bool modes_are_reached(const struct site *s, assent *observer)
 {
     if (s->scenario->placements == 0)
         return true;
-    if (!admin_learn_map(observer, LOOK_MS))
+    if (!site_learn_primaries(s, observer))
         return false;
     const struct map *map = admin_view(observer)->map;
     for (int i = 0; i < map->placements; i++)
@@ -536,8 +543,8 @@ bool site_wait_ready(struct site *s, uint64_t bound_us)
     uint64_t end_us = chaos_now_us() + bound_us;
     assent *observer = site_observer(s);
     bool good = false;
-    while (observer != NULL && !(good = all_ready(s, observer) && modes_are_reached(s, observer)) && all_run(s) &&
-           chaos_now_us() < end_us)
+    while (observer != NULL && !(good = all_ready(s, observer) && modes_are_reached(s, observer)) &&
+           all_run(s) && chaos_now_us() < end_us)
         chaos_sleep_us(LOOK_AGAIN_US);
     assent_close(observer);
     return good;

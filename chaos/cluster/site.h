@@ -68,14 +68,17 @@ assent *site_observer_uv(const struct site *s, uv_loop_t *loop);
 /* What the nodes that answer the observer say of themselves. Any thread. */
 struct site_look {
     int answering;
-    int down;              /* for now: killed, and not started yet */
-    int in_doubt;          /* transactions, summed over participants */
-    int kept; /* transactions that standbys keep, or that primaries have not seen copied */
-    int away;              /* replicas that a coordinator misses; -1: none answers */
+    int down;     /* for now: killed, and not started yet */
+    int in_doubt; /* transactions, summed over participants */
+    int kept;     /* transactions that standbys keep, or that primaries have not seen copied */
+    int away;     /* replicas that a coordinator misses; -1: none answers */
     uint64_t copied_bytes; /* by participants from others, since they started */
     uint32_t oldest_ms[SCENARIO_DATACENTERS_MAX]; /* in doubt for the longest, by datacenter */
 };
 void site_look(const struct site *s, assent *observer, uint32_t timeout_ms, struct site_look *out);
+/* Brings the observer's cluster map up to date if the scenario may have majority prefixes. Returns
+ * false if no coordinator answers. */
+bool site_learn_primaries(const struct site *s, assent *observer);
 /* Round trip from one datacenter to another through a link like those of the cluster, to a bare
  * echo: the median of a few, in us. 0 if it could not be measured. */
 uint32_t site_bare_rtt_us(const struct site *s, int from, int to);

@@ -241,7 +241,8 @@ static bool read_placements(struct reading *r)
         p->majority = strcmp(from->writes, "majority") == 0;
         if (!p->majority && strcmp(from->writes, "all") != 0)
             return complain(r->c, KEY_PLACEMENT, i,
-                            "writes \"%.40s\" is unknown: it must be all or majority", from->writes);
+                            "writes \"%.40s\" is unknown: it must be all or majority",
+                            from->writes);
         if (!copy_name(r, KEY_PLACEMENT, i, from->prefix, p->prefix, sizeof p->prefix))
             return false;
     }
@@ -342,7 +343,8 @@ static bool read_mix(struct reading *r)
 
 static bool read_all(struct reading *r)
 {
-    if (!read_top(r) || !read_datacenters(r) || !scenario_nodes_sound(r->s, r->c) || !read_rtt(r) || !read_placements(r))
+    if (!read_top(r) || !read_datacenters(r) || !scenario_nodes_sound(r->s, r->c) || !read_rtt(r) ||
+        !read_placements(r))
         return false;
     for (unsigned i = 0; i < r->doc->loads; i++) {
         if (!read_load(r, (int)i))

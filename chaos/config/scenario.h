@@ -13,12 +13,12 @@
 
 #define SITE_NODES_MAX           64 /* of the test cluster */
 #define SCENARIO_DATACENTERS_MAX FAULT_DATACENTERS_MAX
-#define SCENARIO_PLACEMENTS_MAX 16
+#define SCENARIO_PLACEMENTS_MAX  16
 #define SCENARIO_LOADS_MAX       16
 #define SCENARIO_FAULTS_MAX      64
 #define SCENARIO_CLIENTS_MAX     256 /* of all loads together */
 
-#define DATACENTER_BYTES_MAX (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
+#define DATACENTER_BYTES_MAX  (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
 #define SCENARIO_PREFIX_BYTES (NAME_BYTES_MAX + 8)
 
 /* X(NAME, text): workloads. */

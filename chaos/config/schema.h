@@ -20,7 +20,7 @@
     X(COORDINATORS, "coordinators")                                                                \
     X(PARTICIPANTS, "participants")                                                                \
     X(TIMES, "times")                                                                              \
-    X(PLACEMENT, "placement") \
+    X(PLACEMENT, "placement")                                                                      \
     X(LOADS, "loads")                                                                              \
     X(BESIDE, "beside")                                                                            \
     X(FAULTS, "faults")                                                                            \

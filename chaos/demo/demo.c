@@ -14,6 +14,7 @@
 #include "chaos/cluster/change.h"
 #include "chaos/demo/emulated.h"
 #include "chaos/demo/tellers.h"
+#include "lib/base/histogram.h"
 
 #define LOAD_THREADS   8
 #define LOAD_ROWS      10 /* per transaction */
@@ -29,6 +30,8 @@
 #define LOST_BOUND_MS  10000
 #define CHANGE_US      30000000
 #define LOST_WRITES    20
+#define ORDERS_EACH    9 /* in each datacenter */
+#define ORDERS_KEY     "all/orders"
 #define FILE_BYTES_MAX (1024 * 1024)
 
 struct demo {
@@ -372,6 +375,73 @@ static void show_lost(struct demo *d)
     show_replaced(d, participant, coordinator);
 }
 
+/* ---- a majority prefix ---- */
+
+static assent_status count_order(assent_txn *t, void *arg)
+{
+    (void)arg;
+    return assent_add(t, ORDERS_KEY, strlen(ORDERS_KEY), 1, NULL);
+}
+
+/* Returns the counter as a strong read in this datacenter finds it, or -1. */
+static long long read_orders(struct demo *d, int dc)
+{
+    assent_list *list = NULL;
+    char text[32] = "-1";
+    if (assent_get_with(d->cluster.db[dc], ORDERS_KEY, strlen(ORDERS_KEY), NULL, &list) ==
+        ASSENT_OK) {
+        const assent_entry *e = assent_list_entry(list, 0);
+        snprintf(text, sizeof text, "%.*s", (int)e->value_len, (const char *)e->value);
+    }
+    assent_list_free(list);
+    return strtoll(text, NULL, 10);
+}
+
+/* Commits from one datacenter, prints the median latency, and returns the number of commits. */
+static int place_orders(struct demo *d, int dc)
+{
+    struct histogram *latency = xcalloc(1, sizeof *latency);
+    int committed = 0;
+    for (int i = 0; i < ORDERS_EACH; i++) {
+        uint64_t begin_us = chaos_now_us();
+        committed += assent_run(d->cluster.db[dc], count_order, NULL, 0, NULL) == ASSENT_OK;
+        histogram_add(latency, (uint32_t)(chaos_now_us() - begin_us));
+    }
+    uint32_t a = emulated_rtt_ms(dc, (dc + 1) % EMULATED_DATACENTERS);
+    uint32_t b = emulated_rtt_ms(dc, (dc + 2) % EMULATED_DATACENTERS);
+    printf("  A commit from %s takes %.0f ms. The other datacenters are %u and %u ms away.\n",
+           emulated_name[dc], histogram_percentile(latency, 50) / 1000.0, a < b ? a : b,
+           a < b ? b : a);
+    free(latency);
+    return committed;
+}
+
+static void show_majority(struct demo *d)
+{
+    struct process *primary = emulated_process(&d->cluster, "virginia-p");
+    struct process *coordinator = emulated_process(&d->cluster, "virginia-c");
+    int orders = 0;
+    section("5. Commit at the nearest majority (writes: majority), and kill the primary");
+    for (int dc = 0; dc < EMULATED_DATACENTERS; dc++)
+        orders += place_orders(d, dc);
+    check(d, orders == EMULATED_DATACENTERS * ORDERS_EACH, "%d adds to one counter committed",
+          orders);
+    process_kill(primary);
+    process_kill(coordinator);
+    uint64_t lost_ms = emulated_now_ms();
+    printf("  Killed all nodes in virginia (kill -9), including the primary of the counter.\n");
+    assent_status s = assent_run(d->cluster.db[1], count_order, NULL, 3 * LOST_BOUND_MS, NULL);
+    uint64_t took_ms = emulated_now_ms() - lost_ms;
+    check(d, s == ASSENT_OK && took_ms < LOST_BOUND_MS,
+          "%.1f s later, a standby has taken over, and another add has committed",
+          (double)took_ms / 1000);
+    long long found = read_orders(d, 2);
+    check(d, found == orders + 1, "tokyo reads %lld, so no add was lost or repeated", found);
+    bool back = process_start(primary) && process_start(coordinator) &&
+                emulated_wait_ready(&d->cluster) && emulated_wait_whole(&d->cluster);
+    check(d, back && read_orders(d, 0) == found, "virginia has restarted, and reads the same");
+}
+
 /* ---- */
 
 static void keep_up(const char *dir)
@@ -429,6 +499,8 @@ int demo_main(const char *dir, bool keep)
         show_cut(&d);
     if (d.failed == 0)
         show_lost(&d);
+    if (d.failed == 0)
+        show_majority(&d);
     if (keep && d.failed == 0)
         keep_up(dir);
     return finish(&d, start, dir);

@@ -39,7 +39,9 @@ bool emulated_open(struct emulated *e, const char *dir, int coordinators, uint32
                            .retention_ms = RETENTION_MS_DEFAULT,
                            .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                            .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                           .lease_ms = lease_ms};
+                           .lease_ms = lease_ms,
+                           .placements = lease_ms == 0 ? 0 : 1,
+                           .placement = {{.prefix = "all/", .majority = true}}};
     memcpy(s->rtt_ms, rtt_ms, sizeof rtt_ms);
     for (int i = 0; i < EMULATED_DATACENTERS; i++)
         snprintf(s->datacenter[i], sizeof s->datacenter[i], "%s", emulated_name[i]);

@@ -21,7 +21,8 @@ struct emulated {
 };
 
 /* Makes the cluster in `dir`, which must not exist, with one or three coordinators, and starts it.
- * lease_ms: as in the cluster file; with one, the last datacenter may get another participant.
+ * lease_ms: as in the cluster file; with one, the last datacenter may get another participant, and
+ * "all/" is a majority prefix whose preferred primary is in the first datacenter.
  * False after saying why on stderr; emulated_close is needed all the same. */
 bool emulated_open(struct emulated *e, const char *dir, int coordinators, uint32_t lease_ms);
 /* Whether at least `expected` nodes answer a client in datacenter dc; *in_doubt: how many

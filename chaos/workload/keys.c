@@ -151,7 +151,8 @@ bool load_place_lives(const struct load *l, int place)
 {
     int node = l->place[place % l->places];
     struct load_key key = load_key_at(l, place, "", 0);
-    return !load_is_lost(l, l->all->site->cluster->node[node].datacenter) || majority_lives(l, &key);
+    return !load_is_lost(l, l->all->site->cluster->node[node].datacenter) ||
+           majority_lives(l, &key);
 }
 
 bool load_everywhere_lives(const struct load *l)

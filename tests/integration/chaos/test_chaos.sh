@@ -261,6 +261,31 @@ like 'it says which, what was found, and how to do it again' "$(said failed)" '^
     'wrong-total, in bank.edn' "The same run again: assent-chaos run $WORK/two.yaml --seed $SEED"
 is 'its report has that, too' "$(json "$WORK/failed/report.json" verdict) $(json "$WORK/failed/report.json" exit_status)" 'failed 1'
 
+# ---- majority prefixes ----
+
+# All workloads run on majority prefixes. The primary in ams is killed, and a standby must take over.
+{
+    sed -e '/^faults:/,$d' -e 's/^duration: .*/duration: 16s/' -e 's/^times:/&\n  lease: 1200ms/' "$SCENARIO"
+    echo 'placement: [{prefix: all/, writes: majority}, {prefix: p/, writes: majority}]'
+    echo 'faults: [{kind: kill, at: 0s, for: 8s, target: ams}]'
+} >"$WORK/majority.yaml"
+majority_spoiled() {
+    SCENARIO=$WORK/majority.yaml spoiled "$@"
+}
+refused 'an unknown way of writing is refused' 64 'writes "most" is unknown' run "$(majority_spoiled most 's/writes: majority/writes: most/')"
+refused 'a prefix that no workload uses is refused' 64 'no prefix "p/ams-c/"' run "$(majority_spoiled prefix 's|prefix: p/|&ams-c/|')"
+refused 'a prefix cannot be listed twice' 64 '"all/" is listed twice' run "$(majority_spoiled twice 's|prefix: p/|prefix: all/|')"
+refused 'a majority prefix needs leases' 64 "'writes: majority' needs times.lease" run "$(majority_spoiled lease '/lease:/d')"
+like '--dry-run prints the placement' "$("$CHAOS" run "$WORK/majority.yaml" --dry-run)" '^  - \{prefix: p/, writes: majority\}$'
+
+chaos_start majority run "$WORK/majority.yaml" --seed "$SEED" --quiet
+chaos_wait majority
+report $? 'all checks pass across a takeover' "$(said majority)"
+is 'they include those of replicas, feeds, backups and serializability' "$(jq -r '.judgements[] | select(.verdict == "held") | .name' \
+    "$WORK/majority/report.json" | grep -cxE 'replicas|feed|backups|list-serializable|bank-money|bank-snapshot')" 6
+like 'both prefixes with their primary in ams were taken over' "$(grep 'match between replicas' "$WORK/majority/report.json")" \
+    'the primary changed in [2-4] of 4 majority prefixes'
+
 # ---- planted faults; compare ----
 
 chaos_start planted run "$SCENARIO" --seed "$SEED" --plant all --quiet
