@@ -124,7 +124,7 @@ static bool judge_prefix(const struct cluster *cluster, const struct map_placeme
     return true;
 }
 
-/* Appends how many majority prefixes had a takeover or a handover, if there are any such prefixes. */
+/* Appends how many of the majority prefixes had a takeover or a handover. */
 static void count_successions(const struct map *map, struct judgement *j)
 {
     int prefixes = 0, succeeded = 0;
