@@ -37,7 +37,7 @@ with-namespaces:
 	@+$(BUILD_NOW) all $(addprefix $(BUILD)/bench/,availability/client majority/writer majority/load)
 
 # $(call majority,PARTS) measures prefixes with `writes: majority`.
-majority = PYTHONPATH=bench/availability python3 -B bench/majority $(BUILD) $(1) $(call pass,SECONDS,--seconds) \
+majority = PYTHONPATH=bench/availability python3 -B bench/majority/majority.py $(BUILD) $(1) $(call pass,SECONDS,--seconds) \
   $(call pass,PARALLEL,--parallel) $(call pass,ETCD,--etcd) $(call pass,RUNS,--runs) $(call pass,ROUNDS,--rounds) \
   $(call pass,ONLY,--only)
 
