@@ -1,10 +1,12 @@
 """Throughput on loopback: compared with `writes: all`, and while one transaction stays in doubt."""
 
 import contextlib
+import os
 import re
 import statistics
 from argparse import Namespace
 from collections.abc import Iterator
+from pathlib import Path
 from typing import NamedTuple
 
 from cluster import AT_ALL, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until
@@ -14,6 +16,7 @@ from table import markdown
 
 CLIENTS = 64
 ROUND_S = 3
+WARM_UP_S = 0.5  # As in load.c.
 RATIO_LIMIT = 0.8
 IN_DOUBT_S, STEP_S = 36, 6
 SLOW_NODE, SLOW_PREFIX = "dc4-p", "dc4/"
@@ -25,13 +28,14 @@ class Figures(NamedTuple):
     p50_us: float
     p99_us: float
     longest_us: float
+    cpu_us: float  # Of all nodes, for each commit.
 
     def cells(self) -> list[str]:
         times = (self.p50_us, self.p99_us, self.longest_us)
-        return [f"{self.per_s:,.0f}", f"{self.failed:.0f}", *(f"{us / 1000:,.1f}" for us in times)]
+        return [f"{self.per_s:,.0f}", f"{self.failed:.0f}", *(f"{us / 1000:,.1f}" for us in times), f"{self.cpu_us:.0f}"]
 
 
-HEADINGS = ["tx/s", "failed", "p50", "p99", "longest"]
+HEADINGS = ["tx/s", "failed", "p50", "p99", "longest", "CPU µs"]
 
 
 class Loopback(Cluster):
@@ -46,10 +50,17 @@ class Loopback(Cluster):
         for node in (*(f"dc{dc}-{role}" for dc in (1, 2, 3) for role in "cp"), SLOW_NODE):
             self.start_node(1, node)
 
+    def _cpu_s(self) -> float:
+        stats = [Path(f"/proc/{process.pid}/stat").read_text().split() for process in self.processes[1]]
+        return sum(int(stat[13]) + int(stat[14]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+
     def load(self, prefix: str, seconds: int) -> Figures:
         command = self.build / "bench/majority/load"
+        before_s = self._cpu_s()
         output = self.network.run(1, [command, self.directory, "dc1", CLIENTS, seconds, prefix])
-        return Figures(*map(float, output.split()))
+        per_s, failed, p50_us, p99_us, longest_us = map(float, output.split())
+        cpu_us = 1e6 * (self._cpu_s() - before_s) / (per_s * (WARM_UP_S + seconds))
+        return Figures(per_s, failed, p50_us, p99_us, longest_us, cpu_us)
 
     def in_doubt_s(self) -> float:
         """Return the age of the oldest in-doubt transaction at the primary."""
@@ -80,6 +91,7 @@ def measure_ratio(options: Namespace) -> list[str]:
     median = statistics.median(ratios)
     print(f"\n{CLIENTS} clients put single keys on loopback, for {ROUND_S} s in each mode. Times are in ms.\n")
     print(markdown(rows, headings, ()))
+    print("\nCPU µs is the processor time of all nodes for each commit.")
     print(f"\nThe median ratio is {median:.2f}, in a range from {min(ratios):.2f} to {max(ratios):.2f}.\n", flush=True)
     return [f"loopback: the median ratio is {median:.2f} (at least {RATIO_LIMIT})"] if median < RATIO_LIMIT else []
 
