@@ -162,6 +162,14 @@ static bool is_behind(const struct machine *m)
     return follows != UINT64_MAX && machine_status(m, "follows_behind_ms") > CLOSE_MS;
 }
 
+/* No map waits for a deposed primary, which copies nothing until it learns that it is a standby. */
+static bool lacks_map(const struct run *r, const struct machine *m)
+{
+    const struct chosen *chosen = oracle_chosen(r->oracle);
+    return r->config.majority && !machine_is_coordinator(m) &&
+           chosen_held(chosen, m->self->id) != chosen_newest(chosen)->number;
+}
+
 static bool settled(const struct run *r)
 {
     if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters) ||
@@ -171,7 +179,7 @@ static bool settled(const struct run *r)
         const struct machine *m = &r->machine[i];
         if ((r->down >> i & 1) == 0 && is_part(r, m) &&
             (open_work(m, r->down == 0) != 0 || !machine_storage_idle(m) ||
-             (r->down == 0 && is_behind(m))))
+             (r->down == 0 && (is_behind(m) || lacks_map(r, m)))))
             return false;
     }
     return r->down != 0 || replicas_whole(chosen_newest(oracle_chosen(r->oracle)), file_in_force(r),
