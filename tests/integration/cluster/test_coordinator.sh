@@ -10,11 +10,12 @@ file=$cluster/cluster.yaml
 next=$cluster/next.yaml
 start_all
 report $? 'a cluster starts'
+# On a busy machine, dc3-c could otherwise accept the votes instead of dc2-c, which must know the outcome later.
+kill9 dc3-c
 txn put dc1/a 1 , put dc2/a 1
 is 'it commits' "$answer" committed
 told=$txid
 
-kill9 dc3-c
 PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
 # step TEXT: the command of the page that begins so
