@@ -103,6 +103,18 @@ static assent *to_ask(struct load_client *c, const struct load_unknown *u)
     return all->db[c->home];
 }
 
+/* Only its one participant can know the outcome of a one-phase transaction. */
+static bool is_lost_with_participant(const struct load_client *c, const struct load_unknown *u)
+{
+    struct txid txid;
+    memcpy(txid.b, u->txid.bytes, TXID_BYTES);
+    const struct cluster *cluster = c->load->all->site->cluster;
+    for (int i = 0; i < cluster->nodes; i++)
+        if (cluster->node[i].id == txid_route(&txid))
+            return load_is_lost(c->load, cluster->node[i].datacenter);
+    return false;
+}
+
 /* Whether nothing is left to ask: it is known, or will never be. */
 static bool ask(struct load_client *c, struct load_unknown *u)
 {
@@ -114,6 +126,8 @@ static bool ask(struct load_client *c, struct load_unknown *u)
         learn(c, u, status, ts);
         return true;
     }
+    if (is_lost_with_participant(c, u))
+        return true;
     uint64_t wait_us = (uint64_t)ASK_AGAIN_US << (u->tries < 3 ? u->tries : 3);
     u->tries++;
     u->next_us = chaos_now_us() + (wait_us < ASK_AGAIN_US_MAX ? wait_us : ASK_AGAIN_US_MAX);
