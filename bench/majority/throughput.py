@@ -31,8 +31,8 @@ class Figures(NamedTuple):
     cpu_us: float  # Of all nodes, for each commit.
 
     def cells(self) -> list[str]:
-        times = (self.p50_us, self.p99_us, self.longest_us)
-        return [f"{self.per_s:,.0f}", f"{self.failed:.0f}", *(f"{us / 1000:,.1f}" for us in times), f"{self.cpu_us:.0f}"]
+        times = (f"{us / 1000:,.1f}" for us in (self.p50_us, self.p99_us, self.longest_us))
+        return [f"{self.per_s:,.0f}", f"{self.failed:.0f}", *times, f"{self.cpu_us:.0f}"]
 
 
 HEADINGS = ["tx/s", "failed", "p50", "p99", "longest", "CPU µs"]
