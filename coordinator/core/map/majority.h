@@ -20,7 +20,7 @@ int majority_successor(const struct coordinator *c, int placement, uint32_t usab
 void majority_depose(struct map *next, int placement, int successor, struct node_set *close);
 /* Whether the primary has been taking over for too long, for example because a majority is lost. */
 bool majority_is_stuck(const struct coordinator *c, int placement);
-/* The place of the standby that should replace a primary that is stuck or has a full disk, or -1. */
+/* The place of the standby that should replace a primary that is stuck or out of space, or -1. */
 int majority_rescuer(const struct coordinator *c, int placement);
 /* Takes the next step of a planned change, if one is due. It copies the active map into *next if
  * that is NULL. */
