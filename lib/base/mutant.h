@@ -139,6 +139,7 @@
     X(PIECE_COUNTS_EARLY, "a copy counts as far as a piece that is not durable")                   \
     X(FILLED_ABOVE_CEILING, "a donor tells a round that ends above its granted ceiling")           \
     X(MAP_BEHIND_PREPARE, "who connects gets the map behind what goes by it")                      \
+    X(LOOKUP_COUNTS_TWICE, "a promise for a map takes a repeated lookup for another one")          \
     X(MAP_LEAVES_OUT_FINISHED, "a promise for a map does not tell what has finished there")        \
     X(PREPARING_NOT_COUNTED, "a copy passes what is being prepared")                               \
     X(FILLS_MIXED_UP, "after a new cluster file a copy goes on where another prefix had got to")   \

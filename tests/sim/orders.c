@@ -483,9 +483,12 @@ static bool has_file(const struct orders *o, const struct view *view, node_id co
 /* A coordinator that lacks the new file cannot pass it on, not even to itself. */
 static bool knows_somebody(const struct orders *o, const struct net_end *e, const struct view *view)
 {
-    const struct cluster *file = view->cluster;
+    const struct cluster *file = view->cluster, *known = e->cluster;
+    const struct chosen *chosen = oracle_chosen(o->oracle);
+    if (e->node != 0 && e->role == ROLE_PARTICIPANT) /* A restart forgets what is not durable. */
+        known = chosen_file_of(chosen, chosen_held(chosen, e->node));
     for (int i = 0; e->up && i < file->coordinators; i++)
-        if (cluster_node(e->cluster, file->coordinator[i]) != NULL &&
+        if (cluster_node(known, file->coordinator[i]) != NULL &&
             has_file(o, view, file->coordinator[i]))
             return true;
     return false;

@@ -9,8 +9,10 @@
 
 static void asked_free(struct maps *s)
 {
-    if (s->asked != NULL)
+    if (s->asked != NULL) {
         map_ask_free(&s->asked->ask);
+        free(s->asked->awaited);
+    }
     free(s->asked);
     s->asked = NULL;
 }
@@ -174,22 +176,26 @@ void maps_ask(struct coordinator *c, struct map_ask *ask, node_id from)
     }
     asked_free(s);
     s->asked = xcalloc(1, sizeof *s->asked);
-    *s->asked = (struct asked){*ask, from, c->now_us, 0};
+    *s->asked = (struct asked){*ask, from, c->now_us, 0, xcalloc(ask->n + 1, sizeof(bool))};
     for (uint32_t i = 0; i < ask->n; i++) {
         const struct txid *txid = &s->asked->ask.named[i].txid;
         if (txn_find(c, txid) != NULL || !coordinator_may_have_finished(c, txid))
             continue;
         s->asked->lookups++;
+        s->asked->awaited[i] = true;
         effect_lookup(c->effects, txid);
     }
     maps_try_promise(c);
 }
 
+/* Other messages also cause lookups, so a transaction may be loaded more than once. */
 void maps_loaded(struct coordinator *c, const struct txid *txid)
 {
     struct asked *asked = c->maps.asked;
     for (uint32_t i = 0; asked != NULL && i < asked->ask.n; i++) {
-        if (asked->lookups > 0 && txid_equal(&asked->ask.named[i].txid, txid)) {
+        if (asked->awaited[i] && txid_equal(&asked->ask.named[i].txid, txid)) {
+            if (!MUTANT(LOOKUP_COUNTS_TWICE))
+                asked->awaited[i] = false;
             asked->lookups--;
             maps_try_promise(c);
             return;

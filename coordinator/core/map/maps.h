@@ -33,6 +33,7 @@ struct asked {
     node_id from;
     uint64_t received_us;
     uint32_t lookups; /* under way */
+    bool *awaited;    /* for each named transaction, whether its lookup is under way */
 };
 
 /* One that was chosen: for coordinators that missed it, and for what it lists. It is forgotten when

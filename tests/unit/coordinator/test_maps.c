@@ -654,6 +654,24 @@ static void a_promise_tells_the_outcome_of_what_has_finished(void **state)
     map_promise_free(&p);
 }
 
+/* The second transaction may have an outcome on the disk, without which the map could commit it. */
+static void a_promise_waits_for_the_lookup_of_each_named_transaction(void **state)
+{
+    (void)state;
+    struct map_named named[] = {{head_of(1).txid, 1}, {head_of(2).txid, 1}};
+    const struct map_ask a = {.number = 2, .ballot = last, .named = named, .n = 2};
+    struct msg *m = msg_new(MSG_MAP_ASK, NULL);
+    start();
+    coordinator_restored_until(r.c, BASE_MS);
+    m->map.body = map_ask_encode(&a);
+    receive(3, m);
+    for (int i = 0; i < 2; i++)
+        step(&(struct event){.kind = EVENT_LOADED, .loaded = {.txid = named[0].txid}});
+    assert_false(writes(RECORD_MAP_PROMISE));
+    step(&(struct event){.kind = EVENT_LOADED, .loaded = {.txid = named[1].txid}});
+    assert_true(writes(RECORD_MAP_PROMISE));
+}
+
 /* It has no other record of the transaction than the map. */
 static void what_a_map_has_decided_is_known_until_all_have_settled(void **state)
 {
@@ -1375,6 +1393,7 @@ int main(void)
         MAP_TEST(who_asks_for_an_outcome_does_not_say_under_which_map_it_began),
         MAP_TEST(who_comes_back_gets_the_map_before_all_that_goes_by_it),
         MAP_TEST(a_promise_tells_the_outcome_of_what_has_finished),
+        MAP_TEST(a_promise_waits_for_the_lookup_of_each_named_transaction),
         MAP_TEST(what_a_map_has_decided_is_known_until_all_have_settled),
         MAP_TEST(what_a_map_has_closed_is_not_committed_by_the_next_one),
         MAP_TEST(a_map_hears_all_who_promised_and_takes_the_highest_ballot),
