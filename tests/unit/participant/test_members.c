@@ -308,7 +308,7 @@ static void report(node_id from, hlc_ts position)
 /* What the participant tells the other members next. */
 static struct standing standing(void)
 {
-    struct standing own;
+    struct standing own = {0};
     forget_sent();
     pass_ms(200);
     struct reader body = reader_of(blob_bytes(must_send(MSG_STANDING, SELF + 1)->members.body));
@@ -329,7 +329,7 @@ static void answer(node_id from, hlc_ts position)
 {
     struct reader body = reader_of(blob_bytes(must_send(MSG_COLLECT, from)->members.body));
     struct writer w = {0};
-    struct collect head;
+    struct collect head = {0};
     assert_true(collect_read(&body, &head));
     head.position = position;
     collect_write(&w, &head);
@@ -362,8 +362,8 @@ static void give(node_id from, hlc_ts upto)
 static void a_standby_answers_a_successor_only_when_it_knows_its_outcomes(void **state)
 {
     (void)state;
-    struct collect head;
-    struct kept_commit kept;
+    struct collect head = {0};
+    struct kept_commit kept = {0};
     begin(3, SELF + 1);
     keep(1);
     name_primary(SELF + 2, at(3000));
@@ -409,7 +409,7 @@ static void a_standby_refuses_the_writes_of_an_earlier_term(void **state)
 static void a_standby_that_copies_all_keys_again_keeps_its_position(void **state)
 {
     (void)state;
-    struct collect head;
+    struct collect head = {0};
     begin(3, SELF + 1);
     give(SELF + 1, at(700));
     replica(SELF)->state = REPLICA_COPYING;
