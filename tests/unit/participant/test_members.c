@@ -193,9 +193,9 @@ static void start(void)
     r.p = participant_new(&config, &resource);
     assert_true(r.standing.body == NULL || participant_restore(r.p, &r.standing));
     participant_start(r.p, r.now_us, BASE_MS + r.now_us / 1000, &r.effects);
-    for (node_id node = SELF; node < SELF + r.map->placement[0].replicas; node++)
+    for (int node = SELF; node < SELF + r.map->placement[0].replicas; node++)
         step((struct event){.kind = EVENT_PEER_UP,
-                            .peer = {.node = node == SELF ? HOME : node,
+                            .peer = {.node = (node_id)(node == SELF ? HOME : node),
                                      .incarnation = 5,
                                      .understands = UNDERSTANDS_ALL}});
     pass_ms(200);
@@ -209,9 +209,9 @@ static void begin(int members, node_id primary)
     struct map_placement *p = &r.map->placement[0];
     p->replicas = members;
     p->majority = (struct map_majority){true, true, false, true, PREFIX_ID, 2, 2, at(0)};
-    for (node_id node = SELF; node < SELF + members; node++)
-        *replica(node) =
-            (struct map_replica){.node = node,
+    for (int node = SELF; node < SELF + members; node++)
+        *replica((node_id)node) =
+            (struct map_replica){.node = (node_id)node,
                                  .state = node == primary ? REPLICA_FULL : REPLICA_FOLLOWING,
                                  .member = true,
                                  .ended = node == primary ? 0 : at(0)};
