@@ -243,6 +243,7 @@ void prepare_message(struct participant *p, const struct event *e, struct branch
     enum claim_state got =
         p->resource->claim(p->resource->arg, &m->head, prepare, b, &b->claim, &refusal);
     if (got == CLAIM_REFUSED && refusal.status == ASSENT_PENDING) {
+        blob_unref(refusal.detail);
         keep_early(p, e, b);
     } else if (got == CLAIM_REFUSED) {
         vote_aborted(p, b, refusal.status, refusal.detail);
