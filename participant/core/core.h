@@ -116,9 +116,6 @@ struct majority_stats {
 };
 void participant_majority_stats(const struct participant *p, uint64_t now_us,
                                 struct majority_stats *out);
-/* Whether the participant has stored the writes of the transaction as a standby, and still has
- * them. */
-bool participant_keeps(const struct participant *p, const struct txid *txid);
 
 /* A prefix that is copied: bytes that have come, and about how many there will be; 0: not known.
  * False: it is not copied here. */

@@ -470,12 +470,6 @@ void kept_start(struct participant *p)
     }
 }
 
-bool participant_keeps(const struct participant *p, const struct txid *txid)
-{
-    const struct kept *k = find(p, txid);
-    return k != NULL && !k->storing;
-}
-
 void kept_stats(const struct participant *p, uint64_t now_us, struct majority_stats *out)
 {
     const struct kept *k;
