@@ -622,7 +622,9 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
  * phases cost no further round trip if that participant is in another datacenter anyway. */
 static bool reads_remote_primary(const assent_txn *t)
 {
-    for (uint32_t i = 0; i < t->n && !node_is_near(t, t->part[0].node); i++)
+    if (node_is_near(t, t->part[0].node))
+        return false;
+    for (uint32_t i = 0; i < t->n; i++)
         if (t->op[i].placement != NULL &&
             view_replicas(t->view, t->op[i].placement)->majority.active)
             return true;

@@ -210,23 +210,11 @@ static void inquire_later(struct participant *p, struct kept *k)
     timer_set(&p->timers, &k->timer, p->now_us + participant_jitter(p, wait_us));
 }
 
-struct listing {
-    struct participant *p;
-    struct set_list sets;
-    bool foreign; /* This participant is not a member of some prefix. */
-};
-
-static void list_key(void *arg, struct bytes key)
-{
-    struct listing *l = arg;
-    l->foreign |= !set_list_add(l->p, &l->sets, key);
-}
-
 /* A refusal is silent. The client gets its message from the primary, which refuses the same writes,
  * or the transaction times out if a majority of standbys is over its limits.
  * Writes from an earlier term are refused because a successor may already have collected from this
  * standby, and the deposed primary could otherwise count it when it secures the outcome. */
-static bool may_keep(struct participant *p, const struct msg *m, struct listing *l)
+static bool may_keep(struct participant *p, const struct msg *m, struct set_listing *l)
 {
     if (p->kept.bytes + m->keep.writes->len > KEPT_BYTES_MAX ||
         p->kept.storing >= KEPT_STORING_MAX) {
@@ -234,7 +222,8 @@ static bool may_keep(struct participant *p, const struct msg *m, struct listing 
         return false;
     }
     if (m->head.epoch > p->map->number || p->sets.members == 0 ||
-        !p->resource->each_write(p->resource->arg, &m->keep.client, m->keep.writes, list_key, l))
+        !p->resource->each_write(p->resource->arg, &m->keep.client, m->keep.writes, set_list_key,
+                                 l))
         return false;
     if (MUTANT(KEEPS_OLD_TERM))
         return !l->foreign && l->sets.n > 0;
@@ -248,7 +237,7 @@ void kept_message(struct participant *p, const struct event *e)
 {
     const struct msg *m = e->msg;
     struct kept *k = find(p, &m->head.txid);
-    struct listing l = {.p = p};
+    struct set_listing l = {.p = p};
     if (e->from.node != m->head.home.node)
         return;
     if (k != NULL && !k->storing)
@@ -453,8 +442,8 @@ bool kept_restore(struct participant *p, const struct record *record)
 
 static void find_sets(struct participant *p, struct kept *k)
 {
-    struct listing l = {.p = p};
-    p->resource->each_write(p->resource->arg, NULL, k->writes, list_key, &l);
+    struct set_listing l = {.p = p};
+    p->resource->each_write(p->resource->arg, NULL, k->writes, set_list_key, &l);
     k->sets = l.sets;
     k->kept_us = p->now_us;
 }

@@ -333,37 +333,29 @@ hlc_ts sets_keep_versions(const struct participant *p)
 
 /* ---- the prefixes of a transaction ---- */
 
-bool set_list_add(struct participant *p, struct set_list *list, struct bytes key)
+void set_list_key(void *arg, struct bytes key)
 {
-    const int placement = p->resource->placement_of(p->resource->arg, key);
-    struct replica_set *s = placement < 0 ? NULL : p->sets.of[placement];
-    if (s == NULL)
-        return false;
+    struct set_listing *l = arg;
+    struct set_list *list = &l->sets;
+    const int placement = l->p->resource->placement_of(l->p->resource->arg, key);
+    struct replica_set *s = placement < 0 ? NULL : l->p->sets.of[placement];
+    if (s == NULL) {
+        l->foreign = true;
+        return;
+    }
     for (uint32_t i = list->n; i > 0; i--)
         if (list->set[i - 1] == s)
-            return true;
+            return;
     list->set = xrealloc(list->set, (list->n + 1) * sizeof(struct replica_set *));
     list->set[list->n++] = s;
-    return true;
-}
-
-struct listing {
-    struct participant *p;
-    struct set_list list;
-};
-
-static void list_key(void *arg, struct bytes key)
-{
-    struct listing *l = arg;
-    set_list_add(l->p, &l->list, key);
 }
 
 struct set_list sets_written_by(struct participant *p, const struct branch *b)
 {
-    struct listing l = {.p = p};
+    struct set_listing l = {.p = p};
     if (b->claim != NULL)
-        p->resource->written(p->resource->arg, b->claim, list_key, &l);
-    return l.list;
+        p->resource->written(p->resource->arg, b->claim, set_list_key, &l);
+    return l.sets;
 }
 
 struct blob *sets_needs(struct participant *p, const struct branch *b)

@@ -76,6 +76,12 @@ struct set_list {
     struct replica_set **set; /* owned */
 };
 
+struct set_listing {
+    struct participant *p;
+    struct set_list sets;
+    bool foreign; /* This participant is not a member of some key's prefix. */
+};
+
 void sets_init(struct participant *p);
 void sets_free(struct participant *p);
 bool sets_restore(struct participant *p, const struct record *record);
@@ -116,8 +122,9 @@ void set_note(struct participant *p, struct replica_set *s, uint32_t served);
 /* Whether a transaction that began before this map holds locks for a write to the prefix. */
 bool set_has_undecided(struct participant *p, const struct replica_set *s, uint32_t before);
 
-/* Adds the set of the key's prefix. Returns false if this participant is not a member. */
-bool set_list_add(struct participant *p, struct set_list *list, struct bytes key);
+/* A callback for the resource's lists of keys. Adds the set of the key's prefix to `arg`, which is
+ * a struct set_listing. */
+void set_list_key(void *arg, struct bytes key);
 struct set_list sets_written_by(struct participant *p, const struct branch *b);
 /* The needs of the transaction's vote, or NULL. The caller owns the result. */
 struct blob *sets_needs(struct participant *p, const struct branch *b);

@@ -326,15 +326,22 @@ void fill_timer(struct participant *p)
         timer_set(&p->timers, &p->fills.timer, p->now_us + AGAIN_US + followed * EACH_US);
 }
 
+/* Returns true if every piece that has arrived is durable. Pieces from before a new cluster file are
+ * counted only in total, so they hold back every prefix. */
+static bool is_durable(const struct participant *p, const struct fill *f)
+{
+    return f->storing == 0 && p->fills.moved == 0;
+}
+
 /* It goes on where the copy was. Only one that had to copy all again has nowhere to go on from, or
  * one that has got some of a last part (J4). */
-static void follow_map_came(struct fill *f)
+static void follow_map_came(const struct participant *p, struct fill *f)
 {
     if (f->at.key != NULL)
         begin_round(f, f->at.from);
     if (f->reached > f->at.from && !f->anew) /* a restart knows it from reached.c */
         begin_round(f, f->reached);
-    if (f->storing == 0)
+    if (is_durable(p, f))
         f->reached = f->at.from;
     f->stage = f->anew || f->gaps || f->at.from == 0 ? COPY_FAR : COPY_FOLLOWS;
 }
@@ -352,8 +359,8 @@ static void member_map_came(struct participant *p, const struct replica_set *s, 
         begin_round(f, s->written);
         f->anew = f->gaps = false;
     }
-    follow_map_came(f);
-    const bool durable = f->storing == 0 && (s->storing == 0 || f->at.from > s->written);
+    follow_map_came(p, f);
+    const bool durable = is_durable(p, f) && (s->storing == 0 || f->at.from > s->written);
     if (f->stage == COPY_FOLLOWS && !durable)
         f->reached = s->position;
 }
@@ -377,11 +384,11 @@ static bool stays_promoted(const struct fill *f, const struct map_replica *r)
 }
 
 /* After a restart, the stored progress or the last piece may be the later one. */
-static void promoted_map_came(struct fill *f)
+static void promoted_map_came(const struct participant *p, struct fill *f)
 {
     if (f->reached > f->at.from)
         begin_round(f, f->reached);
-    if (f->storing == 0)
+    if (is_durable(p, f))
         f->reached = f->at.from;
 }
 
@@ -395,7 +402,7 @@ void fill_map_came(struct participant *p)
         f->request = 0;
         f->promoted = stays_promoted(f, r);
         if (f->promoted)
-            promoted_map_came(f);
+            promoted_map_came(p, f);
         if (p->sets.of[i] != NULL && fill_follows(p, i)) {
             member_map_came(p, p->sets.of[i], f);
             any = true;
@@ -410,7 +417,7 @@ void fill_map_came(struct participant *p)
         if (merge_has_masters(p, i))
             continue; /* base.c copies it */
         if (r->state == REPLICA_FOLLOWING) {
-            follow_map_came(f);
+            follow_map_came(p, f);
             any = true;
             continue;
         }
@@ -530,7 +537,7 @@ void fill_replay(struct participant *p, int placement, hlc_ts upto, struct bytes
 static bool is_nothing_new(const struct fill *f, hlc_ts to, const struct reader *rows,
                            const struct filled_head *head)
 {
-    return f->stage == COPY_FOLLOWS && f->storing == 0 && rows->rest.len == 0 && head->upto == to;
+    return f->stage == COPY_FOLLOWS && rows->rest.len == 0 && head->upto == to;
 }
 
 static void round_over(struct participant *p, int i);
@@ -571,7 +578,8 @@ void fill_message(struct participant *p, const struct event *e)
     f->to = m->to;
     cover_ts(p, m->to);
     /* A member may have resumed from a position that is still on its way to the disk. */
-    if (is_nothing_new(f, m->to, &rows, &head) && (set == NULL || set->storing == 0)) {
+    if (is_nothing_new(f, m->to, &rows, &head) && is_durable(p, f) &&
+        (set == NULL || set->storing == 0)) {
         if (m->to <= p->ceiling_durable)
             round_over(p, i);
         else
