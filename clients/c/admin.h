@@ -32,14 +32,36 @@ enum admin_cause admin_error_cause(void);
 
 /* ---- handles ---- */
 
-/* Like assent_open(), but the handle keeps this cluster file even when another one is active. Use
- * it to reach nodes that the cluster does not have yet. */
-assent_status admin_open_as_written(assent **out, const assent_options *options);
+/* The cluster file, the client and the key that the options of a handle stand for. */
+struct admin_login {
+    const char *source;      /* The name of the cluster file or the credentials, for messages. */
+    const char *credentials; /* The name of the credentials that gave the key, or NULL. */
+    struct blob *text;       /* The cluster file, as it was read or fetched. */
+    struct cluster *cluster; /* The same, parsed. */
+    char client[NAME_BYTES_MAX + 1];
+    struct noise_keypair keys;
+    char datacenter[NAME_BYTES_MAX + 1]; /* It is empty if the client has none. */
+    uint32_t timeout_ms;
+};
+
+/* Reads the files that the options name. With credentials, it blocks until a node has sent the
+ * active cluster file. The names in *out borrow from the options or the environment. */
+assent_status admin_login_load(const assent_options *options, struct admin_login *out);
+/* Frees the contents, and wipes the key. A zeroed struct is allowed. */
+void admin_login_free(struct admin_login *login);
+/* Loads only the cluster file, so it needs no key file. The caller frees *out. */
+assent_status admin_load_cluster(const assent_options *options, struct cluster **out);
+/* Like assent_open(), for the client of `login` and the cluster file in `text`. With `as_written`,
+ * the handle keeps that file even when another one is active, so that it can reach nodes which the
+ * cluster does not have yet. */
+assent_status admin_open_as(assent **out, const struct admin_login *login, struct bytes text,
+                            bool as_written);
 
 /* How a handle was opened. The pointers live as long as the handle. */
 struct admin_opened {
     const struct cluster *cluster; /* The file as it was read; admin_view() has the active one. */
     const char *client;
+    int datacenter;            /* The client's datacenter, as an index in that file. */
     const uint8_t *public_key; /* NOISE_KEY_BYTES */
     uint32_t timeout_ms;
     /* HASH_BYTES, derived from the private key: for data that only this client may read. */

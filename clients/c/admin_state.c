@@ -10,7 +10,8 @@
 
 struct admin_opened admin_opened(const assent *db)
 {
-    return (struct admin_opened){db->cluster, db->client, db->key, db->timeout_ms, db->data_key.b};
+    return (struct admin_opened){db->cluster, db->client,     db->datacenter,
+                                 db->key,     db->timeout_ms, db->data_key.b};
 }
 
 const struct view *admin_view(const assent *db)

@@ -140,20 +140,14 @@ static assent_status open_loop(assent *db)
     return ASSENT_OK;
 }
 
-static assent_status open_threaded(assent **out, const assent_options *options, bool stays)
+/* Frees the handle if it fails, and wipes the keys in any case. */
+static assent_status start_threaded(assent **out, assent *db, struct noise_keypair *keys,
+                                    bool stays)
 {
-    struct noise_keypair keys = {0};
-    assent *db;
-    if (out == NULL)
-        return error_set(ASSENT_INVALID, "the output pointer for the handle is NULL");
-    *out = NULL;
-    assent_status status = open_handle(&db, options, &keys);
-    if (status != ASSENT_OK)
-        return status;
     db->worker = xcalloc(1, sizeof *db->worker);
-    status = open_loop(db);
+    assent_status status = open_loop(db);
     if (status != ASSENT_OK) {
-        keypair_wipe(&keys);
+        keypair_wipe(keys);
         free(db->worker);
         open_free(db);
         return status;
@@ -161,7 +155,7 @@ static assent_status open_threaded(assent **out, const assent_options *options, 
     TAILQ_INIT(&db->worker->queue);
     if (uv_mutex_init(&db->worker->mutex) != 0 || uv_cond_init(&db->worker->changed) != 0)
         abort(); /* these fail only for attributes that are not used here */
-    open_engine(db, &db->worker->loop, &keys, stays);
+    open_engine(db, &db->worker->loop, keys, stays);
     int failed = start_thread(db);
     if (failed != 0)
         return open_failed(db, uv_strerror(failed));
@@ -171,12 +165,25 @@ static assent_status open_threaded(assent **out, const assent_options *options, 
 
 assent_status assent_open(assent **out, const assent_options *options)
 {
-    return open_threaded(out, options, false);
+    struct noise_keypair keys;
+    assent *db;
+    if (out == NULL)
+        return error_set(ASSENT_INVALID, "the output pointer for the handle is NULL");
+    *out = NULL;
+    const assent_status status = open_handle(&db, options, &keys);
+    return status == ASSENT_OK ? start_threaded(out, db, &keys, false) : status;
 }
 
-assent_status admin_open_as_written(assent **out, const assent_options *options)
+assent_status admin_open_as(assent **out, const struct admin_login *login, struct bytes text,
+                            bool as_written)
 {
-    return open_threaded(out, options, true);
+    assent *db;
+    *out = NULL;
+    const assent_status status = open_handle_as(&db, login, text);
+    if (status != ASSENT_OK)
+        return status;
+    struct noise_keypair keys = login->keys;
+    return start_threaded(out, db, &keys, as_written);
 }
 
 void assent_close(assent *db)

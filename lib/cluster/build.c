@@ -118,7 +118,7 @@ bool duration_parse(const char *text, uint32_t *ms)
 }
 
 /* [a-z0-9][a-z0-9_.-]*, at most NAME_BYTES_MAX bytes. */
-static bool name_valid(const char *name)
+bool cluster_name_valid(const char *name)
 {
     static const char first[] = "abcdefghijklmnopqrstuvwxyz0123456789";
     static const char rest[] = "abcdefghijklmnopqrstuvwxyz0123456789_.-";
@@ -129,7 +129,7 @@ static bool name_valid(const char *name)
 
 static bool name_read(struct build *b, const char *name, char out[NAME_BYTES_MAX + 1])
 {
-    if (!name_valid(name))
+    if (!cluster_name_valid(name))
         return refuse(b,
                       "this name does not do: use 1 to %d characters from a-z, 0-9, \"_\", \".\" "
                       "and \"-\", beginning with a letter or digit",
@@ -171,14 +171,13 @@ static int hex_digit(char c)
     return at == NULL ? -1 : (int)(at - digits);
 }
 
-/* Turns the escapes of a prefix into bytes, in place. */
-static bool prefix_read(struct build *b, char *text, struct bytes *prefix)
+const char *cluster_prefix_parse(char *text, struct bytes *prefix)
 {
     uint8_t *out = (uint8_t *)text;
     for (const char *at = text; *at != '\0'; at++) {
         if ((unsigned char)*at < 0x20 || (unsigned char)*at > 0x7e)
-            return refuse(b, "its prefix has a byte that is not printable ASCII: write every such "
-                             "byte as \\xNN, in single quotes: '\\x00\\xff'");
+            return "has a byte that is not printable ASCII: write every such byte as \\xNN, in "
+                   "single quotes: '\\x00\\xff'";
         if (*at != '\\') {
             *out++ = (uint8_t)*at;
         } else if (at[1] == '\\') {
@@ -187,10 +186,18 @@ static bool prefix_read(struct build *b, char *text, struct bytes *prefix)
             *out++ = (uint8_t)(hex_digit(at[2]) << 4 | hex_digit(at[3]));
             at += 3;
         } else {
-            return refuse(b, "its prefix has a \"\\\" that begins neither \\xNN nor \\\\");
+            return "has a \"\\\" that begins neither \\xNN nor \\\\";
         }
     }
     *prefix = bytes_of(text, (size_t)(out - (uint8_t *)text));
+    return NULL;
+}
+
+static bool prefix_read(struct build *b, char *text, struct bytes *prefix)
+{
+    const char *why = cluster_prefix_parse(text, prefix);
+    if (why != NULL)
+        return refuse(b, "its prefix %s", why);
     if (prefix->len > KEY_BYTES_MAX)
         return refuse(b, "its prefix has %zu bytes: no key is longer than %u", prefix->len,
                       KEY_BYTES_MAX);
@@ -275,31 +282,35 @@ static bool host_name_read(char *host)
     }
 }
 
-/* host:port or [v6]:port. */
-static bool address_read(struct build *b, char *text, char host[256], uint16_t *at)
+bool cluster_address_parse(const char *text, uint16_t default_port, char host[256], uint16_t *port)
 {
-    static const char form[] = "is not an address: write \"host:port\", or \"[v6 address]:port\", "
-                               "with a port of 1 to 65535";
-    char *colon = strrchr(text, ':'), shown[64];
-    snprintf(shown, sizeof shown, "%s", text);
-    uint64_t port = 0;
-    if (colon == NULL || !number_parse(colon + 1, UINT16_MAX, &port) || port == 0)
-        return refuse(b, "\"%s\" %s", shown, form);
-    *colon = '\0';
-    *at = (uint16_t)port;
-    size_t len = strlen(text);
-    if (text[0] == '[' && text[len - 1] == ']') {
-        struct in6_addr address;
-        text[len - 1] = '\0';
-        if (inet_pton(AF_INET6, text + 1, &address) != 1)
-            return refuse(b, "\"%s\" %s", shown, form);
-        inet_ntop(AF_INET6, &address, host, 256);
-    } else {
-        if (!host_name_read(text))
-            return refuse(b, "\"%s\" %s", shown, form);
-        snprintf(host, 256, "%s", text);
-    }
-    return true;
+    const char *colon = strrchr(text, ':');
+    uint64_t number = default_port;
+    if (colon == NULL || strchr(colon, ']') != NULL)
+        colon = text + strlen(text);
+    else if (!number_parse(colon + 1, UINT16_MAX, &number))
+        return false;
+    const size_t len = (size_t)(colon - text);
+    if (number == 0 || len == 0 || len > 255)
+        return false;
+    *port = (uint16_t)number;
+    memcpy(host, text, len);
+    host[len] = '\0';
+    if (host[0] != '[' || host[len - 1] != ']')
+        return host_name_read(host);
+    struct in6_addr address;
+    host[len - 1] = '\0';
+    return inet_pton(AF_INET6, host + 1, &address) == 1 &&
+           inet_ntop(AF_INET6, &address, host, 256) != NULL;
+}
+
+static bool address_read(struct build *b, const char *text, char host[256], uint16_t *at)
+{
+    return cluster_address_parse(text, 0, host, at) ||
+           refuse(b,
+                  "\"%.63s\" is not an address: write \"host:port\", or \"[v6 address]:port\", "
+                  "with a port of 1 to 65535",
+                  text);
 }
 
 /* `from`: the place for which it is said, "" for all. */

@@ -18,6 +18,12 @@ struct cluster *cluster_load(const char *path, char *why, size_t why_size)
     return c;
 }
 
+const char *cluster_error_without_line(const char *why)
+{
+    const char *rest = why + strspn(why, ":0123456789");
+    return *rest == ' ' ? rest + 1 : why;
+}
+
 void cluster_free(struct cluster *c)
 {
     if (c == NULL)
@@ -52,6 +58,14 @@ const struct cluster_node *cluster_node_named(const struct cluster *c, const cha
         if (strcmp(c->node[i].name, name) == 0)
             return &c->node[i];
     return NULL;
+}
+
+bool cluster_client_has_key(const struct cluster_client *client, const uint8_t key[NOISE_KEY_BYTES])
+{
+    for (int i = 0; client != NULL && i < client->keys; i++)
+        if (memcmp(client->key[i], key, NOISE_KEY_BYTES) == 0)
+            return true;
+    return false;
 }
 
 bool cluster_share_key(const struct cluster_node *a, const struct cluster_node *b)

@@ -130,6 +130,15 @@ struct cluster *cluster_parse(const char *text, size_t len, const char *path, ch
 struct cluster *cluster_parse_keyless(const char *text, size_t len, const char *path, char *why,
                                       size_t why_size);
 void cluster_free(struct cluster *c);
+/* Returns the part of a parser's error that follows ":LINE: ", for a text parsed with an empty
+ * path. The result points into `why`. */
+const char *cluster_error_without_line(const char *why);
+/* Returns whether the text is valid as the name of a cluster, datacenter, node or client. */
+bool cluster_name_valid(const char *name);
+/* Reads "host:port" or "[v6 address]:port". The port may be left out if default_port is not 0. */
+bool cluster_address_parse(const char *text, uint16_t default_port, char host[256], uint16_t *port);
+/* Turns the escapes of a prefix into bytes, in place. Returns NULL, or what is wrong with it. */
+const char *cluster_prefix_parse(char *text, struct bytes *prefix);
 
 /* Whether the hash is of the same coordinators, in this epoch or one near it: an epoch that was
  * raised too early, or in vain, changes nobody's quorum. */
@@ -140,6 +149,9 @@ const struct cluster_node *cluster_node_named(const struct cluster *c, const cha
 const struct cluster_client *cluster_client_named(const struct cluster *c, const char *name);
 /* Whether one of their keys is the same: then it is the same node. Either may be NULL. */
 bool cluster_share_key(const struct cluster_node *a, const struct cluster_node *b);
+/* Returns whether the key is one of the client's. `client` may be NULL. */
+bool cluster_client_has_key(const struct cluster_client *client,
+                            const uint8_t key[NOISE_KEY_BYTES]);
 /* Whether a node or a datacenter has this name. */
 bool cluster_has_place(const struct cluster *c, const char *name);
 /* Where whoever has this name, and is in this datacenter, reaches the node: by the route from the

@@ -22,7 +22,9 @@
 #include <uv.h>
 
 #include "lib/base/index.h"
+#include "lib/daemon/active_file.h"
 #include "lib/daemon/crashpoint.h"
+#include "lib/daemon/identity.h"
 #include "lib/daemon/daemon_args.h"
 #include "lib/daemon/disk_probe.h"
 #include "lib/daemon/database.h"
@@ -71,6 +73,8 @@ struct daemon {
     struct figures figures;
     struct disk_probe disk;
     struct reload reload;
+    struct active_file active_file;
+    struct identity identity;
     uint64_t stop_at_us;
     bool closing;
     uint64_t started_us;
@@ -347,6 +351,13 @@ static void say_taken_out(void)
         "this node was removed from the cluster: it may be switched off");
 }
 
+/* A node that has left keeps the last file that listed it, so that it can say what happened. */
+static void keep_active_file(struct daemon *d)
+{
+    if (!d->closing && cluster_share_key(d->start.self, cluster_node(d->cluster, d->self->id)))
+        active_file_keep(&d->active_file, &d->loop, d->cluster);
+}
+
 /* A map has brought another cluster file. Not within the step that learnt it: who is cut off by it
  * is an event of its own. But in the next turn: who was told of the map counts on it. */
 static void follow_cluster(uv_timer_t *timer)
@@ -364,6 +375,7 @@ static void follow_cluster(uv_timer_t *timer)
     LOG(LOGGER_INFO, "daemon.new_cluster_file", "now using a new cluster file",
         LOG_NUMBER("nodes", cluster->nodes), LOG_NUMBER("clients", cluster->clients));
     transport_change(d->transport, cluster);
+    keep_active_file(d);
     if (self != NULL)
         dial_peers(d);
 }
@@ -378,6 +390,7 @@ static void on_beat(uv_timer_t *timer)
     uint64_t now_ms = uv_now(&d->loop);
     bool stood_still = now_ms - d->beat_ms > 2 * BEAT_MS;
     d->beat_ms = now_ms;
+    keep_active_file(d);
     if (!d->closing && second)
         disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
     for (int i = 0; i < d->cluster->coordinators; i++) {
@@ -515,43 +528,10 @@ assent_status daemon_create_store(const struct node_role *role, const struct clu
     return log_store_create(&disk_posix, dir, &id, &store, LOG_STORE_TAIL_BYTES, why, why_size);
 }
 
-static bool has_key(const struct cluster_node *node, const struct noise_keypair *keys)
-{
-    for (int i = 0; i < node->keys; i++)
-        if (memcmp(node->key[i], keys->public, NOISE_KEY_BYTES) == 0)
-            return true;
-    return false;
-}
-
-/* Cluster file, node, key. 0, or an exit status after saying why. */
-static int open_config(struct daemon *d, struct noise_keypair *keys)
-{
-    char why[WHY_BYTES], path[4096];
-    d->cluster = d->file = cluster_load(d->args.cluster_file, why, sizeof why);
-    if (d->cluster == NULL)
-        return fail(d, EX_CONFIG, "cluster file", why);
-    d->self = cluster_node_named(d->cluster, d->args.node);
-    if (d->self == NULL || d->self->role != d->role->role) {
-        snprintf(why, sizeof why, "no %s named '%s'; specify one with --node",
-                 role_name(d->role->role), d->args.node);
-        return fail(d, EX_CONFIG, d->args.cluster_file, why);
-    }
-    snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, d->args.data_dir);
-    if (key_file_load(path, keys, why, sizeof why) != ASSENT_OK)
-        return fail(d, EX_CONFIG, "key file", why);
-    if (!has_key(d->self, keys))
-        return fail(d, EX_CONFIG, path,
-                    "this key is not one of the node's keys in the cluster file; use the data "
-                    "directory that belongs to the node, or list its public key");
-    return 0;
-}
-
 /* Whether starting again may help: a lost database does not come back by itself. */
 static int store_exit_status(const struct daemon *d, assent_status status)
 {
-    char path[4096];
-    snprintf(path, sizeof path, "%s/node.db", d->args.data_dir);
-    if (status != ASSENT_STORAGE || (access(path, F_OK) != 0 && errno == ENOENT))
+    if (status != ASSENT_STORAGE || !identity_has_database(d->args.data_dir))
         return EX_CONFIG;
     return EX_IOERR;
 }
@@ -585,12 +565,12 @@ static bool take_cluster(struct daemon *d, const struct noise_keypair *keys)
         d->cluster = cluster;
         return true;
     }
-    if (self == NULL || !has_key(self, keys))
+    if (self == NULL || !identity_has_key(self, keys))
         return false;
     LOG(LOGGER_INFO, "daemon.newer_cluster_file",
         "using the most recently applied cluster file (see 'assent map') instead of the file given "
         "at startup",
-        LOG_TEXT("file", d->args.cluster_file));
+        LOG_TEXT("file", d->identity.path));
     d->cluster = cluster;
     d->self = self;
     return true;
@@ -607,12 +587,16 @@ static int open_node(struct daemon *d, const struct noise_keypair *keys)
         d->start.incarnations_before = (uint32_t)(test_clock_wall_ms() / 1000 - FIRST_SECOND);
     assent_status status = driver_open(d->role, &disk_posix, d->args.data_dir, keys->public,
                                        d->args.check_config, &d->start, &in_doubt, why, sizeof why);
-    if (status != ASSENT_OK)
-        return fail(d, store_exit_status(d, status), d->args.data_dir, why);
+    if (status != ASSENT_OK) {
+        const int rc = fail(d, store_exit_status(d, status), d->args.data_dir, why);
+        if (rc == EX_CONFIG && !identity_has_database(d->args.data_dir))
+            identity_advise_replacement(d->role, d->self->name);
+        return rc;
+    }
     if (!take_cluster(d, keys))
         return fail(
             d, EX_CONFIG, d->args.data_dir,
-            "this node was taken out of its cluster: create a new node with 'assent node init'");
+            "this node was taken out of its cluster: add a new node with 'assent node add'");
     log_store_stats(d->start.store, &stats);
     LOG(LOGGER_INFO, "daemon.recovered", "replayed the log",
         LOG_NUMBER("incarnation", d->start.incarnation), LOG_NUMBER("rows", stats.seq),
@@ -635,7 +619,7 @@ static void init_handles(struct daemon *d)
     d->follow.data = d;
     d->stored.data = d->turn.data = d->deadline.data = d->beat.data = d->stopping.data = d;
     d->reload = (struct reload){
-        .path = d->args.cluster_file, .in_force = &d->cluster, .transport = &d->transport};
+        .path = d->identity.path, .in_force = &d->cluster, .transport = &d->transport};
     signals_open(&d->signals, &d->loop, on_signal, on_reload, d);
     uv_timer_start(&d->beat, on_beat, BEAT_MS, BEAT_MS);
 }
@@ -700,6 +684,8 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
             connect_database(d);
         driver_start(&d->driver);
         dial_peers(d);
+        d->active_file.dir = d->args.data_dir;
+        keep_active_file(d);
         supervisor_ready();
     } else {
         d->closing = true;
@@ -731,8 +717,6 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
     daemon_args_parse(&d.args, role->program, role->summary, argc, argv);
     process_signals();
     index_seed(random_bits());
-    logger_open(d.args.node, d.args.level);
-    log_queue_open();
     const char *mistake = crashpoint_open();
     if (mistake == NULL)
         mistake = test_clock_open();
@@ -740,9 +724,14 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
         mistake = understands_open();
     if (mistake != NULL)
         return fail(&d, EX_USAGE, "environment", mistake);
-    int rc = open_config(&d, &keys);
-    if (rc == 0)
+    int rc = identity_load(&d.identity, role, &d.args, &keys);
+    d.cluster = d.file = d.identity.cluster;
+    d.self = d.identity.self;
+    if (rc == 0) {
+        logger_open(d.self->name, d.args.level);
+        log_queue_open();
         rc = database_choose_program(role, d.self, argv);
+    }
     if (rc == 0 && !d.args.check_config)
         rc = find_room(&d);
     if (rc == 0)

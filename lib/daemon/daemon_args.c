@@ -8,15 +8,20 @@
 enum { OPTION_CHECK_CONFIG = 256, OPTION_LISTEN, OPTION_LOG_LEVEL };
 
 static const struct argp_option options[] = {
-    {"cluster", 'c', "FILE", 0, "The cluster file (required)", 0},
-    {"node", 'n', "NAME", 0, "This node's name in the cluster file (required)", 0},
-    {"data", 'd', "DIR", 0, "The node's data directory, created by `assent init` (required)", 0},
+    {"cluster", 'c', "FILE", 0,
+     "The cluster file (default: the copy that the node keeps in its data directory)", 0},
+    {"node", 'n', "NAME", 0,
+     "This node's name in the cluster file (default: the node whose key is in the data directory)",
+     0},
+    {"data", 'd', "DIR", 0,
+     "The node's data directory, created by `assent join` or `assent init` (default: $ASSENT_DATA)",
+     0},
     {"listen", OPTION_LISTEN, "HOST:PORT", 0,
-     "Listen on this address instead of the one in the cluster file", 0},
+     "Listen on this address instead of the one in the cluster file (default: $ASSENT_LISTEN)", 0},
     {"check-config", OPTION_CHECK_CONFIG, NULL, 0,
      "Check the cluster file, key and data directory, report the result, and exit", 0},
     {"log-level", OPTION_LOG_LEVEL, "LEVEL", 0,
-     "The log level: debug, info (default), warn or error", 0},
+     "The log level: debug, info, warn or error (default: $ASSENT_LOG_LEVEL, or info)", 0},
     {0},
 };
 
@@ -78,12 +83,31 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         argp_error(state, "unexpected argument '%s'", arg);
         return EINVAL;
     case ARGP_KEY_END:
-        if (args->cluster_file == NULL || args->node == NULL || args->data_dir == NULL)
-            argp_error(state, "--cluster, --node and --data are all required");
+        if (args->data_dir == NULL)
+            argp_error(state, "a data directory is required: give --data, or set ASSENT_DATA");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
     }
+}
+
+/* The environment comes first, so that the options override it. */
+static error_t parse_with_environment(int key, char *arg, struct argp_state *state)
+{
+    static const struct {
+        const char *name;
+        int key;
+    } variables[] = {{"ASSENT_DATA", 'd'},
+                     {"ASSENT_LISTEN", OPTION_LISTEN},
+                     {"ASSENT_LOG_LEVEL", OPTION_LOG_LEVEL}};
+    if (key != ARGP_KEY_INIT)
+        return parse(key, arg, state);
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
+        char *value = getenv(variables[i].name);
+        if (value != NULL && *value != '\0')
+            parse(variables[i].key, value, state);
+    }
+    return 0;
 }
 
 static const char *version_program;
@@ -97,7 +121,7 @@ static void print_version(FILE *stream, struct argp_state *state)
 void daemon_args_parse(struct daemon_args *args, const char *program, const char *summary, int argc,
                        char **argv)
 {
-    const struct argp argp = {options, parse, NULL, summary, NULL, NULL, NULL};
+    const struct argp argp = {options, parse_with_environment, NULL, summary, NULL, NULL, NULL};
     *args = (struct daemon_args){.level = LOGGER_INFO};
     version_program = program;
     argp_program_version_hook = print_version;

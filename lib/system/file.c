@@ -89,6 +89,39 @@ bool file_replace(const char *path, struct bytes text)
     return good;
 }
 
+bool file_put(const char *path, mode_t mode, struct bytes text)
+{
+    const size_t size = strlen(path) + 32;
+    char *beside = xmalloc(size);
+    snprintf(beside, size, "%s.%ld.new", path, (long)getpid());
+    unlink(beside); /* In a container, a process that crashed had the same id. */
+    bool good;
+    if (access(path, F_OK) == 0) {
+        good = file_replace(path, text);
+    } else {
+        good = file_create(beside, mode, text) && rename(beside, path) == 0 && directory_sync(path);
+    }
+    const int error = errno;
+    if (!good)
+        unlink(beside);
+    free(beside);
+    errno = error;
+    return good;
+}
+
+bool file_make_directories(const char *path, mode_t mode)
+{
+    char *part = xstrdup(path);
+    for (char *slash = part; *slash != '\0' && (slash = strchr(slash + 1, '/')) != NULL;) {
+        *slash = '\0';
+        if (slash[1] != '\0' && mkdir(part, 0755) == 0)
+            directory_sync(part);
+        *slash = '/';
+    }
+    free(part);
+    return mkdir(path, mode) == 0 ? directory_sync(path) : errno == EEXIST;
+}
+
 static bool refuse(const char *path, const char *error, const char *what, char *why,
                    size_t why_size)
 {

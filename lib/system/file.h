@@ -18,6 +18,14 @@ bool file_create(const char *path, mode_t mode, struct bytes text);
  * other, whole. Mode and owner stay. False: it is as it was, and errno says why. */
 bool file_replace(const char *path, struct bytes text);
 
+/* Creates the file with this mode, or replaces it as file_replace() does. A crash leaves either the
+ * earlier state or the whole text. After a failure, errno says why. */
+bool file_put(const char *path, mode_t mode, struct bytes text);
+
+/* Creates a directory with this mode, and its missing parents with mode 0755. It is no error if the
+ * directory exists. After a failure, errno says why. */
+bool file_make_directories(const char *path, mode_t mode);
+
 /* Appends the bytes of a regular file or pipe to `out`. False, with what, where, what to do in
  * `why` (512 bytes), if it cannot be read or has more than max bytes. `what`: "the cluster file".
  */

@@ -17,7 +17,8 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 # The shell's own remarks, most of them about processes that were killed; cleanup() shows the others.
 exec 3>&1 2>"$WORK/shell.err"
 export ASSENT_LOG=json
-unset ASSENT_CRASH_AT ASSENT_CLUSTER
+export XDG_STATE_HOME=$WORK/state
+unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA
 children=()
 mounts=() # what cleanup() unmounts
 declare -A pid=() starts=() role=()

@@ -46,7 +46,9 @@ enum { OPTION_CLIENT = 0x1000, OPTION_KEY, OPTION_DC, OPTION_TIMEOUT };
 static const struct argp_option cluster_options[] = {
     {NULL, 0, NULL, 0, "Connection options:", 10},
     {"cluster", 'c', "FILE", 0,
-     "The cluster file (default: $ASSENT_CLUSTER, or else " COMMAND_CLUSTER_FILES ")", 0},
+     "The credentials or the cluster file (default: $ASSENT_CREDENTIALS, $ASSENT_CLUSTER, or "
+     "else " COMMAND_CLUSTER_FILES ")",
+     0},
     {"client", OPTION_CLIENT, "NAME", 0,
      "The client name to connect as (default: $ASSENT_CLIENT, or else the only client in the "
      "cluster file)",

@@ -114,13 +114,10 @@ enum kind { NODES, COORDINATORS, PARTICIPANTS, DATACENTERS, CLIENTS, KEYS, KINDS
 
 static int list_file(const struct command_call *call, enum kind kind, struct bytes prefix)
 {
-    char why[512];
-    const char *file = command_cluster_file(call);
-    if (file == NULL)
-        return EX_CONFIG;
-    struct cluster *c = cluster_load(file, why, sizeof why);
-    if (c == NULL)
-        return command_fail(EX_CONFIG, "names: %s", why);
+    struct cluster *c;
+    int rc = command_load_cluster(call, &c);
+    if (rc != 0)
+        return rc;
     for (int i = 0; i < c->nodes; i++)
         if (kind == NODES ||
             kind == (c->node[i].role == ROLE_COORDINATOR ? COORDINATORS : PARTICIPANTS))

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/credentials.h"
 
 #define MAP_TIMEOUT_MS 3000u /* for handshakes across the world */
 
@@ -27,6 +28,8 @@ const char *command_cluster_file(const struct command_call *call)
 {
     if (call->cluster_file != NULL)
         return call->cluster_file;
+    if (credentials_from_environment() != NULL)
+        return credentials_from_environment();
     if (environment("ASSENT_CLUSTER") != NULL)
         return environment("ASSENT_CLUSTER");
     if (access("cluster.yaml", F_OK) == 0)
@@ -36,8 +39,8 @@ const char *command_cluster_file(const struct command_call *call)
         return COMMAND_CLUSTER_SYSTEM;
 #endif
     command_fail(EX_CONFIG,
-                 "%s: no cluster file: --cluster and ASSENT_CLUSTER are not set, and there is "
-                 "no " COMMAND_CLUSTER_FILES
+                 "%s: no cluster file: --cluster, ASSENT_CREDENTIALS and ASSENT_CLUSTER are "
+                 "not set, and there is no " COMMAND_CLUSTER_FILES
                  ": specify a file, or create a cluster with 'assent init'",
                  call->command->name);
     return NULL;
@@ -69,6 +72,14 @@ int command_options(const struct command_call *call, assent_options *out)
     return out->cluster_file == NULL ? EX_CONFIG : 0;
 }
 
+static int fail_open(const struct command_call *call, assent_status status)
+{
+    if (admin_error_cause() == ADMIN_CAUSE_CLIENT_UNNAMED)
+        return command_fail(EX_USAGE, "%s: %s: %s, with --client NAME or in ASSENT_CLIENT",
+                            call->command->name, assent_status_name(status), assent_error());
+    return command_fail_status(call, status, assent_error());
+}
+
 int command_open(const struct command_call *call, assent **out)
 {
     assent_options options;
@@ -76,10 +87,36 @@ int command_open(const struct command_call *call, assent **out)
     if (rc != 0)
         return rc;
     assent_status status = assent_open(out, &options);
-    if (status != ASSENT_OK && admin_error_cause() == ADMIN_CAUSE_CLIENT_UNNAMED)
-        return command_fail(EX_USAGE, "%s: %s: %s, with --client NAME or in ASSENT_CLIENT",
-                            call->command->name, assent_status_name(status), assent_error());
+    return status == ASSENT_OK ? 0 : fail_open(call, status);
+}
+
+int command_login(const struct command_call *call, struct admin_login *out)
+{
+    assent_options options;
+    int rc = command_options(call, &options);
+    if (rc != 0)
+        return rc;
+    assent_status status = admin_login_load(&options, out);
+    return status == ASSENT_OK ? 0 : fail_open(call, status);
+}
+
+int command_open_as(const struct command_call *call, const struct admin_login *login,
+                    struct bytes text, bool as_written, assent **out)
+{
+    assent_status status = admin_open_as(out, login, text, as_written);
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
+}
+
+int command_load_cluster(const struct command_call *call, struct cluster **out)
+{
+    assent_options options;
+    int rc = command_options(call, &options);
+    if (rc != 0)
+        return rc;
+    assent_status status = admin_load_cluster(&options, out);
+    return status == ASSENT_OK ? 0
+                               : command_fail(command_exit_of(status), "%s: %s",
+                                              call->command->name, assent_error());
 }
 
 bool command_learn_map(assent *db)

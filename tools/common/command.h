@@ -16,6 +16,8 @@
 
 enum command_output { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_CSV };
 
+struct admin_login;
+struct cluster;
 struct command_call;
 
 struct command {
@@ -68,6 +70,12 @@ const char *command_cluster_file(const struct command_call *call);
 /* 0, or an exit status after saying why. */
 int command_options(const struct command_call *call, assent_options *out);
 int command_open(const struct command_call *call, assent **out);
+/* The two halves of command_open(), for a command that opens several handles (clients/c/admin.h). */
+int command_login(const struct command_call *call, struct admin_login *out);
+int command_open_as(const struct command_call *call, const struct admin_login *login,
+                    struct bytes text, bool as_written, assent **out);
+/* Reads the cluster file, or fetches it if the options name credentials. The caller frees *out. */
+int command_load_cluster(const struct command_call *call, struct cluster **out);
 /* For what walks nodes or prefixes: from here on admin_view() has those in force, which the
  * command's own cluster file may be too old to know. False: no coordinator has told them. */
 bool command_learn_map(assent *db);

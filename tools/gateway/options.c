@@ -2,7 +2,7 @@
 
 #include <argp.h>
 
-#include "lib/cluster/cluster.h"
+#include "lib/cluster/credentials.h"
 #include "lib/base/number.h"
 
 enum {
@@ -27,7 +27,9 @@ enum {
 
 static const struct argp_option table[] = {
     {NULL, 0, NULL, 0, "Cluster:", 1},
-    {"cluster", CLUSTER, "FILE", 0, "Cluster file (default: $ASSENT_CLUSTER, or cluster.yaml)", 0},
+    {"cluster", CLUSTER, "FILE", 0,
+     "Credentials or cluster file (default: $ASSENT_CREDENTIALS, $ASSENT_CLUSTER, or cluster.yaml)",
+     0},
     {"client", CLIENT, "NAME", 0,
      "Client whose grants apply to every request (default: the only client in the cluster file)",
      0},
@@ -182,7 +184,9 @@ void options_parse(int argc, char **argv, struct options *out)
         .options = table,
         .parser = take,
         .doc = "Serve an Assent cluster's transactions, reads and watches over HTTP and JSON."};
-    const char *file = getenv("ASSENT_CLUSTER");
+    const char *file = credentials_from_environment();
+    if (file == NULL)
+        file = getenv("ASSENT_CLUSTER");
     *out = (struct options){
         .client = {.cluster_file = file != NULL && *file != '\0' ? file : "cluster.yaml",
                    .timeout_ms = 10000},

@@ -308,11 +308,11 @@ static int choose_password(struct sink *s)
 /* "CLUSTER PREFIX...", as text that the cache keeps. */
 static int describe(const struct sink *s, struct writer *of)
 {
-    char why[512], id[2 * CLUSTER_ID_BYTES + 1];
-    const char *file = command_cluster_file(&s->call);
-    struct cluster *cluster = file == NULL ? NULL : cluster_load(file, why, sizeof why);
-    if (cluster == NULL)
-        return file == NULL ? EX_CONFIG : command_fail(EX_CONFIG, "redis: %s", why);
+    char id[2 * CLUSTER_ID_BYTES + 1];
+    struct cluster *cluster;
+    int rc = command_load_cluster(&s->call, &cluster);
+    if (rc != 0)
+        return rc;
     bytes_hex(bytes_of(cluster->id, sizeof cluster->id), id);
     cluster_free(cluster);
     writer_raw(of, id, strlen(id));

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/credentials.h"
 #include "lib/cluster/write.h"
 #include "lib/system/clock.h"
 #include "lib/system/file.h"
@@ -316,7 +317,8 @@ static void active_cluster_file(const struct backup_call *own, struct writer *ou
     if (view->map->text != NULL) {
         writer_raw(out, view->map->text->data, view->map->text->len);
     } else if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
-               !file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", out, why, sizeof why)) {
+               !file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", out, why, sizeof why) ||
+               credentials_recognize(writer_view(out))) {
         out->len = 0; /* A pipe, for example, cannot be read twice. */
         cluster_text(view->cluster, out);
     }

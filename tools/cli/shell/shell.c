@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clients/c/admin.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
 
@@ -216,16 +217,11 @@ static void end_txn(struct shell *s)
 
 static int open_cluster(struct shell *s)
 {
-    char why[512];
     int rc = command_open(s->call, &s->db);
     if (rc != 0)
         return rc;
-    s->cluster = cluster_load(command_cluster_file(s->call), why, sizeof why);
-    if (s->cluster == NULL) {
-        assent_close(s->db);
-        return command_fail(EX_CONFIG, "shell: %s", why);
-    }
-    s->datacenter = s->call->datacenter != NULL ? s->call->datacenter : s->cluster->datacenter[0];
+    s->cluster = admin_opened(s->db).cluster;
+    s->datacenter = s->cluster->datacenter[admin_opened(s->db).datacenter];
     s->session = assent_session_new(s->db);
     s->reading.session = s->session;
     return 0;
@@ -255,7 +251,6 @@ static int run(struct command_call *call)
     assent_close(s.db);
     shell_calls_close(s.calls);
     assent_session_free(s.session);
-    cluster_free(s.cluster);
     return s.rc;
 }
 

@@ -29,8 +29,8 @@ enum shell_last { SHELL_LAST_NONE, SHELL_LAST_COMMIT, SHELL_LAST_READ };
 struct shell {
     struct command_call *call;
     assent *db;
-    struct cluster *cluster;
-    const char *datacenter; /* where it runs, for the prompt */
+    const struct cluster *cluster; /* It belongs to the handle. */
+    const char *datacenter;        /* where it runs, for the prompt */
     bool terminal;
     bool interactive; /* prompts, and errors do not end it */
     bool keep_going;

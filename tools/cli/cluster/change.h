@@ -1,0 +1,84 @@
+/* An online change of the cluster file, as `assent apply` and the task commands make it: fetch the
+ * active file, show the differences, ask, activate the new file, and wait for its effects.
+ *
+ * Functions that return an int give 0, or an exit status after printing the error. */
+#ifndef TOOLS_CLI_CLUSTER_CHANGE_H
+#define TOOLS_CLI_CLUSTER_CHANGE_H
+
+#include <jansson.h>
+
+#include "clients/c/admin.h"
+#include "lib/cluster/plan.h"
+#include "tools/common/command.h"
+
+enum { CHANGE_OPTION_YES = 'y', CHANGE_OPTION_DRY_RUN = 0x400 };
+
+/* For the option table of a command. */
+#define CHANGE_OPTIONS                                                                             \
+    {"yes", CHANGE_OPTION_YES, NULL, 0, "Do not ask for confirmation", 0},                         \
+    {                                                                                              \
+        "dry-run", CHANGE_OPTION_DRY_RUN, NULL, 0, "Show the changes without applying them", 0     \
+    }
+
+/* It starts zeroed. */
+struct change {
+    bool yes, dry_run;
+
+    /* change_open() and change_refresh() set these. */
+    const struct command_call *call;
+    struct admin_login login;
+    assent *db;
+    const struct cluster *before; /* The active file. It lives as long as the handle. */
+    uint32_t described;           /* The map that activated that file. */
+    assent_node *said;            /* The status of the nodes. */
+    size_t nodes;
+    struct wait *waits;
+
+    /* change_propose() sets these. */
+    const char *file; /* The name of the new file, or NULL if a command has generated it. */
+    struct writer text;
+    struct cluster *next;
+    struct cluster_difference *difference;
+    int differences;
+    /* The new file is the command's own cluster file, which was edited in place before any file had
+     * been applied. Only the nodes know what has changed. */
+    bool blind;
+
+    /* If it is set, it is called whenever a file has been activated, before the wait. */
+    int (*activated)(struct change *c, void *arg);
+    void *arg;
+    bool ordered; /* This command has activated a file. */
+};
+
+/* Takes one of CHANGE_OPTIONS. Returns false for any other key. */
+bool change_option(struct change *c, int key);
+/* Connects as the client that the options name, and calls change_refresh(). */
+int change_open(struct change *c, const struct command_call *call);
+/* Asks the nodes for their status and the active file. A coordinator must answer. */
+int change_refresh(struct change *c);
+/* Returns whether the node with this name answered when change_refresh() asked. */
+bool change_heard(const struct change *c, const char *node);
+/* Sets the new file, in place of any earlier one. `file` is its name, or NULL. */
+int change_propose(struct change *c, struct bytes text, const char *file);
+/* Lists the differences from the active file, without checking or printing them. */
+void change_compare(struct change *c);
+/* Adds a line to the differences. */
+__attribute__((format(printf, 3, 4))) void change_note(struct change *c, bool warns,
+                                                       const char *format, ...);
+/* Checks that the new file can be applied, and lists its differences. */
+int change_check(struct change *c);
+/* Prints the differences, unless the output is JSON. */
+void change_show(const struct change *c);
+/* Checks that enough of the new file's coordinators respond, if it adds any. */
+int change_check_coordinators(const struct change *c);
+/* Asks for confirmation, unless --yes was given. */
+int change_confirm(const struct change *c);
+/* Activates the new file, and waits until the cluster has completed the change. */
+int change_carry_out(struct change *c);
+/* Returns {"changes", "applied", "map", "may_be_switched_off"}. The caller owns the reference. */
+json_t *change_json(const struct change *c);
+/* Prints a line for each node that the change has removed. */
+void change_print_removed(const struct change *c);
+void change_free(struct change *c);
+
+#endif

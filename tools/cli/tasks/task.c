@@ -1,0 +1,141 @@
+#include "tools/cli/tasks/task.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <sys/stat.h>
+
+#include "lib/cluster/credentials.h"
+#include "lib/cluster/keys.h"
+#include "lib/cluster/write.h"
+#include "lib/protocol/map_history.h"
+#include "lib/system/file.h"
+#include "lib/wire/armor.h"
+#include "tools/common/output.h"
+#include "tools/common/show.h"
+
+int task_fail(const struct change *c, int status, const char *format, ...)
+{
+    char text[2048];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    return command_fail(status, "%s: %s", c->call->command->name, text);
+}
+
+int task_open(struct change *c, const struct command_call *call)
+{
+    const int rc = change_open(c, call);
+    if (rc != 0)
+        return rc;
+    const struct cluster_client *client = cluster_client_named(c->before, c->login.client);
+    if (client != NULL && !client->admin)
+        return task_fail(c, command_exit_of(ASSENT_DENIED),
+                         "client %s may not change the cluster: use the credentials of an admin "
+                         "client",
+                         client->name);
+    return 0;
+}
+
+int task_propose(struct change *c, task_edit *edit, void *arg)
+{
+    struct cluster draft;
+    struct writer text = {0};
+    draft_init(&draft, c->before);
+    int rc = edit(c, &draft, arg);
+    if (rc == 0) {
+        cluster_text(&draft, &text);
+        rc = change_propose(c, writer_view(&text), NULL);
+    }
+    writer_free(&text);
+    draft_free(&draft);
+    return rc;
+}
+
+int task_review(const struct change *c)
+{
+    if (c->differences > 0)
+        change_show(c);
+    else if (c->call->output != OUTPUT_JSON)
+        puts("nothing to change: the active configuration is already as requested");
+    command_output_flush();
+    return c->differences == 0 || c->dry_run ? 0 : change_confirm(c);
+}
+
+/* Credentials that name only replaced nodes would no longer find the cluster. */
+static void update_credentials(const struct change *c)
+{
+    char why[512];
+    struct stat st;
+    struct writer was = {0}, is = {0};
+    const char *path = c->login.credentials;
+    struct credentials *now = xcalloc(1, sizeof *now);
+    if (path != NULL && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+        file_read(path, CLUSTER_FILE_BYTES_MAX, "", &was, why, sizeof why) &&
+        credentials_read(writer_view(&was), now) &&
+        memcmp(now->keys.public, c->login.keys.public, NOISE_KEY_BYTES) == 0) {
+        char datacenter[sizeof now->datacenter];
+        memcpy(datacenter, now->datacenter, sizeof datacenter);
+        credentials_make(c->next, c->login.client, &c->login.keys, datacenter, now);
+        credentials_write(now, &is);
+        if (!bytes_equal(writer_view(&was), writer_view(&is)) &&
+            !file_replace(path, writer_view(&is)))
+            fprintf(stderr, "warning: cannot update the nodes in %s: %s\n", path, strerror(errno));
+    }
+    armor_wipe(&was);
+    armor_wipe(&is);
+    keypair_wipe(&now->keys);
+    free(now);
+}
+
+void task_finish(const struct change *c, json_t *more)
+{
+    if (!c->dry_run)
+        update_credentials(c);
+    if (c->call->output == OUTPUT_JSON) {
+        json_t *json = change_json(c);
+        if (more != NULL)
+            json_object_update(json, more);
+        command_json_print(json);
+    } else if (!c->dry_run) {
+        change_print_removed(c);
+        puts("done");
+    }
+    json_decref(more);
+}
+
+int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg)
+{
+    int rc = task_open(c, call);
+    if (rc == 0)
+        rc = task_propose(c, edit, arg);
+    if (rc == 0)
+        rc = change_check(c);
+    if (rc == 0)
+        rc = task_review(c);
+    if (rc == 0 && !c->dry_run)
+        rc = change_carry_out(c);
+    if (rc == 0)
+        task_finish(c, NULL);
+    change_free(c);
+    return rc;
+}
+
+bool task_remembers(const struct change *c, const char *word)
+{
+    struct blob *history = NULL;
+    struct map_change change;
+    bool found = false;
+    if (admin_history(c->db, 0, &history) != ASSENT_OK)
+        return false;
+    struct reader r = reader_of(blob_bytes(history));
+    const size_t len = strlen(word);
+    while (!found && map_history_next(&r, &change)) {
+        const uint8_t *text = change.text.data;
+        for (size_t i = 1; i + len <= change.text.len; i++)
+            found |= memcmp(text + i, word, len) == 0 && strchr(" \n", text[i - 1]) != NULL &&
+                     (i + len == change.text.len || strchr(" ,:\n", text[i + len]) != NULL);
+    }
+    blob_unref(history);
+    return found;
+}
