@@ -5,7 +5,6 @@
 #     tests/integration/cluster/test_apply.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
 
-PAGE=$ROOT/docs/guides/reconfigure.md
 PATH=$BUILD:$PATH
 leases=1 cluster_make local
 start_all
@@ -17,7 +16,7 @@ export ASSENT_CLUSTER=local/cluster.yaml
 # ---- the page ----
 
 yaml_of() {
-    blocks_of reconfigure "$1" yaml | sed "s/:7106/:$((base_port + 6))/"
+    blocks_of "${2-reconfigure}" "$1" yaml | sed "s/:7106/:$((base_port + 6))/"
 }
 
 # step COMMAND...: the line of the page that begins so
@@ -25,7 +24,7 @@ step() { commands_of reconfigure 'Apply a change' | grep "^$*"; }
 
 # The entry of the page goes into the list of this name.
 insert() {
-    yaml_of "$2" >entry
+    yaml_of "${@:2}" >entry
     [ -s entry ] && sed -i "/^$1:/r entry" local/next.yaml
 }
 
@@ -76,8 +75,8 @@ as_shown reconfigure 'Verify a change' 2 "$(bash -c "$show_history")"
 # ---- clients and grants ----
 
 cp local/cluster.yaml local/next.yaml
-ok 'the client of the page fits' insert clients 'Add a client or a grant'
-ok 'the command of the page makes its key' bash -c "$(commands_of reconfigure 'Add a client or a grant')"
+ok 'the client of the page fits' insert clients 'Add a client' clients
+ok 'the command of the page makes its key' bash -c "$(commands_of clients 'Add a client')"
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
 for words in map 'apply local/next.yaml'; do # shellcheck disable=SC2086
     fails "${words% *} says that it is refused" 69 "refused: client 'reports' is not in" \
@@ -87,7 +86,7 @@ ok 'then it is' "$ASSENT" apply local/next.yaml --yes
 is 'at once, by all nodes' "$("$ASSENT" status --client reports --cluster local/next.yaml 2>&1 | grep refused)" ''
 export ASSENT_CLUSTER=local/next.yaml
 fails 'with two clients it must be said who asks' 64 'say which one.*--client.*ASSENT_CLIENT' "$ASSENT" map
-eval "$(sed -nE 's/.*`(export ASSENT_CLIENT=app)`.*/\1/p' "$PAGE")"
+eval "$(sed -nE 's/.*`(export ASSENT_CLIENT=app)`.*/\1/p' "$ROOT/docs/guides/clients.md")"
 is 'and reads what it may' "$("$ASSENT" get dc1/a --client reports 2>&1)" 1
 fails 'and nothing else' 1 DENIED "$ASSENT" get dc2/before --client reports
 fails 'it may not change the cluster' 1 DENIED "$ASSENT" apply local/cluster.yaml --yes --client reports
@@ -113,7 +112,7 @@ fails 'another epoch is refused' 64 'epoch is 2' "$ASSENT" apply local/bad.yaml 
 sed 's/^placement:/placement: [/' local/other.yaml >local/bad.yaml
 fails 'what is no cluster file is refused' 78 'bad.yaml:[0-9]+: ' "$ASSENT" apply local/bad.yaml --yes
 sed -E "/name: \"app\"/,/admin:/s/[0-9a-f]{64}/$(printf '%064d' 7)/" local/other.yaml >local/bad.yaml
-fails 'nobody locks itself out' 64 'the key of this command would be no admin.s.*both keys' \
+fails 'nobody locks itself out' 64 'the key of this command would be no admin.s.*client rotate' \
     timeout 10 "$ASSENT" apply local/bad.yaml --dry-run
 fails 'a file that is not there is refused' 66 'nowhere' "$ASSENT" apply nowhere --yes
 
