@@ -19,15 +19,32 @@ BUILD   := build/$(VARIANT)
 
 JOBS    ?= $(shell nproc)
 
-# The Debian packages that `make` needs, and the pkg-config names of the libraries among them.
+# What `make` needs, named by Debian package. packaging/requirements says how to recognize each of them on
+# any distribution.
 PACKAGES := gcc libc6-dev make pkg-config libuv1-dev libsqlite3-dev libmsgpack-dev libsodium-dev \
             libcyaml-dev libyaml-dev libjansson-dev uthash-dev libbsd-dev libcsv-dev libjs-dygraphs \
             libedit-dev libmimalloc-dev libzstd-dev libmicrohttpd-dev libgnutls28-dev
-PKGS     := libuv sqlite3 msgpack libsodium libcyaml yaml-0.1 jansson libbsd libedit libzstd
 
 CC     ?= gcc
 AR     ?= ar
-WARN   := -Wall -Wextra -Werror -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes \
+PKG_CONFIG ?= pkg-config
+# Libraries' headers are system headers wherever they are installed, so their warnings are not shown.
+pkg        = $(shell $(PKG_CONFIG) --libs $(1) 2>/dev/null)
+pkg-cflags = $(patsubst -I%,-isystem %,$(shell $(PKG_CONFIG) --cflags $(1) 2>/dev/null))
+if-installed = $(if $(shell $(PKG_CONFIG) --exists $(1) 2>/dev/null && echo yes),$(2))
+# Gives the linker options if a program links with them.
+if-links   = $(shell echo 'int main(void) { return 0; }' | $(CC) $(LDFLAGS) -x c - $(1) -o /dev/null 2>/dev/null && echo $(1))
+
+# msgpack-c renamed its module in version 6.
+MSGPACK := $(or $(call if-installed,msgpack-c,msgpack-c),msgpack)
+PKGS    := libuv sqlite3 $(MSGPACK) libsodium libcyaml yaml-0.1 jansson libbsd libedit libzstd libmicrohttpd gnutls
+
+# The probes get the user's flags, without those that this file adds.
+PROBE := $(foreach name,CC CPPFLAGS CFLAGS LDFLAGS PKG_CONFIG,$(name)='$(subst ','\'',$($(name)))')
+
+# Warnings are errors only with GCC 12, which Assent is developed with, because each new compiler adds warnings.
+WERROR ?= $(if $(filter 12 12.%,$(shell $(CC) -dumpfullversion 2>/dev/null)),1)
+WARN   := -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes \
           -Wmissing-prototypes -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla \
           -Wformat=2 -Wnull-dereference -Wimplicit-fallthrough
 OPT_release := -O2 -g
@@ -38,16 +55,18 @@ OPT_tsan    := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz    := -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 DEFS   := -D_GNU_SOURCE -DASSENT_VERSION='"$(VERSION)"' -DASSENT_VARIANT='"$(VARIANT)"'
-INC    := -Iinclude -I. $(shell pkg-config --cflags $(PKGS) 2>/dev/null)
-CFLAGS += -std=c11 $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden -MMD -MP
-LDFLAGS += $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
-# The allocator of the servers. A sanitizer brings its own.
-MALLOC_release := -lmimalloc
+INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
+override CFLAGS += -std=c11 $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
+override LDFLAGS += $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
+# The servers use mimalloc if it is installed. A sanitizer brings its own allocator.
+MALLOC_release = $(call if-links,-lmimalloc)
 
 files   = $(sort $(shell find $(1) -name '$(2)'))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(1))
-pkg     = $(shell pkg-config --libs $(1) 2>/dev/null)
-install-missing = packaging/apt-install $@ $(1)
+install-missing = $(PROBE) packaging/apt-install $@ $(1)
+# $(call require,PACKAGES,TARGET) fails with a list of the missing ones. TARGET installs them on Debian.
+require = table=$$($(PROBE) packaging/missing $(1)) || { printf '%s\n' 'make: cannot build, because this machine lacks the following.' \
+  "$$table" 'On Debian, run: make $(2). For other systems, see "Install from source" in docs/guides/install.md.' >&2; exit 1; }
 # Gives PACKAGE unless PROGRAM is installed from elsewhere: Debian's npm conflicts with other Node.js builds.
 unless-there = $(if $(shell command -v $(1)),,$(2))
 
@@ -62,8 +81,8 @@ BUILD_NOW = { [ -e $(BUILD)/assent ] || echo 'building Assent, which takes about
 
 all: ## build: the daemons, the assent CLI, the gateway, the chaos harness and libassent
 
-deps: ## setup: install the Debian packages that the build needs
-	@$(call install-missing,$(PACKAGES))
+deps: ## setup: install the Debian packages that the build needs, if they are missing
+	@$(call install-missing,--optional $(PACKAGES))
 
 clean: ## build: remove everything that was built
 	rm -rf build
@@ -79,14 +98,13 @@ help:
 
 # Gives a useful message instead of the compiler's first error.
 can-build:
-	@command -v $(firstword $(CC)) >/dev/null && pkg-config --exists $(PKGS) 2>/dev/null && \
-	  printf '#include <uthash.h>\n#include <csv.h>\n#include <microhttpd.h>\n' | $(CC) -E - >/dev/null 2>&1 || \
-	  { echo 'make: the compiler or a library is missing. Install them with: make deps' >&2; exit 1; }
+	@$(call require,$(PACKAGES),deps)
+	@$(if $(MALLOC_release)$(wildcard $(BUILD)),:,echo) "make: mimalloc was not found, so the servers will use the C library's slower allocator"
 
 define COMPILE
 @mkdir -p $(@D)
 @echo "  CC    $<"
-$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -c $< -o $@
+$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
 endef
 
 $(BUILD)/%.o: %.c | can-build
@@ -117,7 +135,7 @@ endef
 $(call library,lib/base,$(call pkg,libbsd))
 $(call library,lib/protocol)
 $(call library,lib/system)
-$(call library,lib/wire,$(call pkg,msgpack libsodium))
+$(call library,lib/wire,$(call pkg,$(MSGPACK) libsodium))
 $(call library,lib/cluster,$(call pkg,libcyaml yaml-0.1))
 $(call library,lib/service,$(call pkg,jansson libsodium),lib/service/contract.c lib/service/secret.c)
 $(call library,lib/network,$(call pkg,libuv))

@@ -4,9 +4,9 @@
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
 
-$(BUILD)/bench/postgres_2pc.o: CFLAGS += $(shell pkg-config --cflags libpq 2>/dev/null)
+$(BUILD)/bench/postgres_2pc.o: CFLAGS += $(call pkg-cflags,libpq)
 $(BUILD)/bench/postgres_2pc: LIBS = $(call pkg,libpq)
-$(BUILD)/bench/mariadb_2pc.o: CFLAGS += $(shell pkg-config --cflags libmariadb 2>/dev/null)
+$(BUILD)/bench/mariadb_2pc.o: CFLAGS += $(call pkg-cflags,libmariadb)
 $(BUILD)/bench/mariadb_2pc: LIBS = $(call pkg,libmariadb)
 $(BUILD)/bench/%_2pc: $(BUILD)/bench/%_2pc.o $(BUILD)/bench/two_phase.o $(BUILD)/bench/decision_log.o \
                       $(call archives,$(CLIENT_LAYERS))
@@ -33,7 +33,7 @@ $(BUILD)/bench/majority/load: $(BUILD)/bench/majority/load.o $(BUILD)/bench/clos
 
 AVAILABILITY_PACKAGES := etcd-server etcd-client iproute2 nftables python3
 with-namespaces:
-	@$(call install-missing,$(PACKAGES) $(AVAILABILITY_PACKAGES))
+	@$(call install-missing,--optional $(PACKAGES) $(AVAILABILITY_PACKAGES))
 	@+$(BUILD_NOW) all $(addprefix $(BUILD)/bench/,availability/client majority/writer majority/load)
 
 # $(call majority,PARTS) measures prefixes with `writes: majority`.
@@ -55,7 +55,7 @@ bench-majority: with-namespaces ## bench: throughput of a majority prefix, also 
 	@$(call majority,$(or $(PARTS),loopback in-doubt))
 
 bench-quick: ## bench: instructions per commit in a fixed simulated workload, compared with the stored figure
-	@$(call install-missing,$(PACKAGES) valgrind)
+	@$(call install-missing,--optional $(PACKAGES) valgrind)
 	@+$(BUILD_NOW) $(SIM)
 	bench/quick $(BUILD)
 
@@ -95,7 +95,7 @@ fill: all $(BUILD)/bench/fill_writes ## bench: how fast a replica catches up dur
 	  $(call pass,CLIENTS,--clients) $(call pass,AWAY,--away) $(if $(KILL),--kill 1)
 
 sim-scale: ## bench: the cost of transactions and of idling with 3 to 1,000 participants; PARTS OUT
-	@$(call install-missing,$(PACKAGES) valgrind gnuplot-nox)
+	@$(call install-missing,--optional $(PACKAGES) valgrind gnuplot-nox)
 	@rm -f $(BUILD)/tests/sim/scale/counts.o # It may have been compiled without valgrind.
 	@+$(BUILD_NOW) all $(SCALE_PROGRAMS)
 	@bash tests/sim/scale/run $(BUILD) $(or $(OUT),$(BUILD)/scale) $(PARTS)

@@ -19,7 +19,8 @@ $(BUILD)/assent-chaos: $(BUILD)/chaos/main.o $(call archives,$(CHAOS_LAYERS))
 	$(LINK)
 
 .PHONY: with-programs demo techniques chaos chaos-partial chaos-long chaos-services latency loss
-with-programs: deps
+with-programs:
+	@$(call install-missing,$(PACKAGES))
 	@+$(BUILD_NOW) all
 
 demo: with-programs ## try: run three datacenters on this machine, kill one and replace it; KEEP=1 leaves them running

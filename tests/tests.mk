@@ -18,7 +18,7 @@ deps-test: ## setup: install the packages that `make test` needs
 	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES))
 
 deps-test-all: ## setup: install the packages that `make test-all` needs (about 2 GB)
-	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES) $(EXTENDED_PACKAGES))
+	@$(call install-missing,--optional $(PACKAGES) $(TEST_PACKAGES) $(EXTENDED_PACKAGES))
 
 deps-dev: ## setup: install the formatter, the linters, the fuzzer and the debugger
 	@$(call install-missing,$(DEV_PACKAGES))
@@ -37,7 +37,9 @@ $(BUILD)/tests/unit/tools/test_redis_address: $(BUILD)/tools/sinks/redis_address
 $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o)
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
-$(UNIT_TESTS): LIBS = -lcmocka
+# cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
+$(BUILD)/tests/%.o: CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
+$(UNIT_TESTS): LIBS = $(call pkg,cmocka)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
 
@@ -51,7 +53,7 @@ SIM_OBJECTS    := $(call objects,$(wildcard tests/sim/*.c tests/sim/rescue/*.c t
 SIM_ARCHIVES   := $(call archives,chaos clients/c $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 SCALE_PROGRAMS := $(BUILD)/tests/sim/scale/counts $(BUILD)/tests/sim/scale/crowd
 # The shared SQLite calls its own functions through a table, which would cost a seed a tenth of its time.
-SIM_LIBS_release := $(MALLOC_release) -l:libsqlite3.a
+SIM_LIBS_release = $(MALLOC_release) $(call if-links,-l:libsqlite3.a)
 $(SIM) $(SCALE_PROGRAMS): LIBS = $(SIM_LIBS_$(VARIANT))
 $(SIM): $(SIM_OBJECTS) $(SIM_ARCHIVES)
 	$(LINK)
@@ -73,6 +75,7 @@ $(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/databa
 	$(LINK)
 
 SINK_TESTS := $(BUILD)/tests/integration/sinks
+$(SINK_TESTS)/%.o: CFLAGS += $(SINK_CFLAGS)
 $(SINK_TESTS)/kafka_%: LIBS = $(call pkg,rdkafka)
 $(SINK_TESTS)/kafka_%: $(SINK_TESTS)/kafka_%.o
 	$(LINK)
@@ -81,7 +84,6 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 	$(LINK)
 
 # Programs that need an optional library are built if it is installed.
-if-installed = $(if $(shell pkg-config --exists $(1) 2>/dev/null && echo yes),$(2))
 tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers) \

@@ -29,13 +29,20 @@ SINK_PACKAGES := librdkafka-dev libhiredis-dev
 SINK_LAYERS   := tools/feed tools/status tools/common $(CLIENT_LAYERS)
 SINK_SHARED   := $(call objects,$(filter-out tools/sinks/kafka% tools/sinks/redis%,$(wildcard tools/sinks/*.c)))
 REDIS_PARTS   := $(call objects,$(wildcard tools/sinks/redis_*.c))
+SINK_CFLAGS    = $(call pkg-cflags,rdkafka) $(call pkg-cflags,hiredis)
 
-.PHONY: sinks deps-sinks
+.PHONY: sinks deps-sinks has-librdkafka has-libhiredis
 sinks: $(BUILD)/assent-kafka $(BUILD)/assent-redis ## build: assent-kafka and assent-redis (run make deps-sinks first)
 
 deps-sinks: ## setup: install the libraries that `make sinks` needs
 	@$(call install-missing,$(SINK_PACKAGES))
 
+has-librdkafka has-libhiredis: has-%:
+	@$(call require,$*-dev,deps-sinks)
+
+$(BUILD)/tools/sinks/%.o: CFLAGS += $(SINK_CFLAGS)
+$(call objects,tools/sinks/kafka.c tools/sinks/kafka_errors.c): | has-librdkafka
+$(BUILD)/tools/sinks/redis_cache.o: | has-libhiredis
 $(BUILD)/assent-kafka: LIBS = $(call pkg,rdkafka)
 $(BUILD)/assent-kafka: $(call objects,$(wildcard tools/sinks/kafka*.c)) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)

@@ -33,6 +33,8 @@ static inline int pack_append(struct pack *p, const void *bytes, size_t len)
 #define msgpack_pack_inline_func_cint(name)       static inline int packer##name
 #define msgpack_pack_user                         struct pack *
 #define msgpack_pack_append_buffer(p, bytes, len) return pack_append(p, bytes, len)
+/* The template's timestamp function calls this one by its default name. */
+#define msgpack_pack_ext packer_ext
 #include <msgpack/pack_template.h>
 
 void pack_start(struct pack *p, struct writer *out, size_t max)

@@ -9,17 +9,18 @@ LIBRARY_mariadb    := libmariadb
 
 $(call library,participant/database,,$(filter-out $(DATABASE_DRIVERS),$(call files,participant/database,*.c)))
 
-.PHONY: databases deps-databases
+.PHONY: databases deps-databases has-libpq has-libmariadb
 databases: all $(DATABASE_PROGRAMS) ## build: assent-postgresql and assent-mariadb (run make deps-databases first)
 
 deps-databases: ## setup: install the libraries that `make databases` needs
 	@$(call install-missing,$(DATABASE_PACKAGES))
 
-$(call objects,$(DATABASE_DRIVERS)): DRIVER_LIBRARY = $(LIBRARY_$(notdir $(@D)))
-$(call objects,$(DATABASE_DRIVERS)): CFLAGS += $$(pkg-config --cflags $(DRIVER_LIBRARY) | sed 's/-I/-isystem /g')
-$(call objects,$(DATABASE_DRIVERS)): $(BUILD)/%.o: %.c | can-build
-	@pkg-config --exists $(DRIVER_LIBRARY) || { echo 'make: $(DRIVER_LIBRARY) is missing. Install it with: make deps-databases' >&2; exit 1; }
-	$(COMPILE)
+has-libpq has-libmariadb: has-%:
+	@$(call require,$*-dev,deps-databases)
+
+$(call objects,$(DATABASE_DRIVERS)): CFLAGS += $(call pkg-cflags,$(LIBRARY_$(notdir $(@D))))
+$(call objects,$(wildcard participant/database/postgresql/*.c)): | has-libpq
+$(call objects,$(wildcard participant/database/mariadb/*.c)): | has-libmariadb
 
 $(BUILD)/assent-postgresql: $(call objects,$(wildcard participant/database/postgresql/*.c))
 $(BUILD)/assent-mariadb: $(call objects,$(wildcard participant/database/mariadb/*.c))

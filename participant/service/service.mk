@@ -11,8 +11,9 @@ deps-services: ## setup: install the library that `make services` needs
 	@$(call install-missing,$(SERVICE_PACKAGES))
 
 has-libcurl:
-	@pkg-config --exists libcurl || { echo 'make: libcurl is missing. Install it with: make deps-services' >&2; exit 1; }
+	@$(call require,$(SERVICE_PACKAGES),deps-services)
 
+$(SERVICE_OBJECTS): CFLAGS += $(call pkg-cflags,libcurl)
 $(SERVICE_OBJECTS): | has-libcurl
 $(BUILD)/assent-service: LIBS = $(MALLOC_$(VARIANT)) $(call pkg,libcurl)
 $(BUILD)/assent-service: $(SERVICE_OBJECTS) \

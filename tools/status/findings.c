@@ -7,6 +7,15 @@
 
 #include "tools/status/node_status.h"
 
+/* Older kernel headers lack these numbers. */
+#ifndef FUSE_SUPER_MAGIC
+#define FUSE_SUPER_MAGIC 0x65735546
+#endif
+#ifndef CIFS_SUPER_MAGIC
+#define CIFS_SUPER_MAGIC 0xFF534D42
+#define SMB2_SUPER_MAGIC 0xFE534D42
+#endif
+
 #define CLOCK_MS       250 /* beyond what the round trip leaves open */
 #define DISK_LOW_BYTES (UINT64_C(256) << 20)
 #define DISK_LOW_PART  10

@@ -27,6 +27,7 @@ esac
 
 ok 'make install puts everything under DESTDIR and prefix' \
     make --no-print-directory install BUILD="${BUILD#"$ROOT"/}" VARIANT="$variant" DESTDIR="$root" prefix=/usr
+said=$(cat "$WORK/ok.out")
 for file in bin/assent bin/assent-coordinator bin/assent-participant bin/assent-chaos lib/libassent.so \
     include/assent/assent.h include/assent/uv.h include/assent/status.h lib/pkgconfig/assent.pc; do
     ok "$file is installed" test -e "$root/usr/$file"
@@ -47,6 +48,30 @@ for header in assent uv status; do
     ok "assent/$header.h compiles by itself, strictly" \
         gcc -std=c11 -D_GNU_SOURCE -pedantic -Wall -Wextra -Werror -fsyntax-only -I "$root/usr/include" -x c <(echo "#include <assent/$header.h>")
 done
+
+like 'it says what it has installed' "$said" "programs +$root/usr/bin: assent .*assent-gateway" 'ldconfig is not needed here'
+
+# ---- make uninstall, and the advice on ldconfig ----
+
+# The loader's configuration and cache are the test's own. With -o, make builds nothing.
+own=$WORK/own
+ldconfig="$(PATH=$PATH:/sbin command -v ldconfig) -X -f $WORK/ld.so.conf -C $WORK/ld.so.cache"
+make_own() {
+    make --no-print-directory "$@" BUILD="${BUILD#"$ROOT"/}" VARIANT="$variant" prefix="$own" LDCONFIG="$ldconfig" \
+        INSTALLED="$BUILD/assent-gateway" DOCS=docs/guides -o all -o "$BUILD/assent-gateway"
+}
+mkdir -p "$own"/{bin,libraries,share/man/man1}
+ln -s libraries "$own/lib"
+touch "$own/share/man/man1/assent-of-another.1" "$WORK/ld.so.conf"
+before=$(find "$own" | sort)
+like 'outside the search path of the loader, ldconfig does not help' "$(make_own install 2>&1)" "LD_LIBRARY_PATH=$own/lib"
+echo "$own/lib" >"$WORK/ld.so.conf"
+like 'inside it, ldconfig is needed' "$(make_own install 2>&1)" '^ldconfig is needed'
+$ldconfig
+like 'but only once' "$(make_own install 2>&1)" '^ldconfig is not needed: '
+ok 'make uninstall' make_own uninstall
+is 'leaves the prefix as it was, with the files of others' "$(find "$own" | sort)" "$before"
+like 'a second time it says that there is nothing to remove' "$(make_own uninstall)" 'nothing was removed'
 
 # ---- programs ----
 
@@ -108,4 +133,6 @@ fails 'a service has no slash' 2 usage routes publish acme shop/eu /cart 10.0.0.
 
 stop_all
 report $? 'every node stops cleanly'
+ok 'make uninstall honours DESTDIR' make --no-print-directory uninstall DESTDIR="$root" prefix=/usr
+is 'and removes all that was installed' "$(ls -A "$root")" ''
 finish
