@@ -61,7 +61,7 @@ static void stray_stays(struct liaison *l, struct stray *s, const char *why)
 
 static void stray_list(struct liaison *l, struct stray *s, const char *why)
 {
-    char more[DETAIL_BYTES_MAX];
+    char more[DETAIL_BYTES_MAX + 64];
     snprintf(more, sizeof more, "%s; commit it or roll it back by hand", why);
     s->state = STRAY_LISTED;
     stray_stays(l, s, more);

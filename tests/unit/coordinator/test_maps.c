@@ -57,7 +57,7 @@ static void step(struct event *e)
     coordinator_step(r.c, e, &r.effects);
 }
 
-static void stop(void)
+static void stop_node(void)
 {
     effects_free(&r.effects);
     coordinator_free(r.c);
@@ -99,7 +99,7 @@ static void start(void)
 
 static void restart(void)
 {
-    stop();
+    stop_node();
     start();
 }
 
@@ -115,7 +115,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    stop();
+    stop_node();
     while (r.records > 0)
         blob_unref(r.disk[--r.records].body);
     r.passed_ms = 0;

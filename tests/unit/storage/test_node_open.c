@@ -131,7 +131,7 @@ static void append(struct record record)
 }
 
 /* All that was appended is in the tables, and nothing is left in the log. */
-static void stop(void)
+static void stop_node(void)
 {
     log_store_close(r.start.store);
     r.start.store = NULL;
@@ -253,7 +253,7 @@ static void a_read_that_fails_at_a_start_hides_no_outcome_and_is_no_damage(void 
     (void)state;
     for (int i = 0; i < 2; i++) {
         append_some(i == 0 ? ROLE_COORDINATOR : ROLE_PARTICIPANT);
-        stop();
+        stop_node();
         fail_each(DISKS_FAULT_READ_ERROR);
         disks_free(r.disks);
     }
@@ -304,7 +304,7 @@ static void open_again(enum role role, struct record (*record)(void), bool appli
     assert_int_equal(start(), ASSENT_OK);
     append(record());
     if (applied)
-        stop();
+        stop_node();
     else
         kill_process();
     assert_int_equal(start(), want);
