@@ -56,7 +56,9 @@ OPT_coverage := -O0 -g --coverage
 OPT_fuzz    := -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 DEFS   := -D_GNU_SOURCE -DASSENT_VERSION='"$(VERSION)"' -DASSENT_VARIANT='"$(VARIANT)"'
 INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
-override CFLAGS += -std=c11 $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
+# Without this option, GCC 15 and later clear only the first member of a union that is initialized with {0}.
+ZERO   := $(call if-links,-fzero-init-padding-bits=unions)
+override CFLAGS += -std=c11 $(ZERO) $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
 override LDFLAGS += $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
 # The servers use mimalloc if it is installed. A sanitizer brings its own allocator.
 MALLOC_release = $(call if-links,-lmimalloc)

@@ -610,6 +610,14 @@ static void a_limit_of_nothing_closes_now(void **state)
 
 /* ---- the link as a whole ---- */
 
+/* Compares the members, because the padding between them may differ. */
+static void assert_same_way(const struct link_way_state *a, const struct link_way_state *b)
+{
+    assert_memory_equal(a, b, offsetof(struct link_way_state, cut));
+    assert_true(a->cut == b->cut && a->bytes == b->bytes);
+    assert_true(a->held == b->held && a->corrupted == b->corrupted);
+}
+
 static void calm_brings_back_what_the_link_was_opened_with(void **state)
 {
     (void)state;
@@ -633,7 +641,10 @@ static void calm_brings_back_what_the_link_was_opened_with(void **state)
     after = state_of(f);
     before.up.bytes = 5;
     after.up.held = 0;
-    assert_memory_equal(&before, &after, sizeof after);
+    assert_true(before.port == after.port && before.refusing == after.refusing);
+    assert_true(before.connections == after.connections && before.open == after.open);
+    assert_same_way(&before.up, &after.up);
+    assert_same_way(&before.down, &after.down);
     fixture_close(f);
 }
 
