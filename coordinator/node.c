@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/cluster/abandoned.h"
 #include "lib/cluster/changes.h"
 #include "lib/cluster/files.h"
 #include "lib/cluster/older.h"
@@ -176,7 +177,7 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
         snprintf(change.by.text, sizeof change.by.text, "%s", name(arg, next->driver));
     cluster_changes(cluster, described, now, next, &text);
     change.text = writer_view(&text);
-    struct blob *all = map_history_add(now->history, &change);
+    struct blob *all = abandoned_history_add(cluster, described, now, next, change);
     writer_free(&text);
     cluster_free(described);
     return all;
@@ -390,6 +391,13 @@ static void say_troubles(const struct coordinator_node *n, uint64_t now_us, stru
     }
 }
 
+static void say_abandoned(const struct coordinator_node *n, struct writer *text)
+{
+    struct bytes writes;
+    if (abandoned_find(coordinator_map(n->core)->history, &writes))
+        writer_format(text, "abandoned_writes %.*s\n", (int)writes.len, (const char *)writes.data);
+}
+
 static void status(void *arg, uint64_t now_us, struct writer *text)
 {
     struct coordinator_stats s;
@@ -407,6 +415,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
     writer_raw(text, line, (size_t)n);
     writer_format(text, "detours %llu\nvotes_asked %llu\n", (unsigned long long)s.detours,
                   (unsigned long long)s.votes_asked);
+    say_abandoned(arg, text);
     say_silent(arg, now_us, text);
     say_troubles(arg, now_us, text);
     say_unleased(arg, text);

@@ -530,6 +530,8 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
         (unsigned long long)s.copied_bytes, s.copies_refused);
     writer_raw(text, line, (size_t)len);
     writer_format(text, "forced %u\nmixed %u\n", s.forced, s.mixed);
+    writer_format(text, "divergent_writes %llu\n",
+                  (unsigned long long)kv_store_divergent_writes(n->kv));
     if (s.in_doubt_oldest_us > 0) {
         len = snprintf(line, sizeof line, "in_doubt_oldest %s\n",
                        txid_text(&s.in_doubt_oldest, txid));
@@ -537,6 +539,9 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
     }
     writer_format(text, "has_lease %d\n", s.has_lease);
     writer_format(text, "file_of_map %u\n", participant_map(n->core)->described);
+    if (participant_map(n->core)->described == 0)
+        writer_format(text, "first_placement 0x%016llx\n",
+                      (unsigned long long)n->cluster->placement_hash);
     say_copies(n->core, text);
     say_followed(n->core, now_us, text);
     say_majority(n->core, now_us, text);

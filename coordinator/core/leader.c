@@ -124,7 +124,9 @@ static bool admit(struct coordinator *c, const struct event *e)
         }
         if (c->up[id] == 0) {
             refuse(c, e, ASSENT_UNREACHABLE, id,
-                   "participant %u is not connected to this coordinator; nothing was sent", id);
+                   "participant %u is not connected to this coordinator; nothing was sent: run "
+                   "'assent status' to see what its prefixes are waiting for",
+                   id);
             return false;
         }
     }

@@ -86,25 +86,32 @@ static bool place_behind(yaml_document_t *d, const yaml_node_t *entry, struct pl
     return false;
 }
 
-static bool find_place(struct bytes clean, const char *section, const char *name, struct place *out)
+/* *mark is the length of the byte order mark. After a success, the caller deletes the document. */
+static bool load(struct bytes text, yaml_document_t *d, size_t *mark)
 {
     yaml_parser_t parser;
-    yaml_document_t d;
-    if (clean.len == 0 || !yaml_parser_initialize(&parser)) /* libyaml takes no empty text */
-        return false;
-    yaml_parser_set_input_string(&parser, clean.data, clean.len);
-    bool found = yaml_parser_load(&parser, &d) != 0;
-    if (found) {
-        const yaml_node_t *entry = entry_named(&d, section, name);
-        const yaml_node_t *keys = value_of(&d, entry, "keys");
-        if (entry == NULL || (keys != NULL && keys->type != YAML_SEQUENCE_NODE))
-            found = false;
-        else
-            found = keys != NULL ? place_in(&d, keys, out) : place_behind(&d, entry, out);
-        yaml_document_delete(&d);
+    struct writer clean = {0};
+    unsigned line;
+    bool loaded = encoding_shown(text, mark) == NULL &&
+                  cluster_text_read(text, &clean, &line) == NULL &&
+                  clean.len > 0 && /* libyaml takes no empty text */
+                  yaml_parser_initialize(&parser) != 0;
+    if (loaded) {
+        yaml_parser_set_input_string(&parser, clean.data, clean.len);
+        loaded = yaml_parser_load(&parser, d) != 0;
+        yaml_parser_delete(&parser);
     }
-    yaml_parser_delete(&parser);
-    return found;
+    writer_free(&clean);
+    return loaded;
+}
+
+static bool find_place(yaml_document_t *d, const char *section, const char *name, struct place *out)
+{
+    const yaml_node_t *entry = entry_named(d, section, name);
+    const yaml_node_t *keys = value_of(d, entry, "keys");
+    if (entry == NULL || (keys != NULL && keys->type != YAML_SEQUENCE_NODE))
+        return false;
+    return keys != NULL ? place_in(d, keys, out) : place_behind(d, entry, out);
 }
 
 /* The bytes of so many characters; what is none counts as cluster/text.c counts it. */
@@ -129,14 +136,13 @@ bool cluster_key_put(struct bytes text, enum cluster_section section, const char
                      const uint8_t key[NOISE_KEY_BYTES], struct writer *out)
 {
     char hex[2 * NOISE_KEY_BYTES + 1], entry[2 * NOISE_KEY_BYTES + 32];
-    struct writer clean = {0};
+    yaml_document_t d;
     struct place p;
     size_t mark;
-    unsigned line;
-    bool found = encoding_shown(text, &mark) == NULL &&
-                 cluster_text_read(text, &clean, &line) == NULL &&
-                 find_place(writer_view(&clean), cluster_form.section[section], name, &p);
-    writer_free(&clean);
+    if (!load(text, &d, &mark))
+        return false;
+    const bool found = find_place(&d, cluster_form.section[section], name, &p);
+    yaml_document_delete(&d);
     if (!found)
         return false;
     struct bytes body = bytes_of(text.data + mark, text.len - mark);
@@ -155,4 +161,69 @@ bool cluster_key_put(struct bytes text, enum cluster_section section, const char
     writer_raw(out, entry, (size_t)n);
     writer_raw(out, body.data + to, body.len - to);
     return true;
+}
+
+/* Returns the node's list of keys, or NULL if it is missing or empty. *label is the word `keys`. */
+static const yaml_node_t *keys_of_node(yaml_document_t *d, const char *name,
+                                       const yaml_node_t **label)
+{
+    const yaml_node_t *entry = entry_named(d, cluster_form.section[SECTION_NODES], name);
+    const yaml_node_t *keys = value_of(d, entry, "keys");
+    if (keys == NULL || keys->type != YAML_SEQUENCE_NODE ||
+        keys->data.sequence.items.start == keys->data.sequence.items.top)
+        return NULL;
+    const yaml_node_pair_t *pair = entry->data.mapping.pairs.start;
+    while (yaml_document_get_node(d, pair->value) != keys)
+        pair++;
+    *label = yaml_document_get_node(d, pair->key);
+    return keys;
+}
+
+int cluster_key_find_lost(struct bytes text, const char *name, uint8_t first[NOISE_KEY_BYTES])
+{
+    const size_t skip = strlen(CLUSTER_KEY_LOST);
+    const yaml_node_t *label;
+    yaml_document_t d;
+    size_t mark;
+    bool has_lost = false, has_new = false, has_key = false;
+    if (!load(text, &d, &mark))
+        return 0;
+    const yaml_node_t *keys = keys_of_node(&d, name, &label);
+    const int n =
+        keys == NULL ? 0 : (int)(keys->data.sequence.items.top - keys->data.sequence.items.start);
+    for (int i = 0; i < n; i++) {
+        const char *word = text_of(yaml_document_get_node(&d, keys->data.sequence.items.start[i]));
+        const bool lost = strncmp(word, CLUSTER_KEY_LOST, skip) == 0;
+        has_lost |= lost;
+        has_new |= strcmp(word, CLUSTER_KEY_NEW) == 0;
+        has_key = has_key || bytes_from_hex(lost ? word + skip : word, first, NOISE_KEY_BYTES);
+    }
+    yaml_document_delete(&d);
+    return has_lost && has_new && has_key ? n : 0;
+}
+
+bool cluster_key_put_lost(struct bytes text, const char *name, const uint8_t key[NOISE_KEY_BYTES],
+                          struct writer *out)
+{
+    char hex[2 * NOISE_KEY_BYTES + 1];
+    const yaml_node_t *label;
+    yaml_document_t d;
+    size_t mark;
+    if (!load(text, &d, &mark))
+        return false;
+    const yaml_node_t *keys = keys_of_node(&d, name, &label), *last = keys;
+    /* A list without brackets ends only where the next line's first word begins. */
+    if (keys != NULL && keys->data.sequence.style != YAML_FLOW_SEQUENCE_STYLE)
+        last = yaml_document_get_node(&d, keys->data.sequence.items.top[-1]);
+    const bool found = keys != NULL && last->end_mark.index > label->end_mark.index;
+    if (found) {
+        const struct bytes body = bytes_of(text.data + mark, text.len - mark);
+        const size_t to = bytes_before(body, last->end_mark.index);
+        bytes_hex(bytes_of(key, NOISE_KEY_BYTES), hex);
+        writer_raw(out, text.data, mark + bytes_before(body, label->end_mark.index));
+        writer_format(out, ": [\"" CLUSTER_KEY_LOST "%s\", " CLUSTER_KEY_NEW "]", hex);
+        writer_raw(out, body.data + to, body.len - to);
+    }
+    yaml_document_delete(&d);
+    return found;
 }

@@ -36,12 +36,12 @@ static bool identity_stays(struct plan *p)
 {
     const struct cluster *now = p->now, *next = p->next;
     if (memcmp(now->id, next->id, sizeof now->id) != 0)
-        return refuse(p, "this file is of another cluster, as its id says: change a copy of the "
-                         "file of this one");
+        return refuse(p, "this file is of another cluster, as its id says: make your changes in a "
+                         "copy of the active file, which 'assent map --save FILE' writes");
     if (now->epoch != next->epoch)
         return refuse(p,
-                      "epoch is %u in this file and %u in the cluster: write %u, it changes only "
-                      "with the coordinators",
+                      "epoch is %u in this file and %u in the cluster: write %u, because an online "
+                      "change never changes the epoch",
                       next->epoch, now->epoch, now->epoch);
     if (now->lease_ms != 0 && next->lease_ms == 0)
         return refuse(p, "lease cannot be taken out any more: put 'lease: %s' back under 'times'",
@@ -73,13 +73,34 @@ static const struct cluster_node *coordinator_of(const struct cluster *c, node_i
 static bool keeps_its_place(struct plan *p, const struct cluster_node *was,
                             const struct cluster_node *is)
 {
-    if (strcmp(was->name, is->name) == 0 && memcmp(is->set_key, was->set_key, NOISE_KEY_BYTES) == 0)
+    char first[2 * NOISE_KEY_BYTES + 1], key[2 * NOISE_KEY_BYTES + 1];
+    if (memcmp(is->set_key, was->set_key, NOISE_KEY_BYTES) == 0)
         return true;
-    return refuse(
-        p,
-        "coordinator %s has another name or first key: leave these as they are, and write "
-        "keys: [\"" CLUSTER_KEY_LOST "ITS KEY\", new] if it is lost",
-        was->name);
+    if (cluster_share_key(was, is))
+        return refuse(p,
+                      "coordinator %s has another first key: copy its keys from the active file, "
+                      "which 'assent map --save FILE' writes",
+                      was->name);
+    bytes_hex(bytes_of(was->set_key, NOISE_KEY_BYTES), first);
+    bytes_hex(bytes_of(is->key[0], NOISE_KEY_BYTES), key);
+    return refuse(p,
+                  "the entry of coordinator %s must keep the first key that it ever had: to "
+                  "replace it, write "
+                  "keys: [\"" CLUSTER_KEY_LOST "%s\", \"%s\"]",
+                  was->name, first, key);
+}
+
+/* A file from before a replacement would bring back a coordinator that has forgotten its votes. */
+static bool is_not_outdated(struct plan *p, const struct cluster_node *was,
+                            const struct cluster_node *is)
+{
+    return is->replaced || !was->replaced || cluster_share_key(was, is) ||
+           memcmp(is->set_key, was->set_key, NOISE_KEY_BYTES) != 0 ||
+           refuse(p,
+                  "this file is out of date, because it has the key of a coordinator %s that was "
+                  "replaced: make your changes in a copy of the active file, which 'assent map "
+                  "--save FILE' writes",
+                  was->name);
 }
 
 /* Another one takes the place of a coordinator that was lost. The others must have decided all that
@@ -89,8 +110,8 @@ static bool replace(struct plan *p, const struct cluster_node *is, int *replaced
     if (p->now->coordinators == 1 && !p->rescue)
         return refuse(p,
                       "%s is the only coordinator, and what it has decided is lost with it: it "
-                      "cannot be replaced",
-                      is->name);
+                      "cannot be replaced by 'assent apply'. Use 'assent cluster recover %s'",
+                      is->name, is->name);
     if ((*replaced)++ > 0 && !p->rescue)
         return refuse(p,
                       "%s is not the only coordinator with another key: replace the coordinators "
@@ -127,7 +148,8 @@ static bool coordinators_change(struct plan *p)
         const struct cluster_node *was = coordinator_of(p->now, is->id);
         left -= was != NULL;
         added += was == NULL;
-        if (was == NULL ? !add(p, is) : !keeps_its_place(p, was, is))
+        if (was == NULL ? !add(p, is)
+                        : !is_not_outdated(p, was, is) || !keeps_its_place(p, was, is))
             return false;
         if (was != NULL && cluster_share_key(was, is))
             stay(p, is->id);
@@ -419,6 +441,34 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
 
 /* ---- a rescue ---- */
 
+/* Lists as many of the other changes as fit. */
+static void describe_differences(const struct plan *p, char *out, size_t size)
+{
+    struct cluster same = *p->next;
+    same.node = xcalloc((size_t)same.nodes, sizeof *same.node);
+    for (int i = 0; i < same.nodes; i++) {
+        const struct cluster_node *was = coordinator_of(p->now, p->next->node[i].id);
+        same.node[i] = was != NULL ? *was : p->next->node[i];
+        same.node[i].datacenter = p->next->node[i].datacenter;
+    }
+    struct cluster_difference *all = cluster_compare(p->now, &same);
+    const size_t room = size - sizeof "; and 12345 more";
+    size_t len = 0;
+    int left_out = 0;
+    out[0] = '\0';
+    for (const struct cluster_difference *d = all; d->text[0] != '\0'; d++) {
+        if (len > 0 && len + 2 + strlen(d->text) > room)
+            left_out++;
+        else
+            len += (size_t)snprintf(out + len, size - len, "%s%.*s", len == 0 ? "" : "; ",
+                                    (int)room, d->text);
+    }
+    if (left_out > 0)
+        snprintf(out + len, size - len, "; and %d more", left_out);
+    free(all);
+    free(same.node);
+}
+
 static bool only_coordinators_change(struct plan *p)
 {
     bool same = p->now->nodes == p->next->nodes && p->map->placements == p->next->placements &&
@@ -431,9 +481,16 @@ static bool only_coordinators_change(struct plan *p)
                was->majority == is->majority && was->followers == is->followers &&
                memcmp(was->follower, is->follower, (size_t)is->followers * sizeof(node_id)) == 0;
     }
-    return same ||
-           refuse(p, "its nodes or prefixes are not those of the file in force: replace the "
-                     "coordinators first, and apply other changes afterwards");
+    if (same)
+        return true;
+    char differences[DETAIL_BYTES_MAX / 2];
+    describe_differences(p, differences, sizeof differences);
+    return refuse(p,
+                  "its nodes or prefixes are not those of the active file. It differs in this: %s. "
+                  "Save the active file with 'assent map --save "
+                  "FILE', change only the lost coordinators there, and apply other changes "
+                  "afterwards",
+                  differences);
 }
 
 /* Gives those that are replaced the number and time of the map; one that stays is its driver. */
@@ -455,7 +512,8 @@ static bool majority_is_replaced(struct plan *p)
            refuse(p,
                   "it replaces %d of %d coordinators, which is no majority: in a copy of the "
                   "cluster file, write keys: [\"" CLUSTER_KEY_LOST
-                  "ITS KEY\", new] for each lost coordinator. To replace a minority, use 'assent "
+                  "ITS KEY\", new] for each lost coordinator, and run 'assent node init' for it. "
+                  "To replace a minority, use 'assent "
                   "apply'",
                   replaced, p->now->coordinators);
 }

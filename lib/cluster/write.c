@@ -93,12 +93,14 @@ static void print_header(struct writer *out, const struct cluster *c)
 {
     char id[2 * CLUSTER_ID_BYTES + 1];
     bytes_hex(bytes_of(c->id, CLUSTER_ID_BYTES), id);
-    print(out, "# An Assent cluster file. All nodes and clients use the same file.\n"
+    print(out, "# An Assent cluster file. To change a running cluster, edit a copy from\n"
+               "# 'assent map --save FILE' and run 'assent apply FILE'.\n"
                "# docs/reference/cluster-file.md explains every setting.\n\n");
     print(out, "cluster:\n  id: \"%s\"\n  name: \"%s\"\n", id, c->name);
     print(
         out,
-        "  # Increment this when the list of coordinators, or a coordinator's first key, changes.\n"
+        "  # Leave this unchanged, even when you add or replace coordinators online. Increment it\n"
+        "  # only if you change the coordinators of a stopped cluster that has no lease.\n"
         "  epoch: %u\n\n",
         c->epoch);
     print(out, "times:\n");

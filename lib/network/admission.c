@@ -47,10 +47,17 @@ static bool key_check(const struct hello *self, const struct hello *peer,
     if (self->epoch != peer->epoch)
         snprintf(epochs, sizeof epochs, " (this node has epoch %" PRIu32 ", the peer %" PRIu32 ")",
                  self->epoch, peer->epoch);
-    return refuse(r,
-                  "the key %.16s... is not one that this node's cluster file gives to %s '%s'%s; "
-                  "check the peer's key file, and " SAME_FILE,
-                  hex, role_name(peer->role), peer->name, epochs);
+    const char *advice = "check the peer's key file, and " SAME_FILE;
+    if (peer->role == ROLE_CLIENT)
+        advice =
+            "use its current key. If that is lost, see 'assent help client rotate' and 'assent "
+            "help client recover'";
+    else if ((self->understands & FILE_CAME_WITH_MAP) != 0 && self->role != ROLE_CLIENT)
+        advice = "either it was replaced, and must stay switched off; or it is the replacement, "
+                 "and waits until the change is applied";
+    return refuse(
+        r, "the key %.16s... is not one that this node's cluster file gives to %s '%s'%s; %s", hex,
+        role_name(peer->role), peer->name, epochs, advice);
 }
 
 static bool node_check(const struct cluster *cluster, const struct hello *self,
@@ -88,9 +95,11 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
 {
     const struct cluster_client *client = cluster_client_named(cluster, peer->name);
     if (client == NULL)
-        return refuse(
-            r, "client '%s' is not in this node's cluster file; add it there, and " SAME_FILE,
-            peer->name);
+        return refuse(r, "client '%s' is not in this node's cluster file; %s", peer->name,
+                      cluster->lease_ms == 0
+                          ? "add it there, and restart the nodes"
+                          : "an admin can add it with 'assent client add', or with 'assent apply' "
+                            "and a file that lists it");
     if (peer->node != 0)
         return refuse(r, "client '%s' claims node id %u, but clients have no node id", peer->name,
                       peer->node);
@@ -116,9 +125,11 @@ bool admission_check(const struct cluster *cluster, const struct hello *self,
     if (!known)
         return false;
     if (peer->epoch != self->epoch)
-        return refuse(
-            &r, "epoch differs: this node has %" PRIu32 ", the peer has %" PRIu32 "; " SAME_FILE,
-            self->epoch, peer->epoch);
+        return refuse(&r, "epoch differs: this node has %" PRIu32 ", the peer has %" PRIu32 "; %s",
+                      self->epoch, peer->epoch,
+                      peer->role == ROLE_CLIENT
+                          ? "give the client the cluster file that the nodes use"
+                          : SAME_FILE);
     if (peer->set_hash != self->set_hash &&
         ((peer->understands | self->understands) & FILE_CAME_WITH_MAP) == 0)
         return refuse(&r,

@@ -135,14 +135,14 @@ static void fail_other_cluster(struct channel *c, const uint8_t *theirs)
     char expected[2 * CLUSTER_ID_BYTES + 1], got[2 * CLUSTER_ID_BYTES + 1];
     bytes_hex(bytes_of(c->cluster, CLUSTER_ID_BYTES), expected);
     bytes_hex(bytes_of(theirs, CLUSTER_ID_BYTES), got);
-    channel_fail(c, "the peer belongs to another cluster: expected %s, got %s", expected, got);
+    channel_fail(c, CHANNEL_OTHER_CLUSTER ": expected %s, got %s", expected, got);
 }
 
 static void fail_other_version(struct channel *c, uint8_t theirs)
 {
     channel_fail(c,
-                 "the peer speaks version %u of the wire format, we speak version %u: upgrade the "
-                 "older of the two",
+                 CHANNEL_OTHER_VERSION " %u of the wire format, we speak version %u: upgrade the "
+                                       "older of the two",
                  theirs, CHANNEL_VERSION);
 }
 
@@ -305,7 +305,7 @@ static void take_opening(struct channel *c, struct bytes unit)
         char got[2 * sizeof magic + 1];
         bytes_hex(bytes_of(unit.data, sizeof magic), got);
         refuse(c, ANSWER_NOT_ASSENT);
-        channel_fail(c, "the peer does not speak Assent's protocol: its first bytes are %s", got);
+        channel_fail(c, CHANNEL_NOT_ASSENT ": its first bytes are %s", got);
         return;
     }
     c->version = unit.data[sizeof magic];
@@ -426,13 +426,13 @@ static void take_answer(struct channel *c, struct bytes unit)
         channel_fail(c, "the peer does not know the role %u", c->self.role);
         return;
     case ANSWER_OTHER_KEY:
-        channel_fail(c, "the peer does not hold the key that the cluster file names for it: "
-                        "correct the key, or the address, in the cluster file");
+        channel_fail(c, CHANNEL_OTHER_KEY ": "
+                                          "correct the key, or the address, in the cluster file");
         return;
     default:
         channel_fail(c,
-                     "the peer does not speak Assent's protocol: it answers 0x%02x; check address "
-                     "and port",
+                     CHANNEL_NOT_ASSENT ": it answers 0x%02x; check address "
+                                        "and port",
                      unit.data[0]);
     }
 }

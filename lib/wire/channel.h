@@ -89,4 +89,10 @@ struct writer *channel_out(struct channel *c);
  * False when there is none. An empty frame, or one over FRAME_BYTES_MAX, makes the channel fail. */
 bool channel_next_frame(struct channel *c, struct bytes *body);
 
+/* The reason for a failed handshake contains one of these if the peer is not the expected one. */
+#define CHANNEL_OTHER_CLUSTER "the peer belongs to another cluster"
+#define CHANNEL_OTHER_KEY     "the peer does not hold the key that the cluster file names for it"
+#define CHANNEL_OTHER_VERSION "the peer speaks version"
+#define CHANNEL_NOT_ASSENT    "the peer does not speak Assent's protocol"
+
 #endif

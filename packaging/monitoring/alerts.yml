@@ -19,7 +19,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.job }} has lost its coordinator quorum"
-          description: "Restart the coordinators on their data directories. If those are permanently lost, run 'assent indoubt' and follow the disaster recovery guide."
+          description: "Restart the coordinators on their data directories. If those are permanently lost, run 'assent cluster recover' with their names, as the disaster recovery guide describes."
 
       - alert: AssentInDoubt
         expr: max by (job, node) (assent_in_doubt_oldest_age_seconds) > 30
@@ -36,6 +36,14 @@ groups:
         annotations:
           summary: "{{ $labels.node }} reports a heuristic mixed outcome"
           description: "A forced outcome was contradicted, so a transaction may be half applied. Run 'assent indoubt --mixed' and check the keys of each transaction."
+
+      # A participant reports its divergent writes only while it runs, so the alert outlasts a restart.
+      - alert: AssentFailoverNotReviewed
+        expr: max by (job) (max_over_time(assent_failover_warnings[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A failover in cluster {{ $labels.job }} may have left transactions half applied"
+          description: "Run 'assent status' to see which writes were discarded. Repair the data, then run 'assent failover leftovers --forget'."
 
       - alert: AssentKeysUnavailable
         expr: min by (job) (assent_prefixes_unavailable) > 0
@@ -122,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} is not responding"
-          description: "Run 'assent status' to see why. Restart the node on its data directory, or replace it."
+          description: "Run 'assent status' to see why. Restart the node on its data directory. If that is lost, run 'assent node replace {{ $labels.node }}'."
 
       - alert: AssentNodeRestarts
         expr: max by (job, node) (changes(assent_node_incarnation[15m])) >= 3

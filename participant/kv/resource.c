@@ -178,8 +178,12 @@ static assent_status ask_state(struct asking *a, const struct op *op, const stru
         return ASSENT_OK;
     if (own->state == REPLICA_FOLLOWING && a->dated && op->kind != OP_READ_CHANGED)
         return ask_follower(a, op);
-    kv_say(&a->say, "%s: the replica here is %s; ask another one", subject_of(op, &s),
-           replica_state_name(own->state));
+    kv_say(&a->say, "%s: the replica here is %s; %s", subject_of(op, &s),
+           replica_state_name(own->state),
+           own->member
+               ? "it is a standby, and only the primary can serve this request: run 'assent "
+                 "status' if the primary does not answer"
+               : "ask another one");
     return ASSENT_MAP_CHANGED;
 }
 

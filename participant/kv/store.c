@@ -37,6 +37,11 @@ void kv_store_all_long(struct kv_store *kv)
     kv->all_long = true;
 }
 
+uint64_t kv_store_divergent_writes(const struct kv_store *kv)
+{
+    return kv->left.held;
+}
+
 void kv_store_free(struct kv_store *kv)
 {
     if (kv == NULL)

@@ -101,6 +101,10 @@ assent_status kv_store_outcome(struct kv_store *kv, struct sqlite3 *db, const st
  * database cannot be read: any may be. */
 uint64_t kv_store_newest_ms(struct kv_store *kv, struct sqlite3 *db);
 
+/* The number of versions that a failover discarded and that are still kept (replication/kv_left.h).
+ * Unlike the other functions, this one may be called on any thread. */
+uint64_t kv_store_divergent_writes(const struct kv_store *kv);
+
 /* Of another master, the number of the last transaction that is here (replication/merge.h). */
 uint64_t kv_store_merged(const struct kv_store *kv, node_id master);
 

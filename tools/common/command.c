@@ -7,6 +7,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/cluster/credentials.h"
+#include "tools/common/unanswered.h"
 
 #define MAP_TIMEOUT_MS 3000u /* for handshakes across the world */
 
@@ -54,6 +55,11 @@ int command_fail_unanswered(const struct command_call *call, const assent_node *
             return command_fail(EX_UNAVAILABLE,
                                 "%s: no coordinator of %s accepts this client: %s: %s", name, file,
                                 nodes[i].name, nodes[i].why);
+    const size_t i = unanswered_find_callers_fault(nodes, n);
+    if (i < n)
+        return command_fail(EX_UNAVAILABLE, "%s: no coordinator of %s is reachable (%s: %s). %s",
+                            name, file, nodes[i].name, nodes[i].why,
+                            unanswered_advice(unanswered_cause(nodes, n, i)));
     return command_fail(EX_UNAVAILABLE,
                         "%s: no coordinator of %s is reachable: start the coordinators, or run "
                         "'assent status' to see why they cannot be reached",

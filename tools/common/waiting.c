@@ -9,6 +9,7 @@
 
 #include "lib/system/clock.h"
 #include "lib/system/thread.h"
+#include "tools/common/unanswered.h"
 
 /* Handshakes across the world take a second or two; the end of the call waits for one turn. */
 #define TURNS   30
@@ -33,7 +34,12 @@ static void say(const struct command_waiting *w, const assent_node *nodes, size_
     }
     if (silent == NULL || (reachable > 0 && isatty(STDERR_FILENO) != 1))
         return;
-    if (reachable == 0)
+    const size_t fault = unanswered_find_callers_fault(nodes, n);
+    if (reachable == 0 && fault < n)
+        fprintf(stderr, "assent: %s: cannot connect to any node of %s (%s: %s): still trying. %s\n",
+                w->call->command->name, command_cluster_file(w->call), nodes[fault].name,
+                nodes[fault].why, unanswered_advice(unanswered_cause(nodes, n, fault)));
+    else if (reachable == 0)
         fprintf(stderr,
                 "assent: %s: no node of %s answers (%s: %s): still trying; 'assent up' starts a "
                 "local cluster\n",

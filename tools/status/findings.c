@@ -241,11 +241,13 @@ static void look_at_layout(json_t *all, const struct cluster *c)
     if (c->lease_ms == 0)
         findings_add(all, false, "layout",
                      "without 'lease', a failed replica blocks writes and no node can be replaced "
-                     "online: write 'lease: 1200ms' under 'times'");
+                     "online: write 'lease: 1200ms' under 'times' in the cluster file, and restart "
+                     "the nodes with it one at a time, starting with the coordinators");
     if (c->coordinators == 1) {
-        findings_add(
-            all, false, "layout",
-            "nothing can commit while the only coordinator is down: run three coordinators");
+        findings_add(all, false, "layout",
+                     "nothing can commit while the only coordinator is down: add two more with "
+                     "'assent node add "
+                     "NAME=ADDRESS NAME=ADDRESS --datacenter DC --role coordinator'");
         return;
     }
     for (const struct cluster_node *node = c->node; node < c->node + c->nodes; node++)

@@ -106,6 +106,46 @@ static void look_at_silence(struct seen *s)
 
 /* ---- what there is to say ---- */
 
+static bool has_lease(const assent_node *node)
+{
+    uint64_t has;
+    return node_status_number(node->text, "has_lease", &has) && has != 0;
+}
+
+/* If no coordinator has answered, returns a participant that has a newer file than the view, and
+ * preferably one with a lease. */
+static const assent_node *newer_file_at(const struct view *view, const assent_node *nodes, size_t n)
+{
+    const assent_node *newer = NULL;
+    for (size_t i = 0; i < n; i++) {
+        uint64_t described;
+        const struct cluster_node *node = cluster_node_named(view->cluster, nodes[i].name);
+        if (nodes[i].reachable && node != NULL && node->role == ROLE_COORDINATOR)
+            return NULL;
+        if (node_status_number(nodes[i].text, "file_of_map", &described) &&
+            described > view->map->described && (newer == NULL || has_lease(&nodes[i])))
+            newer = &nodes[i];
+    }
+    return newer;
+}
+
+bool waits_is_misled(const struct view *view, const assent_node *nodes, size_t n)
+{
+    const assent_node *newer = newer_file_at(view, nodes, n);
+    return newer != NULL && has_lease(newer);
+}
+
+static void find_outdated_file(struct seen *s, const assent_node *nodes, size_t n)
+{
+    const assent_node *newer = newer_file_at(s->view, nodes, n);
+    if (newer != NULL)
+        put(add(s),
+            "your cluster file may be out of date: none of its coordinators answers, and %s uses a "
+            "file that was applied online. Save that one with 'assent map --save FILE', and use it "
+            "instead",
+            newer->name);
+}
+
 static void find_majority(struct seen *s)
 {
     const struct cluster *c = s->view->cluster;
@@ -128,7 +168,15 @@ static void find_majority(struct seen *s)
         put(w, "%s%s", between, view_node_name(s->view, c->coordinator[i]));
         between = " or ";
     }
-    put(w, ". If they are permanently lost, see 'assent help rescue'");
+    if (c->lease_ms == 0) {
+        put(w, ". If they are permanently lost, see 'assent help rescue'");
+        return;
+    }
+    put(w, ". If they are permanently lost, run 'assent cluster recover");
+    for (int i = 0; i < c->coordinators; i++)
+        if (!is_reachable(s, c->coordinator[i]))
+            put(w, " %s", view_node_name(s->view, c->coordinator[i]));
+    put(w, "', or see 'assent help rescue'");
 }
 
 /* 'a/', 'b/' and 7 more */
@@ -419,7 +467,9 @@ static void find_unheard(struct seen *s)
         if (node_status_number(s->by_id[node->id]->text, "disk_full", &full) && full != 0) {
             struct wait *w = add(s);
             w->node = node->name;
-            put(w, "the disk of %s is full: it cannot write or catch up until there is room",
+            put(w,
+                "the disk of %s is full: it cannot write or catch up until there is room. Free "
+                "some space, but delete nothing in its data directory",
                 node->name);
         }
     }
@@ -518,7 +568,9 @@ struct wait *waits_find_for(const struct view *view, const assent_node *nodes, s
         s->other[p] = other[p];
     bool *said = xcalloc((size_t)view->map->placements + 2 * (NODES_MAX + 1), sizeof *said);
     s->list = xcalloc(1, sizeof *s->list);
-    find_majority(s);
+    find_outdated_file(s, nodes, n);
+    if (!waits_is_misled(view, nodes, n))
+        find_majority(s);
     for (int p = 0; s->coordinators > 0 && p < view->map->placements; p++) {
         if (s->other[p])
             continue;

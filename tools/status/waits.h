@@ -38,6 +38,8 @@ struct wait *waits_find(const struct view *view, const assent_node *nodes, size_
 /* The same, leaving out what is only about placements for which `other` is true; NULL: none. */
 struct wait *waits_find_for(const struct view *view, const assent_node *nodes, size_t n,
                             const bool *other);
+/* Whether the cluster has a quorum of coordinators that the view's file is too old to lead to. */
+bool waits_is_misled(const struct view *view, const assent_node *nodes, size_t n);
 /* One for each prefix of the view; the caller frees them. Of several datacenters that would do it
  * has the preferred one. */
 struct way_out *waits_ways_out(const struct view *view, const assent_node *nodes, size_t n,

@@ -224,21 +224,36 @@ static assent_status format_check(struct sqlite3 *db, const char *where, char *w
     return store_file_format(where, (uint32_t)format, why, why_size);
 }
 
-assent_status store_meta_load(struct sqlite3 *db, const char *where,
-                              const struct store_identity *id, struct store_position *applied,
-                              char *why, size_t why_size)
+static int meta_select(struct sqlite3 *db, sqlite3_stmt **stmt)
 {
     static const char sql[] = "SELECT cluster, role, node, name, public_key, applied_seq,"
                               " applied_chain, incarnation, ceiling, watermark, newest, checksum"
                               " FROM meta";
+    int rc = sqlite3_prepare_v2(db, sql, -1, stmt, NULL);
+    return rc == SQLITE_OK ? sqlite3_step(*stmt) : rc;
+}
+
+bool store_meta_identity(struct sqlite3 *db, struct store_identity *out)
+{
+    struct meta_row row;
+    sqlite3_stmt *stmt = NULL;
+    const bool good = meta_select(db, &stmt) == SQLITE_ROW && meta_decode(stmt, &row);
+    sqlite3_finalize(stmt);
+    if (good)
+        *out = row.id;
+    return good;
+}
+
+assent_status store_meta_load(struct sqlite3 *db, const char *where,
+                              const struct store_identity *id, struct store_position *applied,
+                              char *why, size_t why_size)
+{
     struct meta_row row;
     assent_status status = format_check(db, where, why, why_size);
     if (status != ASSENT_OK)
         return status;
     sqlite3_stmt *stmt = NULL;
-    int rc = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
-    if (rc == SQLITE_OK)
-        rc = sqlite3_step(stmt);
+    int rc = meta_select(db, &stmt);
     bool good = rc == SQLITE_ROW && meta_decode(stmt, &row);
     if (rc == SQLITE_ROW && !good)
         status = store_file_refuse(ASSENT_CORRUPT, why, why_size,

@@ -25,6 +25,8 @@ int store_meta_create(struct sqlite3 *db, const struct store_identity *id);
 assent_status store_meta_load(struct sqlite3 *db, const char *where,
                               const struct store_identity *id, struct store_position *applied,
                               char *why, size_t why_size);
+/* Reads whose database this is. Returns false if the row is missing or damaged. */
+bool store_meta_identity(struct sqlite3 *db, struct store_identity *out);
 int store_meta_prepare(struct sqlite3 *db, struct sqlite3_stmt **update);
 /* Moves the applied position, inside the caller's transaction; a SQLite result code. */
 int store_meta_update(struct sqlite3_stmt *update, const struct store_identity *id,

@@ -35,6 +35,37 @@ static int look(struct kv_left *l)
     return l->table == KV_LEFT_UNKNOWN ? rc : SQLITE_OK;
 }
 
+/* Ids have no gaps, because only the lowest ones are ever deleted. */
+void kv_left_count(struct kv_left *l)
+{
+    const int64_t gone = l->forget >= l->first ? l->forget : l->first - 1;
+    l->held = l->last > gone ? (uint64_t)(l->last - gone) : 0;
+}
+
+int kv_left_load(struct kv_left *l)
+{
+    static const char sql[] = "SELECT (SELECT min(id) FROM kv_left), (SELECT max(id) FROM kv_left)";
+    sqlite3_stmt *s = NULL;
+    int rc = look(l);
+    if (rc != SQLITE_OK || l->table == KV_LEFT_NONE)
+        return rc;
+    rc = sqlite3_prepare_v2(l->db, sql, -1, &s, NULL);
+    if (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
+        l->first = sqlite3_column_int64(s, 0);
+        l->last = sqlite3_column_int64(s, 1);
+        kv_left_count(l);
+        rc = SQLITE_OK;
+    }
+    sqlite3_finalize(s);
+    return rc;
+}
+
+void kv_left_expect(struct kv_left *l)
+{
+    if (l->held == 0)
+        l->held = 1;
+}
+
 static void bind(sqlite3_stmt *s, int at, struct bytes b)
 {
     sqlite3_bind_blob64(s, at, b.len == 0 ? "" : (const void *)b.data, b.len, SQLITE_STATIC);
@@ -62,7 +93,11 @@ int kv_left_put(struct kv_left *l, const struct kv_cell *cell)
     bind(s, 4, bytes_of(cell->version.txid.b, TXID_BYTES));
     rc = sqlite3_step(s);
     sqlite3_finalize(s);
-    return rc == SQLITE_DONE ? SQLITE_OK : rc;
+    if (rc != SQLITE_DONE)
+        return rc;
+    l->last = sqlite3_last_insert_rowid(l->db);
+    l->first = l->first == 0 ? l->last : l->first;
+    return SQLITE_OK;
 }
 
 int kv_left_prune(struct kv_left *l, int rows, bool *more)
@@ -117,6 +152,7 @@ assent_status kv_left_read(struct kv_left *l, uint32_t index, const struct op *o
     reads->asked = true;
     if (op->limit == 0) {
         l->forget = after > l->forget ? after : l->forget;
+        kv_left_count(l);
         return ASSENT_OK;
     }
     if (rc == SQLITE_OK && l->table == KV_LEFT_NONE)

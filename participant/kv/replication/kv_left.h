@@ -9,18 +9,30 @@
 #ifndef PARTICIPANT_KV_REPLICATION_KV_LEFT_H
 #define PARTICIPANT_KV_REPLICATION_KV_LEFT_H
 
+#include <stdatomic.h>
+
 #include "participant/kv/reads.h"
 
 struct kv_left {
     struct sqlite3 *db;
     enum { KV_LEFT_UNKNOWN, KV_LEFT_NONE, KV_LEFT_MADE } table;
     int64_t forget; /* up to this id nobody needs it; it goes with the next apply */
+    /* The remaining fields only serve the node's status. */
+    int64_t first, last;   /* The range of the ids in the table, or 0 if it is empty. */
+    _Atomic uint64_t held; /* The number of versions that are not forgotten. Any thread reads it. */
 };
 
 /* Goes on at this connection. */
 void kv_left_connect(struct kv_left *l, struct sqlite3 *db);
 /* A transaction was rolled back: whether the table is there must be looked up again. */
 void kv_left_rolled_back(struct kv_left *l);
+
+/* Counts the versions in the table when the store is opened. */
+int kv_left_load(struct kv_left *l);
+/* Updates `held` after an apply. */
+void kv_left_count(struct kv_left *l);
+/* Notes that the next apply will keep versions, so that `held` is not 0 in the meantime. */
+void kv_left_expect(struct kv_left *l);
 
 /* Inside an apply: keeps a version. */
 int kv_left_put(struct kv_left *l, const struct kv_cell *cell);

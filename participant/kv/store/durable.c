@@ -116,6 +116,8 @@ static int store_note(struct kv_store *kv, const struct record *record)
         entry->large = kv_bodies_may_shorten(store_values(kv), blob_bytes(txn->body));
         kv_pending_drop(&kv->pending, txn);
     }
+    if (takes_back(entry))
+        kv_left_expect(&kv->left);
     kv_overlay_push(&kv->overlay, entry);
     return SQLITE_OK;
 }
@@ -231,6 +233,8 @@ int store_load(void *arg, struct sqlite3 *db)
     load_map(kv);
     if (rc == SQLITE_OK)
         rc = kv_kept_load(&kv->kept);
+    if (rc == SQLITE_OK)
+        rc = kv_left_load(&kv->left);
     if (rc == SQLITE_OK)
         rc = kv_tables_prepared_each(kv->tables, load_prepared, kv);
     return rc;

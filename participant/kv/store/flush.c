@@ -206,4 +206,11 @@ void store_applied(void *arg, uint64_t seq)
     kv->flushed = NULL;
     kv_run_clear(&kv->run);
     kv_overlay_settle(&kv->overlay);
+    if (kv->left.held == 0)
+        return;
+    kv_left_count(&kv->left);
+    const struct kv_entry *entry;
+    TAILQ_FOREACH (entry, &kv->overlay.entries, link)
+        if (takes_back(entry))
+            kv_left_expect(&kv->left);
 }

@@ -77,11 +77,10 @@ static assent_status read_left(struct kv_store *kv, uint32_t index, const struct
 {
     const struct kv_entry *entry;
     TAILQ_FOREACH (entry, &kv->overlay.entries, link)
-        for (uint32_t i = 0; entry->kind == RECORD_FILLED && i < entry->n; i++)
-            if (entry->write[i]->back != 0) {
-                kv_say(say, "the divergent writes are still being saved");
-                return ASSENT_OVERLOADED;
-            }
+        if (takes_back(entry)) {
+            kv_say(say, "the divergent writes are still being saved");
+            return ASSENT_OVERLOADED;
+        }
     kv->left_due |= op->limit == 0;
     return kv_left_read(&kv->left, index, op, reads, say);
 }

@@ -67,6 +67,15 @@ static inline bool is_note(enum record_kind kind)
            kind == RECORD_STANDING;
 }
 
+/* Whether applying the entry will set versions aside in kv_left. */
+static inline bool takes_back(const struct kv_entry *entry)
+{
+    for (uint32_t i = 0; entry->kind == RECORD_FILLED && i < entry->n; i++)
+        if (entry->write[i]->back != 0)
+            return true;
+    return false;
+}
+
 static inline void all_due(struct kv_store *kv)
 {
     kv->outcomes_due = kv->deleted_due = kv->old_due = kv->commits_due = true;

@@ -64,6 +64,18 @@ tests:
           - {labels: '{alertname="AssentMixedOutcome", node="bad"}', value: 1}
           - {labels: '{alertname="AssentUnknownOutcomes", node="bad"}', value: 1}
 
+  - name: failovers
+    interval: 1m
+    input_series:
+      - {series: 'assent_failover_warnings{job="good", state="leftovers"}', values: 1x10 0x9}
+      - {series: 'assent_failover_warnings{job="bad", state="leftovers"}', values: 0x20}
+      - {series: 'assent_failover_warnings{job="bad", state="abandoned"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, job, node) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentFailoverNotReviewed", job="bad"}', value: 1}
+
   - name: disks
     interval: 1m
     input_series:

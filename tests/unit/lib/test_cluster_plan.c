@@ -279,10 +279,11 @@ static const struct {
     const char *next, *why;
 } refusals[] = {
     {"- p1", "", "id: 0001", "id: ff01", "- p1",
-     "this file is of another cluster, as its id says: change a copy of the file of this one"},
+     "this file is of another cluster, as its id says: make your changes in a copy of the active "
+     "file, which 'assent map --save FILE' writes"},
     {"- p1", "", "epoch: 3", "epoch: 4", "- p1",
-     "epoch is 4 in this file and 3 in the cluster: write 3, it changes only with the "
-     "coordinators"},
+     "epoch is 4 in this file and 3 in the cluster: write 3, because an online change never "
+     "changes the epoch"},
     {"- p1", "", ", lease: 1200ms", "", "- p1",
      "lease cannot be taken out any more: put 'lease: 1200ms' back under 'times'"},
     {"- p1", "", "admin: yes", "grants: [{prefix: a/, rights: [read]}]", "- p1",
@@ -295,10 +296,11 @@ static const struct {
      "c1 is a new coordinator: write keys: [added, new] and run: assent node init --cluster THIS "
      "FILE c1"},
     {"- p1", "", KEY("01"), KEY("02"), "- p1",
-     "coordinator c1 has another name or first key: leave these as they are, and write keys: "
-     "[\"lost:ITS KEY\", new] if it is lost"},
+     "the entry of coordinator c1 must keep the first key that it ever had: to replace it, write "
+     "keys: [\"lost:" KEY("01") "\", \"" KEY("02") "\"]"},
     {"- p1", "", "keys: [" KEY("01"), "keys: [\"lost:" KEY("01") "\", " KEY("02"), "- p1",
-     "c1 is the only coordinator, and what it has decided is lost with it: it cannot be replaced"},
+     "c1 is the only coordinator, and what it has decided is lost with it: it cannot be replaced "
+     "by 'assent apply'. Use 'assent cluster recover c1'"},
     {"- p1", "", "nodes:\n", "nodes:\n" COORDINATOR("2") COORDINATOR("3"), "- p1",
      "c2 is a new coordinator: write keys: [added, new] and run: assent node init --cluster THIS "
      "FILE c2"},

@@ -13,6 +13,7 @@
 
 #include "lib/cluster/cluster_key.h"
 #include "lib/cluster/keys.h"
+#include "tools/cli/cluster/lost_key.h"
 #include "tools/cli/cluster/node_files.h"
 #include "lib/daemon/daemon.h"
 #include "lib/system/file.h"
@@ -29,6 +30,9 @@ struct entry_call {
     char data[PATH_BYTES];
     char key_file[PATH_BYTES];
     bool made_dir, made_data, made_key;
+    struct writer as_written; /* The text before lost_key_correct(). */
+    bool corrected;
+    struct cluster_node earlier; /* The node in another file of the cluster, or else zeroed. */
     /* the entry */
     const uint8_t (*key)[NOISE_KEY_BYTES];
     int keys;
@@ -64,11 +68,17 @@ static bool parse(struct entry_call *own, struct bytes text, char why[512])
 static int read_file(const struct command_call *call, struct entry_call *own)
 {
     char why[512];
-    if (file_read(own->file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &own->text, why,
-                  sizeof why) &&
-        parse(own, writer_view(&own->text), why))
-        return 0;
-    return command_fail(EX_CONFIG, "%s: %s", call->command->name, why);
+    if (!file_read(own->file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &own->text, why,
+                   sizeof why))
+        return command_fail(EX_CONFIG, "%s: %s", call->command->name, why);
+    writer_raw(&own->as_written, own->text.data, own->text.len);
+    own->corrected =
+        own->section == SECTION_NODES && lost_key_correct(&own->text, own->file, own->name);
+    if (!parse(own, writer_view(&own->text), why))
+        return command_fail(EX_CONFIG, "%s: %s", call->command->name, why);
+    if (own->section == SECTION_NODES)
+        lost_key_find_earlier(own->cluster, own->file, own->name, &own->earlier);
+    return 0;
 }
 
 static bool is_listed(const struct entry_call *own)
@@ -76,6 +86,15 @@ static bool is_listed(const struct entry_call *own)
     bool listed = false;
     for (int i = 0; i < own->keys; i++)
         listed |= memcmp(own->key[i], own->public_key, NOISE_KEY_BYTES) == 0;
+    return listed;
+}
+
+/* Whether the node has already run with this key, as far as another file tells. */
+static bool was_listed(const struct entry_call *own)
+{
+    bool listed = false;
+    for (int i = 0; i < own->earlier.keys; i++)
+        listed |= memcmp(own->earlier.key[i], own->public_key, NOISE_KEY_BYTES) == 0;
     return listed;
 }
 
@@ -105,12 +124,28 @@ static int write_key(const struct command_call *call, struct entry_call *own)
 
 /* ---- the key ---- */
 
+/* Whether the key that was found belongs to the node that the new one replaces. */
 static bool is_lost_one(const struct entry_call *own)
 {
+    char hex[2 * NOISE_KEY_BYTES + 1];
     const struct cluster_node *node =
         own->section == SECTION_NODES ? cluster_node_named(own->cluster, own->name) : NULL;
-    return node != NULL && node->replaced &&
-           memcmp(node->set_key, own->public_key, NOISE_KEY_BYTES) == 0;
+    if (node == NULL || !node->replaced)
+        return false;
+    bool lost = memcmp(node->set_key, own->public_key, NOISE_KEY_BYTES) == 0;
+    bytes_hex(bytes_of(own->public_key, NOISE_KEY_BYTES), hex);
+    lost |= own->lacks_key &&
+            memmem(own->as_written.data, own->as_written.len, hex, strlen(hex)) != NULL;
+    return lost || (own->lacks_key && was_listed(own));
+}
+
+/* What to do about a node that has lost its data. */
+static const char *replacement_of(const struct entry_call *own, char out[128])
+{
+    if (own->cluster->lease_ms == 0)
+        return "replace the node (docs/guides/replace-a-node.md)";
+    snprintf(out, 128, "replace the node with 'assent node replace %s'", own->name);
+    return out;
 }
 
 static int find_key(const struct command_call *call, struct entry_call *own)
@@ -142,16 +177,17 @@ static int find_key(const struct command_call *call, struct entry_call *own)
 /* The one that is there, or a new one. */
 static int take_key(const struct command_call *call, struct entry_call *own)
 {
+    char advice[128];
     if (access(own->key_file, F_OK) == 0 || errno != ENOENT)
         return find_key(call, own);
+    const bool is_node = own->section == SECTION_NODES;
     if (!own->lacks_key)
-        return command_fail(
-            EX_CONFIG, "%s: %s has a key for %s already, and there is no %s: %s",
-            call->command->name, own->file, own->name, own->key_file,
-            own->section == SECTION_NODES
-                ? "move the node's data directory there. If the node has lost it, replace the node "
-                  "with one that has a new id and name"
-                : "move the key file there, or write keys: [new] to generate a new key");
+        return command_fail(EX_CONFIG, "%s: %s has a key for %s already, and there is no %s: %s%s",
+                            call->command->name, own->file, own->name, own->key_file,
+                            is_node ? "move the node's data directory there. If it is lost, "
+                                    : "move the key file there, or ",
+                            is_node ? replacement_of(own, advice)
+                                    : "write keys: [new] to generate a new key");
     int rc = node_files_key(call, own->key_file, own->public_key);
     own->made_key = rc == 0;
     return rc;
@@ -182,18 +218,18 @@ static int make_data(const struct command_call *call, struct entry_call *own)
 
 static int make_store(const struct command_call *call, const struct entry_call *own)
 {
-    char db[PATH_BYTES + 16];
+    char db[PATH_BYTES + 16], advice[128];
     struct cluster_node node = *cluster_node_named(own->cluster, own->name);
     memcpy(node.key[0], own->public_key, NOISE_KEY_BYTES);
     snprintf(db, sizeof db, "%s/node.db", own->data);
     bool there = access(db, F_OK) == 0;
     /* The key is listed only after the database was made, so this node has lost its data. */
-    if (!there && !own->lacks_key)
+    if (!there && (!own->lacks_key || was_listed(own)))
         return command_fail(EX_CONFIG,
                             "%s: %s has the key of %s, but no node.db. An empty database under "
                             "that key would pass for the node's data and could lose commits: put "
-                            "the files back, or replace the node with one that has a new key",
-                            call->command->name, own->data, own->name);
+                            "the files back, or %s",
+                            call->command->name, own->data, own->name, replacement_of(own, advice));
     return (there ? node_files_check : node_files_store)(call, own->cluster, &node, own->data);
 }
 
@@ -219,6 +255,9 @@ static void print_node(const struct command_call *call, const struct entry_call 
                                      "key", hex, "cluster_file", own->file));
         return;
     }
+    if (own->corrected)
+        printf("corrected the keys of %s in %s: the lost key must be the first one that it had\n",
+               own->name, own->file);
     printf("%s: its data directory is %s, its key is in %s\n\nNext:\n", own->name, own->data,
            own->file);
     snprintf(beside, sizeof beside, "%s/cluster.yaml", own->dir);
@@ -248,20 +287,46 @@ static int bring_file(const struct command_call *call, const struct entry_call *
     return command_fail(EX_CANTCREAT, "%s: %s: %s", call->command->name, path, strerror(errno));
 }
 
+/* Refuses an entry under which a node with an empty database would pass for an existing one. */
+static int check_entry(const struct command_call *call, const struct entry_call *own,
+                       const struct cluster_node *node)
+{
+    char first[2 * NOISE_KEY_BYTES + 1] = "ITS KEY", advice[128];
+    /* Without leases there are no maps: the coordinators change with the epoch. */
+    const bool needs_marker = node->role == ROLE_COORDINATOR && own->cluster->lease_ms > 0;
+    const bool existed = own->earlier.keys > 0;
+    if (existed || node->keys > 0)
+        bytes_hex(bytes_of(existed ? own->earlier.set_key : node->set_key, NOISE_KEY_BYTES), first);
+    if (needs_marker && !node->replaced &&
+        (existed ? node->lacks_key : node->keys > 0 && node->lacks_key))
+        return command_fail(EX_USAGE,
+                            "%s: %s is a coordinator that already has a key: to replace it, write "
+                            "keys: [\"" CLUSTER_KEY_LOST "%s\", new]",
+                            call->command->name, own->name, first);
+    if (needs_marker && !node->replaced && !node->added)
+        return command_fail(EX_USAGE,
+                            "%s: %s is a coordinator: write keys: [" CLUSTER_KEY_ADDED
+                            ", new] if it is an additional one, or keys: [\"" CLUSTER_KEY_LOST
+                            "%s\", new] if it replaces a lost one",
+                            call->command->name, own->name, first);
+    if (node->keys > 0 && node->lacks_key)
+        return command_fail(EX_USAGE,
+                            "%s: %s lists both a key and 'new' for %s, so an empty database would "
+                            "pass for that node's data: remove 'new'. If the node has lost its "
+                            "data, %s",
+                            call->command->name, own->file, own->name, replacement_of(own, advice));
+    return 0;
+}
+
 static int make_node(const struct command_call *call, struct entry_call *own)
 {
     const struct cluster_node *node = cluster_node_named(own->cluster, own->name);
     if (node == NULL)
         return refuse_unknown_node(call, own);
-    /* Without leases there are no maps: the coordinators change with the epoch. */
-    if (node->role == ROLE_COORDINATOR && !node->replaced && !node->added &&
-        own->cluster->lease_ms > 0)
-        return command_fail(EX_USAGE,
-                            "%s: %s is a coordinator: write keys: [" CLUSTER_KEY_ADDED
-                            ", new] if it is an additional one, or keys: [\"" CLUSTER_KEY_LOST
-                            "ITS KEY\", new] if it replaces a lost one",
-                            call->command->name, own->name);
-    int rc = make_data(call, own);
+    int rc = check_entry(call, own, node);
+    if (rc != 0)
+        return rc;
+    rc = make_data(call, own);
     if (rc == 0)
         rc = take_key(call, own);
     if (rc == 0)
@@ -359,6 +424,7 @@ static int run(struct command_call *call)
         (is_node ? print_node : print_client)(call, own);
     cluster_free(own->cluster);
     writer_free(&own->text);
+    writer_free(&own->as_written);
     return rc;
 }
 
@@ -371,7 +437,9 @@ const struct command command_init_node = {
     .detail = "First add the node to FILE with 'keys: [new]'. The command replaces 'new' with the "
               "generated key and leaves the rest of FILE unchanged. The data directory is "
               "DIR/NAME, or NAME next to FILE if you omit DIR. If you run the command again, it "
-              "creates only what is missing.",
+              "creates only what is missing.\n\n"
+              "To replace a lost coordinator, write 'lost:' before its key and add 'new'. If the "
+              "coordinator was added or replaced before, the command corrects its entry.",
     .options = options,
     .option = option,
     .own_size = sizeof(struct entry_call),

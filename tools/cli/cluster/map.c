@@ -3,30 +3,34 @@
  * the present map, too. */
 #include "tools/cli/subcommands.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "clients/c/admin.h"
 #include "lib/protocol/hlc.h"
+#include "tools/cli/cluster/map_save.h"
 #include "tools/common/show.h"
 #include "tools/status/majority.h"
 #include "tools/status/map_history.h"
+#include "tools/status/own_file.h"
 #include "lib/protocol/map.h"
-#include "lib/system/file.h"
 
 /* As in status.c. */
 #define MAP_TIMEOUT_MS 3000u
 
-enum { OPTION_SAVE = 256, OPTION_HISTORY };
+enum { OPTION_SAVE = 256, OPTION_HISTORY, OPTION_DATA };
 
 struct map_call {
-    const char *save;
+    const char *save, *data;
     bool history;
 };
 
 static const struct argp_option options[] = {
     {"save", OPTION_SAVE, "FILE", 0,
      "Write the active cluster file to FILE (- for standard output)", 0},
+    {"data", OPTION_DATA, "DIR", 0,
+     "With --save, read the file from a node's data directory. The node may be running or "
+     "stopped, and you need no cluster file or key",
+     0},
     {"history", OPTION_HISTORY, NULL, 0,
      "Show recent changes instead, with their author, time, cause and differences", 0},
     {0},
@@ -37,6 +41,8 @@ static int option(struct command_call *call, int key, char *arg)
     struct map_call *own = call->own;
     if (key == OPTION_HISTORY)
         own->history = true;
+    else if (key == OPTION_DATA)
+        own->data = arg;
     else
         own->save = arg;
     return 0;
@@ -172,39 +178,17 @@ static int answered(const assent_node *nodes, size_t n)
     return answered;
 }
 
-/* Without a newer one it is the file of this command, as people have written it. Not left to the
- * shell's `>`, which would empty that file before it is read. */
-static int save(struct command_call *call, const struct map *map)
-{
-    const char *to = ((struct map_call *)call->own)->save;
-    struct writer text = {0};
-    char why[512];
-    if (map->text != NULL)
-        writer_raw(&text, blob_bytes(map->text).data, blob_bytes(map->text).len);
-    else if (!file_read(command_cluster_file(call), CLUSTER_FILE_BYTES_MAX, "the cluster file",
-                        &text, why, sizeof why))
-        return command_fail(EX_CONFIG, "map: %s", why);
-    bool good = true;
-    if (strcmp(to, "-") == 0)
-        fwrite(text.data, 1, text.len, stdout);
-    else
-        good = file_create(to, 0644, writer_view(&text)) ||
-               (errno == EEXIST && file_replace(to, writer_view(&text)));
-    writer_free(&text);
-    return good ? 0 : command_fail(EX_CANTCREAT, "map: %s: %s", to, strerror(errno));
-}
-
-static int show(struct command_call *call, assent *db, int coordinators, uint32_t timeout_ms)
+static int show(struct command_call *call, assent *db, const assent_node *nodes, size_t n,
+                uint32_t timeout_ms)
 {
     const struct map_call *own = call->own;
     const struct view *view = admin_view(db);
-    if (view->fault != NULL)
-        return command_fail(EX_CONFIG, "map: %s: %s", command_cluster_file(call), view->fault);
-    if (own->save != NULL)
-        return save(call, view->map);
+    char misfit[OWN_FILE_TEXT];
+    if (own_file_misfits(command_cluster_file(call), view, nodes, n, misfit))
+        return command_fail(EX_CONFIG, "map: %s", misfit);
     if (own->history)
         return map_history(call, db, timeout_ms);
-    struct shown shown = {view->cluster, view->map, coordinators};
+    struct shown shown = {view->cluster, view->map, answered(nodes, n)};
     (call->output == OUTPUT_JSON ? print_json : print_table)(&shown);
     return 0;
 }
@@ -214,16 +198,23 @@ static int run(struct command_call *call)
     assent *db;
     assent_node *nodes;
     size_t n;
+    const struct map_call *own = call->own;
+    uint32_t timeout_ms = call->timeout_ms == 0 ? MAP_TIMEOUT_MS : call->timeout_ms;
+    if (own->data != NULL && own->save == NULL)
+        return command_fail(EX_USAGE, "map: --data needs --save: add --save FILE, or --save -");
+    if (own->data != NULL)
+        return map_save_from_directory(call, own->data, own->save);
+    if (own->save != NULL)
+        return map_save_from_nodes(call, timeout_ms, own->save);
     int rc = command_open(call, &db);
     if (rc != 0)
         return rc;
-    uint32_t timeout_ms = call->timeout_ms == 0 ? MAP_TIMEOUT_MS : call->timeout_ms;
     assent_status status = assent_nodes(db, timeout_ms, &nodes, &n);
     if (status != ASSENT_OK) {
         rc = command_fail_status(call, status, assent_error());
     } else {
         rc = answered(nodes, n) == 0 ? command_fail_unanswered(call, nodes, n)
-                                     : show(call, db, answered(nodes, n), timeout_ms);
+                                     : show(call, db, nodes, n, timeout_ms);
         assent_nodes_free(nodes);
     }
     assent_close(db);
@@ -239,7 +230,8 @@ const struct command command_map = {
               "until it leaves. A prefix with 'writes: majority' has one 'primary', and each of "
               "its other participants is a 'standby'. Before the first change, the map matches the "
               "cluster file. The "
-              "exit status is 69 if no coordinator is reachable.",
+              "exit status is 69 if no coordinator is reachable. With --save, any one node is "
+              "enough.",
     .connects = true,
     .options = options,
     .option = option,

@@ -15,8 +15,11 @@
 #include "tools/cli/cluster/status_majority.h"
 #include "tools/cli/cluster/status_masters.h"
 #include "tools/common/show.h"
+#include "tools/common/unanswered.h"
+#include "tools/status/failovers.h"
 #include "tools/status/impairment_text.h"
 #include "tools/status/node_status.h"
+#include "tools/status/own_file.h"
 #include "tools/status/waits.h"
 
 /* Long enough for handshakes across the world; `status` is asked when something is wrong. */
@@ -94,11 +97,14 @@ static void print_json(const struct view *view, const assent_node *nodes, size_t
     }
     struct wait *waits = waits_find(view, nodes, n);
     struct impairments impairments = impairments_of_nodes(view, nodes, n);
+    struct failover_review *reviews = failover_reviews_find(view, nodes, n);
     command_json_print(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
         status_away_json(view, nodes, n), "followers", status_followers_json(view, nodes, n),
         "kept", status_kept_json(nodes, n), "waits", waits_json(waits), "impairments",
-        impairments_json(view, &impairments), "majority", status_majority_json(view, nodes, n)));
+        impairments_json(view, &impairments), "majority", status_majority_json(view, nodes, n),
+        "failovers", failover_reviews_json(reviews)));
+    free(reviews);
     impairments_free(&impairments);
     free(waits);
 }
@@ -127,6 +133,14 @@ static void print_impairments(const struct view *view, const assent_node *nodes,
     impairments_free(&all);
 }
 
+static void print_failovers(const struct view *view, const assent_node *nodes, size_t n)
+{
+    struct failover_review *reviews = failover_reviews_find(view, nodes, n);
+    for (const struct failover_review *r = reviews; r->text[0] != '\0'; r++)
+        command_print_line(stdout, "WARNING: %s", r->text);
+    free(reviews);
+}
+
 static void show(const struct command_call *call, const struct view *view, const assent_node *nodes,
                  size_t n)
 {
@@ -135,6 +149,9 @@ static void show(const struct command_call *call, const struct view *view, const
         return;
     }
     print_table(nodes, n);
+    char misfit[OWN_FILE_TEXT];
+    if (own_file_misfits(command_cluster_file(call), view, nodes, n, misfit))
+        command_print_line(stdout, "WARNING: %s", misfit);
     print_impairments(view, nodes, n);
     status_away_print(view, nodes, n);
     status_majority_print(view, nodes, n);
@@ -147,6 +164,7 @@ static void show(const struct command_call *call, const struct view *view, const
         printf("WARNING: %s\n", w->text);
     free(waits);
     status_doubt_print(nodes, n);
+    print_failovers(view, nodes, n);
     print_clocks(nodes, n);
 }
 
@@ -166,7 +184,12 @@ static int run(struct command_call *call)
         show(call, admin_view(db), nodes, n);
         for (size_t i = 0; i < n; i++)
             reachable += nodes[i].reachable;
-        if (reachable == 0)
+        const size_t fault = unanswered_find_callers_fault(nodes, n);
+        if (reachable == 0 && fault < n)
+            rc = command_fail(EX_UNAVAILABLE, "status: no node of %s is reachable. %s",
+                              command_cluster_file(call),
+                              unanswered_advice(unanswered_cause(nodes, n, fault)));
+        else if (reachable == 0)
             rc = command_fail(
                 EX_UNAVAILABLE,
                 "status: no node of %s is reachable: start the nodes, or check their logs",

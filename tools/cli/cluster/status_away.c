@@ -14,6 +14,14 @@ static uint64_t copied(const assent_node *nodes, size_t n, const char *name)
     return bytes;
 }
 
+static bool is_reachable(const assent_node *nodes, size_t n, const char *name)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(nodes[i].name, name) == 0)
+            return nodes[i].reachable;
+    return false;
+}
+
 /* Of the participants that the cluster file names; nobody waits for a follower. The members of
  * a majority prefix are reported by status_majority.c. */
 static bool is_away(const struct map_replica *r)
@@ -83,6 +91,15 @@ static void print_replica(const struct view *view, const struct map_replica *r,
 {
     const char *name = view_node_name(view, r->node);
     char since[COMMAND_TIME_TEXT];
+    /* The map keeps the state of a replica that failed while it was catching up. */
+    if (r->state != REPLICA_OUT && !is_reachable(nodes, n, name)) {
+        printf("%s is not in sync, and does not answer", name);
+        return;
+    }
+    if (r->state == REPLICA_FOLLOWING) { /* It was a follower or a standby until now. */
+        printf("%s is catching up", name);
+        return;
+    }
     printf("%s is %s", name, replica_state_name(r->state));
     if (r->ts != 0)
         printf(" since %s", command_time_text(r->ts, since));

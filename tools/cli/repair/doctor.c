@@ -6,14 +6,19 @@
 #include <sys/stat.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/write.h"
+#include "tools/cli/repair/doctor_nodes.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
+#include "tools/status/failovers.h"
 #include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"
 #include "tools/status/majority_text.h"
 #include "tools/cli/cluster/status_doubt.h"
 #include "tools/status/waits.h"
+
+#define RECEIPTS "_txn/"
 
 /* The cluster file, and the keys of clients that lie beside it. */
 static void look_at_files(const struct checkup *c, const char *file)
@@ -23,15 +28,15 @@ static void look_at_files(const struct checkup *c, const char *file)
     struct stat st;
     if (stat(file, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IWOTH) != 0)
         findings_add(c->findings, true, "keys",
-                     "anybody can write key files into %s: restrict the directory with chmod o-w",
+                     "any user can write %s, and so add a key to it: run 'chmod o-w %s'", file,
                      file);
     for (int i = 0; i < c->view->cluster->clients; i++) {
         snprintf(path, sizeof path, "%s/%s.key", dir, c->view->cluster->client[i].name);
         if (stat(path, &st) == 0 && (st.st_mode & 077) != 0)
             findings_add(c->findings, true, "keys",
                          "%s has mode %04o, so other users can access it and Assent refuses to use "
-                         "it: run chmod 600",
-                         path, st.st_mode & 0777);
+                         "it: run 'chmod 600 %s'",
+                         path, st.st_mode & 0777, path);
     }
     free(copy);
 }
@@ -51,26 +56,11 @@ static void look_at_impairments(const struct checkup *c, const struct impairment
     }
 }
 
-/* Such a node runs, so it must not be restarted or replaced. */
-static bool is_behind_cut_link(const struct checkup *c, const struct impairments *all,
-                               const char *name)
-{
-    const struct cluster *cluster = c->view->cluster;
-    for (int i = 0; i < cluster->nodes; i++)
-        if (strcmp(cluster->node[i].name, name) == 0)
-            return impairments_affect(all, IMPAIRMENT_CUT_LINK, cluster->node[i].id);
-    return false;
-}
-
-static void look_at_work(const struct checkup *c, const struct impairments *impairments)
+static void look_at_work(const struct checkup *c)
 {
     char text[STATUS_DOUBT_TEXT];
     struct wait *waits = waits_find(c->view, c->nodes, c->n);
     for (const assent_node *node = c->nodes; node < c->nodes + c->n; node++) {
-        if (node->text[0] == '\0' && !is_behind_cut_link(c, impairments, node->name))
-            findings_add(c->findings, true, "nodes",
-                         "%s does not answer (%s): start it, or replace it if it is lost",
-                         node->name, node->why);
         if (status_doubt_stuck(node, text))
             findings_add(c->findings, true, "transactions", "%s", text);
         if (status_doubt_mixed(node, text)) /* it stays when it is mended: no failure for ever */
@@ -87,6 +77,14 @@ static void look_at_work(const struct checkup *c, const struct impairments *impa
                      map_away(c->view->map) == 1 ? "replica is" : "replicas are");
 }
 
+static void look_at_failovers(const struct checkup *c)
+{
+    struct failover_review *reviews = failover_reviews_find(c->view, c->nodes, c->n);
+    for (const struct failover_review *r = reviews; r->text[0] != '\0'; r++)
+        findings_add(c->findings, true, "failovers", "%s", r->text);
+    free(reviews);
+}
+
 static void add_lines(const struct checkup *c, const struct majority_nodes *all,
                       enum majority_topic which, bool problem, const char *topic)
 {
@@ -94,6 +92,33 @@ static void add_lines(const struct checkup *c, const struct majority_nodes *all,
     for (const struct majority_line *line = lines; line->text != NULL; line++)
         findings_add(c->findings, problem, topic, "%s", line->text);
     majority_lines_free(lines);
+}
+
+/* A transaction with an idempotency key also writes a receipt, and so waits for the receipt's
+ * replicas. The gateway stores receipts under this prefix by default. */
+static void look_at_receipts(const struct checkup *c)
+{
+    const struct cluster *cluster = c->view->cluster;
+    const struct placement *receipts = cluster_place(cluster, bytes_of_text(RECEIPTS));
+    const struct placement *majority = cluster->placement;
+    while (majority < cluster->placement + cluster->placements && !majority->majority)
+        majority++;
+    if (majority == cluster->placement + cluster->placements || receipts == NULL ||
+        receipts->majority)
+        return;
+    struct writer names = {0};
+    for (int i = 0; i < majority->replicas; i++)
+        writer_format(&names, "%s%s", i == 0 ? "" : ",",
+                      view_node_name(c->view, majority->ranked[i]));
+    findings_add(c->findings, false, "receipts",
+                 "%s is written at a majority, but the gateway's receipts under '" RECEIPTS
+                 "' are not, so its transactions with an id also depend on every replica of %s. If "
+                 "you use the gateway, run 'assent prefix set " RECEIPTS
+                 " --participants %.*s --writes majority'",
+                 cluster_word_prefix(majority->prefix).text,
+                 cluster_word_prefix(receipts->prefix).text, (int)names.len,
+                 (const char *)names.data);
+    writer_free(&names);
 }
 
 /* look_at_work() reports the majority prefixes whose writes have stopped. */
@@ -106,6 +131,7 @@ static void look_at_majorities(const struct checkup *c)
     all.trips = &trips;
     add_lines(c, &all, MAJORITY_RISK, true, "replicas");
     add_lines(c, &all, MAJORITY_ADVICE, false, "primaries");
+    look_at_receipts(c);
 }
 
 int doctor_look(const struct command_call *call, struct checkup *c)
@@ -130,7 +156,10 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     }
     struct impairments impairments = impairments_find(c->view, figures);
     look_at_impairments(c, &impairments);
-    look_at_work(c, &impairments);
+    doctor_look_at_own_file(c, command_cluster_file(call));
+    doctor_look_at_unanswered(c, &impairments, command_cluster_file(call));
+    look_at_work(c);
+    look_at_failovers(c);
     look_at_majorities(c);
     findings_of_nodes(c->findings, cluster, figures, &impairments);
     impairments_free(&impairments);
@@ -184,7 +213,8 @@ const struct command command_doctor = {
     .name = "doctor",
     .words = "",
     .summary = "Check a cluster for problems, and suggest fixes",
-    .detail = "The command checks nodes, in-doubt transactions, replicas, clocks, disk space, "
+    .detail = "The command checks nodes, in-doubt transactions, unreviewed failovers, "
+              "replicas, clocks, disk space, "
               "fsync latency, file systems, resource limits, round-trip times, versions, key file "
               "permissions, the placement of coordinators and the choice of each primary. The exit "
               "status is 1 if it finds a "

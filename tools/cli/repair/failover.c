@@ -24,6 +24,10 @@
 #define CONTACT_MS     1000u /* for the status of nodes to which the command is connected */
 #define AGREE_MS       2000u /* Coordinators notice a failure at slightly different times. */
 
+#define HALF_APPLIED                                                                               \
+    "! A lost transaction that also wrote to other prefixes keeps those writes, and so is half "   \
+    "applied"
+
 enum { OPTION_YES = 'y', OPTION_EMPTY = 'e' };
 
 struct failover_call {
@@ -331,11 +335,19 @@ static void print_plan(const struct command_call *call)
     print_prefixes(own, FAILOVER_TAKES_OVER);
     if (own->empty) {
         printf(": %s begins with nothing, as if all keys had been deleted\n", call->word[0]);
+        puts(HALF_APPLIED);
         return;
     }
-    printf(": %s takes over, complete to %s, %.1f s behind the last that was heard of the failed "
-           "participants\n",
-           call->word[0], command_time_text(own->plan.cut, time), lost_s(&own->plan));
+    printf(": %s takes over, complete to %s, ", call->word[0],
+           command_time_text(own->plan.cut, time));
+    if (lost_s(&own->plan) >= 0.1)
+        printf("%.1f s behind the last that was heard of the failed participants\n",
+               lost_s(&own->plan));
+    else
+        puts("which is the recovery point");
+    puts("! The number of lost commits is not known: the failed participants may have acknowledged "
+         "commits even after they were last heard");
+    puts(HALF_APPLIED);
     warn_of_majorities(own);
     for (int kind = FAILOVER_NOT_COMPLETE; kind <= FAILOVER_NOBODY; kind++) {
         bool any = false;
@@ -367,9 +379,9 @@ static void print_json(const struct failover_call *own, bool done)
                                             command_json_bytes(c->placement[p->placement].prefix),
                                             "taken_over", done && p->kind == FAILOVER_TAKES_OVER));
     }
-    command_json_print(json_pack("{s:s, s:f, s:o, s:b}", "complete_to",
-                                 command_time_text(own->plan.cut, time), "behind_s",
-                                 lost_s(&own->plan), "prefixes", prefixes, "done", done));
+    command_json_print(json_pack(
+        "{s:s, s:f, s:b, s:o, s:b}", "complete_to", command_time_text(own->plan.cut, time),
+        "behind_s", lost_s(&own->plan), "loss_known", false, "prefixes", prefixes, "done", done));
 }
 
 /* ---- doing ---- */
@@ -493,7 +505,11 @@ const struct command command_failover = {
         "The command promotes the followers in DATACENTER for each prefix whose participants are "
         "all unresponsive, or only for the given prefixes. Followers replicate asynchronously, so "
         "failover discards every commit after the recovery point, including acknowledged ones. The "
-        "command shows that point and asks for confirmation.\n\n"
+        "command shows that point and asks for confirmation. It cannot know how many commits "
+        "follow "
+        "that point. Afterwards, 'assent status' warns until you have reviewed the discarded "
+        "writes "
+        "with 'assent failover leftovers'.\n\n"
         "A prefix with 'writes: majority' needs this command only if its primary and a majority of "
         "its members are permanently lost. Otherwise a standby takes over automatically, and no "
         "commit is lost.\n\n"

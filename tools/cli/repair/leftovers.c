@@ -7,10 +7,14 @@
 #include <unistd.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/abandoned.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
+#include "tools/status/failovers.h"
+#include "tools/status/waits.h"
 
 #define TIMEOUT_MS 3000u
+#define ORDER_MS   10000u
 #define AT_A_TIME  1000u
 
 enum { OPTION_FORGET = 256 };
@@ -23,7 +27,8 @@ struct leftovers_call {
 };
 
 static const struct argp_option options[] = {
-    {"forget", OPTION_FORGET, NULL, 0, "Delete the writes after listing them", 0},
+    {"forget", OPTION_FORGET, NULL, 0,
+     "Delete the writes after listing them, and end the warning about the failover", 0},
     {0},
 };
 
@@ -92,8 +97,48 @@ static bool is_delivered(void)
            (fsync(STDOUT_FILENO) == 0 || errno == EINVAL || errno == EROFS);
 }
 
+/* Warns of the discarded writes that no participant can list. Returns the map for which that was
+ * found out if some of them are abandoned, and otherwise NULL. */
+static const struct map *warn_of_unlisted(const struct command_call *call, assent *db)
+{
+    struct leftovers_call *own = call->own;
+    const struct map *abandoned = NULL;
+    assent_node *nodes;
+    size_t n;
+    if (waits_ask(db, timeout_ms(call), &nodes, &n) != ASSENT_OK)
+        return NULL;
+    const struct view *view = admin_view(db);
+    struct failover_review *reviews = failover_reviews_find(view, nodes, n);
+    for (const struct failover_review *r = reviews; r->text[0] != '\0'; r++) {
+        if (r->state == REVIEW_ABANDONED)
+            abandoned = view->map;
+        if (r->state == REVIEW_NOT_RETURNED || (r->state == REVIEW_ABANDONED && !own->forget))
+            command_fail(0, "failover leftovers: the list is not complete: %s", r->text);
+    }
+    free(reviews);
+    assent_nodes_free(nodes);
+    return abandoned;
+}
+
+/* The coordinators record the review in the history of the map. No setting changes. */
+static int record_review(const struct command_call *call, assent *db, const struct map *map)
+{
+    struct writer text = {0};
+    abandoned_mark_reviewed(map, &text);
+    assent_status status = admin_order(db, writer_view(&text), map->described,
+                                       call->timeout_ms == 0 ? ORDER_MS : call->timeout_ms, NULL);
+    writer_free(&text);
+    if (status != ASSENT_OK)
+        return command_fail(command_exit_of(status),
+                            "failover leftovers: the warning about removed replicas may remain: %s",
+                            assent_error());
+    if (call->output != OUTPUT_JSON)
+        puts("recorded that you have reviewed the writes of the removed replicas");
+    return 0;
+}
+
 static int forget(const struct command_call *call, assent *db, const struct cluster *c,
-                  const uint64_t *shown)
+                  const uint64_t *shown, const struct map *abandoned)
 {
     int rc = 0;
     if (!is_delivered())
@@ -112,7 +157,7 @@ static int forget(const struct command_call *call, assent *db, const struct clus
                              "failover leftovers: %s may not have deleted its divergent writes: %s",
                              c->node[i].name, assent_error());
     }
-    return rc;
+    return rc == 0 && abandoned != NULL ? record_review(call, db, abandoned) : rc;
 }
 
 static int run(struct command_call *call)
@@ -138,11 +183,12 @@ static int run(struct command_call *call)
             rc = command_fail(command_exit_of(status), "failover leftovers: %s is not asked: %s",
                               c->node[i].name, assent_error());
     }
+    const struct map *abandoned = warn_of_unlisted(call, db);
     if (call->output == OUTPUT_JSON) { /* its end is known after the forgetting */
         fputs("{\"leftovers\":", stdout);
         command_json_dump(own->all);
     }
-    int forgot = own->forget ? forget(call, db, c, shown) : 0;
+    int forgot = own->forget ? forget(call, db, c, shown, abandoned) : 0;
     rc = forgot != 0 ? forgot : rc;
     if (call->output == OUTPUT_JSON)
         printf(",\"forgotten\":%s}\n", rc == 0 && own->forget ? "true" : "false");
@@ -162,7 +208,10 @@ const struct command command_leftovers = {
     .summary = "List the writes that a failover discarded",
     .detail = "The command prints one line for each discarded version: participant, time, "
               "transaction, key and value. A failed participant's writes appear after it has "
-              "rejoined, as its catch-up progresses.",
+              "rejoined, as its catch-up progresses.\n\n"
+              "'assent status' and 'assent doctor' warn of discarded writes until you run this "
+              "command with --forget. If the failed participant is permanently lost, replace it "
+              "first. Ending that warning requires an admin client.",
     .connects = true,
     .options = options,
     .option = option,

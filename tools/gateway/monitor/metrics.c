@@ -5,6 +5,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
 #include "tools/gateway/monitor/majority_metrics.h"
+#include "tools/status/failovers.h"
 
 #define MS 1e-3
 #define US 1e-6
@@ -34,6 +35,8 @@ static const struct plain {
      "Outcomes that an operator forced at this participant (heuristic decisions)."},
     {"mixed_transactions", "mixed", 1,
      "Forced outcomes that were later contradicted (heuristic mixed outcomes)."},
+    {"divergent_writes", "divergent_writes", 1,
+     "Writes that a failover discarded and that this participant still holds."},
     {"database_up", "database_up", 1, "1 if the participant can use its database."},
     {"database_diverged_transactions", "database_diverged", 1,
      "Transactions that the database finished against the decision, until assent mended "
@@ -245,6 +248,20 @@ static void write_replicas(struct exposition *x, const struct census *c)
     free(of);
 }
 
+static void write_failovers(struct exposition *x, const struct census *c)
+{
+    double in_state[REVIEW_STATES] = {0};
+    struct failover_review *reviews =
+        failover_reviews_find(c->view, c->node, (size_t)c->view->cluster->nodes);
+    for (const struct failover_review *r = reviews; r->text[0] != '\0'; r++)
+        in_state[r->state]++;
+    free(reviews);
+    exposition_family(x, "failover_warnings",
+                      "Warnings that a failover may have left transactions half applied.");
+    for (enum failover_review_state s = 0; s < REVIEW_STATES; s++)
+        exposition_sample(x, LABELS("state", failover_review_state_name(s)), in_state[s]);
+}
+
 void metrics_write(const struct census *c, uint64_t wall_ms, struct writer *out)
 {
     struct exposition x = {.out = out};
@@ -254,6 +271,7 @@ void metrics_write(const struct census *c, uint64_t wall_ms, struct writer *out)
     write_peers(&x, c);
     write_masters(&x, c, wall_ms);
     write_replicas(&x, c);
+    write_failovers(&x, c);
     majority_metrics_write(&x, c);
     impairment_metrics_write(&x, c);
 }

@@ -1,6 +1,7 @@
 #include "tools/gateway/monitor/overview.h"
 
 #include "clients/c/admin.h"
+#include "tools/status/failovers.h"
 #include "tools/status/impairment_text.h"
 #include "tools/status/majority_text.h"
 #include "tools/status/map_history.h"
@@ -164,6 +165,11 @@ static json_t *advice_json(const struct census *c)
     struct wait *waits = waits_find(c->view, c->node, (size_t)c->view->cluster->nodes);
     json_t *all = waits_json(waits);
     free(waits);
+    struct failover_review *reviews =
+        failover_reviews_find(c->view, c->node, (size_t)c->view->cluster->nodes);
+    for (const struct failover_review *r = reviews; r->text[0] != '\0'; r++)
+        json_array_append_new(all, json_pack("{s:s}", "text", r->text));
+    free(reviews);
     EACH_NODE (n, c) {
         EACH_LINE (name, c, n->id, "database_warning.") {
             const char *text = json_string_value(json_object_get(c->said[n->id], name));

@@ -1,0 +1,38 @@
+#include "tools/status/own_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "tools/common/unanswered.h"
+#include "tools/status/node_status.h"
+
+bool own_file_misfits(const char *file, const struct view *view, const assent_node *nodes, size_t n,
+                      char out[OWN_FILE_TEXT])
+{
+    const char *same = NULL, *other = NULL;
+    char own[24];
+    snprintf(own, sizeof own, "0x%016" PRIx64, view->cluster->placement_hash);
+    for (size_t i = 0; i < n && view->map->described == 0; i++) {
+        struct bytes hash;
+        if (!node_status_find(nodes[i].text, "first_placement", &hash))
+            continue;
+        if (bytes_equal(hash, bytes_of_text(own)))
+            same = nodes[i].name;
+        else
+            other = nodes[i].name;
+    }
+    if (view->fault != NULL)
+        snprintf(out, OWN_FILE_TEXT, "%.512s does not fit the cluster (%.512s). %s", file,
+                 view->fault, UNANSWERED_GET_THE_FILE);
+    else if (other != NULL && same != NULL)
+        snprintf(out, OWN_FILE_TEXT,
+                 "%s and %s were started with cluster files whose placements differ: restart the "
+                 "nodes with the file that they first had, and change it with 'assent apply'",
+                 same, other);
+    else if (other != NULL)
+        snprintf(out, OWN_FILE_TEXT,
+                 "the placement in %.512s is not the one that %s was started with, so transactions "
+                 "with this file fail. If you have edited it, run 'assent apply %.512s'. %s",
+                 file, other, file, UNANSWERED_GET_THE_FILE);
+    return view->fault != NULL || other != NULL;
+}
