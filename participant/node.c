@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/cluster/files.h"
+#include "lib/cluster/fingerprint.h"
 #include "lib/protocol/map.h"
 #include "participant/core/core.h"
 #include "participant/kv/resource.h"
@@ -540,8 +541,8 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
     writer_format(text, "has_lease %d\n", s.has_lease);
     writer_format(text, "file_of_map %u\n", participant_map(n->core)->described);
     if (participant_map(n->core)->described == 0)
-        writer_format(text, "first_placement 0x%016llx\n",
-                      (unsigned long long)n->cluster->placement_hash);
+        writer_format(text, "first_placement %s\n", fingerprint_of_placement(n->cluster).text);
+    writer_format(text, "coordinator_addresses %s\n", fingerprint_of_coordinators(n->cluster).text);
     say_copies(n->core, text);
     say_followed(n->core, now_us, text);
     say_majority(n->core, now_us, text);

@@ -1,8 +1,8 @@
 #include "tools/status/own_file.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/cluster/fingerprint.h"
 #include "tools/common/unanswered.h"
 #include "tools/status/node_status.h"
 
@@ -10,13 +10,12 @@ bool own_file_misfits(const char *file, const struct view *view, const assent_no
                       char out[OWN_FILE_TEXT])
 {
     const char *same = NULL, *other = NULL;
-    char own[24];
-    snprintf(own, sizeof own, "0x%016" PRIx64, view->cluster->placement_hash);
+    const struct fingerprint own = fingerprint_of_placement(view->cluster);
     for (size_t i = 0; i < n && view->map->described == 0; i++) {
         struct bytes hash;
         if (!node_status_find(nodes[i].text, "first_placement", &hash))
             continue;
-        if (bytes_equal(hash, bytes_of_text(own)))
+        if (bytes_equal(hash, bytes_of_text(own.text)))
             same = nodes[i].name;
         else
             other = nodes[i].name;

@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/fingerprint.h"
 #include "lib/cluster/write.h"
 #include "lib/protocol/hlc.h"
 #include "lib/protocol/map.h"
 #include "lib/system/clock.h"
 #include "tools/common/show.h"
+#include "tools/common/unanswered.h"
 #include "tools/status/majority_text.h"
 #include "tools/status/node_status.h"
 
@@ -112,18 +114,20 @@ static bool has_lease(const assent_node *node)
     return node_status_number(node->text, "has_lease", &has) && has != 0;
 }
 
-/* If no coordinator has answered, returns a participant that has a newer file than the view, and
- * preferably one with a lease. */
+/* If no coordinator has answered, returns a participant whose file has other coordinators than the
+ * view, and preferably one with a lease. */
 static const assent_node *newer_file_at(const struct view *view, const assent_node *nodes, size_t n)
 {
+    const struct fingerprint own = fingerprint_of_coordinators(view->cluster);
     const assent_node *newer = NULL;
     for (size_t i = 0; i < n; i++) {
-        uint64_t described;
         const struct cluster_node *node = cluster_node_named(view->cluster, nodes[i].name);
+        struct bytes theirs;
         if (nodes[i].reachable && node != NULL && node->role == ROLE_COORDINATOR)
             return NULL;
-        if (node_status_number(nodes[i].text, "file_of_map", &described) &&
-            described > view->map->described && (newer == NULL || has_lease(&nodes[i])))
+        if (node_status_find(nodes[i].text, "coordinator_addresses", &theirs) &&
+            !bytes_equal(theirs, bytes_of_text(own.text)) &&
+            (newer == NULL || has_lease(&nodes[i])))
             newer = &nodes[i];
     }
     return newer;
@@ -138,12 +142,16 @@ bool waits_is_misled(const struct view *view, const assent_node *nodes, size_t n
 static void find_outdated_file(struct seen *s, const assent_node *nodes, size_t n)
 {
     const assent_node *newer = newer_file_at(s->view, nodes, n);
-    if (newer != NULL)
-        put(add(s),
-            "your cluster file may be out of date: none of its coordinators answers, and %s uses a "
-            "file that was applied online. Save that one with 'assent map --save FILE', and use it "
-            "instead",
-            newer->name);
+    uint64_t described = 0;
+    if (newer == NULL)
+        return;
+    node_status_number(newer->text, "file_of_map", &described);
+    put(add(s),
+        "your cluster file may be out of date: none of its coordinators answers, and %s knows "
+        "other ones. %s",
+        newer->name,
+        described == 0 ? UNANSWERED_GET_THE_FILE
+                       : "Save its file with 'assent map --save FILE', and use that instead");
 }
 
 static void find_majority(struct seen *s)

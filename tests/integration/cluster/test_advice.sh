@@ -60,7 +60,7 @@ while IFS='|' read -r problem finding command; do
     follow "$command" 's|FILE|local/cluster.yaml|'
     gone '  the finding is gone' "$finding" 'assent doctor'
 done <<'END'
-chmod o+w local/cluster.yaml|any user can write .*cluster.yaml|chmod
+chmod o+w local/cluster.yaml|anybody can write .*cluster.yaml|chmod
 sed 's/retention: .*/retention: 2h/' local/cluster.yaml >local/next.yaml; assent apply --yes local/next.yaml|cluster.yaml differs from the active.*retention|assent map --save
 END
 

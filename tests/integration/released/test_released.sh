@@ -30,6 +30,8 @@ for archive in tests/integration/released/*.tar.xz; do
     for i in {0..5}; do sed -i "s/:710$i\"/:$((base_port + i))\"/" "$cluster/cluster.yaml"; done
     cluster_nodes
 
+    ok "$release: the active file is found through a data directory" \
+        cmp <("$ASSENT" map --save - --data "$cluster/dc1-p" 2>/dev/null) "$cluster/cluster.yaml"
     ok "$release: every node starts" start_all || finish
     is "$release: a transaction was in doubt at both participants" \
         "$(for node in dc1-p dc2-p; do log_of $node; done | grep -c '"daemon.recovered".*"in_doubt":1[,}]')" 2

@@ -119,6 +119,18 @@ upgrade_with_leases() {
     ok 'no transaction has two outcomes on any disk, none is open' atomic
 }
 
+# gives_its_file OLD_BUILD: the active file can be read from what that version's nodes leave behind in a crash.
+gives_its_file() {
+    local node
+    for node in "${nodes[@]}"; do BUILD=$1 start "$node"; done
+    connected
+    sed 's/clock-ahead: .*/clock-ahead: 6s/' "$cluster/cluster.yaml" >"$cluster/next.yaml"
+    ok 'the old version applies a file' eventually "$1/assent" apply --yes "$cluster/next.yaml"
+    for node in "${nodes[@]}"; do kill9 "$node"; done
+    for node in "${nodes[@]}"; do "$NEW/assent" map --save "$cluster/$node.yaml" --data "$cluster/$node" 2>/dev/null; done
+    like 'the data directories of its coordinators have that file' "$(cksum "$cluster"/dc?-c.yaml)" "^$(cksum <"$cluster/next.yaml") "
+}
+
 if git cat-file -e $COMMIT 2>/dev/null; then
     ok 'the released version builds' build_released $COMMIT 0.1.0 \
         FOLDERS='common wire runtime coordinator participant client' || finish
@@ -128,6 +140,9 @@ if git cat-file -e $COMMIT 2>/dev/null; then
     rm -rf "$WORK/local"
     ASSENT=$RELEASED/build/release/assent leases=1 cluster_make local
     upgrade_with_leases "$RELEASED/build/release"
+    rm -rf "$WORK/local"
+    ASSENT=$RELEASED/build/release/assent leases=1 cluster_make local
+    gives_its_file "$RELEASED/build/release"
 else
     report 0 "skipped: the history of this clone does not have $COMMIT, the released version: git fetch --unshallow"
 fi

@@ -28,7 +28,7 @@ static void look_at_files(const struct checkup *c, const char *file)
     struct stat st;
     if (stat(file, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IWOTH) != 0)
         findings_add(c->findings, true, "keys",
-                     "any user can write %s, and so add a key to it: run 'chmod o-w %s'", file,
+                     "anybody can write %s, and so add a key to it: run 'chmod o-w %s'", file,
                      file);
     for (int i = 0; i < c->view->cluster->clients; i++) {
         snprintf(path, sizeof path, "%s/%s.key", dir, c->view->cluster->client[i].name);
