@@ -51,8 +51,7 @@ static struct store_role store_role(void *arg)
 static bool admin(void *arg, const struct client_name *name)
 {
     const struct coordinator_node *n = arg;
-    const struct cluster_client *client = cluster_client_named(n->cluster, name->text);
-    return client != NULL && client->admin;
+    return cluster_is_admin(n->cluster, name->text);
 }
 
 static bool merges(void *arg, int placement)

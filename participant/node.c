@@ -67,8 +67,7 @@ static bool granted(void *arg, const char *client, struct bytes key, bool write)
 static bool admin(void *arg, const struct client_name *name)
 {
     const struct participant_node *n = arg;
-    const struct cluster_client *client = cluster_client_named(n->cluster, name->text);
-    return client != NULL && client->admin;
+    return cluster_is_admin(n->cluster, name->text);
 }
 
 static bool granted_range(void *arg, const char *client, struct bytes key, struct bytes end)

@@ -175,8 +175,9 @@ static assent_status explain(const struct fetch *f, const char *source)
                          source, node->name, f->credentials.client, f->why[i]);
     return error_set(ASSENT_UNREACHABLE,
                      "%s: none of the %d nodes in these credentials answers (%s at %s port %u: "
-                     "%s): start the cluster. If all of those nodes have been replaced, update the "
-                     "credentials with 'assent client refresh'",
+                     "%s): start the cluster. If all of those nodes have been replaced, copy "
+                     "cluster.yaml from a current node's data directory, and run 'assent client "
+                     "refresh --cluster cluster.yaml --key-file CREDENTIALS'",
                      source, f->nodes.nodes, node->name, node->host, node->port,
                      f->why[i][0] != '\0' ? f->why[i] : "no answer");
 }

@@ -56,7 +56,7 @@ typedef struct assent_options {
     /* A cluster file or a credentials file. NULL: the credentials in $ASSENT_CREDENTIALS. With
      * credentials, leave `client` and `key_file` NULL. */
     const char *cluster_file;
-    const char *client;     /* name in the cluster file; NULL: its only client */
+    const char *client;     /* name in the cluster file; NULL: the one whose key is found */
     const char *key_file;   /* NULL: "<client>.key" next to the cluster file */
     const char *datacenter; /* the local one, preferred; NULL: the file's first */
     uint32_t timeout_ms;    /* default for every call; 0: 10,000 */
@@ -64,7 +64,8 @@ typedef struct assent_options {
 
 /* Reads and validates the cluster file and the key, and starts connecting in the background. It
  * does not wait for a connection. With credentials, it first waits up to timeout_ms for a node to
- * send the active cluster file, and can return ASSENT_UNREACHABLE. Release the handle with assent_close. */
+ * send the active cluster file, and can return ASSENT_UNREACHABLE.
+ * Release the handle with assent_close. */
 ASSENT_API assent_status assent_open(assent **out, const assent_options *options);
 /* Closes and frees the handle. Calls in progress in other threads return ASSENT_CLOSED, or
  * ASSENT_UNKNOWN if they were committing. `db` may be NULL. */

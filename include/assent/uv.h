@@ -15,6 +15,7 @@
 extern "C" {
 #endif
 
+/* With credentials, it blocks as assent_open does, so call it before the loop has other work. */
 ASSENT_API assent_status assent_open_uv(assent **out, uv_loop_t *loop,
                                         const assent_options *options);
 /* closed() runs after all other callbacks, and the handle is freed at that point. */

@@ -114,6 +114,21 @@ const struct cluster_client *cluster_client_named(const struct cluster *c, const
     return bsearch(name, c->client, (size_t)c->clients, sizeof *c->client, client_find);
 }
 
+bool cluster_is_coordinator_key(const struct cluster *c, const uint8_t key[NOISE_KEY_BYTES])
+{
+    for (const struct cluster_node *n = c->node; n < c->node + c->nodes; n++)
+        for (int i = 0; n->role == ROLE_COORDINATOR && i < n->keys; i++)
+            if (memcmp(n->key[i], key, NOISE_KEY_BYTES) == 0)
+                return true;
+    return false;
+}
+
+bool cluster_is_admin(const struct cluster *c, const char *client)
+{
+    const struct cluster_client *found = cluster_client_named(c, client);
+    return found != NULL ? found->admin : strcmp(client, CLUSTER_RECOVERY_CLIENT) == 0;
+}
+
 /* ---- rolls ---- */
 
 /* Participants of a roll, with its caller; a cluster with no more has none. The square root of

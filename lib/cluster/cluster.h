@@ -152,6 +152,13 @@ bool cluster_share_key(const struct cluster_node *a, const struct cluster_node *
 /* Returns whether the key is one of the client's. `client` may be NULL. */
 bool cluster_client_has_key(const struct cluster_client *client,
                             const uint8_t key[NOISE_KEY_BYTES]);
+/* A connection under this name must prove the key of a coordinator, and then counts as an admin
+ * without access to keys. No cluster file can contain the name. */
+#define CLUSTER_RECOVERY_CLIENT "@recovery"
+/* Returns whether the key is a current key of a coordinator. */
+bool cluster_is_coordinator_key(const struct cluster *c, const uint8_t key[NOISE_KEY_BYTES]);
+/* Returns whether an admitted client with this name may administer the cluster. */
+bool cluster_is_admin(const struct cluster *c, const char *client);
 /* Whether a node or a datacenter has this name. */
 bool cluster_has_place(const struct cluster *c, const char *name);
 /* Where whoever has this name, and is in this datacenter, reaches the node: by the route from the

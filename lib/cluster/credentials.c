@@ -1,6 +1,8 @@
 #include "lib/cluster/credentials.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/text.h"
 #include "lib/system/encoding.h"
@@ -8,6 +10,8 @@
 #include "lib/wire/armor.h"
 
 #define PREFIX "assent-credentials-1."
+/* The base64 text of any credentials is longer than this. */
+#define LINE_BYTES_MIN 128u
 
 static bool lists_datacenter(const struct credentials *c, int datacenter)
 {
@@ -78,6 +82,27 @@ bool credentials_recognize(struct bytes text)
     return is;
 }
 
+bool credentials_resemble(const char *name)
+{
+    if (name == NULL || access(name, F_OK) == 0)
+        return false;
+    const char *slash = strrchr(name, '/');
+    return strstr(name, PREFIX) != NULL || strlen(slash == NULL ? name : slash) >= LINE_BYTES_MIN;
+}
+
+void credentials_mask(char *message)
+{
+    static const char base64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    for (char *at = message; (at = strstr(at, PREFIX)) != NULL;) {
+        at += strlen(PREFIX);
+        const size_t len = strspn(at, base64);
+        if (len >= 3) {
+            memmove(at + 3, at + len, strlen(at + len) + 1);
+            memset(at, '.', 3);
+        }
+    }
+}
+
 /* `out` is zeroed memory. */
 static void read_text(struct reader *r, char *out, size_t size)
 {
@@ -134,7 +159,11 @@ bool credentials_read(struct bytes text, struct credentials *out)
 
 bool credentials_save(const struct credentials *c, const char *path)
 {
+    struct stat st;
     struct writer text = {0};
+    if (stat(path, &st) == 0 && (st.st_mode & CREDENTIALS_MODE_REFUSED) != 0 &&
+        chmod(path, 0600) != 0)
+        return false;
     credentials_write(c, &text);
     const bool good = file_put(path, 0600, writer_view(&text));
     armor_wipe(&text);
@@ -146,5 +175,5 @@ const char *credentials_from_environment(void)
     const char *value = secure_getenv(CREDENTIALS_VARIABLE);
     if (value == NULL || *value == '\0')
         return NULL;
-    return credentials_recognize(bytes_of_text(value)) ? CREDENTIALS_IN_VARIABLE : value;
+    return credentials_resemble(value) ? CREDENTIALS_IN_VARIABLE : value;
 }

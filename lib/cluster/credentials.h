@@ -10,6 +10,13 @@
  * the file never show the secret. */
 #define CREDENTIALS_IN_VARIABLE "$" CREDENTIALS_VARIABLE
 
+/* Advice for the errors that a locked-out administrator sees. */
+#define CREDENTIALS_IF_LOST                                                                        \
+    "If no admin key is left, run 'assent client recover' on a coordinator's machine"
+
+/* A file of credentials must not be accessible to other users, or writable by its group. */
+#define CREDENTIALS_MODE_REFUSED 0027
+
 /* Participants answer too, which keeps credentials usable when all coordinators are lost. */
 #define CREDENTIALS_PARTICIPANTS 3
 #define CREDENTIALS_NODES_MAX    (COORDINATORS_MAX + CREDENTIALS_PARTICIPANTS)
@@ -33,9 +40,15 @@ void credentials_make(const struct cluster *cluster, const char *client,
 void credentials_write(const struct credentials *c, struct writer *out);
 /* Returns whether the text is meant as credentials. It may be in UTF-8, UTF-16 or UTF-32. */
 bool credentials_recognize(struct bytes text);
+/* Returns whether a text that should name a file looks like credentials instead, even damaged ones.
+ * Messages must not show such a text. `name` may be NULL. */
+bool credentials_resemble(const char *name);
+/* Replaces any credentials in a message with "...". */
+void credentials_mask(char *message);
 /* Returns false if the text is incomplete or damaged. */
 bool credentials_read(struct bytes text, struct credentials *out);
-/* Creates or replaces the file atomically, with mode 0600. After a failure, errno says why. */
+/* Creates the file with mode 0600, or replaces it, atomically. An existing file keeps its mode if
+ * that is a safe one. After a failure, errno says why. */
 bool credentials_save(const struct credentials *c, const char *path);
 /* Returns the source that the environment names: a path, CREDENTIALS_IN_VARIABLE, or NULL. */
 const char *credentials_from_environment(void);

@@ -309,15 +309,23 @@ static bool place(struct plan *p, int placement)
     return keep_mode(p, to, &from, m);
 }
 
-/* Whether all of both are full and stay, at the same nodes; masters that have left aside. */
-static bool alike(struct map_placement *a, const struct map_placement *b, bool masters)
+/* A replica that has left stays in the map until the next file. Unless it is a master, it still
+ * counts if that file names it again, because it would catch up from where it left. */
+static bool is_past(const struct map_replica *r, const struct placement *to)
+{
+    return replica_has_left(r) && (to->merge || !is_among(to->replica, to->replicas, r->node));
+}
+
+/* Whether all of both are full and stay, at the same nodes, apart from those that have left. */
+static bool alike(struct map_placement *a, const struct map_placement *b,
+                  const struct placement *to)
 {
     int more = 0;
     for (int i = 0; i < a->replicas; i++)
-        more += !masters || !replica_has_left(&a->replica[i]);
+        more += !is_past(&a->replica[i], to);
     for (int i = 0; i < b->replicas; i++) {
         const struct map_replica *x = &b->replica[i], *y = replica_of(a, x->node);
-        if (masters && replica_has_left(x))
+        if (is_past(x, to))
             continue;
         more--;
         if (y == NULL || x->state != REPLICA_FULL || y->state != REPLICA_FULL || x->going ||
@@ -372,7 +380,7 @@ static bool join(struct plan *p, int placement)
                       "the keys of %s would join those of %s, and one of the two has followers, "
                       "which cannot follow both: remove the followers first",
                       cluster_word_prefix(prefix).text, cluster_word_prefix(to->prefix).text);
-    if (!alike(&from, gone, to->merge)) {
+    if (!alike(&from, gone, to)) {
         const struct cluster_word out = cluster_word_prefix(prefix);
         const struct cluster_word into = cluster_word_prefix(to->prefix);
         return refuse(p,

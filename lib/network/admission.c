@@ -94,6 +94,10 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
                          const struct hello *peer, const uint8_t *key, struct refusal *r)
 {
     const struct cluster_client *client = cluster_client_named(cluster, peer->name);
+    if (peer->node == 0 && strcmp(peer->name, CLUSTER_RECOVERY_CLIENT) == 0)
+        return cluster_is_coordinator_key(cluster, key) ||
+               refuse(r, "client '%s' needs the key of one of the cluster's current coordinators",
+                      peer->name);
     if (client == NULL)
         return refuse(r, "client '%s' is not in this node's cluster file; %s", peer->name,
                       cluster->lease_ms == 0

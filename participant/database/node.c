@@ -55,8 +55,7 @@ static bool granted(void *arg, const char *name, bool admin)
     (void)arg;
     if (!admin)
         return cluster_granted(backend_cluster(), name, bytes_of_text(node.key.text), GRANT_WRITE);
-    const struct cluster_client *client = cluster_client_named(backend_cluster(), name);
-    return client != NULL && client->admin;
+    return cluster_is_admin(backend_cluster(), name);
 }
 
 static const char *node_name(void *arg, node_id id)

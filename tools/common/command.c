@@ -27,10 +27,14 @@ static const char *environment(const char *name)
 
 const char *command_cluster_file(const struct command_call *call)
 {
+    const char *credentials = call->cluster_file == NULL ? credentials_from_environment() : NULL;
+    return credentials != NULL ? credentials : command_cluster_file_to_edit(call);
+}
+
+const char *command_cluster_file_to_edit(const struct command_call *call)
+{
     if (call->cluster_file != NULL)
         return call->cluster_file;
-    if (credentials_from_environment() != NULL)
-        return credentials_from_environment();
     if (environment("ASSENT_CLUSTER") != NULL)
         return environment("ASSENT_CLUSTER");
     if (access("cluster.yaml", F_OK) == 0)
@@ -39,11 +43,17 @@ const char *command_cluster_file(const struct command_call *call)
     if (access(COMMAND_CLUSTER_SYSTEM, F_OK) == 0)
         return COMMAND_CLUSTER_SYSTEM;
 #endif
-    command_fail(EX_CONFIG,
-                 "%s: no cluster file: --cluster, ASSENT_CREDENTIALS and ASSENT_CLUSTER are "
-                 "not set, and there is no " COMMAND_CLUSTER_FILES
-                 ": specify a file, or create a cluster with 'assent init'",
-                 call->command->name);
+    if (credentials_from_environment() != NULL)
+        command_fail(EX_CONFIG,
+                     "%s: this command edits a cluster file, and cannot use credentials: specify "
+                     "the file with --cluster",
+                     call->command->name);
+    else
+        command_fail(EX_CONFIG,
+                     "%s: no cluster file: --cluster, ASSENT_CREDENTIALS and ASSENT_CLUSTER are "
+                     "not set, and there is no " COMMAND_CLUSTER_FILES
+                     ": specify a file, or create a cluster with 'assent init'",
+                     call->command->name);
     return NULL;
 }
 

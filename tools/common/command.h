@@ -67,6 +67,8 @@ int command_fail_unanswered(const struct command_call *call, const assent_node *
 #endif
 /* The cluster file to use, or NULL after saying that there is none. */
 const char *command_cluster_file(const struct command_call *call);
+/* The same, but it ignores credentials in the environment. */
+const char *command_cluster_file_to_edit(const struct command_call *call);
 /* 0, or an exit status after saying why. */
 int command_options(const struct command_call *call, assent_options *out);
 int command_open(const struct command_call *call, assent **out);

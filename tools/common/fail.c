@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lib/cluster/credentials.h"
 #include "tools/common/show.h"
 
 const char *command_fail_prefix = "assent: ";
@@ -15,6 +16,7 @@ int command_fail(int code, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    credentials_mask(text);
     for (char *c = text; *c != '\0'; c++)
         if (*c == '\n')
             *c = ' ';

@@ -246,6 +246,11 @@ void contact_open(struct conn *c)
     s->up = true;
     t->connections++;
     log_peer(s, "peer.up", "connected");
+    if (s->peer.node == 0 && strcmp(hello->name, CLUSTER_RECOVERY_CLIENT) == 0)
+        LOG(LOGGER_WARN, "peer.recovery",
+            "a client has connected with a coordinator's key, and can change the cluster: see "
+            "'assent map --history'",
+            LOG_TEXT("address", s->conn.address));
     contact_ping(s);
     t->handlers.up(t->handlers.arg, &s->peer);
 }

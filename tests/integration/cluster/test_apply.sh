@@ -75,8 +75,8 @@ as_shown reconfigure 'Verify a change' 2 "$(bash -c "$show_history")"
 # ---- clients and grants ----
 
 cp local/cluster.yaml local/next.yaml
-ok 'the client of the page fits' insert clients 'Add a client' clients
-ok 'the command of the page makes its key' bash -c "$(commands_of clients 'Add a client')"
+ok 'the client of the page fits' insert clients 'Add a client in the cluster file' clients
+ok 'the command of the page makes its key' bash -c "$(commands_of clients 'Add a client in the cluster file')"
 fails 'it is not known yet' 69 . "$ASSENT" get dc1/a --client reports --cluster local/next.yaml --timeout 1s
 for words in map 'apply local/next.yaml'; do # shellcheck disable=SC2086
     fails "${words% *} says that it is refused" 69 "refused: client 'reports' is not in" \

@@ -50,7 +50,7 @@ like 'it is said what that takes' "$(cat said)" 'dc4-p copies 1 prefix from the 
 as_shown reconfigure 'Add a datacenter' 1 "$(cat said)"
 ok 'the keys are read there' eventually shows '^1$' assent get everywhere --at dc4
 
-ok 'move a prefix' follow prefixes 'Move a prefix' "\$a\\$(blocks_of prefixes 'Move a prefix' yaml)"
+ok 'move a prefix' follow prefixes 'Edit the cluster file instead' "\$a\\$(blocks_of prefixes 'Edit the cluster file instead' yaml)"
 is 'its keys are at the other participant' "$(value_of dc1/orders/7 dc2-p)" seven
 
 kill -9 "${children[0]}"
@@ -63,7 +63,13 @@ ok 'the new participant has the keys' eventually shows '^1$' assent get everywhe
 
 mkdir old && cp -p local/app.key local/cluster.yaml old
 old=$(sed -n '/^clients:/,$p' local/cluster.yaml | grep -oE '[0-9a-f]{64}')
-ok 'change a key' follow clients 'Rotate a client key' "/$old/s/\$/\\n      - new/" "/$old/d"
+"$ASSENT" map --save local/next.yaml
+sed -i "/$old/s/\$/\\n      - new/" local/next.yaml
+"$ASSENT" client init --cluster local/next.yaml app new.key >/dev/null
+timeout "$DEADLINE" bash -c "$(commands_of clients 'Rotate a key in the cluster file' | grep mv.-b)" >/dev/null 2>&1
+ok 'a new key that was never applied does not replace the old one' cmp local/app.key old/app.key
+rm new.key
+ok 'change a key' follow clients 'Rotate a key in the cluster file' "/$old/s/\$/\\n      - new/" "/$old/d"
 is 'the new one counts' "$(value_of dc1/orders/7)" seven
 ok 'the old one does not' eventually shows 'refused: the key' assent get dc1/orders/7 --cluster old/cluster.yaml --timeout 1s
 

@@ -48,6 +48,21 @@ static void nodes_and_clients_of_the_file_are_admitted(void **state)
     assert_true(admitted(&alice, a0, 1));
 }
 
+static void only_a_coordinators_key_opens_the_recovery_client(void **state)
+{
+    (void)state;
+    const struct hello recovery = {ROLE_CLIENT, 0, 0, 3, 10, CLUSTER_RECOVERY_CLIENT, 0};
+    assert_true(admitted(&a0, recovery, 1));
+    assert_true(admitted(&p1, recovery, 1));
+    refused(&a0, recovery, 2, "needs the key of one of the cluster's current coordinators");
+    refused(&a0, recovery, 9, "needs the key of one of the cluster's current coordinators");
+    assert_false(admitted(&a0, alice, 1));
+    assert_false(cluster_name_valid(CLUSTER_RECOVERY_CLIENT));
+    assert_true(cluster_is_admin(&cluster, CLUSTER_RECOVERY_CLIENT));
+    assert_false(cluster_is_admin(&cluster, "alice"));
+    assert_false(cluster_is_admin(&cluster, "nobody"));
+}
+
 static void with_leases_whoever_does_not_know_them_is_refused(void **state)
 {
     (void)state;
@@ -149,6 +164,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nodes_and_clients_of_the_file_are_admitted),
+        cmocka_unit_test(only_a_coordinators_key_opens_the_recovery_client),
         cmocka_unit_test(with_leases_whoever_does_not_know_them_is_refused),
         cmocka_unit_test(whoever_is_not_in_the_file_as_it_says_is_refused),
         cmocka_unit_test(another_key_is_refused_even_if_it_belongs_to_someone_else),

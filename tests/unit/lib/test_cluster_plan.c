@@ -194,6 +194,8 @@ static const struct {
     {"- p1 p2, a/ p1 p2",
      "- p1 full since 3 from 30, p2 full | a/ p1 full, p2 full since 4 from 40", "- p2 p3",
      "- p1 full going since 3 from 30, p2 full since 4 from 40, p3 out"},
+    {"- p1, a/ p1", "- p1 full, p2 out going from 7 | a/ p1 full, p3 out going from 9", "- p1",
+     "- p1 full"},
     /* masters stay what they are, and keys that nobody had may have some */
     {"a/ p1 p2 merge", "", "a/ p2 p1 merge, b/ p1 p3 merge",
      "a/ p1 full, p2 full | b/ p1 full, p3 full"},
@@ -325,6 +327,9 @@ static const struct {
      "the keys of 'a/' would join those of '', but not all participants have both: "
      "keep 'a/', with the same participants as '', until all of these are full"},
     {"- p1 p2, a/ p1", "- p1 full, p2 full | a/ p1 full, p2 full going", "", "", "- p1 p2",
+     "the keys of 'a/' would join those of '', but not all participants have both: keep 'a/', with "
+     "the same participants as '', until all of these are full"},
+    {"- p1, a/ p1", "- p1 full, p2 out going from 7 | a/ p1 full", "", "", "- p1 p2",
      "the keys of 'a/' would join those of '', but not all participants have both: keep 'a/', with "
      "the same participants as '', until all of these are full"},
     {"- p1, a/b p2", "", "", "", "- p1, a/ p2",

@@ -14,6 +14,7 @@
 #include "lib/protocol/figures.h"
 #include "tools/cli/cluster/apply_modes.h"
 #include "tools/cli/cluster/apply_wait.h"
+#include "tools/cli/cluster/step.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
 #include "tools/status/copies.h"
@@ -235,6 +236,8 @@ static int order(struct change *c, struct bytes text)
     assent_status status = admin_order(c->db, text, c->described, timeout_ms, &c->described);
     interrupt_forget();
     c->ordered |= status == ASSENT_OK;
+    if (status == ASSENT_OK)
+        task_step("ACTIVATED");
     /* This command has parsed the file, so the coordinator's parser is the older one. */
     if (status != ASSENT_OK && strstr(assent_error(), "Unexpected key: writes") != NULL)
         return command_fail_status(call, status,
@@ -263,6 +266,8 @@ static int wait_for(struct change *c, const struct cluster *leaves)
     if (rc == 0)
         rc = apply_wait(&wait);
     interrupt_forget();
+    if (rc == 0)
+        task_step("COMPLETED");
     return rc;
 }
 
@@ -308,7 +313,7 @@ int change_carry_out(struct change *c)
         if (step == NULL)
             rc = refuse(c, EX_CONFIG, why);
         last = step != NULL && step->nodes == c->next->nodes;
-        if (rc == 0 && (first || !same_cluster(view->cluster, step)))
+        if (rc == 0 && (first || c->always || !same_cluster(view->cluster, step)))
             rc = order(c, writer_view(&text));
         if (rc == 0)
             rc = wait_for(c, last ? NULL : c->next);
@@ -404,13 +409,13 @@ void change_note(struct change *c, bool warns, const char *format, ...)
     va_end(args);
 }
 
-/* To how many nodes the client is connected with this key. */
-static int connected_to(const struct change *c, const char *client, const char *key)
+int change_connected(const struct change *c, const char *client, const uint8_t *key)
 {
-    char name[64];
+    char name[64], hex[2 * FIGURES_KEY_BYTES + 1];
     uint64_t connections;
     int nodes = 0;
-    snprintf(name, sizeof name, "client.%s.%s", client, key);
+    bytes_hex(bytes_of(key, FIGURES_KEY_BYTES), hex);
+    snprintf(name, sizeof name, "client.%s.%s", client, hex);
     for (size_t i = 0; i < c->nodes; i++)
         nodes += node_status_number(admin_node_status(c->said, c->nodes, i), name, &connections);
     return nodes;
@@ -423,7 +428,9 @@ static void warn_of_connected(struct change *c, const struct cluster_client *was
     for (int i = 0; i < was->keys; i++) {
         char key[2 * FIGURES_KEY_BYTES + 1];
         bytes_hex(bytes_of(was->key[i], FIGURES_KEY_BYTES), key);
-        int nodes = cluster_client_has_key(is, was->key[i]) ? 0 : connected_to(c, was->name, key);
+        int nodes = cluster_client_has_key(is, was->key[i])
+                        ? 0
+                        : change_connected(c, was->name, was->key[i]);
         if (nodes > 0)
             change_note(
                 c, true,

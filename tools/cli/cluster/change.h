@@ -43,6 +43,7 @@ struct change {
     /* The new file is the command's own cluster file, which was edited in place before any file had
      * been applied. Only the nodes know what has changed. */
     bool blind;
+    bool always; /* The new file is activated even if the list of differences would be empty. */
 
     /* If it is set, it is called whenever a file has been activated, before the wait. */
     int (*activated)(struct change *c, void *arg);
@@ -58,6 +59,8 @@ int change_open(struct change *c, const struct command_call *call);
 int change_refresh(struct change *c);
 /* Returns whether the node with this name answered when change_refresh() asked. */
 bool change_heard(const struct change *c, const char *node);
+/* Returns how many of those nodes had a connection from the client with this public key. */
+int change_connected(const struct change *c, const char *client, const uint8_t *key);
 /* Sets the new file, in place of any earlier one. `file` is its name, or NULL. */
 int change_propose(struct change *c, struct bytes text, const char *file);
 /* Lists the differences from the active file, without checking or printing them. */

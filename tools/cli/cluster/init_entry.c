@@ -412,7 +412,7 @@ static int run(struct command_call *call)
 {
     struct entry_call *own = call->own;
     bool is_node = call->command == &command_init_node;
-    own->file = command_cluster_file(call);
+    own->file = command_cluster_file_to_edit(call);
     own->name = call->word[0];
     own->section = is_node ? SECTION_NODES : SECTION_CLIENTS;
     int rc = set_paths(call, own);

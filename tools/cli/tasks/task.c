@@ -37,6 +37,16 @@ int task_open(struct change *c, const struct command_call *call)
     return 0;
 }
 
+struct bytes task_note(const struct change *c)
+{
+    static const char mark[] = "\n" TASK_NOTE;
+    const struct bytes text = blob_bytes(admin_view(c->db)->map->text);
+    const uint8_t *at = text.len == 0 ? NULL : memmem(text.data, text.len, mark, strlen(mark));
+    const uint8_t *end =
+        at == NULL ? NULL : memchr(at + 1, '\n', (size_t)(text.data + text.len - at - 1));
+    return end == NULL ? bytes_of(NULL, 0) : bytes_of(at + 1, (size_t)(end - at));
+}
+
 int task_propose(struct change *c, task_edit *edit, void *arg)
 {
     struct cluster draft;
@@ -44,7 +54,9 @@ int task_propose(struct change *c, task_edit *edit, void *arg)
     draft_init(&draft, c->before);
     int rc = edit(c, &draft, arg);
     if (rc == 0) {
+        const struct bytes note = task_note(c);
         cluster_text(&draft, &text);
+        writer_raw(&text, note.data, note.len);
         rc = change_propose(c, writer_view(&text), NULL);
     }
     writer_free(&text);
@@ -132,8 +144,9 @@ bool task_remembers(const struct change *c, const char *word)
     const size_t len = strlen(word);
     while (!found && map_history_next(&r, &change)) {
         const uint8_t *text = change.text.data;
-        for (size_t i = 1; i + len <= change.text.len; i++)
-            found |= memcmp(text + i, word, len) == 0 && strchr(" \n", text[i - 1]) != NULL &&
+        for (size_t i = 0; i + len <= change.text.len; i++)
+            found |= memcmp(text + i, word, len) == 0 &&
+                     (i == 0 || strchr(" \n", text[i - 1]) != NULL) &&
                      (i + len == change.text.len || strchr(" ,:\n", text[i + len]) != NULL);
     }
     blob_unref(history);

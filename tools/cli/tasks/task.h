@@ -7,6 +7,7 @@
 
 #include "lib/cluster/draft.h"
 #include "tools/cli/cluster/change.h"
+#include "tools/cli/cluster/step.h"
 
 /* Edits a draft of the active file, which is c->before. */
 typedef int task_edit(struct change *c, struct cluster *draft, void *arg);
@@ -28,5 +29,11 @@ int task_run(struct change *c, const struct command_call *call, task_edit *edit,
 /* Returns whether the cluster's recent history mentions the word. A command that removes something
  * uses it to tell a repetition from a typing error. */
 bool task_remembers(const struct change *c, const char *word);
+
+/* Begins a comment line in which an unfinished task records its remaining work. task_propose()
+ * copies the line to the new file. */
+#define TASK_NOTE "# Unfinished: "
+/* Returns that line of the active file, with its line feed, or no bytes. */
+struct bytes task_note(const struct change *c);
 
 #endif
