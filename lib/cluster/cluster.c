@@ -18,6 +18,16 @@ struct cluster *cluster_load(const char *path, char *why, size_t why_size)
     return c;
 }
 
+void cluster_set_defaults(struct cluster *c)
+{
+    c->epoch = 1;
+    c->in_doubt_timeout_ms = IN_DOUBT_TIMEOUT_MS;
+    c->retention_ms = RETENTION_MS_DEFAULT;
+    c->clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT;
+    c->txid_skew_ms = TXID_SKEW_MS_DEFAULT;
+    c->lease_ms = LEASE_MS_NEW;
+}
+
 const char *cluster_error_without_line(const char *why)
 {
     const char *rest = why + strspn(why, ":0123456789");
@@ -49,7 +59,8 @@ static int node_find(const void *id, const void *node)
 
 const struct cluster_node *cluster_node(const struct cluster *c, node_id id)
 {
-    return bsearch(&id, c->node, (size_t)c->nodes, sizeof *c->node, node_find);
+    return c->nodes == 0 ? NULL
+                         : bsearch(&id, c->node, (size_t)c->nodes, sizeof *c->node, node_find);
 }
 
 const struct cluster_node *cluster_node_named(const struct cluster *c, const char *name)

@@ -6,6 +6,8 @@
 #include "lib/protocol/sql.h"
 #include "lib/wire/channel.h"
 
+#define CLUSTER_PORT_DEFAULT 7100 /* of the first node on a machine */
+
 struct map; /* lib/protocol/map.h */
 struct map_placement;
 
@@ -130,6 +132,8 @@ struct cluster *cluster_parse(const char *text, size_t len, const char *path, ch
 struct cluster *cluster_parse_keyless(const char *text, size_t len, const char *path, char *why,
                                       size_t why_size);
 void cluster_free(struct cluster *c);
+/* Sets the epoch and the times that a new cluster gets. */
+void cluster_set_defaults(struct cluster *c);
 /* Returns the part of a parser's error that follows ":LINE: ", for a text parsed with an empty
  * path. The result points into `why`. */
 const char *cluster_error_without_line(const char *why);

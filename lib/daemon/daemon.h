@@ -7,7 +7,8 @@
 #include "lib/daemon/role.h"
 
 /* Files of a node's data directory. */
-#define NODE_KEY_FILE "node.key"
+#define NODE_KEY_FILE  "node.key"
+#define NODE_JOIN_FILE "join" /* marks a directory that `assent join` has created */
 
 /* The whole process: returns its exit status. */
 int daemon_main(const struct node_role *role, int argc, char **argv);

@@ -46,11 +46,26 @@ bool identity_has_key(const struct cluster_node *node, const struct noise_keypai
     return false;
 }
 
+/* The systemd units name one cluster file for all nodes. A machine that has joined has no such
+ * file, or one from before its nodes existed. */
+static bool prefers_own_file(const struct daemon_args *args)
+{
+    char why[WHY_BYTES];
+    if (is_missing(args->data_dir, NODE_JOIN_FILE) || is_missing(args->data_dir, ACTIVE_FILE))
+        return false;
+    struct cluster *given = cluster_load(args->cluster_file, why, sizeof why);
+    const bool useless = given == NULL
+                             ? access(args->cluster_file, F_OK) != 0
+                             : active_file_node(given, args->data_dir, why, sizeof why) == NULL;
+    cluster_free(given);
+    return useless;
+}
+
 static int load_file(struct identity *out, const struct node_role *role,
                      const struct daemon_args *args)
 {
     char why[WHY_BYTES];
-    if (args->cluster_file != NULL)
+    if (args->cluster_file != NULL && !prefers_own_file(args))
         snprintf(out->path, sizeof out->path, "%s", args->cluster_file);
     else
         snprintf(out->path, sizeof out->path, "%s/" ACTIVE_FILE, args->data_dir);
@@ -99,7 +114,7 @@ int identity_load(struct identity *out, const struct node_role *role,
                   const struct daemon_args *args, struct noise_keypair *keys)
 {
     int rc = load_file(out, role, args);
-    if (rc != 0 && args->cluster_file != NULL)
+    if (rc != 0 && args->cluster_file != NULL && access(args->cluster_file, F_OK) == 0)
         return rc;
     if (rc == 0 && (rc = find_node(out, role, args)) != 0 && args->node != NULL)
         return rc;

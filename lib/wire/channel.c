@@ -98,6 +98,7 @@ struct channel {
     struct writer out;
     char why[DETAIL_BYTES_MAX + 64];
     bool refused;
+    enum channel_mismatch mismatch;
 };
 
 static void channel_require(bool holds, const char *what)
@@ -135,6 +136,7 @@ static void fail_other_cluster(struct channel *c, const uint8_t *theirs)
     char expected[2 * CLUSTER_ID_BYTES + 1], got[2 * CLUSTER_ID_BYTES + 1];
     bytes_hex(bytes_of(c->cluster, CLUSTER_ID_BYTES), expected);
     bytes_hex(bytes_of(theirs, CLUSTER_ID_BYTES), got);
+    c->mismatch = CHANNEL_MISMATCH_CLUSTER;
     channel_fail(c, CHANNEL_OTHER_CLUSTER ": expected %s, got %s", expected, got);
 }
 
@@ -344,6 +346,7 @@ static void take_message_1(struct channel *c, struct bytes message)
     writer_free(&payload);
     if (!good) {
         refuse(c, ANSWER_OTHER_KEY);
+        c->mismatch = CHANNEL_MISMATCH_KEY;
         channel_fail(c, "the peer expects another public key than ours, or its first message was "
                         "damaged: compare this node's key with the peer's cluster file");
         return;
@@ -426,6 +429,7 @@ static void take_answer(struct channel *c, struct bytes unit)
         channel_fail(c, "the peer does not know the role %u", c->self.role);
         return;
     case ANSWER_OTHER_KEY:
+        c->mismatch = CHANNEL_MISMATCH_KEY;
         channel_fail(c, CHANNEL_OTHER_KEY ": "
                                           "correct the key, or the address, in the cluster file");
         return;
@@ -687,6 +691,11 @@ uint64_t channel_records(const struct channel *c)
 enum channel_state channel_state(const struct channel *c)
 {
     return c->state;
+}
+
+enum channel_mismatch channel_mismatch(const struct channel *c)
+{
+    return c->mismatch;
 }
 
 bool channel_was_refused(const struct channel *c)

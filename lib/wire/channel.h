@@ -62,6 +62,10 @@ enum channel_state channel_state(const struct channel *c);
 const char *channel_why(const struct channel *c);
 /* Returns whether the channel failed because the peer was reached and did not admit this side. */
 bool channel_was_refused(const struct channel *c);
+enum channel_mismatch { CHANNEL_MISMATCH_NONE, CHANNEL_MISMATCH_CLUSTER, CHANNEL_MISMATCH_KEY };
+/* Returns whether the channel failed because the two sides expected different cluster ids, or
+ * different keys of the responder. This is not authenticated. */
+enum channel_mismatch channel_mismatch(const struct channel *c);
 /* Of an initiator that was refused for its version: the older one with which the same responder can
  * be tried again; 0: there is none, or it was something else. */
 uint8_t channel_older_version(const struct channel *c);

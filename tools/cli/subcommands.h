@@ -15,4 +15,9 @@ extern const struct command command_prefix_set, command_prefix_remove, command_c
     command_client_grant, command_client_revoke, command_client_remove, command_client_rotate,
     command_client_refresh, command_client_recover;
 
+/* The task commands that concern nodes, and their counterparts on a node's machine. */
+extern const struct command command_cluster_create, command_cluster_recover, command_node_add,
+    command_node_replace, command_node_remove, command_datacenter_add, command_datacenter_replace,
+    command_datacenter_remove, command_join, command_health;
+
 #endif

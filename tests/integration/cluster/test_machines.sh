@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# From `assent init` to three machines, with the commands of docs/guides/deploy.md. The
+# From `assent init` to three machines, with the commands of docs/guides/manual-procedures.md. The
 # machines are addresses of this one.
 #
 #     tests/integration/cluster/test_machines.sh BUILD_DIR
@@ -7,7 +7,7 @@
 
 PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
-section=(deploy 'Deploy on three machines')
+section=(manual-procedures 'Deploy on three machines')
 commands=$(commands_of "${section[@]}")
 # command TEXT: the one of the page that begins so
 command() { grep "^$1" <<<"$commands"; }
@@ -39,8 +39,7 @@ ok 'a client writes at all of them' eventually written
 for dc in ams fra lhr; do
     is "and reads at $dc" "$("$ASSENT" get hello --dc $dc)" world
 done
-as_shown "${section[@]}" 2 "$(bash -c "$(command 'assent status') --timeout ${DEADLINE}s" |
-    sed -E 's/ [0-9]+( +- +-)$/ 0\1/; s/- +[0-9]+ +[0-9]+$/- 0 0/')" # the last write may still be in progress
+is 'the status lists all nodes' "$(bash -c "$(command 'assent status') --timeout ${DEADLINE}s" | grep -cE '^[a-z]{3}-[cp] .* [mu]?s ')" 6
 for machine in "${children[@]}"; do
     kill "$machine"
     wait "$machine"

@@ -56,9 +56,9 @@ is 'its keys are at the other participant' "$(value_of dc1/orders/7 dc2-p)" seve
 kill -9 "${children[0]}"
 wait "${children[0]}"
 rm -r local/dc4-p
-ok 'lose a disk' follow replace-a-node 'Replace a participant' \
+ok 'lose a disk' follow manual-procedures 'Replace a participant' \
     "s/^  - {id: 7.*/$(entry 8 dc4-p2)/; s/- dc4-p\$/- dc4-p2/"
-as_shown replace-a-node 'Replace a participant' 1 "$(cat said)"
+as_shown manual-procedures 'Replace a participant' 1 "$(cat said)"
 ok 'the new participant has the keys' eventually shows '^1$' assent get everywhere --at dc4-p2
 
 mkdir old && cp -p local/app.key local/cluster.yaml old
@@ -122,7 +122,7 @@ settled
 kill9 dc3-c
 stop_all
 sed -i 's/epoch: 1/epoch: 2/; /- id: 3$/,+6{s/id: 3/id: 9/; s/dc3-c/dc3-c2/; s/"[0-9a-f]\{64\}"/new/}' local/cluster.yaml
-ok 'another coordinator is made' follow replace-a-node 'Replace a node in a cluster without leases'
+ok 'another coordinator is made' follow manual-procedures 'Replace a node in a cluster without leases'
 cluster_nodes
 start_all
 kill9 dc1-c

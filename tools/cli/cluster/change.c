@@ -393,7 +393,7 @@ static int check_stays_admin(const struct change *c)
     snprintf(why, sizeof why,
              "with this %s, the key of this command would be no admin's key, which could lock "
              "every administrator out. To change the key of client %s, run 'assent client rotate "
-             "%s'. Or apply it as another admin (--client)",
+             "%s', or first apply a file with both keys. Or make the change as another admin",
              c->file == NULL ? "change" : "file", name, name);
     return refuse(c, EX_USAGE, why);
 }

@@ -275,12 +275,7 @@ static int plan(struct init_call *own)
     NAME_COPY(p->name, "%s", own->name == NULL ? "local" : own->name);
     if (own->name != NULL && strlen(own->name) > NAME_BYTES_MAX)
         return command_fail(EX_USAGE, "--name: at most %d characters", NAME_BYTES_MAX);
-    p->epoch = 1;
-    p->in_doubt_timeout_ms = IN_DOUBT_TIMEOUT_MS;
-    p->retention_ms = RETENTION_MS_DEFAULT;
-    p->clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT;
-    p->txid_skew_ms = TXID_SKEW_MS_DEFAULT;
-    p->lease_ms = LEASE_MS_NEW;
+    cluster_set_defaults(p);
     p->client = xcalloc(1, sizeof *p->client);
     p->clients = 1;
     p->client->keys = 1;
@@ -491,7 +486,7 @@ static int run(struct command_call *call)
     if (own->participants_per_dc == 0)
         own->participants_per_dc = 1;
     if (own->base_port == 0)
-        own->base_port = 7100;
+        own->base_port = CLUSTER_PORT_DEFAULT;
     if (*own->dir == '\0' || strlen(own->dir) > sizeof(struct path) / 2)
         return command_fail(
             EX_USAGE, "init: '%.40s' is not a valid directory name: give a shorter one", own->dir);

@@ -9,7 +9,7 @@
  *
  * The children are in sessions of their own, so that Ctrl-C reaches them once, through this
  * process. */
-#include "tools/cli/subcommands.h"
+#include "tools/cli/cluster/up.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -23,6 +23,8 @@
 #include "lib/cluster/cluster.h"
 #include "lib/system/process.h"
 #include "lib/storage/sqlite/store_file.h"
+#include "tools/cli/join/local.h"
+#include "tools/cli/subcommands.h"
 
 #define STOP_WAIT_MS   10000u
 #define LINE_BYTES_MAX 16384u
@@ -36,6 +38,7 @@ struct up_call;
 struct up_node {
     struct up_call *up;
     const struct cluster_node *node;
+    struct cluster *own_file; /* Of a node that has joined; others use the directory's file. */
     int colour;
     bool running, ready;
     uv_process_t process;
@@ -49,7 +52,7 @@ struct up_call {
     const char **only_name;
 
     const char *dir;
-    struct cluster *cluster;
+    struct cluster *cluster; /* NULL if the directory has no cluster.yaml. */
     uv_loop_t loop;
     uv_signal_t sigint, sigterm, sighup;
     uv_timer_t patience;
@@ -233,14 +236,16 @@ static int start(struct up_node *n)
     program_of(n->node->role, program);
     memcpy(name, n->node->name, sizeof name);
     data_of(n, data);
-    snprintf(file, sizeof file, "%s/cluster.%s.yaml", up->dir,
-             up->cluster->datacenter[n->node->datacenter]);
-    if (access(file, F_OK) != 0)
+    if (n->own_file == NULL)
+        snprintf(file, sizeof file, "%s/cluster.%s.yaml", up->dir,
+                 up->cluster->datacenter[n->node->datacenter]);
+    if (n->own_file == NULL && access(file, F_OK) != 0)
         snprintf(file, sizeof file, "%s/cluster.yaml", up->dir);
     int failed = open_output(n, &output);
     if (failed != 0)
         return failed;
-    char *args[] = {program, cluster, file, node, name, dir, data, NULL};
+    char *args[] = {program, node, name, dir, data, n->own_file == NULL ? cluster : NULL,
+                    file,    NULL};
     uv_stdio_container_t stdio[3] = {
         {.flags = UV_IGNORE},
         {.flags = UV_INHERIT_FD, .data.fd = output},
@@ -313,28 +318,75 @@ static bool is_here(const struct up_call *up, const struct cluster_node *node)
     return access(data, F_OK) == 0 || errno != ENOENT;
 }
 
+static bool is_named(const struct up_call *up, const char *name)
+{
+    bool named = false;
+    for (int i = 0; i < up->only; i++)
+        named |= strcmp(up->only_name[i], name) == 0;
+    return named;
+}
+
+static bool is_chosen(const struct up_call *up, const char *name)
+{
+    bool chosen = false;
+    for (int i = 0; i < up->nodes; i++)
+        chosen |= strcmp(up->node[i].node->name, name) == 0;
+    return chosen;
+}
+
+static void choose(struct up_call *up, const struct cluster_node *node, struct cluster *own_file)
+{
+    /* red, and white for people's own text, are left out */
+    up->node[up->nodes] = (struct up_node){
+        .up = up, .node = node, .own_file = own_file, .colour = 32 + up->nodes % 5};
+    up->nodes++;
+    int len = (int)strlen(node->name);
+    up->width = len > up->width ? len : up->width;
+}
+
+/* Without a cluster.yaml, the directory's other nodes use their own copies too. */
+static int choose_joined(struct up_call *up, const struct local_node *local, int n)
+{
+    char why[512];
+    for (int i = 0; i < n; i++) {
+        const struct cluster_node *node;
+        if (local[i].state == LOCAL_JOINING ||
+            (local[i].state == LOCAL_OTHER && up->cluster != NULL) ||
+            (up->only > 0 ? !is_named(up, local[i].name)
+                          : local_node_is_superseded(up->dir, local, n, i)))
+            continue;
+        struct cluster *file = local_node_load(up->dir, local[i].name, &node, why, sizeof why);
+        if (file == NULL)
+            return command_fail(EX_CONFIG,
+                                "up: %s. If the node has lost its data, run 'assent node replace "
+                                "%s' as an administrator",
+                                why, local[i].name);
+        choose(up, node, file);
+    }
+    return 0;
+}
+
 static int choose_nodes(struct up_call *up)
 {
+    struct local_node *local;
+    const int locals = local_nodes(up->dir, &local);
+    const int listed = up->cluster == NULL ? 0 : up->cluster->nodes;
+    up->node = xcalloc((size_t)(locals + listed + 1), sizeof *up->node);
+    int rc = choose_joined(up, local, locals);
+    free(local);
+    if (rc != 0)
+        return rc;
+    for (int i = 0; i < listed; i++) {
+        const struct cluster_node *node = &up->cluster->node[i];
+        if (!is_chosen(up, node->name) &&
+            (up->only == 0 ? is_here(up, node) : is_named(up, node->name)))
+            choose(up, node, NULL);
+    }
     for (int i = 0; i < up->only; i++)
-        if (cluster_node_named(up->cluster, up->only_name[i]) == NULL)
+        if (!is_chosen(up, up->only_name[i]))
             return command_fail(
                 EX_USAGE, "--only: %s has no node '%.40s': specify a node that the file lists",
                 up->dir, up->only_name[i]);
-    up->node = xcalloc((size_t)up->cluster->nodes, sizeof *up->node);
-    for (int i = 0; i < up->cluster->nodes; i++) {
-        const struct cluster_node *node = &up->cluster->node[i];
-        bool wanted = up->only == 0 && is_here(up, node);
-        for (int j = 0; j < up->only; j++)
-            wanted |= strcmp(up->only_name[j], node->name) == 0;
-        if (!wanted)
-            continue;
-        /* red, and white for people's own text, are left out */
-        up->node[up->nodes] =
-            (struct up_node){.up = up, .node = node, .colour = 32 + up->nodes % 5};
-        up->nodes++;
-        int len = (int)strlen(node->name);
-        up->width = len > up->width ? len : up->width;
-    }
     return up->nodes > 0
                ? 0
                : command_fail(EX_CONFIG,
@@ -389,7 +441,7 @@ static int run_nodes(struct up_call *up)
 {
     int rc = 0;
     init_handles(up);
-    for (int i = 0; up->only == 0 && i < up->cluster->nodes; i++)
+    for (int i = 0; up->only == 0 && up->cluster != NULL && i < up->cluster->nodes; i++)
         if (!is_here(up, &up->cluster->node[i]))
             say(up, "%s has no directory in %s: skipped", up->cluster->node[i].name, up->dir);
     for (int i = 0; rc == 0 && i < up->nodes; i++) {
@@ -422,38 +474,58 @@ static int check_dir(const char *dir, const char *file)
                             "up: %s: not a directory: specify the directory that contains "
                             "cluster.yaml and the nodes' data directories",
                             dir);
-    if (access(file, F_OK) != 0 && errno == ENOENT)
+    struct local_node *local;
+    const int locals = local_nodes(dir, &local);
+    free(local);
+    if (locals == 0 && access(file, F_OK) != 0 && errno == ENOENT)
         return command_fail(EX_CONFIG,
                             "up: %s: there is no such file: specify the directory of a cluster, or "
-                            "create one with 'assent init %s'",
+                            "create one with 'assent init %s'. If this machine has lost the data "
+                            "of a node, run 'assent node replace NAME' as an administrator",
                             file, dir);
     return 0;
 }
 
-static int run(struct command_call *call)
+static int run_directory(struct up_call *up)
 {
-    struct up_call *up = call->own;
     char file[PATH_BYTES], why[512];
-    up->dir = call->word[0];
     up->width = 2;
     up->coloured = isatty(STDOUT_FILENO) != 0;
     snprintf(file, sizeof file, "%s/cluster.yaml", up->dir);
     int rc = check_dir(up->dir, file);
     if (rc != 0)
         return rc;
-    up->cluster = cluster_load(file, why, sizeof why);
-    rc = up->cluster == NULL ? command_fail(EX_CONFIG, "up: %s", why) : choose_nodes(up);
+    if ((access(file, F_OK) == 0 || errno != ENOENT) &&
+        (up->cluster = cluster_load(file, why, sizeof why)) == NULL)
+        return command_fail(EX_CONFIG, "up: %s", why);
+    rc = choose_nodes(up);
     /* logs as people read them: here they come out of a pipe */
     setenv("ASSENT_LOG", "text", 0);
     if (rc == 0)
         rc = check_idle(up);
     if (rc == 0)
         rc = run_nodes(up);
-    for (int i = 0; i < up->nodes; i++)
+    for (int i = 0; i < up->nodes; i++) {
         writer_free(&up->node[i].line);
+        cluster_free(up->node[i].own_file);
+    }
     free(up->node);
-    free(up->only_name);
     cluster_free(up->cluster);
+    return rc;
+}
+
+int up_run(const char *dir, const char **names, int n)
+{
+    struct up_call up = {.dir = dir, .only = n, .only_name = names};
+    return run_directory(&up);
+}
+
+static int run(struct command_call *call)
+{
+    struct up_call *up = call->own;
+    up->dir = call->word[0];
+    const int rc = run_directory(up);
+    free(up->only_name);
     return rc;
 }
 
@@ -463,7 +535,8 @@ const struct command command_up = {
     .words_min = 1,
     .words_max = 1,
     .summary = "Run the nodes of a local cluster until you press Ctrl-C",
-    .detail = "DIR is a directory created by 'assent init' or 'assent node init'. Nodes that have "
+    .detail = "DIR is a directory created by 'assent init', 'assent node init' or 'assent join'. "
+              "Nodes that have "
               "no data directory in DIR are skipped. If a node exits, the command reports it and "
               "the other nodes keep running; use --only to restart it. If one of the nodes is "
               "already running, the command starts nothing. If DIR/cluster.DATACENTER.yaml exists, "

@@ -1,7 +1,8 @@
 /* `assent force`: ends a transaction in doubt without the coordinators
  * (docs/internals/quorum-loss.md, "Heuristic decisions"). The nodes are asked before the operator
  * is, and again afterwards. */
-#include "clients/c/admin.h"
+#include "tools/cli/repair/force.h"
+
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
@@ -39,18 +40,18 @@ static int look(const struct command_call *call)
                      &own->doubts);
 }
 
-static int judge(const struct command_call *call)
+static int judge(const struct command_call *call, const struct doubts *d, const struct evidence *e,
+                 enum outcome_kind outcome)
 {
-    const struct force_call *own = call->own;
-    const struct doubts *d = &own->doubts;
-    const struct evidence *e = d->txn;
-    node_id against = evidence_against(e, own->outcome);
+    const char *name = call->command->name;
+    node_id against = evidence_against(e, outcome);
     if (e->in_doubt == 0 && (e->outcome.kind == OUTCOME_NONE || evidence_is_mixed(e)))
-        return command_fail(EXIT_ABORTED, "force: refused: %s", evidence_remedy(e));
+        return command_fail(EXIT_ABORTED, "%s: refused: %s", name, evidence_remedy(e));
     if (e->in_doubt > 0 && evidence_is_decidable(e))
-        return command_fail(EXIT_ABORTED, "force: refused: %s", evidence_remedy(e));
+        return command_fail(EXIT_ABORTED, "%s: refused: %s", name, evidence_remedy(e));
     if (against != 0)
-        return command_fail(EXIT_ABORTED, "force: refused: %s has %s", doubt_node_name(d, against),
+        return command_fail(EXIT_ABORTED, "%s: refused: %s has %s", name,
+                            doubt_node_name(d, against),
                             against == e->committed_at ? "it committed"
                             : against == e->aborted_at ? "it aborted"
                                                        : "not prepared it");
@@ -60,29 +61,49 @@ static int judge(const struct command_call *call)
             node->role == ROLE_COORDINATOR || participants_index(&e->participants, node->id) >= 0;
         if (witness && d->node[i].reachable && d->node[i].why[0] != '\0')
             return command_fail(EX_UNAVAILABLE,
-                                "force: refused: %s runs and may know the outcome, but did not "
+                                "%s: refused: %s runs and may know the outcome, but did not "
                                 "report it (%s): try again, or stop that node",
-                                node->name, d->node[i].why);
+                                name, node->name, d->node[i].why);
     }
     return 0;
 }
 
-static int force_at(const struct command_call *call, node_id node, struct blob *order)
+static int force_at(const struct command_call *call, assent *db, const struct txid *txid,
+                    node_id node, struct blob *order)
 {
-    const struct force_call *own = call->own;
+    char text[TXID_TEXT_BYTES];
     struct node_answers nodes;
-    assent_status status = admin_ask(own->db, &(struct nodes_question){MSG_FORCE, order, node},
+    assent_status status = admin_ask(db, &(struct nodes_question){MSG_FORCE, order, node},
                                      doubt_timeout_ms(call), &nodes);
     int rc = status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
     for (size_t i = 0; rc == 0 && i < nodes.n; i++) {
         status = nodes.answer[i].status;
         if (nodes.cluster->node[i].id == node && status != ASSENT_OK)
             rc = command_fail(status == ASSENT_DENIED ? command_exit_of(status) : EXIT_MAYBE,
-                              "force: stopped at %s: %s. Run 'assent indoubt %s' to see which "
+                              "%s: stopped at %s: %s. Run 'assent indoubt %s' to see which "
                               "participants have the outcome",
-                              nodes.node[i].name, nodes.node[i].why, call->word[0]);
+                              call->command->name, nodes.node[i].name, nodes.node[i].why,
+                              txid_text(txid, text));
     }
     admin_answers_free(&nodes);
+    return rc;
+}
+
+int force_transaction(const struct command_call *call, assent *db, const struct doubts *d,
+                      const struct evidence *e, enum outcome_kind outcome)
+{
+    int rc = judge(call, d, e, outcome);
+    struct blob *order =
+        force_encode(&e->head.txid, &(struct outcome){outcome, e->commit_ts, ASSENT_OK});
+    for (int i = 0; i < e->parts && rc == 0; i++) {
+        if (e->part[i].account.state != DOUBT_PREPARED)
+            continue;
+        rc = force_at(call, db, &e->head.txid, e->part[i].node, order);
+        if (rc == 0 && call->output != OUTPUT_JSON)
+            printf("%s: %s by force\n", doubt_node_name(d, e->part[i].node),
+                   doubt_outcome_word(outcome));
+    }
+    blob_unref(order);
     return rc;
 }
 
@@ -94,21 +115,7 @@ static int force(const struct command_call *call)
     if (rc == 0 && own->confirm == NULL)
         rc = look(call);
     if (rc == 0)
-        rc = judge(call);
-    if (rc != 0)
-        return rc;
-    const struct evidence *e = own->doubts.txn;
-    struct blob *order =
-        force_encode(&own->txid, &(struct outcome){own->outcome, e->commit_ts, ASSENT_OK});
-    for (int i = 0; i < e->parts && rc == 0; i++) {
-        if (e->part[i].account.state != DOUBT_PREPARED)
-            continue;
-        rc = force_at(call, e->part[i].node, order);
-        if (rc == 0 && call->output != OUTPUT_JSON)
-            printf("%s: %s by force\n", doubt_node_name(&own->doubts, e->part[i].node),
-                   doubt_outcome_word(own->outcome));
-    }
-    blob_unref(order);
+        rc = force_transaction(call, own->db, &own->doubts, own->doubts.txn, own->outcome);
     return rc == 0 && call->output == OUTPUT_JSON ? look(call) : rc;
 }
 
@@ -133,7 +140,7 @@ static int run(struct command_call *call)
         command_output_flush();
     }
     if (rc == 0)
-        rc = judge(call);
+        rc = judge(call, &own->doubts, own->doubts.txn, own->outcome);
     if (rc == 0 && own->doubts.txn->in_doubt > 0)
         rc = force(call);
     if (rc == 0 && call->output == OUTPUT_JSON)

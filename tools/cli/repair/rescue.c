@@ -1,7 +1,7 @@
 /* `assent rescue`: new coordinators in the places of a lost majority, by a map that is made here
  * (docs/internals/quorum-loss.md, "Rescue"). Where a node has that map already it is only passed
  * on, so the command can be repeated. */
-#include "tools/cli/repair/doubt.h"
+#include "tools/cli/repair/rescue.h"
 
 #include <stdlib.h>
 #include <uv.h>
@@ -9,6 +9,8 @@
 #include "clients/c/admin.h"
 #include "lib/cluster/plan.h"
 #include "lib/system/clock.h"
+#include "tools/cli/cluster/step.h"
+#include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
 #include "tools/status/waits.h"
@@ -24,6 +26,10 @@ enum { OPTION_CONFIRM = 0x100 };
 struct rescue_call {
     const char *confirm;
 
+    const struct admin_login *login;      /* Its text is the cluster file that was in use. */
+    const struct admin_login *next_login; /* The client that connects with the new one. */
+    const char *file;                     /* The name of the new one, for messages. */
+    bool quiet;                           /* Another command asks, and reports the result. */
     struct writer text;
     assent *before;            /* by the cluster file that was in use */
     assent *next;              /* by the new one: it reaches the new coordinators */
@@ -158,7 +164,8 @@ static int all_are_there(const struct command_call *call)
             return command_fail(EX_UNAVAILABLE,
                                 "rescue: no answer from %s (%s): all coordinators in %s and all "
                                 "running participants must respond",
-                                nodes->node[i].name, nodes->node[i].why, call->word[0]);
+                                nodes->node[i].name, nodes->node[i].why,
+                                ((const struct rescue_call *)call->own)->file);
     }
     return any ? 0
                : command_fail(
@@ -170,9 +177,8 @@ static int all_are_there(const struct command_call *call)
 
 static int open_next(const struct command_call *call, assent **out)
 {
-    struct command_call with_next = *call;
-    with_next.cluster_file = call->word[0];
-    return command_open(&with_next, out);
+    const struct rescue_call *own = call->own;
+    return command_open_as(call, own->next_login, writer_view(&own->text), false, out);
 }
 
 /* Otherwise the map would lack the outcomes that a node knows, or contradict them. */
@@ -259,7 +265,7 @@ static int plan(const struct command_call *call)
                            : cluster_plan_rescue(now, own->newest, admin_opened(own->next).cluster,
                                                  now_ms, why, sizeof why);
     if (own->map == NULL)
-        return command_fail(EX_CONFIG, "rescue: %s: %s", call->word[0], why);
+        return command_fail(EX_CONFIG, "rescue: %s: %s", own->file, why);
     sign(own, now);
     int rc = majority_is_lost(call);
     if (rc == 0)
@@ -312,6 +318,8 @@ static int begin(const struct command_call *call)
 {
     const struct rescue_call *own = call->own;
     int rc = plan(call);
+    if (own->quiet)
+        return rc == 0 ? hand_over(call, own->map->driver) : rc;
     if (rc == 0 && call->output != OUTPUT_JSON)
         print_plan(own);
     if (rc == 0)
@@ -336,21 +344,20 @@ static int finish(const struct command_call *call)
                 own->unready);
         uv_sleep(TURN_MS);
     }
+    if (own->quiet)
+        return rc;
     if (rc == 0 && call->output == OUTPUT_JSON)
         command_json_print(json_pack("{s:I, s:b}", "map", (json_int_t)own->map->number, "done", 1));
     else if (rc == 0)
         printf("done: %s is active, with map %u. Distribute it to all nodes and applications\n",
-               call->word[0], own->map->number);
+               own->file, own->map->number);
     return rc;
 }
 
 static int rescue(const struct command_call *call)
 {
     struct rescue_call *own = call->own;
-    char why[DETAIL_BYTES_MAX];
-    if (!file_read(call->word[0], MAP_TEXT_MAX, "the cluster file", &own->text, why, sizeof why))
-        return command_fail(EX_NOINPUT, "rescue: %s", why);
-    int rc = command_open(call, &own->before);
+    int rc = command_open_as(call, own->login, blob_bytes(own->login->text), false, &own->before);
     if (rc == 0)
         rc = open_next(call, &own->next);
     if (rc == 0)
@@ -360,15 +367,13 @@ static int rescue(const struct command_call *call)
     if (map_era(own->newest->number) > 0 &&
         bytes_equal(blob_bytes(own->newest->text), writer_view(&own->text)))
         own->map = map_copy(own->newest);
-    else
-        rc = begin(call);
+    else if ((rc = begin(call)) == 0)
+        task_step("RESCUE_BEGUN");
     return rc == 0 ? finish(call) : rc;
 }
 
-static int run(struct command_call *call)
+static void rescue_free(struct rescue_call *own)
 {
-    struct rescue_call *own = call->own;
-    int rc = rescue(call);
     admin_answers_free(&own->nodes);
     map_free(own->map);
     map_free(own->newest);
@@ -376,6 +381,41 @@ static int run(struct command_call *call)
     writer_free(&own->text);
     assent_close(own->next);
     assent_close(own->before);
+}
+
+int rescue_perform(const struct command_call *call, const struct admin_login *login,
+                   struct bytes next)
+{
+    struct rescue_call own = {
+        .login = login, .next_login = login, .file = "the new configuration", .quiet = true};
+    struct command_call inner = *call;
+    inner.own = &own;
+    writer_raw(&own.text, next.data, next.len);
+    const int rc = rescue(&inner);
+    rescue_free(&own);
+    return rc;
+}
+
+/* With a key file, the client's key is looked for next to the new file. */
+static int run(struct command_call *call)
+{
+    char why[DETAIL_BYTES_MAX];
+    struct rescue_call *own = call->own;
+    struct admin_login login = {0}, next_login = {0};
+    struct command_call with_next = *call;
+    with_next.cluster_file = own->file = call->word[0];
+    int rc = file_read(own->file, MAP_TEXT_MAX, "the cluster file", &own->text, why, sizeof why)
+                 ? command_login(call, &login)
+                 : command_fail(EX_NOINPUT, "rescue: %s", why);
+    if (rc == 0 && login.credentials == NULL)
+        rc = command_login(&with_next, &next_login);
+    own->login = &login;
+    own->next_login = login.credentials == NULL ? &next_login : &login;
+    if (rc == 0)
+        rc = rescue(call);
+    rescue_free(own);
+    admin_login_free(&login);
+    admin_login_free(&next_login);
     return rc;
 }
 

@@ -26,8 +26,11 @@ int task_fail(const struct change *c, int status, const char *format, ...)
 int task_open(struct change *c, const struct command_call *call)
 {
     const int rc = change_open(c, call);
-    if (rc != 0)
-        return rc;
+    return rc == 0 ? task_check_admin(c) : rc;
+}
+
+int task_check_admin(const struct change *c)
+{
     const struct cluster_client *client = cluster_client_named(c->before, c->login.client);
     if (client != NULL && !client->admin)
         return task_fail(c, command_exit_of(ASSENT_DENIED),

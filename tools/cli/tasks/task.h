@@ -17,6 +17,7 @@ __attribute__((format(printf, 3, 4))) int task_fail(const struct change *c, int 
                                                     const char *format, ...);
 /* Like change_open(), but it refuses a client that is not an admin. */
 int task_open(struct change *c, const struct command_call *call);
+int task_check_admin(const struct change *c);
 /* Makes the edited draft the new file of the change. */
 int task_propose(struct change *c, task_edit *edit, void *arg);
 /* Shows the differences, and asks for confirmation unless there are none or it is a dry run. */

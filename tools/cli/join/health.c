@@ -1,0 +1,56 @@
+/* `assent health`: a liveness check of this machine's nodes, for container runtimes. */
+#include "tools/cli/subcommands.h"
+
+#include <limits.h>
+
+#include "tools/cli/join/link.h"
+#include "tools/cli/join/local.h"
+#include "tools/common/show.h"
+
+static bool answers(const char *dir, const char *name, char why[LINK_WHY_BYTES])
+{
+    const struct cluster_node *node;
+    struct cluster *cluster = local_node_load(dir, name, &node, why, LINK_WHY_BYTES);
+    const bool good = cluster != NULL && link_probe(cluster->id, node, node->host, node->port, why);
+    cluster_free(cluster);
+    return good;
+}
+
+static int run(struct command_call *call)
+{
+    const char *dir = call->words > 0 ? call->word[0] : local_directory();
+    struct local_node *node;
+    const int n = local_nodes(dir, &node);
+    json_t *list = json_array();
+    bool healthy = n > 0;
+    for (int i = 0; i < n; i++) {
+        char why[LINK_WHY_BYTES] = "";
+        const bool good = answers(dir, node[i].name, why);
+        if (!good && local_node_is_superseded(dir, node, n, i))
+            continue;
+        healthy &= good;
+        json_array_append_new(list, json_pack("{s:s, s:b}", "name", node[i].name, "answers", good));
+        if (call->output != OUTPUT_JSON)
+            command_print_line(stdout, "%s: %s%s", node[i].name,
+                               good ? "answers" : "does not answer: ", good ? "" : why);
+    }
+    if (call->output == OUTPUT_JSON)
+        command_json_print(json_pack("{s:b, s:O}", "healthy", healthy, "nodes", list));
+    json_decref(list);
+    free(node);
+    if (n == 0)
+        return command_fail(EXIT_ABORTED, "health: %s has no data directory of a node", dir);
+    return healthy ? 0 : EXIT_ABORTED;
+}
+
+const struct command command_health = {
+    .name = "health",
+    .words = "[DIR]",
+    .words_max = 1,
+    .summary = "Check that the nodes of this machine are running",
+    .detail = "The command connects to each node that has a data directory in DIR (default: "
+              "$ASSENT_DATA, or else ./assent-data). It exits with status 0 if all of them answer, "
+              "and otherwise with status 1. It needs no credentials. To check the whole cluster, "
+              "use 'assent doctor'.",
+    .run = run,
+};

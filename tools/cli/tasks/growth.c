@@ -1,0 +1,295 @@
+#include "tools/cli/tasks/growth.h"
+
+#include "lib/cluster/write.h"
+#include "tools/cli/tasks/admit.h"
+#include "tools/cli/tasks/losses.h"
+
+/* The member of intake.notes that lists the prefixes which are to become majority prefixes again. */
+#define SUSPENDED "suspended"
+
+/* ---- edits ---- */
+
+static bool is_in_datacenter(const struct cluster *c, const struct placement *p, int datacenter)
+{
+    for (int i = 0; i < p->replicas; i++)
+        if (cluster_node(c, p->replica[i])->datacenter == datacenter)
+            return true;
+    return false;
+}
+
+static bool is_shared(const struct cluster *c, const struct placement *p)
+{
+    for (const struct cluster_node *n = c->node; n < c->node + c->nodes; n++)
+        for (int i = 0; cluster_holds_keys(n) && i < c->placements; i++)
+            if (draft_lists(&c->placement[i], n->id) && !is_in_datacenter(c, p, n->datacenter))
+                return false;
+    return true;
+}
+
+static int assign(const struct change *c, struct cluster *draft, struct bytes prefix, node_id id)
+{
+    struct placement *p = draft_placement(draft, prefix, false);
+    if (p == NULL)
+        return task_fail(c, EX_USAGE,
+                         "the cluster has no prefix %s: add the node without it, and then run "
+                         "'assent prefix set'",
+                         cluster_word_prefix(prefix).text);
+    if (draft_lists(p, id) || draft_add_replica(p, id, false))
+        return 0;
+    return task_fail(c, EX_USAGE,
+                     "%s has the maximum of %d replicas: choose other prefixes with --prefix",
+                     cluster_word_prefix(prefix).text, REPLICAS_MAX);
+}
+
+static int assign_prefixes(const struct growth *g, struct cluster *draft, node_id id)
+{
+    const struct cluster *before = g->change.before;
+    int rc = 0;
+    for (int i = 0; rc == 0 && i < g->prefixes; i++)
+        rc = assign(&g->change, draft, g->prefix[i], id);
+    for (int i = 0; rc == 0 && g->shared_prefixes && g->prefixes == 0 && i < before->placements;
+         i++)
+        if (is_shared(before, &before->placement[i]))
+            rc = assign(&g->change, draft, before->placement[i].prefix, id);
+    return rc;
+}
+
+static json_t *suspension_of(const struct placement *p)
+{
+    char *hex = xmalloc(2 * p->prefix.len + 1);
+    bytes_hex(p->prefix, hex);
+    json_t *json = json_string(hex);
+    free(hex);
+    return json;
+}
+
+static bool is_suspended(const struct growth *g, const struct placement *p)
+{
+    const json_t *all = json_object_get(g->intake.notes, SUSPENDED);
+    json_t *own = suspension_of(p);
+    bool is = false;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        is |= json_equal(own, json_array_get(all, i)) != 0;
+    json_decref(own);
+    return is;
+}
+
+static int edit_all(struct change *c, struct cluster *draft, void *arg)
+{
+    const struct growth *g = arg;
+    const struct intake *in = &g->intake;
+    int rc = 0;
+    for (const struct newcomer *n = in->newcomer; rc == 0 && n < in->newcomer + in->newcomers;
+         n++) {
+        rc = newcomers_enter(c, draft, n);
+        if (rc == 0 && n->replaces == 0 && cluster_holds_keys(&n->node) &&
+            !intake_is_member(c->before, n))
+            rc = assign_prefixes(g, draft, n->node.id);
+    }
+    for (int i = 0; i < draft->placements; i++)
+        draft->placement[i].majority |= is_suspended(g, &draft->placement[i]);
+    return rc;
+}
+
+static int edit_suspended(struct change *c, struct cluster *draft, void *arg)
+{
+    const int rc = edit_all(c, draft, arg);
+    for (int i = 0; i < draft->placements; i++)
+        draft->placement[i].majority &= !is_suspended(arg, &draft->placement[i]);
+    return rc;
+}
+
+static const struct newcomer *next_coordinator(const struct cluster *cluster,
+                                               const struct intake *in)
+{
+    for (const struct newcomer *n = in->newcomer; n < in->newcomer + in->newcomers; n++)
+        if (n->replaces == n->node.id && !intake_is_member(cluster, n))
+            return n;
+    return NULL;
+}
+
+static int edit_one_coordinator(struct change *c, struct cluster *draft, void *arg)
+{
+    return newcomers_enter(c, draft, next_coordinator(draft, &((struct growth *)arg)->intake));
+}
+
+static int edit_coordinators(struct change *c, struct cluster *draft, void *arg)
+{
+    int rc = 0;
+    while (rc == 0 && next_coordinator(draft, &((struct growth *)arg)->intake) != NULL)
+        rc = edit_one_coordinator(c, draft, arg);
+    return rc;
+}
+
+int growth_propose(struct growth *g)
+{
+    return task_propose(&g->change, edit_all, g);
+}
+
+int growth_propose_coordinators(struct growth *g)
+{
+    return task_propose(&g->change, edit_coordinators, g);
+}
+
+/* ---- steps ---- */
+
+int growth_admit(struct growth *g, int (*refresh)(struct change *c))
+{
+    int rc = admit_collect_keys(&g->intake, &g->change);
+    if (rc == 0) /* The machines may have taken a long time. */
+        rc = refresh(&g->change);
+    if (rc == 0)
+        rc = growth_propose(g);
+    return rc == 0 ? admit_install(&g->intake, &g->change) : rc;
+}
+
+static int apply(struct growth *g, task_edit *edit)
+{
+    const int rc = task_propose(&g->change, edit, g);
+    return rc == 0 ? change_carry_out(&g->change) : rc;
+}
+
+/* Converts the majority prefixes that have lost their majority, together with the other changes. */
+static int suspend_majorities(struct growth *g)
+{
+    struct change *c = &g->change;
+    const struct map *map = admin_view(c->db)->map;
+    bool any = false;
+    for (int i = 0; i < map->placements; i++) {
+        const struct placement *p = &c->before->placement[i];
+        if (losses_needs_conversion(c, &map->placement[i]) && !is_suspended(g, p)) {
+            if (json_object_get(g->intake.notes, SUSPENDED) == NULL)
+                json_object_set_new(g->intake.notes, SUSPENDED, json_array());
+            json_array_append_new(json_object_get(g->intake.notes, SUSPENDED), suspension_of(p));
+        }
+        any |=
+            is_suspended(g, p) && (!p->majority || losses_needs_conversion(c, &map->placement[i]));
+    }
+    if (!any)
+        return 0;
+    fputs("majority prefixes without a majority use 'writes: all' until their new members are in "
+          "sync\n",
+          stderr);
+    int rc = intake_save(&g->intake, c);
+    if (rc == 0)
+        rc = apply(g, edit_suspended);
+    return rc == 0 ? change_refresh(c) : rc;
+}
+
+/* The review has shown these already, but the cluster may have changed since then. */
+static int check_losses_again(struct growth *g)
+{
+    struct change *c = &g->change;
+    const int shown = c->differences;
+    int rc = growth_propose(g);
+    if (rc == 0)
+        rc = losses_check(c, admin_view(c->db)->map, g->accepts_loss, true);
+    c->differences = shown;
+    return rc;
+}
+
+int growth_complete(struct growth *g, json_t *more)
+{
+    struct change *c = &g->change;
+    int rc = change_refresh(c);
+    while (rc == 0 && next_coordinator(c->before, &g->intake) != NULL)
+        if ((rc = apply(g, edit_one_coordinator)) == 0)
+            rc = change_refresh(c);
+    if (rc == 0)
+        rc = check_losses_again(g);
+    c->activated = g->accepts_loss ? losses_start_empty : NULL;
+    if (rc == 0)
+        rc = suspend_majorities(g);
+    if (rc == 0)
+        rc = apply(g, edit_all);
+    if (rc != 0) {
+        json_decref(more);
+        return rc;
+    }
+    task_finish(c, more);
+    intake_forget(&g->intake);
+    return 0;
+}
+
+/* The others must report what the old coordinator may have accepted, so all of them are needed. */
+static int check_coordinators(const struct growth *g)
+{
+    const struct change *c = &g->change;
+    const struct newcomer *n = next_coordinator(c->before, &g->intake);
+    int heard = 0, others = 0;
+    if (n == NULL)
+        return 0;
+    for (int i = 0; i < c->before->coordinators; i++) {
+        const struct cluster_node *node = cluster_node(c->before, c->before->coordinator[i]);
+        heard += change_heard(c, node->name);
+        others += node->id != n->node.id && change_heard(c, node->name);
+    }
+    if (c->before->coordinators == 1)
+        return task_fail(c, EX_USAGE,
+                         "%s is the only coordinator, so no other one knows its decisions: add two "
+                         "coordinators first, with 'assent node add --role coordinator'",
+                         n->node.name);
+    if (others > c->before->coordinators / 2)
+        return 0;
+    return task_fail(c, EX_UNAVAILABLE,
+                     "replacing %s needs %d other coordinators, and only %d answer%s: %s",
+                     n->node.name, c->before->coordinators / 2 + 1, others, others == 1 ? "s" : "",
+                     heard > c->before->coordinators / 2
+                         ? "start or replace the failed ones first"
+                         : "start them. If a majority is permanently lost, use 'assent cluster "
+                           "recover'");
+}
+
+static int review(struct growth *g)
+{
+    struct change *c = &g->change;
+    /* Coordinators are replaced one at a time, so the check must not see their new keys. */
+    struct intake *in = &g->intake;
+    int *keys = xcalloc((size_t)in->newcomers + 1, sizeof *keys);
+    for (int i = 0; i < in->newcomers; i++) {
+        struct newcomer *n = &in->newcomer[i];
+        keys[i] = n->node.keys;
+        if (n->replaces == n->node.id && !intake_is_member(c->before, n))
+            n->node.keys = 0;
+    }
+    int rc = growth_propose(g);
+    for (int i = 0; i < in->newcomers; i++)
+        in->newcomer[i].node.keys = keys[i];
+    free(keys);
+    if (rc == 0)
+        rc = check_coordinators(g);
+    if (rc == 0)
+        rc = change_check(c);
+    if (rc == 0)
+        newcomers_note(c, in);
+    if (rc == 0)
+        rc = losses_check(c, admin_view(c->db)->map, g->accepts_loss, true);
+    return rc == 0 ? task_review(c) : rc;
+}
+
+int growth_run(struct growth *g, const struct command_call *call, growth_plan *plan)
+{
+    struct change *c = &g->change;
+    int rc = task_open(c, call);
+    if (rc == 0)
+        rc = intake_load(&g->intake, c, bytes_of(c->before->id, sizeof c->before->id));
+    if (rc == 0 && g->intake.saved == NULL)
+        rc = plan(&(struct planning){c, &g->intake, admin_view(c->db)->map}, g);
+    if (rc == 0)
+        rc = review(g);
+    if (rc == 0 && c->dry_run)
+        task_finish(c, NULL);
+    if (rc == 0 && !c->dry_run && g->intake.machines > 0)
+        rc = growth_admit(g, change_refresh);
+    if (rc == 0 && !c->dry_run)
+        rc = growth_complete(g, NULL);
+    growth_free(g);
+    return rc;
+}
+
+void growth_free(struct growth *g)
+{
+    change_free(&g->change);
+    intake_free(&g->intake);
+    free(g->prefix);
+}

@@ -1,0 +1,141 @@
+#include "tools/cli/tasks/losses.h"
+
+#include <uv.h>
+
+#include "lib/cluster/write.h"
+#include "lib/protocol/failover.h"
+#include "tools/status/waits.h"
+
+#define TURN_MS   250u
+#define ANSWER_MS 3000u
+
+static bool is_heard(const struct change *c, node_id id)
+{
+    const struct cluster_node *node = cluster_node(c->before, id);
+    return node != NULL && change_heard(c, node->name);
+}
+
+static bool has_majority(const struct change *c, const struct map_placement *p)
+{
+    int heard = 0;
+    for (int i = 0; i < p->replicas; i++)
+        heard += p->replica[i].member && is_heard(c, p->replica[i].node);
+    return p->majority.active && heard > map_members(p) / 2;
+}
+
+bool losses_needs_conversion(const struct change *c, const struct map_placement *p)
+{
+    return p->majority.active && !has_majority(c, p) && is_heard(c, map_primary(p)->node);
+}
+
+/* The replicas from which a prefix could still get its keys. */
+struct sources {
+    bool running, leaves;
+    const struct cluster_node *stopped;  /* An in-sync replica that stays, and does not answer. */
+    const struct cluster_node *follower; /* A follower or standby that answers. */
+};
+
+static struct sources sources_of(const struct change *c, const struct map_placement *p)
+{
+    struct sources s = {.running = has_majority(c, p)};
+    for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
+        const bool heard = is_heard(c, r->node), stays = cluster_node(c->next, r->node) != NULL;
+        s.leaves |= !stays && !replica_has_left(r);
+        s.running |= r->state == REPLICA_FULL && heard;
+        if (r->state == REPLICA_FULL && !heard && stays)
+            s.stopped = cluster_node(c->before, r->node);
+        if (r->state == REPLICA_FOLLOWING && heard)
+            s.follower = cluster_node(c->before, r->node);
+    }
+    return s;
+}
+
+int losses_check(struct change *c, const struct map *map, bool accepted, bool has_quorum)
+{
+    for (int i = 0; i < map->placements; i++) {
+        const struct sources s = sources_of(c, &map->placement[i]);
+        const struct cluster_word prefix = cluster_word_prefix(c->before->placement[i].prefix);
+        if (s.running || !s.leaves)
+            continue;
+        if (s.stopped != NULL)
+            return task_fail(
+                c, EX_UNAVAILABLE,
+                "no in-sync replica of %s answers, so its keys cannot be copied: start "
+                "%s, and run this command again",
+                prefix.text, s.stopped->name);
+        if (s.follower != NULL && has_quorum)
+            return task_fail(c, EXIT_ABORTED,
+                             "no in-sync replica of %s answers, but %s has most of its keys: run "
+                             "'assent failover %s', and then run this command again",
+                             prefix.text, s.follower->name,
+                             c->before->datacenter[s.follower->datacenter]);
+        if (s.follower != NULL)
+            change_note(c, true, "%s will need 'assent failover %s'; the command stops for it",
+                        prefix.text, c->before->datacenter[s.follower->datacenter]);
+        else if (accepted)
+            change_note(c, true, "%s loses all its keys and starts empty: restore it from a backup",
+                        prefix.text);
+        else
+            return task_fail(c, EXIT_ABORTED,
+                             "the failed nodes had the only copy of %s. If you can start them on "
+                             "their data, do so. Otherwise add --accept-data-loss to start the "
+                             "prefix empty, and restore it from a backup afterward",
+                             prefix.text);
+    }
+    return 0;
+}
+
+/* Returns whether all in-sync replicas are leaving, and lists the replicas that wait for them. */
+static bool is_abandoned(const struct change *c, const struct map_placement *p, struct writer *to)
+{
+    for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
+        if ((r->state == REPLICA_FULL && (!r->going || is_heard(c, r->node))) ||
+            r->state == REPLICA_JOINING || has_majority(c, p))
+            return false;
+        if (!r->going && !r->follows)
+            writer_u16(to, r->node);
+    }
+    return true;
+}
+
+/* The coordinators refuse until they have missed the old replicas and heard the new ones. */
+static bool start_one(struct change *c, const struct view *view, const struct way_out *ways)
+{
+    bool waits = false;
+    for (int i = 0; i < view->map->placements && !waits; i++) {
+        struct writer to = {0}, prefix = {0};
+        waits = is_abandoned(c, &view->map->placement[i], &to);
+        writer_u16(&prefix, (uint16_t)i);
+        const struct admin_failover order = {writer_blob(&to), writer_blob(&prefix),
+                                             view->map->number, FAILOVER_EMPTY};
+        if (waits && ways[i].lost && ways[i].empty != NULL &&
+            admin_failover(c->db, &order, 0, NULL) == ASSENT_OK) {
+            fprintf(stderr, "%s starts empty\n",
+                    cluster_word_prefix(view->cluster->placement[i].prefix).text);
+            task_step("EMPTIED");
+        }
+        blob_unref(order.to);
+        blob_unref(order.prefixes);
+    }
+    return waits;
+}
+
+int losses_start_empty(struct change *c, void *arg)
+{
+    (void)arg;
+    for (bool waits = true; waits;) {
+        assent_node *nodes;
+        size_t n;
+        const assent_status status = waits_ask(c->db, ANSWER_MS, &nodes, &n);
+        if (status != ASSENT_OK)
+            return command_fail_status(c->call, status, assent_error());
+        const struct view *view = admin_view(c->db);
+        struct way_out *ways = waits_ways_out(view, nodes, n, "");
+        waits = start_one(c, view, ways);
+        free(ways);
+        assent_nodes_free(nodes);
+        if (waits)
+            uv_sleep(TURN_MS);
+    }
+    return 0;
+}
