@@ -41,6 +41,7 @@ struct prefix {
     struct write *writes;
     hlc_ts reported[IDS_MAX]; /* the greatest position that a node has sent */
     hlc_ts stored[IDS_MAX];   /* It has no commit after this time durably. */
+    hlc_ts noted[IDS_MAX];    /* the position in its last durable STANDING record */
     uint32_t cleared;
 };
 
@@ -268,6 +269,22 @@ void standbys_decided(struct standbys *s, const struct txid *txid, struct outcom
                          net_end_of(s->net, node)->name);
 }
 
+/* A successor counts itself as soon as it has stored its position (K2), which can be before it has
+ * reported that position. */
+static uint32_t counts_itself(const struct standbys *s, const struct write *w, node_id node)
+{
+    for (uint32_t number = w->map + 1; number <= chosen_newest(s->chosen)->number; number++) {
+        const struct map *map = chosen_map(s->chosen, number);
+        for (const struct map_placement *p = map->placement; p < map->placement + map->placements;
+             p++)
+            if (p->majority.id == w->prefix->id && p->majority.active &&
+                map_primary(p)->node == node && p->majority.begins >= w->txn->outcome.commit_ts &&
+                w->prefix->noted[node] >= p->majority.begins)
+                return 1u << node;
+    }
+    return 0;
+}
+
 /* K1 for a standby that releases the writes, and K3 for a primary that acknowledges the commit. */
 static void check_copied(struct standbys *s, const struct machine *m, const struct txid *txid,
                          bool releases)
@@ -278,7 +295,7 @@ static void check_copied(struct standbys *s, const struct machine *m, const stru
         return;
     for (const struct write *w = t->writes; w != NULL; w = w->next_of_txn)
         if ((releases ? keeps_all(s, w, node) : w->primary == node) &&
-            !is_copied(s, w, t->secured & ~(1u << node), node, 0))
+            !is_copied(s, w, (t->secured & ~(1u << node)) | counts_itself(s, w, node), node, 0))
             sim_fail(s->sim, releases ? "K1" : "K3", "%s %s %s, which is not copied", m->self->name,
                      releases ? "releases" : "acknowledges", sim_txid(txid).text);
 }
@@ -320,6 +337,7 @@ static void durable_standing(struct standbys *s, const struct machine *m,
     const hlc_ts position = reader_u64(&r);
     const node_id node = m->self->id;
     p->stored[node] = MAX(p->stored[node], position);
+    p->noted[node] = position;
     for (const struct write *w = p->writes; w != NULL && !replaying; w = w->next_of_prefix)
         if (w->primary == node && !w->settled && w->prepare_ts <= position)
             sim_fail(s->sim, "T6", "%s stores a position while it is in doubt about %s",
