@@ -43,7 +43,7 @@ int task_check_admin(const struct change *c)
 struct bytes task_note(const struct change *c)
 {
     static const char mark[] = "\n" TASK_NOTE;
-    const struct bytes text = blob_bytes(admin_view(c->db)->map->text);
+    const struct bytes text = blob_bytes(c->db == NULL ? NULL : admin_view(c->db)->map->text);
     const uint8_t *at = text.len == 0 ? NULL : memmem(text.data, text.len, mark, strlen(mark));
     const uint8_t *end =
         at == NULL ? NULL : memchr(at + 1, '\n', (size_t)(text.data + text.len - at - 1));
