@@ -12,7 +12,7 @@ LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv
 DEV_PACKAGES  := $(LINT_PACKAGES) clang-14 libclang-rt-14-dev gdb
 
 .PHONY: deps-test deps-test-all deps-dev tests test test-all unit scenario integration sim sim-long model \
-        model-small mutants planted coverage asan ubsan tsan fuzz test-kafka test-page-large tidy lint format
+        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large tidy lint format
 
 deps-test: ## setup: install the packages that `make test` needs
 	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES))
@@ -116,8 +116,10 @@ sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs
 model-small: ## test: the small protocol models and their injected faults, with spin
 	BUILD=$(BUILD)/model tests/model/run small mutants
 
-asan: deps-test-all ## long: the tests under the address and undefined-behaviour sanitizers
+asan-programs: deps-test-all
 	@+$(BUILD_NOW) VARIANT=asan tests
+
+asan: asan-programs ## long: the tests under the address and undefined-behaviour sanitizers
 	ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 tests/run build/asan
 
 ubsan: deps-test-all ## long: the tests under the undefined-behaviour sanitizer
@@ -161,6 +163,7 @@ coverage: ## long: line and branch coverage of the cores and the storage
 
 $(BUILD)/tests/fuzz/fuzz_%: LIBS = -fsanitize=fuzzer $(GATEWAY_LIBS)
 $(BUILD)/tests/fuzz/fuzz_gateway $(BUILD)/tests/fuzz/fuzz_census: $(filter-out %/main.o,$(GATEWAY_OBJECTS))
+$(BUILD)/tests/fuzz/fuzz_credentials: $(BUILD)/tools/cli/join/token.o
 $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(ALL_ARCHIVES)
 	$(LINK)
 
