@@ -1,10 +1,12 @@
-/* libFuzzer target: any bytes as credentials, and as the fields inside their armor. The second form
- * gets past the checksum. Accepted credentials must stay the same when written and read again. */
+/* libFuzzer target: any bytes as credentials or a join token, and as the fields inside their armor.
+ * The second form gets past the checksum. Accepted input must stay the same when written and read
+ * again. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "lib/cluster/credentials.h"
 #include "lib/wire/armor.h"
+#include "tools/cli/join/token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -14,6 +16,17 @@ static void require(bool holds, const char *what)
         fprintf(stderr, "fuzz_credentials: %s\n", what);
         abort();
     }
+}
+
+static void fuzz_token(struct bytes text)
+{
+    char once[JOIN_TOKEN_TEXT_BYTES], twice[JOIN_TOKEN_TEXT_BYTES];
+    struct join_token token;
+    if (!join_token_parse(text, &token))
+        return;
+    require(join_token_parse(bytes_of_text(join_token_text(&token, once)), &token),
+            "a written token is refused");
+    require(strcmp(once, join_token_text(&token, twice)) == 0, "a token changes");
 }
 
 static void fuzz_text(struct bytes text)
@@ -37,6 +50,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_text(bytes_of(data, size));
     armor_write("assent-credentials-1.", bytes_of(data, size), &armored);
     fuzz_text(writer_view(&armored));
+    armored.len = 0;
+    fuzz_token(bytes_of(data, size));
+    armor_write("join.", bytes_of(data, size), &armored);
+    fuzz_token(writer_view(&armored));
     armor_wipe(&armored);
     return 0;
 }

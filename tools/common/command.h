@@ -72,7 +72,7 @@ const char *command_cluster_file_to_edit(const struct command_call *call);
 /* 0, or an exit status after saying why. */
 int command_options(const struct command_call *call, assent_options *out);
 int command_open(const struct command_call *call, assent **out);
-/* The two halves of command_open(), for a command that opens several handles (clients/c/admin.h). */
+/* The two halves of command_open(), for a command that opens several handles. */
 int command_login(const struct command_call *call, struct admin_login *out);
 int command_open_as(const struct command_call *call, const struct admin_login *login,
                     struct bytes text, bool as_written, assent **out);

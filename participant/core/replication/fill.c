@@ -326,8 +326,8 @@ void fill_timer(struct participant *p)
         timer_set(&p->timers, &p->fills.timer, p->now_us + AGAIN_US + followed * EACH_US);
 }
 
-/* Returns true if every piece that has arrived is durable. Pieces from before a new cluster file are
- * counted only in total, so they hold back every prefix. */
+/* Returns true if every piece that has arrived is durable. Pieces from before a new cluster file
+ * are counted only in total, so they hold back every prefix. */
 static bool is_durable(const struct participant *p, const struct fill *f)
 {
     return f->storing == 0 && p->fills.moved == 0;

@@ -4,7 +4,7 @@
 #include "tools/cli/tasks/admit.h"
 #include "tools/cli/tasks/losses.h"
 
-/* The member of intake.notes that lists the prefixes which are to become majority prefixes again. */
+/* The member of intake.notes that lists the prefixes to convert back to majority prefixes. */
 #define SUSPENDED "suspended"
 
 /* ---- edits ---- */

@@ -37,7 +37,7 @@ enum { INTAKE_OPTION_TTL = 0x500, INTAKE_OPTION_TOKEN_DIR, INTAKE_OPTION_RESTART
         CHANGE_OPTIONS
 
 struct newcomer {
-    /* The id, name, role, host, port and URL are set. It has no key until its machine reports one. */
+    /* The id, name, role, host, port and URL are set. Its machine reports the key later. */
     struct cluster_node node;
     char datacenter[NAME_BYTES_MAX + 1];
     node_id replaces; /* 0 if it is an additional node. A coordinator keeps the id. */

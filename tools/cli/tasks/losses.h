@@ -20,7 +20,7 @@ int losses_check(struct change *c, const struct map *map, bool accepted, bool ha
 /* Returns whether a majority prefix has lost its majority, but not its primary. Its members can
  * change only after it has been converted to `writes: all`. */
 bool losses_needs_conversion(const struct change *c, const struct map_placement *p);
-/* For change.activated: starts those prefixes empty whose only copies are leaving and have failed. */
+/* For change.activated: starts the prefixes empty whose only copies have failed and leave. */
 int losses_start_empty(struct change *c, void *arg);
 
 #endif

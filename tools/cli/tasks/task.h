@@ -23,7 +23,7 @@ int task_propose(struct change *c, task_edit *edit, void *arg);
 /* Shows the differences, and asks for confirmation unless there are none or it is a dry run. */
 int task_review(const struct change *c);
 /* Prints the result. The members of `more` are added to the JSON output; it may be NULL, and its
- * reference is taken. If the command's credentials name nodes that have changed, it updates them. */
+ * reference is taken. It also updates the nodes in the command's own credentials. */
 void task_finish(const struct change *c, json_t *more);
 /* Runs a whole task that consists of one edit, and frees the change. */
 int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg);
