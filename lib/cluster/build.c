@@ -245,7 +245,7 @@ static bool lost_key_read(struct build *b, struct cluster_strings *texts, struct
         return true;
     if (node->role != ROLE_COORDINATOR)
         return refuse(b, "only a coordinator can have a lost key: replace a participant with one "
-                         "that has a new id and name");
+                         "that has a new id and name, or with 'assent node replace'");
     if (!bytes_from_hex(first + strlen(CLUSTER_KEY_LOST), node->set_key, NOISE_KEY_BYTES))
         return refuse(b,
                       "its lost key is not a public key: write \"" CLUSTER_KEY_LOST

@@ -100,10 +100,8 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
                       peer->name);
     if (client == NULL)
         return refuse(r, "client '%s' is not in this node's cluster file; %s", peer->name,
-                      cluster->lease_ms == 0
-                          ? "add it there, and restart the nodes"
-                          : "an admin can add it with 'assent client add', or with 'assent apply' "
-                            "and a file that lists it");
+                      cluster->lease_ms == 0 ? "add it there, and restart the nodes"
+                                             : "an admin can add it with 'assent client add NAME'");
     if (peer->node != 0)
         return refuse(r, "client '%s' claims node id %u, but clients have no node id", peer->name,
                       peer->node);

@@ -80,8 +80,10 @@ static assent_status ask_right(struct asking *a, const struct op *op, bool write
     if (granted)
         return ASSENT_OK;
     kv_say(&a->say,
-           "%s: client %s may not %s it; give it a grant for that prefix in the cluster file",
-           subject_of(op, &s), a->client, write ? "write" : "read");
+           "%s: client %s may not %s it; an admin can give it a grant with 'assent client grant %s "
+           "--%s PREFIX'",
+           subject_of(op, &s), a->client, write ? "write" : "read", a->client,
+           write ? "write" : "read");
     return ASSENT_DENIED;
 }
 
@@ -278,7 +280,8 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
         kv_say(&a->say,
                op_is_range(op->kind)
                    ? "%s: its keys are not all placed alike; request each part separately"
-                   : "%s: no prefix of the cluster file's placement covers it; add one",
+                   : "%s: no prefix of the cluster file's placement covers it; add one with "
+                     "'assent prefix set'",
                subject_of(op, &s));
         return misplaced(a->resource);
     }
@@ -468,7 +471,7 @@ static enum claim_state kv_claim(void *arg, const struct tx_head *head, const st
         misplaced(r) == ASSENT_WRONG_PLACEMENT) {
         kv_say(&a.say,
                "the client's cluster file has placement %016" PRIx64 ", this node's has %016" PRIx64
-               "; give both the same file",
+               "; run 'assent doctor' with the client's file",
                m->placement_hash, r->policy.placement_hash);
         return refuse(refusal, ASSENT_WRONG_PLACEMENT, &a.say);
     }

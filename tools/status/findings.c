@@ -247,16 +247,18 @@ static void look_at_layout(json_t *all, const struct cluster *c)
         findings_add(all, false, "layout",
                      "nothing can commit while the only coordinator is down: add two more with "
                      "'assent node add "
-                     "NAME=ADDRESS NAME=ADDRESS --datacenter DC --role coordinator'");
+                     "NAME=ADDRESS NAME=ADDRESS --datacenter DC,DC --role coordinator'");
         return;
     }
     for (const struct cluster_node *node = c->node; node < c->node + c->nodes; node++)
         if (node->role == ROLE_COORDINATOR && ++in[node->datacenter] == c->coordinators / 2 + 1 &&
             c->datacenters > 1)
-            findings_add(all, false, "layout",
-                         "a majority of the coordinators is in %s, and would be lost with it: "
-                         "spread them over three datacenters",
-                         c->datacenter[node->datacenter]);
+            findings_add(
+                all, false, "layout",
+                "a majority of the coordinators is in %s, and would be lost with it: "
+                "spread them over three datacenters with 'assent node replace NAME=ADDRESS "
+                "--datacenter DC'",
+                c->datacenter[node->datacenter]);
 }
 
 void findings_of_nodes(json_t *all, const struct cluster *cluster, const char *const *figures,

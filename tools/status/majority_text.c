@@ -121,7 +121,8 @@ static void put_risk(struct writer *w, const struct subject *s)
         writer_format(w, "Writes stop if another one fails. ");
     else
         writer_format(w, "Writes tolerate %d more failure%s. ", spare, spare == 1 ? "" : "s");
-    writer_format(w, "Start or replace the silent participant%s", lost == 1 ? "" : "s");
+    writer_format(w, "Start or replace the silent participant%s ('assent node replace NAME')",
+                  lost == 1 ? "" : "s");
 }
 
 /* Returns the datacenter of a replica that `assent failover` could promote, or NULL. */
@@ -133,6 +134,28 @@ static const char *survivor_datacenter(const struct subject *s)
             s->all->status[r->node] != NULL && !is_lost(s, r->node))
             return c->datacenter[cluster_node(c, r->node)->datacenter];
     return NULL;
+}
+
+/* Writes the prefix's participants that are not lost, in their order but beginning with `first`. */
+static void put_participants(struct writer *w, const struct subject *s, node_id first)
+{
+    writer_format(w, "'assent prefix set PREFIX --participants %s", name_of(s, first));
+    for (int i = 0; i < s->p->replicas; i++) {
+        const node_id node = s->p->majority ? s->p->ranked[i] : s->p->replica[i];
+        if (node != first && !is_lost(s, node))
+            writer_format(w, ",%s", name_of(s, node));
+    }
+}
+
+static void put_conversion(struct writer *w, const struct subject *s)
+{
+    writer_format(
+        w,
+        ". If they are permanently lost, continue without them and with 'writes: all'; %s "
+        "has every commit: run ",
+        name_of(s, s->state.primary));
+    put_participants(w, s, s->state.primary);
+    writer_format(w, " --writes all'");
 }
 
 static void put_lost_majority(struct writer *w, const struct subject *s)
@@ -147,10 +170,7 @@ static void put_lost_majority(struct writer *w, const struct subject *s)
                   "directories",
                   state->needed, state->members);
     if (serves)
-        writer_format(w,
-                      ". If they are permanently lost, apply a cluster file with 'writes: all' "
-                      "that omits them from the prefix; %s has every commit",
-                      name_of(s, state->primary));
+        put_conversion(w, s);
     else if (datacenter != NULL)
         writer_format(w,
                       ". If they are permanently lost, run 'assent failover %s', which can "
@@ -185,13 +205,14 @@ static void put_advice(struct writer *w, const struct subject *s)
     const struct best_primary best = best_of(s);
     if (best.node == 0 || best.node == s->state.preferred)
         return;
-    writer_format(w,
-                  "commits would take %.0f ms with %s as the primary, and take %.0f ms with %s, on "
-                  "average over the coordinators' datacenters. To change the primary, list %s "
-                  "first under 'participants' in the cluster file, and run 'assent apply'",
-                  (double)best.mean_us / 1000, name_of(s, best.node),
-                  (double)best.preferred_mean_us / 1000, name_of(s, s->state.preferred),
-                  name_of(s, best.node));
+    writer_format(
+        w,
+        "commits would take %.0f ms with %s as the primary, and take %.0f ms with %s, on "
+        "average over the coordinators' datacenters. To change the primary, list %s first: run ",
+        (double)best.mean_us / 1000, name_of(s, best.node), (double)best.preferred_mean_us / 1000,
+        name_of(s, s->state.preferred), name_of(s, best.node));
+    put_participants(w, s, best.node);
+    writer_u8(w, '\'');
 }
 
 /* ---- lines ---- */

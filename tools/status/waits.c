@@ -243,6 +243,17 @@ static struct way_out way_out_of(const struct seen *s, int placement, const char
     return way;
 }
 
+/* For a lost prefix that has no other participant yet. */
+static void put_replacement(const struct seen *s, struct wait *w, int placement)
+{
+    node_id holder[REPLICAS_MAX];
+    const int n = lost_holders(s, placement, holder);
+    put(w, ". To do that, run 'assent node replace");
+    for (int i = 0; i < n; i++)
+        put(w, " %s", view_node_name(s->view, holder[i]));
+    put(w, " --accept-data-loss'. Or apply a file that assigns another participant, then run");
+}
+
 /* The command for those of the prefixes that can begin in one datacenter. */
 static void put_giving_up(const struct seen *s, struct wait *w, const bool *which)
 {
@@ -254,14 +265,13 @@ static void put_giving_up(const struct seen *s, struct wait *w, const bool *whic
         const struct way_out way = way_out_of(s, p, datacenter == NULL ? "" : datacenter);
         if (!which[p] || way.joins || way.empty != datacenter)
             continue;
-        if (named++ == 0)
-            put(w,
-                ": if that is impossible, the keys are lost, and stay unavailable until you "
-                "restart the prefixes empty%s: assent failover --empty %s",
-                datacenter != NULL
-                    ? ""
-                    : ". To do that, apply a file that assigns another participant, then run",
-                datacenter != NULL ? datacenter : "DATACENTER");
+        if (named++ == 0) {
+            put(w, ": if that is impossible, the keys are lost, and stay unavailable until you "
+                   "restart the prefixes empty");
+            if (datacenter == NULL)
+                put_replacement(s, w, p);
+            put(w, ": assent failover --empty %s", datacenter != NULL ? datacenter : "DATACENTER");
+        }
         put(w, " %s", cluster_word_prefix(s->view->cluster->placement[p].prefix).text);
     }
 }
@@ -337,7 +347,8 @@ static void find_too_few(struct seen *s, int placement, bool *said)
     put_prefixes(s, w, which);
     put(w,
         ": writes wait for %s, which is silent since %s, because dropping it would leave fewer "
-        "than min-replicas. %s, or apply a cluster file with a lower min-replicas",
+        "than min-replicas. %s, or set a lower min-replicas with 'assent prefix set PREFIX "
+        "--min-replicas N'",
         w->node, w->since, repair_of(s, node) != NULL ? repair_of(s, node) : "Start it");
 }
 

@@ -64,6 +64,36 @@ chmod o+w local/cluster.yaml|anybody can write .*cluster.yaml|chmod
 sed 's/retention: .*/retention: 2h/' local/cluster.yaml >local/next.yaml; assent apply --yes local/next.yaml|cluster.yaml differs from the active.*retention|assent map --save
 END
 
+# ---- a node's surroundings: doctor says what to do on its machine ----
+
+restart() { stop dc2-p && start dc2-p "$@"; }
+loose_key() { chmod 644 local/dc2-p/node.key; }
+tight_key() { chmod 600 local/dc2-p/node.key; }
+move_key() { mv local/dc2-p/node.key .; }
+return_key() { mv node.key local/dc2-p/; }
+wrong_clock() {
+    python3 -c 'import struct, sys; sys.stdout.buffer.write(struct.pack("q", -20_000_000))' >clock
+    restart ASSENT_TEST_CLOCK="$WORK/clock"
+}
+right_clock() { dd if=/dev/zero of=clock bs=8 count=1 conv=notrunc status=none; }
+pause() { kill -STOP "${pid[dc2-p]}"; }
+resume() { kill -CONT "${pid[dc2-p]}"; }
+halt() { stop dc2-p; }
+begin() { start dc2-p; }
+
+while IFS='|' read -r problem fix finding; do
+    "$problem"
+    told "doctor finds: $finding" "^PROBLEM.*$finding" 'assent doctor --timeout 1s'
+    "$fix"
+    gone '  the finding is gone' "^PROBLEM.*$finding" 'assent doctor'
+done <<'END'
+loose_key|tight_key|node.key of dc2-p has mode 0644.*chmod 600
+move_key|return_key|dc2-p cannot read its node.key.*put it back
+wrong_clock|right_clock|the clock of dc2-p is .* behind.*synchronize it
+pause|resume|dc2-p does not answer
+halt|begin|dc2-p does not answer.*start it
+END
+
 # ---- a coordinator is lost again and again, and its entry is edited as the manual's short rule says ----
 
 first=$(key_of dc3-c local/cluster.yaml)
@@ -185,4 +215,15 @@ stop_all
 told 'without any node, map --save refers to the data directories' '--data DIR' 'assent map --save saved.yaml'
 follow 'assent map --save' 's|FILE|last.yaml|; s|DIR|local/dc2-p|'
 ok '  that is the active file' cmp last.yaml active.yaml
+
+# ---- a cluster without leases ----
+
+cluster_make plain --datacenters 1
+start_all
+told 'doctor advises a lease' "write 'lease: 1200ms' under 'times'.*starting with the coordinators" 'assent doctor'
+sed -i "s/^times:/&\n  $(advised lease)/" "$ASSENT_CLUSTER"
+for node in "${nodes[@]}"; do stop "$node" && start "$node" && connected; done
+gone '  the advice is gone' lease 'assent doctor'
+sed 's/retention: .*/retention: 2h/' "$ASSENT_CLUSTER" >plain/next.yaml
+ok '  the cluster can change online' eventually assent apply --yes plain/next.yaml
 finish
