@@ -205,12 +205,13 @@ static void put_advice(struct writer *w, const struct subject *s)
     const struct best_primary best = best_of(s);
     if (best.node == 0 || best.node == s->state.preferred)
         return;
-    writer_format(
-        w,
-        "commits would take %.0f ms with %s as the primary, and take %.0f ms with %s, on "
-        "average over the coordinators' datacenters. To change the primary, list %s first: run ",
-        (double)best.mean_us / 1000, name_of(s, best.node), (double)best.preferred_mean_us / 1000,
-        name_of(s, s->state.preferred), name_of(s, best.node));
+    writer_format(w,
+                  "commits would take %.0f ms with %s as the primary, and take %.0f ms with %s, on "
+                  "average over the coordinators' datacenters. To change the primary, list %s "
+                  "first under 'participants': run ",
+                  (double)best.mean_us / 1000, name_of(s, best.node),
+                  (double)best.preferred_mean_us / 1000, name_of(s, s->state.preferred),
+                  name_of(s, best.node));
     put_participants(w, s, best.node);
     writer_u8(w, '\'');
 }

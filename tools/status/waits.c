@@ -347,7 +347,7 @@ static void find_too_few(struct seen *s, int placement, bool *said)
     put_prefixes(s, w, which);
     put(w,
         ": writes wait for %s, which is silent since %s, because dropping it would leave fewer "
-        "than min-replicas. %s, or set a lower min-replicas with 'assent prefix set PREFIX "
+        "than min-replicas. %s, or apply a lower min-replicas with 'assent prefix set PREFIX "
         "--min-replicas N'",
         w->node, w->since, repair_of(s, node) != NULL ? repair_of(s, node) : "Start it");
 }

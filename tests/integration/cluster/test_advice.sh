@@ -52,6 +52,12 @@ another_prefix|status map|the placement in mine/cluster.yaml is not the one that
 other_addresses|status map|Another node or program has that address
 END
 
+# ---- a node at an address that only this file has wrong ----
+
+sed "s/:$((base_port + 5))\"/:$((base_port + 31))\"/" local/first.yaml >local/astray.yaml
+told 'doctor does not take it for lost' 'dc3-p does not answer.*is connected to it: do not replace it' \
+    'assent doctor --cluster local/astray.yaml'
+
 # ---- files next to the command: the advice of doctor, with the command that it names ----
 
 while IFS='|' read -r problem finding command; do

@@ -41,7 +41,7 @@ end_joined() {
 
 # ---- prefixes ----
 
-assent prefix set m/ --participants dc1-p,dc2-p,dc3-p --writes majority --yes >/dev/null
+ok 'a majority prefix is added' assent prefix set m/ --participants dc1-p,dc2-p,dc3-p --writes majority --yes
 told 'doctor advises a majority prefix for the receipts' "^advice +receipts: 'm/'" 'assent doctor'
 follow 'assent prefix set' 's/$/ --yes/'
 gone '  the advice is gone' receipts 'assent doctor'
