@@ -26,7 +26,7 @@ INSTALL_SETTINGS = $(foreach name,DESTDIR prefix bindir libdir includedir datadi
 
 $(if $(word 2,$(DESTDIR)$(prefix)),$(error prefix and DESTDIR must not contain spaces: choose another directory))
 
-.PHONY: install uninstall dist deb test-deb test-conda cli-reference
+.PHONY: install uninstall dist deb test-deb test-conda container-programs test-container cli-reference
 
 # A new version has a new heading there.
 $(patsubst %.c,$(BUILD)/%.o,$(shell grep -rl --include='*.c' ASSENT_VERSION $(SOURCE_FOLDERS))): CHANGELOG.md
@@ -62,3 +62,17 @@ test-deb: deb ## long: run lintian, and test the packages on a fresh Debian in a
 
 test-conda: ## long: build, test and install with a compiler and libraries from conda-forge, without apt
 	bash tests/integration/packages/conda.sh build/conda
+
+# The Containerfile calls this target in its first stage. The image has no sinks and no chaos harness.
+CONTAINER_PROGRAMS := $(filter-out %-chaos,$(PROGRAMS)) $(DATABASE_PROGRAMS) $(SERVICE_PROGRAMS)
+container-programs:
+	@$(call install-missing,--optional $(filter-out libjs-dygraphs,$(PACKAGES)) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES))
+	@+$(BUILD_NOW) OPT_release=-O2 CPPFLAGS=-D_FORTIFY_SOURCE=2 CFLAGS=-fstack-protector-strong LDFLAGS=-Wl,-z,relro,-z,now \
+	  $(CONTAINER_PROGRAMS)
+	install -D -s -t $(OUT) $(CONTAINER_PROGRAMS)
+
+test-container: ## long: build the container image on a bootstrapped Debian, and run its compose files (as root)
+	@$(call install-missing,buildah mmdebstrap chromium curl iproute2 jq procps $(SERVER_PACKAGES))
+	@mkdir -p build/container
+	bash tests/integration/packages/image.sh build/container
+	bash tests/integration/packages/compose.sh build/container
