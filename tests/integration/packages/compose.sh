@@ -85,7 +85,8 @@ is "the nodes' secret keys are only in their own volumes" "$(cd "$WORK/volumes" 
 typed 'Use the gateway'
 is 'the gateway returns the value' "$(cat "$WORK/ok.out")" world
 fails 'but not without the token' 22 401 curl -fsS --cacert gateway.pem https://127.0.0.1:7080/v1/keys/hello
-fails "the gateway's client cannot reconfigure the cluster" 77 admin compose_exec gateway assent client add other --yes --save -
+fails "the gateway's client cannot reconfigure the cluster" 1 'may not change the cluster' \
+    compose_exec gateway assent client add other --yes --save -
 ok 'a browser shows the nodes on the live page' eventually page_shows dc3-p
 
 typed 'Stop a datacenter'
@@ -105,7 +106,9 @@ is 'both databases have their rows' "$(payments | xargs)" '-30 30'
 
 ok 'the configuration is saved' admin map --save /tokens/before.yaml
 typed 'Stop the cluster'
-ok 'the cluster starts again from its volumes' docker compose up --detach --wait || finish
+mv "$WORK"/logs/dc1{,.first}
+ASSENT_LOG_LEVEL=warn ok 'the cluster starts again from its volumes' docker compose up --detach --wait || finish
+is 'with the log level from the environment' "$(cd "$WORK/logs" && grep -lw -i info dc1 dc1.first)" dc1.first
 admin map --save /tokens/after.yaml >/dev/null
 ok 'with the same configuration' cmp "$WORK"/volumes/tokens/{before,after}.yaml
 is 'the same keys, token and certificate' \

@@ -5,7 +5,7 @@
 # with the service's command, environment, user and volumes, and its own network, mount and process namespaces.
 # As with an engine, a service's name resolves only while it runs, and it has a new IP address at every start.
 # An image other than Assent's is replaced by the function stand_in of the test.
-declare -A container=()
+declare -A pid # of the running services; lib.sh kills them when the test ends
 addresses=1
 
 mkdir -p /run/netns "$WORK"/{volumes,logs} && mount -t tmpfs none /run/netns
@@ -89,27 +89,26 @@ compose_start() {
     # This creates new volumes before another service can.
     [ "$(setting "$1" .image)" != assent ] || mounts_of "$1" >/dev/null
     enter "$1" "${command[@]}" </dev/null >>"$WORK/logs/$1" 2>&1 &
-    container[$1]=$!
-    children+=($!)
+    pid[$1]=$!
 }
 
 has_ended() {
-    ! kill -0 "${container[$1]}" 2>/dev/null
+    ! kill -0 "${pid[$1]}" 2>/dev/null
 }
 
 # Waits for the service's end, and returns its exit status.
 compose_wait() {
     local status
-    eventually has_ended "$1" || kill -9 "${container[$1]}"
-    wait "${container[$1]}"
+    eventually has_ended "$1" || kill -9 "${pid[$1]}"
+    wait "${pid[$1]}"
     status=$?
-    unset "container[$1]"
+    unset "pid[$1]"
     unplug "$1"
     return $status
 }
 
 compose_stop() { # SERVICE [SIGNAL]
-    pkill "-${2:-TERM}" -P "${container[$1]}"
+    pkill "-${2:-TERM}" -P "${pid[$1]}"
     compose_wait "$1"
 }
 
@@ -122,15 +121,15 @@ is_healthy() {
 # Starts the service after those that it depends on. Services that have completed are listed in `completed`.
 start_with_dependencies() {
     local other condition
-    [[ -z ${container[$1]-} && $completed != *" $1 "* ]] || return 0
+    [[ $completed != *" $1 "* ]] || return 0
     while read -r other condition; do
         start_with_dependencies "$other" || return
         case $condition in
-        service_healthy) eventually is_healthy "$other" ;;
+        service_healthy) eventually is_healthy "$other" >/dev/null 2>&1 ;;
         service_completed_successfully) [[ $completed == *" $other "* ]] || { compose_wait "$other" && completed+="$other "; } ;;
         esac || { echo "$other is not $condition:" && tail "$WORK/logs/$other" && return 1; }
     done < <(setting "$1" '.depends_on // {} | to_entries[] | "\(.key) \(.value.condition)"')
-    compose_start "$1"
+    [ -n "${pid[$1]-}" ] || compose_start "$1"
 }
 
 # As `docker compose up --wait`.
@@ -139,14 +138,17 @@ compose_up() {
     for service in $(jq -r '.services | to_entries[] | select(.value.profiles | not) | .key' "$WORK/compose.json"); do
         start_with_dependencies "$service" || return
     done
-    for service in "${!container[@]}"; do
+    for service in "${!pid[@]}"; do
         eventually is_healthy "$service" >"$WORK/health" 2>&1 ||
             { echo "$service is not healthy:" && tail "$WORK/health" "$WORK/logs/$service" && return 1; }
     done
 }
 
+# The databases stop after their participants.
 compose_down() {
     local service status=0
-    for service in "${!container[@]}"; do compose_stop "$service" || { echo "$service: status $?" && status=1; }; done
+    for service in $(jq -r '.services | to_entries | sort_by(.value.image != "assent")[].key' "$WORK/compose.json"); do
+        [ -z "${pid[$service]-}" ] || compose_stop "$service" || { echo "$service: status $?" && status=1; }
+    done
     return $status
 }

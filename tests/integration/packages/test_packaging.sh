@@ -39,7 +39,7 @@ lost=$({ ls "$usr/bin" && echo assent-chaos run && assent help | sed -nE '/^  he
     done)
 is 'each program and subcommand has one, with every word of its help' "$lost" ''
 like 'in sections' "$(shown assent-txn)" '^ +assent-txn - Commits checks' '^OPTIONS' '^ +-f, --file=FILE$' '^ +put KEY VALUE, del KEY$'
-like "the command's leads to the others" "$(shown assent)" '^COMMANDS' '^EXIT STATUS' 'assent-node-init\(1\)'
+like "the command's leads to the others" "$(shown assent)" '^COMMANDS' '^EXIT STATUS' 'assent-node-init\(1\)' 'assent-cluster-create\(1\)'
 is "the CLI reference is current (if not, run 'make cli-reference')" \
     "$(packaging/cli-reference "$usr"/bin/* | diff docs/reference/cli.md -)" ''
 
@@ -113,7 +113,15 @@ cases=$(
 assent outc^x                           => outcome|x
 assent ackn^x                           => acknowledge|x
 assent failover div^x                   => failover|divergent-writes|x
-assent node ^                           => node|init
+assent node i^                          => node|init
+assent clu^cr^x                         => cluster|create|x
+assent datac^rep^f^                     => datacenter|replace|fra
+assent node rem^fra-^                   => node|remove|fra-p
+assent node add n=h --datac^a^--ro^c^   => node|add|n=h|--datacenter=ams|--role=coordinator
+assent cluster rec^f^                   => cluster|recover|fra
+assent client rot^^--fin^               => client|rotate|app|--finish
+assent prefix set f^ --parti^ams-p,f^   => prefix|set|fra/|--participants=ams-p,fra-p
+assent prefix set a/ --writes m^        => prefix|set|a/|--writes|majority
 assent backup ver^                      => backup|verify
 assent help resto^                      => help|restore
 assent get --lev^ev^                    => get|--level=eventual
