@@ -42,9 +42,10 @@ like 'the history shows it' "$(assent map --history)" 'by @recovery' 'removes ke
 
 assent map --save local/next.yaml
 sed -i 's/^clients:/&\n  - {name: old, keys: [new], admin: true}/' local/next.yaml
+fails 'client init needs a cluster file' 78 'cannot use credentials' env -u ASSENT_CLUSTER assent client init old
 ok 'client init edits the cluster file although credentials are set' \
     env ASSENT_CLUSTER=local/next.yaml assent client init old
-assent apply local/next.yaml --yes >/dev/null
+assent apply local/next.yaml --yes >/dev/null 2>&1
 mv local/next.yaml local/cluster.yaml
 is 'of two clients, the one whose key file exists is used' "$(in_variable '' assent get dc1/a 2>&1)" 1
 is 'or the one that --key-file belongs to' "$(in_variable '' assent get dc1/a --key-file local/old.key 2>&1)" 1
@@ -69,11 +70,11 @@ fails 'a right that a wider grant includes is not revoked' 64 'could still read'
 fails 'an admin cannot demote itself' 64 'lock every' assent client revoke app --admin --yes
 fails 'or remove itself' 64 'lock every' assent client remove app --yes
 fails 'a mistyped name is no repetition' 64 "no client 'report'" assent client remove report --yes
-assent client grant old --read dc1/ --yes >/dev/null && assent client revoke old --admin --yes >/dev/null
+assent client grant old --read dc1/ --yes >/dev/null 2>&1 && assent client revoke old --admin --yes >/dev/null 2>&1
 ok "an admin's grant applies after its demotion" reads old.credentials
 fails 'and no other right does' 1 DENIED assent put dc1/a 2 --cluster old.credentials
 private_copy old.credentials stolen
-assent client remove old --yes >/dev/null && assent client add old --read dc1/ --yes >/dev/null
+assent client remove old --yes >/dev/null 2>&1 && assent client add old --read dc1/ --yes >/dev/null 2>&1
 ok 'a client that is added again works' reads old.credentials
 fails 'but its former key stays revoked' 78 'does not accept.*client recover' assent map --cluster stolen
 
@@ -131,11 +132,13 @@ fails 'and the old one does not' 78 'does not accept' assent map --cluster first
 
 # ---- rotating the key of a client on another machine ----
 
-assent client rotate reports --save elsewhere --yes >/dev/null
+ok 'a rotation is abandoned' crashes KEY_STORED assent client rotate reports --yes
+assent client rotate reports --save elsewhere --yes >/dev/null 2>&1
 fails 'a new key that nobody has used keeps the old one valid' 1 'not been seen' assent client rotate reports --finish --yes
 assent watch dc1/never --cluster elsewhere --timeout 5m >/dev/null 2>&1 3>&- &
 children+=($!)
 ok 'a connected program is the proof' eventually assent client rotate reports --finish --yes
+ok 'the abandoned key is deleted' test ! -e reports.credentials.pending
 
 # ---- the admin key and the majority are lost ----
 
@@ -164,5 +167,11 @@ starts=()
 cluster_make plain
 start_all
 fails 'without leases, the recovery says what to do' 78 "keys: .new.*assent client init" assent client recover app --data plain --yes
+assent put dc1/a 1 >/dev/null
+rm plain/app.key
+sed -i -E '/^clients:/,/admin:/s/"[0-9a-f]{64}"/new/' plain/cluster.yaml
+assent client init --cluster plain/cluster.yaml app >/dev/null
+for node in "${nodes[@]}"; do stop "$node" && start "$node"; done
+ok 'and that works' eventually reads plain/cluster.yaml
 stop_all
 finish

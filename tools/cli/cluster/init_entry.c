@@ -415,7 +415,7 @@ static int run(struct command_call *call)
     own->file = command_cluster_file_to_edit(call);
     own->name = call->word[0];
     own->section = is_node ? SECTION_NODES : SECTION_CLIENTS;
-    int rc = set_paths(call, own);
+    int rc = own->file == NULL ? EX_CONFIG : set_paths(call, own);
     if (rc == 0)
         rc = read_file(call, own);
     if (rc == 0)

@@ -89,7 +89,7 @@ int client_run(struct client_call *own, task_edit *edit)
         rc = carry_out(own, result);
     if (rc == 0)
         task_finish(c, json_incref(result));
-    if (rc == 0 && !c->dry_run && own->delivers)
+    if (rc == 0 && !c->dry_run && (own->delivers || own->finish))
         client_file_drop_pending(&own->file);
     json_decref(result);
     return rc;

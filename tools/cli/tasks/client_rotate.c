@@ -44,12 +44,14 @@ static int edit_begin(struct change *c, struct cluster *draft, void *arg)
     return 0;
 }
 
-/* A pending key that is not in use belongs to a rotation that was interrupted before it began. */
+/* A pending key that has not been delivered belongs to an interrupted rotation, unless another
+ * command has begun one since. */
 static int check_not_interrupted(const struct client_call *own, const struct cluster_client *client)
 {
     const struct credentials *pending = own->file.pending;
     if (pending == NULL || client_file_holds(&own->file, pending->keys.public) ||
-        is_connected_with(own, pending->keys.public))
+        is_connected_with(own, pending->keys.public) ||
+        (client->keys == 2 && memcmp(client->key[1], pending->keys.public, NOISE_KEY_BYTES) != 0))
         return 0;
     return task_fail(&own->change, EXIT_ABORTED,
                      "the old key stays valid, because the first step of the rotation was "

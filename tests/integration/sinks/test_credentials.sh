@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# The gateway and the sinks connect with credentials, as a line in ASSENT_CREDENTIALS or as a file, and never show them.
+#
+#     tests/integration/sinks/test_credentials.sh BUILD_DIR
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../gateway.sh"
+
+stamp() { "$ASSENT" put -o json "$@" | grep -oE '"timestamp": ?[0-9]+' | grep -oE '[0-9]+$'; }
+
+leases=1 cluster_make local
+start_all
+report $? 'a cluster starts'
+cd "$WORK" || exit 1
+ok 'its client gets credentials' "$ASSENT" client refresh --yes
+line=$(cat app.credentials)
+unset ASSENT_CLUSTER
+export ASSENT_CREDENTIALS=$line
+since=$(stamp dc1/start x)
+until=$(stamp dc1/a seven)
+
+serves() { like "$1" "$(curl -sS "$gateway_url/v1/keys/dc1/a" 2>&1)" seven && gateway_stop; }
+gateway_start
+serves 'the gateway serves with the line'
+ASSENT_CREDENTIALS='' gateway_start --cluster app.credentials
+serves 'and with the file'
+"$BUILD/assent-gateway" --cluster "$line" >>said 2>&1
+
+if [ -x "$BUILD/assent-redis" ]; then
+    port=$(free_ports 1)
+    redis-server --port "$port" --bind 127.0.0.1 --dir "$WORK" --save '' >redis.log 2>&1 &
+    children+=($!)
+    eventually grep -sq 'Ready to accept' redis.log
+    redis=("$BUILD/assent-redis" --redis "127.0.0.1:$port" --refresh)
+    "${redis[@]}" --prefix line: >>said 2>&1 3>&- &
+    children+=($!)
+    ASSENT_CREDENTIALS='' "${redis[@]}" --prefix file: --cluster app.credentials >>said 2>&1 3>&- &
+    children+=($!)
+    caches() { "$ASSENT" put dc1/b eight >/dev/null && [ "$(redis-cli -p "$port" get "$1:dc1/b")" = eight ]; }
+    ok 'assent-redis runs with the line' eventually caches line
+    ok 'and with the file' eventually caches file
+    kill "${children[@]: -2}"
+    "${redis[@]}" --cluster "$line" >>said 2>&1
+fi
+
+if [ -x "$BUILD/assent-kafka" ]; then
+    mkfifo faults
+    "$BUILD/tests/integration/sinks/kafka_mock" changes <>faults >topic 2>mock.err &
+    children+=($!)
+    eventually grep -sq '^brokers ' topic
+    kafka=("$BUILD/assent-kafka" --brokers "$(sed -n 's/^brokers //p' topic)" --topic changes --since "$since" --until "$until")
+    ok 'assent-kafka runs with the line' "${kafka[@]}"
+    ok 'the change arrives' eventually grep -aq '^dc1/a=seven' topic
+    ok 'it runs with the file' env ASSENT_CREDENTIALS= "${kafka[@]}" --cluster app.credentials
+    "${kafka[@]}" --cluster "$line" >>said 2>&1
+fi
+
+like 'the line is refused as an argument' "$(cat said)" 'in place of a file name'
+is 'no output shows the secret' "$(grep -lF -- "${line:56:20}" said gateway.* local/*.log)" ''
+stop_all
+finish
