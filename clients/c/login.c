@@ -261,14 +261,14 @@ static assent_status load_keys(const assent_options *options, struct admin_login
     return status;
 }
 
+static const assent_options no_options;
+
 static assent_status begin(const assent_options *options, struct admin_login *login)
 {
-    *login = (struct admin_login){0};
-    if (options != NULL) {
-        login->source =
-            options->cluster_file != NULL ? options->cluster_file : credentials_from_environment();
-        login->timeout_ms = options->timeout_ms == 0 ? TXN_TIMEOUT_MS_DEFAULT : options->timeout_ms;
-    }
+    *login = (struct admin_login){
+        .source =
+            options->cluster_file != NULL ? options->cluster_file : credentials_from_environment(),
+        .timeout_ms = options->timeout_ms == 0 ? TXN_TIMEOUT_MS_DEFAULT : options->timeout_ms};
     if (login->source == NULL)
         return error_set(ASSENT_INVALID, "no cluster file: set cluster_file in the options, or set "
                                          "the environment variable " CREDENTIALS_VARIABLE);
@@ -281,9 +281,14 @@ static assent_status begin(const assent_options *options, struct admin_login *lo
 
 assent_status admin_login_load(const assent_options *options, struct admin_login *login)
 {
+    if (options == NULL)
+        options = &no_options;
     assent_status status = begin(options, login);
-    const char *key =
-        status == ASSENT_OK && login->credentials == NULL ? key_source(options, login) : NULL;
+    if (login->cluster == NULL) {
+        admin_login_free(login);
+        return status;
+    }
+    const char *key = login->credentials == NULL ? key_source(options, login) : NULL;
     if (key != NULL)
         status = load_key_credentials(options, key, login);
     if (status == ASSENT_OK)
@@ -300,7 +305,7 @@ assent_status admin_login_load(const assent_options *options, struct admin_login
 assent_status admin_load_cluster(const assent_options *options, struct cluster **out)
 {
     struct admin_login login;
-    const assent_status status = begin(options, &login);
+    const assent_status status = begin(options != NULL ? options : &no_options, &login);
     *out = login.cluster;
     login.cluster = NULL;
     admin_login_free(&login);

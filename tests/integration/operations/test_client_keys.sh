@@ -145,7 +145,7 @@ ok 'the abandoned key is deleted' test ! -e reports.credentials.pending
 unset ASSENT_CREDENTIALS
 rm app.credentials
 kill "${children[@]}"
-settled
+eventually all_settled
 kill9 dc2-c
 kill9 dc3-c
 rm -r local/dc2-c local/dc3-c

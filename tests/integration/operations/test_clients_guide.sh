@@ -20,6 +20,7 @@ killed_at_each_step() {
     done
 }
 
+# shellcheck disable=SC2119
 town
 ok 'the bank gets a client of its own' assent client add bank --read '' --write '' --yes
 ASSENT_CREDENTIALS=$(cat bank.credentials) bank_start accounts/

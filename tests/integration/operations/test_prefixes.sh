@@ -15,6 +15,7 @@ killed_at() { # STEP COMMAND...
 has_note() { shows '^# Unfinished' assent map --save -; }
 no_note() { ! has_note; }
 
+# shellcheck disable=SC2119
 town
 bank_start accounts/ other/
 
