@@ -20,7 +20,8 @@ type_lines() {
             bash -c "exec ${line%&}" </dev/null >>new.log 2>&1 3>&- &
             children+=($!)
             ;;
-        *) at_terminal "timeout --foreground $DEADLINE $line" '[y/N]' 'y\n' >>said ;;
+        # The shell outlives the line, because mv closes the terminal before it exits and would get SIGHUP.
+        *) at_terminal "timeout --foreground $DEADLINE $line; exit" '[y/N]' 'y\n' >>said ;;
         esac || { echo "$line:" && cat said && return 1; }
         typed=$((typed + 1))
     done
