@@ -244,8 +244,8 @@ static int start(struct up_node *n)
     int failed = open_output(n, &output);
     if (failed != 0)
         return failed;
-    char *args[] = {program, node, name, dir, data, n->own_file == NULL ? cluster : NULL,
-                    file,    NULL};
+    char *with_file[] = {program, cluster, file, node, name, dir, data, NULL};
+    char *without_file[] = {program, node, name, dir, data, NULL};
     uv_stdio_container_t stdio[3] = {
         {.flags = UV_IGNORE},
         {.flags = UV_INHERIT_FD, .data.fd = output},
@@ -253,7 +253,7 @@ static int start(struct up_node *n)
     };
     uv_process_options_t how = {.exit_cb = on_exit_of,
                                 .file = program,
-                                .args = args,
+                                .args = n->own_file == NULL ? with_file : without_file,
                                 .flags = UV_PROCESS_DETACHED,
                                 .stdio_count = 3,
                                 .stdio = stdio};
