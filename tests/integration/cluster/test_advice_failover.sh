@@ -64,6 +64,8 @@ told 'the warning survives its restart' '^PROBLEM  failovers: dc1-p holds [1-9] 
 follow 'assent failover leftovers --forget'
 like '  that lists the lost half' "$(cat "$WORK/ok.out")" 'dc1/alice = 70$'
 all_clear 'the warning ends' leftovers
+are_deleted() { [ "$(sqlite3 -readonly local/dc1-p/node.db 'SELECT count(*) FROM kv_left')" = 0 ]; }
+ok '  the writes leave the disk' eventually are_deleted
 
 # ---- the participant returns, and nothing was lost ----
 
