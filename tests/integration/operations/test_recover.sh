@@ -41,11 +41,29 @@ bank_stop
 
 # ---- all coordinators are lost ----
 
+assent map --save old.yaml >/dev/null
 for host in 10.1.0.5 10.2.0.7 10.3.0.7; do
     signal_coordinator KILL $host
     rm -r $host/assent-data/*-c
 done
-ok 'recover without any coordinator' run_task 'assent cluster recover ams-c=10.1.0.6 fra-c=10.2.0.6 lhr-c=10.3.0.6'
+ok 'recover without any coordinator' \
+    run_task 'assent cluster recover ams-c=10.1.0.6 fra-c=10.2.0.6 lhr-c=10.3.0.6 --cluster old.yaml'
+like 'the command says that its cluster file is outdated' "$(cat said)" 'old.yaml names none of the present'
 ok 'the cluster commits' assent txn add account/0 -1 , add fast/0 1
 ok 'and the doctor finds no problem' eventually assent doctor
+
+# ---- the majority returns while the command waits for the machines ----
+
+halt 10.2.0.6:7100
+halt 10.3.0.6:7100
+assent cluster recover fra-c=10.2.0.8 lhr-c=10.3.0.8 --yes --token-dir tokens >waiting.out 2>&1 3>&- &
+admin=$!
+children+=($!)
+eventually test -s tokens/lhr-c.token
+join_at 10.2.0.6:7100 'assent up assent-data'
+eventually on 10.2.0.6 assent health >/dev/null
+join_at 10.2.0.8:7100 "assent join 10.2.0.8 $(cat tokens/fra-c.token)"
+join_at 10.3.0.8:7100 "assent join 10.3.0.8 $(cat tokens/lhr-c.token)"
+wait $admin
+like 'the recovery stops before it forces anything' "$? $(tail -n 1 waiting.out)" '^1 .*nothing to recover'
 finish

@@ -10,6 +10,7 @@
 
 admission=(TOKENS KEYS_RECEIVED KEYS_SAVED INSTALLED RUNNING ACTIVATED)
 members() { assent status -o json | jq -r '[.nodes[] | .name + if .reachable then "" else "?" end] | sort | join(" ")'; }
+killed_at() { ! ASSENT_CRASH_AT=task:$1 run_task "$2" >/dev/null && ! grep -qE '^(done|assent:)' said; } # STEP LINE
 daemon_of() { pgrep -P "${joiner[$1]}" -f -- "--node $2 "; } # ADDRESS NODE
 
 town
@@ -40,15 +41,30 @@ ok 'move a running coordinator' follow replace-a-node 'Move a node' "${admission
 kill "$(daemon_of 10.1.0.5:7100 ams-c)"
 ok 'the bank runs without the old one' bank_runs
 
+ok 'a move is interrupted at its end' killed_at COMPLETED 'assent node replace ams-c=10.1.0.7'
+ok 'the coordinator moves again' run_task 'assent node replace ams-c=10.4.0.5'
+fails 'the interrupted command does not readmit the replaced one' 1 'has changed since.*--restart' \
+    assent node replace ams-c=10.1.0.7 --yes
+
 # ---- the only copy, and a coordinator that is lost for the second time ----
 
-assent map --save next.yaml && echo '  - {prefix: "lhr/", participants: [lhr-p2]}' >>next.yaml
+assent map --save next.yaml &&
+    printf '  - {prefix: "%s/", participants: [%s-p2]}\n' fra fra lhr lhr >>next.yaml
 ok 'a prefix has one copy' assent apply --yes next.yaml
 ok 'it is backed up' eval 'assent put lhr/key kept && assent backup backups'
+assent put fra/key kept >/dev/null
 destroy 10.3.0.6
 fails 'its loss must be accepted' 1 "only copy of 'lhr/'.*--accept-data-loss" assent node replace lhr-p2 --yes
 ok 'replace the coordinator again' run_task 'assent node replace lhr-c'
-ok 'recover the prefix' follow replace-a-node 'Recover a prefix that has no other replica' ACTIVATED EMPTIED
+halt 10.2.0.5:7101
+ok 'another prefix is to leave a node that is only down' killed_at ACTIVATED 'assent prefix set fra/ --participants ams-p'
+ok 'the loss is accepted' killed_at ACTIVATED 'assent node replace lhr-p2 --accept-data-loss'
+fails 'a node that is leaving gets no second successor' 64 'already handing its keys' \
+    assent node replace lhr-p2=10.3.0.7 --dry-run
+ok 'a prefix is emptied' killed_at EMPTIED 'assent node replace lhr-p2 --accept-data-loss'
+join_at 10.2.0.5:7101 "${join_line[10.2.0.5:7101]}"
+ok 'recover the prefix' follow replace-a-node 'Recover a prefix that has no other replica'
+is 'the other prefix was not emptied' "$(assent get fra/key)" kept
 is 'it has its keys again' "$(assent get lhr/key)" kept
 
 # ---- tokens ----
@@ -100,6 +116,7 @@ ok 'the second machine has no key' has_no_keys
 is 'nobody was admitted' "$(members)" "$before"
 
 waiting --restart
+ok 'another admin adds a node meanwhile' run_task 'assent node add other=10.8.0.5 --datacenter ams'
 join_at 10.9.0.5:7100 "env ASSENT_ADDRESS=10.9.0.5 ASSENT_TOKEN_FILE=$WORK/tokens/new.token ASSENT_DATA=volume assent join"
 wait $admin
 is 'a machine joins with its settings in the environment' $? 0
@@ -109,5 +126,21 @@ ok 'and starts again after its token is gone' eventually on 10.9.0.5 assent heal
 halt 10.9.0.5:7100
 join_at 10.9.0.5:7100 'assent-participant --cluster /nonexistent/cluster.yaml --node new --data volume/new'
 ok 'also with the options of the systemd unit' eventually on 10.9.0.5 assent health volume
+fails 'an existing name with other settings is no repetition' 64 'another role, datacenter or prefixes' \
+    assent node add new=10.9.0.5 --datacenter ams --prefix lhr/ --yes
+
+# ---- a new machine that fails after it was admitted ----
+
+line='assent node add brief=10.7.0.5 --datacenter ams --prefix lhr/'
+ok 'an addition is interrupted' killed_at ACTIVATED "$line"
+destroy 10.7.0.5
+$line --yes >waiting.out 2>&1 3>&- &
+admin=$!
+children+=($!)
+ok 'the command says how to replace the node' eventually grep -q "run 'assent node replace brief'" waiting.out
+kill $admin
+wait $admin
+ok 'the node is removed' assent node remove brief --yes
+fails 'the interrupted command says how to begin again' 1 'has changed since.*--restart' bash -c "$line --yes"
 bank_stop
 finish

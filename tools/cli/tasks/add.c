@@ -76,18 +76,41 @@ static int option(struct command_call *call, int key, char *arg)
     }
 }
 
-/* Sets *exists if an earlier run has added the node. */
-static int check_new(const struct change *c, const struct target *t, const char *name, bool *exists)
+static bool is_as_requested(const struct add_call *own, const struct cluster_node *node,
+                            const char *datacenter)
 {
-    const struct cluster_node *node = cluster_node_named(c->before, name);
+    const struct cluster *c = own->growth.change.before;
+    bool same = (node->role == ROLE_COORDINATOR) == own->coordinator &&
+                node->database.dialect == own->database.dialect &&
+                strcmp(c->datacenter[node->datacenter], datacenter) == 0;
+    for (int i = 0; same && i < own->growth.prefixes; i++) {
+        const struct placement *p = cluster_place(c, own->growth.prefix[i]);
+        same =
+            p != NULL && bytes_equal(p->prefix, own->growth.prefix[i]) && draft_lists(p, node->id);
+    }
+    return same;
+}
+
+/* Sets *exists if an earlier run has added the node. */
+static int check_new(const struct add_call *own, const struct target *t, const char *datacenter,
+                     bool *exists)
+{
+    const struct change *c = &own->growth.change;
+    const struct cluster_node *node = cluster_node_named(c->before, t->name);
     *exists = node != NULL;
-    if (node == NULL || (strcmp(node->host, t->host) == 0 &&
-                         (t->port == 0 || t->port == node->port || strcmp(name, t->name) != 0)))
+    if (node == NULL)
         return 0;
-    return task_fail(c, EX_USAGE,
-                     "the cluster already has %s, at %s port %u: choose another name, or move it "
-                     "with 'assent node replace'",
-                     name, node->host, node->port);
+    if (strcmp(node->host, t->host) != 0 || (t->port != 0 && t->port != node->port))
+        return task_fail(c, EX_USAGE,
+                         "the cluster already has %s, at %s port %u: choose another name, or move "
+                         "it with 'assent node replace'",
+                         t->name, node->host, node->port);
+    if (!is_as_requested(own, node, datacenter))
+        return task_fail(c, EX_USAGE,
+                         "the cluster already has %s, with another role, datacenter or prefixes: "
+                         "choose another name. To change its prefixes, use 'assent prefix set'",
+                         t->name);
+    return 0;
 }
 
 static int check_odd(const struct planning *p)
@@ -129,7 +152,7 @@ static int plan_nodes(const struct planning *p, struct growth *g)
         bool exists;
         if ((rc = target_parse(p->change, call->word[i], true, &t)) != 0 ||
             (rc = datacenter_of(p->change, own->datacenters, i, datacenter)) != 0 ||
-            (rc = check_new(p->change, &t, t.name, &exists)) != 0 || exists)
+            (rc = check_new(own, &t, datacenter, &exists)) != 0 || exists)
             continue;
         intake_add_machine(p->intake, t.name);
         rc = newcomers_add(p, &t, t.name, own->coordinator ? ROLE_COORDINATOR : ROLE_PARTICIPANT,

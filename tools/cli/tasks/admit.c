@@ -191,14 +191,28 @@ int admit_collect_keys(struct intake *in, const struct change *c)
 }
 
 /* Returns the first of the machine's nodes that does not answer, or NULL. */
-static const char *silent_node(const struct intake *in, const struct change *c, int machine,
-                               char why[LINK_WHY_BYTES])
+static const struct newcomer *silent_node(const struct intake *in, const struct change *c,
+                                          int machine, char why[LINK_WHY_BYTES])
 {
     for (const struct newcomer *n = in->newcomer; n < in->newcomer + in->newcomers; n++)
         if (n->machine == machine &&
             !link_probe(c->next->id, &n->node, n->node.host, n->node.port, why))
-            return n->node.name;
+            return n;
     return NULL;
+}
+
+/* Once the cluster has the node, --restart plans it again only if it replaces a coordinator. */
+static void tell_silence(struct report *r, const struct machine *m, const struct change *c,
+                         const struct newcomer *n)
+{
+    char remedy[128] = "run this command again with --restart";
+    if (n->replaces != n->node.id && intake_is_member(c->before, n))
+        snprintf(remedy, sizeof remedy, "interrupt this command, and run 'assent node replace %s'",
+                 n->node.name);
+    tell(r, m,
+         "waiting for %s to start: repeat 'assent join' on its machine. If the machine has lost "
+         "its data, %s",
+         n->node.name, remedy);
 }
 
 static int install_at(const struct intake *in, const struct change *c, int machine,
@@ -207,14 +221,14 @@ static int install_at(const struct intake *in, const struct change *c, int machi
     char why[LINK_WHY_BYTES], unused[LINK_WHY_BYTES];
     json_t *reply = NULL;
     const struct machine *m = &in->machine[machine];
-    const char *silent = silent_node(in, c, machine, why);
+    const struct newcomer *silent = silent_node(in, c, machine, why);
     if (silent == NULL) {
         r->done = true;
         tell(r, m, "is running");
         return 0;
     }
     /* A running node would log each attempt as a stranger's. */
-    const bool listens = silent == intake_first_of(in, machine)->node.name;
+    const bool listens = silent == intake_first_of(in, machine);
     const enum link_result result =
         listens ? call(in, machine, &c->text, &reply, unused) : LINK_FAILED;
     const bool used = json_is_true(json_object_get(reply, "used"));
@@ -232,11 +246,7 @@ static int install_at(const struct intake *in, const struct change *c, int machi
     else if (result == LINK_OK || result == LINK_OTHER_TOKEN)
         tell_failure(r, m, result, why);
     else if (!patient)
-        tell(
-            r, m,
-            "waiting for %s to start: repeat 'assent join' on its machine. If the machine has lost "
-            "its data, run this command again with --restart",
-            silent);
+        tell_silence(r, m, c, silent);
     return 0;
 }
 

@@ -2,7 +2,6 @@
 
 #include "lib/cluster/write.h"
 #include "tools/cli/tasks/admit.h"
-#include "tools/cli/tasks/losses.h"
 
 /* The member of intake.notes that lists the prefixes to convert back to majority prefixes. */
 #define SUSPENDED "suspended"
@@ -133,11 +132,20 @@ int growth_propose_coordinators(struct growth *g)
 
 /* ---- steps ---- */
 
+static int renumber(struct growth *g)
+{
+    struct change *c = &g->change;
+    return newcomers_renumber(&(struct planning){c, &g->intake, admin_view(c->db)->map});
+}
+
 int growth_admit(struct growth *g, int (*refresh)(struct change *c))
 {
+    const bool uninstalled = intake_lacks_keys(&g->intake);
     int rc = admit_collect_keys(&g->intake, &g->change);
     if (rc == 0) /* The machines may have taken a long time. */
         rc = refresh(&g->change);
+    if (rc == 0 && uninstalled && (rc = renumber(g)) == 0)
+        rc = intake_save(&g->intake, &g->change);
     if (rc == 0)
         rc = growth_propose(g);
     return rc == 0 ? admit_install(&g->intake, &g->change) : rc;
@@ -183,9 +191,24 @@ static int check_losses_again(struct growth *g)
     const int shown = c->differences;
     int rc = growth_propose(g);
     if (rc == 0)
-        rc = losses_check(c, admin_view(c->db)->map, g->accepts_loss, true);
+        rc = losses_check(c, admin_view(c->db)->map, &g->losses, true);
     c->differences = shown;
     return rc;
+}
+
+/* task_finish() updates credentials, but no command overwrites a cluster file. */
+static void warn_of_outdated_file(const struct change *c)
+{
+    const struct cluster *own = c->login.cluster;
+    bool stays = c->login.credentials != NULL && strcmp(c->login.source, c->login.credentials) == 0;
+    for (int i = 0; i < own->coordinators; i++)
+        stays |= cluster_share_key(cluster_node(own, own->coordinator[i]),
+                                   cluster_node(c->next, own->coordinator[i]));
+    if (!stays)
+        fprintf(stderr,
+                "warning: %s names none of the present coordinators: run 'assent map --save "
+                "FILE', and use that file from now on, also for your applications\n",
+                c->login.source);
 }
 
 int growth_complete(struct growth *g, json_t *more)
@@ -197,7 +220,8 @@ int growth_complete(struct growth *g, json_t *more)
             rc = change_refresh(c);
     if (rc == 0)
         rc = check_losses_again(g);
-    c->activated = g->accepts_loss ? losses_start_empty : NULL;
+    c->activated = g->losses.accepted ? losses_start_empty : NULL;
+    c->arg = &g->losses;
     if (rc == 0)
         rc = suspend_majorities(g);
     if (rc == 0)
@@ -206,6 +230,7 @@ int growth_complete(struct growth *g, json_t *more)
         json_decref(more);
         return rc;
     }
+    warn_of_outdated_file(c);
     task_finish(c, more);
     intake_forget(&g->intake);
     return 0;
@@ -263,7 +288,7 @@ static int review(struct growth *g)
     if (rc == 0)
         newcomers_note(c, in);
     if (rc == 0)
-        rc = losses_check(c, admin_view(c->db)->map, g->accepts_loss, true);
+        rc = losses_check(c, admin_view(c->db)->map, &g->losses, true);
     return rc == 0 ? task_review(c) : rc;
 }
 
@@ -275,6 +300,8 @@ int growth_run(struct growth *g, const struct command_call *call, growth_plan *p
         rc = intake_load(&g->intake, c, bytes_of(c->before->id, sizeof c->before->id));
     if (rc == 0 && g->intake.saved == NULL)
         rc = plan(&(struct planning){c, &g->intake, admin_view(c->db)->map}, g);
+    else if (rc == 0 && intake_lacks_keys(&g->intake))
+        rc = renumber(g);
     if (rc == 0)
         rc = review(g);
     if (rc == 0 && c->dry_run)
@@ -291,5 +318,6 @@ void growth_free(struct growth *g)
 {
     change_free(&g->change);
     intake_free(&g->intake);
+    json_decref(g->losses.prefixes);
     free(g->prefix);
 }

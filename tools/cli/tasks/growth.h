@@ -5,13 +5,14 @@
 #ifndef TOOLS_CLI_TASKS_GROWTH_H
 #define TOOLS_CLI_TASKS_GROWTH_H
 
+#include "tools/cli/tasks/losses.h"
 #include "tools/cli/tasks/newcomers.h"
 
 /* It starts zeroed. */
 struct growth {
     struct change change;
     struct intake intake;
-    bool accepts_loss;
+    struct losses losses;
     /* The prefixes for additional participants. */
     bool shared_prefixes; /* Those that every datacenter stores. */
     int prefixes;

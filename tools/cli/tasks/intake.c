@@ -54,6 +54,14 @@ const struct newcomer *intake_first_of(const struct intake *in, int machine)
     return n;
 }
 
+bool intake_lacks_keys(const struct intake *in)
+{
+    bool lacks = false;
+    for (int i = 0; i < in->newcomers; i++)
+        lacks |= in->newcomer[i].node.keys == 0;
+    return lacks;
+}
+
 bool intake_is_member(const struct cluster *cluster, const struct newcomer *n)
 {
     return cluster_share_key(&n->node, cluster_node(cluster, n->node.id));
@@ -63,23 +71,26 @@ bool intake_is_member(const struct cluster *cluster, const struct newcomer *n)
 
 static json_t *newcomer_json(const struct newcomer *n)
 {
-    char key[2 * NOISE_KEY_BYTES + 1];
+    char key[2 * NOISE_KEY_BYTES + 1], old_key[sizeof key];
+    bytes_hex(bytes_of(n->old_key, sizeof n->old_key), old_key);
     bytes_hex(bytes_of(n->node.key[0], (size_t)n->node.keys * NOISE_KEY_BYTES), key);
-    return json_pack("{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s}", "id", n->node.id, "name",
-                     n->node.name, "coordinator", n->node.role == ROLE_COORDINATOR, "datacenter",
-                     n->datacenter, "host", n->node.host, "port", n->node.port, "replaces",
-                     n->replaces, "key", key, "dialect", (int)n->node.database.dialect, "url",
-                     n->node.database.url == NULL ? "" : n->node.database.url);
+    return json_pack("{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s}", "id", n->node.id,
+                     "name", n->node.name, "coordinator", n->node.role == ROLE_COORDINATOR,
+                     "datacenter", n->datacenter, "host", n->node.host, "port", n->node.port,
+                     "replaces", n->replaces, "key", key, "dialect", (int)n->node.database.dialect,
+                     "url", n->node.database.url == NULL ? "" : n->node.database.url, "old_key",
+                     old_key);
 }
 
 static bool read_newcomer(json_t *json, struct newcomer *n)
 {
-    const char *name, *datacenter, *host, *key, *url;
+    const char *name, *datacenter, *host, *key, *url, *old_key;
     int id, coordinator, port, replaces, dialect;
-    if (json_unpack(json, "{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s}", "id", &id, "name",
-                    &name, "coordinator", &coordinator, "datacenter", &datacenter, "host", &host,
-                    "port", &port, "replaces", &replaces, "key", &key, "dialect", &dialect, "url",
-                    &url) != 0)
+    if (json_unpack(json, "{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s}", "id", &id,
+                    "name", &name, "coordinator", &coordinator, "datacenter", &datacenter, "host",
+                    &host, "port", &port, "replaces", &replaces, "key", &key, "dialect", &dialect,
+                    "url", &url, "old_key", &old_key) != 0 ||
+        !bytes_from_hex(old_key, n->old_key, sizeof n->old_key))
         return false;
     n->node = (struct cluster_node){.id = (node_id)id,
                                     .role = coordinator ? ROLE_COORDINATOR : ROLE_PARTICIPANT,

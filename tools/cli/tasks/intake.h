@@ -41,6 +41,7 @@ struct newcomer {
     struct cluster_node node;
     char datacenter[NAME_BYTES_MAX + 1];
     node_id replaces; /* 0 if it is an additional node. A coordinator keeps the id. */
+    uint8_t old_key[NOISE_KEY_BYTES]; /* A key of the node that it replaces. */
     int machine;
 };
 
@@ -82,6 +83,8 @@ void intake_add_machine(struct intake *in, const char *name);
 /* Returns the new entry, which is zeroed apart from its machine. */
 struct newcomer *intake_add_newcomer(struct intake *in);
 const struct newcomer *intake_first_of(const struct intake *in, int machine);
+/* Returns whether a machine has yet to report its keys. Until all have, none gets a file. */
+bool intake_lacks_keys(const struct intake *in);
 /* Returns whether the cluster has this newcomer with its key. */
 bool intake_is_member(const struct cluster *cluster, const struct newcomer *n);
 

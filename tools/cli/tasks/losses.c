@@ -50,9 +50,50 @@ static struct sources sources_of(const struct change *c, const struct map_placem
     return s;
 }
 
-int losses_check(struct change *c, const struct map *map, bool accepted, bool has_quorum)
+static json_t *prefix_json(const struct placement *p)
 {
-    for (int i = 0; i < map->placements; i++) {
+    return json_stringn_nocheck(p->prefix.len == 0 ? "" : (const char *)p->prefix.data,
+                                p->prefix.len);
+}
+
+static bool is_listed(const struct losses *losses, const struct placement *p)
+{
+    json_t *own = prefix_json(p);
+    bool is = false;
+    for (size_t i = 0; i < json_array_size(losses->prefixes); i++)
+        is |= json_equal(own, json_array_get(losses->prefixes, i)) != 0;
+    json_decref(own);
+    return is;
+}
+
+static int give_up(struct change *c, struct losses *losses, const struct placement *p, bool first)
+{
+    const struct cluster_word prefix = cluster_word_prefix(p->prefix);
+    if (!losses->accepted)
+        return task_fail(c, EXIT_ABORTED,
+                         "the failed nodes had the only copy of %s. If you can start them on "
+                         "their data, do so. Otherwise add --accept-data-loss to start the "
+                         "prefix empty, and restore it from a backup afterward",
+                         prefix.text);
+    if (!first && !is_listed(losses, p))
+        return task_fail(c, EXIT_ABORTED,
+                         "the only copy of %s has stopped answering since this command began: "
+                         "start its node, and run this command again",
+                         prefix.text);
+    if (first)
+        json_array_append_new(losses->prefixes, prefix_json(p));
+    change_note(c, true, "%s loses all its keys and starts empty: restore it from a backup",
+                prefix.text);
+    return 0;
+}
+
+int losses_check(struct change *c, const struct map *map, struct losses *losses, bool has_quorum)
+{
+    const bool first = losses->prefixes == NULL;
+    int rc = 0;
+    if (first)
+        losses->prefixes = json_array();
+    for (int i = 0; rc == 0 && i < map->placements; i++) {
         const struct sources s = sources_of(c, &map->placement[i]);
         const struct cluster_word prefix = cluster_word_prefix(c->before->placement[i].prefix);
         if (s.running || !s.leaves)
@@ -72,17 +113,10 @@ int losses_check(struct change *c, const struct map *map, bool accepted, bool ha
         if (s.follower != NULL)
             change_note(c, true, "%s will need 'assent failover %s'; the command stops for it",
                         prefix.text, c->before->datacenter[s.follower->datacenter]);
-        else if (accepted)
-            change_note(c, true, "%s loses all its keys and starts empty: restore it from a backup",
-                        prefix.text);
         else
-            return task_fail(c, EXIT_ABORTED,
-                             "the failed nodes had the only copy of %s. If you can start them on "
-                             "their data, do so. Otherwise add --accept-data-loss to start the "
-                             "prefix empty, and restore it from a backup afterward",
-                             prefix.text);
+            rc = give_up(c, losses, &c->before->placement[i], first);
     }
-    return 0;
+    return rc;
 }
 
 /* Returns whether all in-sync replicas are leaving, and lists the replicas that wait for them. */
@@ -99,12 +133,14 @@ static bool is_abandoned(const struct change *c, const struct map_placement *p, 
 }
 
 /* The coordinators refuse until they have missed the old replicas and heard the new ones. */
-static bool start_one(struct change *c, const struct view *view, const struct way_out *ways)
+static bool start_one(struct change *c, const struct losses *losses, const struct view *view,
+                      const struct way_out *ways)
 {
     bool waits = false;
     for (int i = 0; i < view->map->placements && !waits; i++) {
         struct writer to = {0}, prefix = {0};
-        waits = is_abandoned(c, &view->map->placement[i], &to);
+        waits = is_listed(losses, &view->cluster->placement[i]) &&
+                is_abandoned(c, &view->map->placement[i], &to);
         writer_u16(&prefix, (uint16_t)i);
         const struct admin_failover order = {writer_blob(&to), writer_blob(&prefix),
                                              view->map->number, FAILOVER_EMPTY};
@@ -122,7 +158,6 @@ static bool start_one(struct change *c, const struct view *view, const struct wa
 
 int losses_start_empty(struct change *c, void *arg)
 {
-    (void)arg;
     for (bool waits = true; waits;) {
         assent_node *nodes;
         size_t n;
@@ -131,7 +166,7 @@ int losses_start_empty(struct change *c, void *arg)
             return command_fail_status(c->call, status, assent_error());
         const struct view *view = admin_view(c->db);
         struct way_out *ways = waits_ways_out(view, nodes, n, "");
-        waits = start_one(c, view, ways);
+        waits = start_one(c, arg, view, ways);
         free(ways);
         assent_nodes_free(nodes);
         if (waits)

@@ -43,10 +43,16 @@ int newcomers_parse_url(const char *url, bool service, struct cluster_database *
 
 /* ---- ids, names and ports ---- */
 
+/* Returns whether a present or former node has the id. `map` may be NULL. */
+static bool is_id_taken(const struct cluster *cluster, const struct map *map, node_id id)
+{
+    return cluster_node(cluster, id) != NULL ||
+           (map != NULL && (map->closed_at[id] != 0 || map_born(map, id) != NULL));
+}
+
 static bool is_id_used(const struct planning *p, node_id id)
 {
-    bool used = cluster_node(p->change->before, id) != NULL ||
-                (p->map != NULL && (p->map->closed_at[id] != 0 || map_born(p->map, id) != NULL));
+    bool used = is_id_taken(p->change->before, p->map, id);
     for (int i = 0; i < p->intake->newcomers; i++)
         used |= p->intake->newcomer[i].node.id == id;
     return used;
@@ -65,6 +71,16 @@ static int choose_id(const struct planning *p, node_id *out)
     return id < NODES_MAX
                ? 0
                : task_fail(p->change, EX_USAGE, "all %d node ids have been used", NODES_MAX);
+}
+
+int newcomers_renumber(const struct planning *p)
+{
+    const struct intake *in = p->intake;
+    int rc = 0;
+    for (struct newcomer *n = in->newcomer; rc == 0 && n < in->newcomer + in->newcomers; n++)
+        if (n->replaces != n->node.id && is_id_taken(p->change->before, p->map, n->node.id))
+            rc = choose_id(p, &n->node.id);
+    return rc;
 }
 
 static bool is_name_used(const struct planning *p, const char *name)
@@ -170,6 +186,7 @@ static int add_successor(const struct planning *p, const struct target *target,
     struct newcomer *n = intake_add_newcomer(p->intake);
     n->node = node;
     n->replaces = old->id;
+    memcpy(n->old_key, old->key[0], sizeof n->old_key);
     memcpy(n->datacenter, p->change->before->datacenter[old->datacenter], sizeof n->datacenter);
     return 0;
 }
@@ -185,6 +202,18 @@ static bool runs_at(const struct change *c, const struct cluster_node *node, con
     return change_heard(c, node->name) &&
            (t->host[0] == '\0' || (strcmp(node->host, t->host) == 0 &&
                                    (!alone || t->port == 0 || t->port == node->port)));
+}
+
+/* Returns whether the node holds keys only until other nodes have copied them. */
+static bool is_leaving(const struct planning *p, node_id id)
+{
+    bool leaves = false, listed = false;
+    for (int i = 0; i < p->map->placements; i++) {
+        const struct map_replica *r = map_replica(p->map, i, id);
+        leaves |= r != NULL && r->going && !replica_has_left(r);
+        listed |= r != NULL && !r->going;
+    }
+    return leaves && !listed;
 }
 
 static int check_replaceable(const struct planning *p, const struct cluster_node *node)
@@ -207,7 +236,14 @@ int newcomers_replace(const struct planning *p, const struct target *target, boo
     const struct cluster *c = p->change->before;
     struct node_set leaving = {0};
     const char *host = NULL;
+    const struct cluster_node *named = cluster_node_named(c, target->name);
     int rc = 0;
+    if (named != NULL && !only_failed && is_leaving(p, named->id))
+        return task_fail(p->change, EX_USAGE,
+                         "%s is already handing its keys to other nodes, so a successor would get "
+                         "none. If one of those has failed, replace that node. To finish, run "
+                         "'assent node remove %s'",
+                         named->name, named->name);
     for (const struct cluster_node *n = c->node; rc == 0 && n < c->node + c->nodes; n++) {
         if (!is_named(c, n, target->name) || runs_at(p->change, n, target) ||
             (only_failed && change_heard(p->change, n->name)))
@@ -232,10 +268,10 @@ int newcomers_replace(const struct planning *p, const struct target *target, boo
 static int fail_overtaken(const struct change *c, const struct newcomer *n)
 {
     return task_fail(c, EXIT_ABORTED,
-                     "another change of the cluster conflicts with the plan for %s: stop 'assent "
-                     "join' on its machine, delete the directory that it created, and run this "
-                     "command again with --restart",
-                     n->node.name);
+                     "the cluster has changed since this command planned %s at %s: run it again "
+                     "with --restart. If that node has joined and 'assent status' does not list it "
+                     "there, first stop it and move its data directory away",
+                     n->node.name, n->node.host);
 }
 
 static void take_address(struct cluster_node *entry, const struct newcomer *n)
@@ -260,7 +296,10 @@ static int replace_coordinator(const struct change *c, struct cluster *draft,
                                const struct newcomer *n)
 {
     struct cluster_node *entry = draft_node(draft, n->node.name);
-    if (entry == NULL || entry->id != n->replaces)
+    struct cluster_node old = {.keys = 1};
+    memcpy(old.key[0], n->old_key, sizeof n->old_key);
+    /* After another replacement, this newcomer may itself be a coordinator that was replaced. */
+    if (entry == NULL || entry->id != n->replaces || !cluster_share_key(&old, entry))
         return fail_overtaken(c, n);
     take_address(entry, n);
     entry->datacenter = draft_datacenter(draft, n->datacenter);
@@ -276,7 +315,11 @@ static int add_entry(const struct change *c, struct cluster *draft, const struct
 {
     const struct cluster_node *old = cluster_node(c->before, n->replaces);
     struct cluster_node entry = old != NULL ? *old : n->node;
-    if (cluster_node(draft, n->node.id) != NULL || (n->replaces != 0 && old == NULL))
+    const struct map *map = c->db == NULL ? NULL : admin_view(c->db)->map;
+    const bool has_new_name = old == NULL || cluster_holds_keys(old);
+    if (is_id_taken(draft, map, n->node.id) ||
+        (has_new_name && draft_node(draft, n->node.name) != NULL) ||
+        (n->replaces != 0 && old == NULL))
         return fail_overtaken(c, n);
     if (old == NULL) {
         entry.added = entry.role == ROLE_COORDINATOR && c->before->nodes > 0;

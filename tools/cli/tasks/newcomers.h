@@ -31,6 +31,9 @@ int newcomers_add(const struct planning *p, const struct target *at, const char 
 /* Adds a machine with successors for the node or datacenter that the target names. It leaves out
  * nodes that already run at the target; with `only_failed`, it leaves out all that run. */
 int newcomers_replace(const struct planning *p, const struct target *target, bool only_failed);
+/* Gives new ids to the newcomers whose ids another change has taken. No machine may have received
+ * the cluster file yet. */
+int newcomers_renumber(const struct planning *p);
 
 /* Enters one newcomer, unless the draft has it already, and removes the node that it replaces. A
  * newcomer without a key gets a placeholder, so that the draft can be shown and checked. */

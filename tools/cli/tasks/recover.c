@@ -8,7 +8,6 @@
 #include "tools/cli/repair/force.h"
 #include "tools/cli/repair/rescue.h"
 #include "tools/cli/tasks/growth.h"
-#include "tools/cli/tasks/losses.h"
 #include "tools/common/output.h"
 
 #define FORCED "forced" /* The member of intake.notes that lists the forced transactions. */
@@ -25,7 +24,7 @@ static int option(struct command_call *call, int key, char *arg)
     struct growth *g = call->own;
     int rc;
     if (!intake_option(&g->intake, &g->change, key, arg, false, &rc))
-        g->accepts_loss = true;
+        g->losses.accepted = true;
     return rc;
 }
 
@@ -206,7 +205,7 @@ static int review(struct recover_call *own)
         rc = note_in_doubt(c);
     }
     if (rc == 0)
-        rc = losses_check(c, own->newest, g->accepts_loss, false);
+        rc = losses_check(c, own->newest, &g->losses, false);
     return rc == 0 ? task_review(c) : rc;
 }
 
@@ -283,6 +282,8 @@ static int recover(struct recover_call *own)
     int rc = g->intake.machines > 0 ? growth_admit(g, refresh) : 0;
     if (rc == 0)
         rc = refresh(c);
+    if (rc == 0 && !is_rescued(g)) /* Coordinators may have returned or failed meanwhile. */
+        rc = check_quorum_is_lost(g);
     if (rc == 0)
         rc = rescue(own);
     if (rc == 0) { /* From here on, the handle follows the cluster's maps. */

@@ -2,7 +2,6 @@
 #include "tools/cli/subcommands.h"
 
 #include "tools/cli/tasks/growth.h"
-#include "tools/cli/tasks/losses.h"
 
 enum { OPTION_DATACENTER = 256 };
 
@@ -29,7 +28,7 @@ static int option(struct command_call *call, int key, char *arg)
                       &rc))
         return rc;
     if (key == LOSSES_OPTION_ACCEPT)
-        own->growth.accepts_loss = true;
+        own->growth.losses.accepted = true;
     else
         own->datacenter = arg;
     if (own->datacenter != NULL && !cluster_name_valid(own->datacenter))
