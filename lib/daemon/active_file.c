@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "lib/cluster/keys.h"
 #include "lib/cluster/write.h"
@@ -34,7 +35,13 @@ bool active_file_write(const char *dir, const struct cluster *cluster)
 static void write_copy(uv_work_t *work)
 {
     struct active_file *f = work->data;
-    f->error = active_file_write(f->dir, f->writing) ? 0 : errno;
+    char removed[PATH_MAX];
+    snprintf(removed, sizeof removed, "%s/" ACTIVE_FILE_REMOVED, f->dir);
+    if (f->member)
+        unlink(removed);
+    const bool good = f->member ? active_file_write(f->dir, f->writing)
+                                : file_put(removed, 0644, bytes_of(NULL, 0));
+    f->error = good ? 0 : errno;
 }
 
 static void on_written(uv_work_t *work, int status)
@@ -51,11 +58,13 @@ static void on_written(uv_work_t *work, int status)
     f->writing = NULL;
 }
 
-void active_file_keep(struct active_file *f, uv_loop_t *loop, const struct cluster *cluster)
+void active_file_keep(struct active_file *f, uv_loop_t *loop, const struct cluster *cluster,
+                      bool member)
 {
     if (f->writing != NULL || f->written == cluster)
         return;
     f->writing = cluster;
+    f->member = member;
     f->work.data = f;
     uv_queue_work(loop, &f->work, write_copy, on_written);
 }

@@ -351,11 +351,36 @@ static void say_taken_out(void)
         "this node was removed from the cluster: it may be switched off");
 }
 
-/* A node that has left keeps the last file that listed it, so that it can say what happened. */
 static void keep_active_file(struct daemon *d)
 {
-    if (!d->closing && cluster_share_key(d->start.self, cluster_node(d->cluster, d->self->id)))
-        active_file_keep(&d->active_file, &d->loop, d->cluster);
+    if (!d->closing)
+        active_file_keep(&d->active_file, &d->loop, d->cluster,
+                         cluster_share_key(d->start.self, cluster_node(d->cluster, d->self->id)));
+}
+
+static bool has_same_coordinators(const struct cluster *a, const struct cluster *b)
+{
+    bool same = a->coordinators == b->coordinators;
+    for (int i = 0; same && i < a->coordinators; i++) {
+        const struct cluster_node *x = cluster_node(a, a->coordinator[i]);
+        const struct cluster_node *y = cluster_node(b, x->id);
+        same = cluster_share_key(x, y) && x->port == y->port && strcmp(x->host, y->host) == 0;
+    }
+    return same;
+}
+
+/* An idle client would otherwise know only coordinators that are gone when it next commits. A
+ * coordinator's core answers STATUS with nothing but its map. */
+static void announce_map(struct daemon *d)
+{
+    size_t n;
+    struct addr *client = transport_client_addresses(d->transport, &n);
+    struct msg *m = msg_new(MSG_STATUS, NULL);
+    for (size_t i = 0; i < n; i++)
+        driver_step(&d->driver,
+                    &(struct event){.kind = EVENT_MESSAGE, .from = client[i], .msg = m});
+    msg_unref(m);
+    free(client);
 }
 
 /* A map has brought another cluster file. Not within the step that learnt it: who is cut off by it
@@ -367,6 +392,8 @@ static void follow_cluster(uv_timer_t *timer)
     if (d->closing || cluster == d->cluster)
         return;
     const struct cluster_node *self = cluster_node(cluster, d->self->id);
+    const bool announces =
+        d->role->role == ROLE_COORDINATOR && !has_same_coordinators(d->cluster, cluster);
     d->cluster = cluster;
     if (self == NULL)
         say_taken_out();
@@ -376,6 +403,8 @@ static void follow_cluster(uv_timer_t *timer)
         LOG_NUMBER("nodes", cluster->nodes), LOG_NUMBER("clients", cluster->clients));
     transport_change(d->transport, cluster);
     keep_active_file(d);
+    if (announces)
+        announce_map(d);
     if (self != NULL)
         dial_peers(d);
 }
@@ -596,7 +625,8 @@ static int open_node(struct daemon *d, const struct noise_keypair *keys)
     if (!take_cluster(d, keys))
         return fail(
             d, EX_CONFIG, d->args.data_dir,
-            "this node was taken out of its cluster: add a new node with 'assent node add'");
+            "this node was taken out of its cluster, or replaced: delete its data directory. "
+            "To run a node here again, use 'assent node add'");
     log_store_stats(d->start.store, &stats);
     LOG(LOGGER_INFO, "daemon.recovered", "replayed the log",
         LOG_NUMBER("incarnation", d->start.incarnation), LOG_NUMBER("rows", stats.seq),

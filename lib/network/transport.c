@@ -205,6 +205,15 @@ struct transport_client *transport_clients(const struct transport *t, size_t *n)
     return all;
 }
 
+struct addr *transport_client_addresses(const struct transport *t, size_t *n)
+{
+    struct addr *all = xcalloc(HASH_COUNT(t->by_conn) + 1, sizeof *all);
+    *n = 0;
+    for (const struct contact *s = t->by_conn; s != NULL; s = s->hh.next)
+        all[(*n)++] = (struct addr){0, s->peer.conn};
+    return all;
+}
+
 void transport_stats(const struct transport *t, struct transport_stats *out)
 {
     *out = (struct transport_stats){.messages_in = t->messages_in,

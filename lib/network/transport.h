@@ -99,6 +99,9 @@ bool transport_is_silent(const struct transport *t, node_id node);
  * more, and sends find nobody connected. May be called from a handler. */
 void transport_close(struct transport *t, uint32_t drain_ms, void (*closed)(void *arg), void *arg);
 
+/* Returns the addresses of all connected clients. The caller frees the array. */
+struct addr *transport_client_addresses(const struct transport *t, size_t *n);
+
 /* The clients that are connected, once for each key that they have proved. The caller frees it. */
 struct transport_client {
     uint8_t key[NOISE_KEY_BYTES];

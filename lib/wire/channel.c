@@ -28,6 +28,8 @@
 #include "lib/wire/codec.h"
 #include "lib/base/text.h"
 
+const uint8_t channel_join_id[CLUSTER_ID_BYTES] = "assent join 1";
+
 static const uint8_t magic[4] = {'A', 'S', 'N', 'T'};
 
 /* magic, version: the part of the preface that no version changes */
@@ -137,7 +139,10 @@ static void fail_other_cluster(struct channel *c, const uint8_t *theirs)
     bytes_hex(bytes_of(c->cluster, CLUSTER_ID_BYTES), expected);
     bytes_hex(bytes_of(theirs, CLUSTER_ID_BYTES), got);
     c->mismatch = CHANNEL_MISMATCH_CLUSTER;
-    channel_fail(c, CHANNEL_OTHER_CLUSTER ": expected %s, got %s", expected, got);
+    if (memcmp(theirs, channel_join_id, CLUSTER_ID_BYTES) == 0)
+        channel_fail(c, "the node is not running: 'assent join' is waiting at its address");
+    else
+        channel_fail(c, CHANNEL_OTHER_CLUSTER ": expected %s, got %s", expected, got);
 }
 
 static void fail_other_version(struct channel *c, uint8_t theirs)

@@ -27,6 +27,10 @@
 #define CHANNEL_REKEY_RECORDS 65536u
 #define CLUSTER_ID_BYTES      16
 
+/* It takes the place of a cluster id while a machine joins (docs/internals/joining.md), so that
+ * nodes and joining machines refuse each other. */
+extern const uint8_t channel_join_id[CLUSTER_ID_BYTES];
+
 struct hello {
     enum role role;
     node_id node; /* 0 for clients */

@@ -344,11 +344,14 @@ static void join_words(int *argc, char **argv, int first)
 
 static int fail_unknown(const char *name)
 {
-    for (size_t i = 0; i < COMMANDS; i++)
+    char words[256] = "";
+    for (size_t i = 0, len = 0; i < COMMANDS && len < sizeof words; i++)
         if (strncmp(name, commands[i]->name, strlen(name)) == 0 &&
             commands[i]->name[strlen(name)] == ' ')
-            return command_fail(EX_USAGE, "'%s' is an incomplete subcommand: see 'assent help %s'",
-                                name, commands[i]->name);
+            len += (size_t)snprintf(words + len, sizeof words - len, "%s'assent help %s'",
+                                    len == 0 ? "" : ", ", commands[i]->name);
+    if (words[0] != '\0')
+        return command_fail(EX_USAGE, "'%s' is an incomplete subcommand: see %s", name, words);
     for (size_t i = 0; i < COMMANDS; i++)
         if (is_slip(name, commands[i]->name))
             return command_fail(EX_USAGE,

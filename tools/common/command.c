@@ -49,11 +49,13 @@ const char *command_cluster_file_to_edit(const struct command_call *call)
                      "the file with --cluster",
                      call->command->name);
     else
-        command_fail(EX_CONFIG,
-                     "%s: no cluster file: --cluster, ASSENT_CREDENTIALS and ASSENT_CLUSTER are "
-                     "not set, and there is no " COMMAND_CLUSTER_FILES
-                     ": specify a file, or create a cluster with 'assent init'",
-                     call->command->name);
+        command_fail(
+            EX_CONFIG,
+            "%s: no cluster file: --cluster, ASSENT_CREDENTIALS and ASSENT_CLUSTER are "
+            "not set, and there is no " COMMAND_CLUSTER_FILES
+            ": set ASSENT_CREDENTIALS to the path of your credentials, specify a cluster file, "
+            "or create a cluster with 'assent init'",
+            call->command->name);
     return NULL;
 }
 

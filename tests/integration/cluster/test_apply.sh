@@ -52,7 +52,7 @@ fails 'at a terminal it can be refused' 1 'nothing was changed' at_terminal "$(s
 said=$(at_terminal "$(step 'assent apply')" '[y/N]' 'y\n' 'is not reachable' '\x03')
 is 'Ctrl-C ends the waiting' $? 130
 like 'with what it waits for, and how it goes on' "$said" "'dc2/' also at dc2-p2" \
-    'dc2-p2 has 0 of 1 prefixes and is not reachable' 'the cluster goes on by itself; the same command'
+    'dc2-p2 has 0 of 1 prefixes and is not reachable' 'the cluster goes on by itself.*the same command'
 bash -c "exec $start_it" </dev/null >new.log 2>&1 3>&- &
 children+=($!)
 said=$(at_terminal "$(step 'assent apply')")

@@ -17,6 +17,10 @@ daemon_of() { pgrep -P "${joiner[$1]}" -f -- "--node $2 "; } # ADDRESS NODE
 
 town
 bank_start account/
+mkfifo idle
+assent shell <idle >idle.out 2>&1 3>&- &
+children+=($!)
+exec 8>idle
 
 # ---- a lost disk ----
 
@@ -40,9 +44,19 @@ is 'its nodes are new' "$(members)" 'ams-c ams-p fra-c fra-p2 lhr-c lhr-p2'
 ok 'the bank runs' bank_runs
 
 ok 'move a running coordinator' follow replace-a-node 'Move a node' "${admission[@]}" COMPLETED
-kill "$(daemon_of 10.1.0.5:7100 ams-c)"
+ok 'the old one learns of it' eventually test -e 10.1.0.5/assent-data/ams-c/removed
+halt 10.1.0.5:7100
+join_at 10.1.0.5:7100 'assent up assent-data'
+ok 'its machine is healthy without it' eventually on 10.1.0.5 assent health
 ok 'the bank runs without the old one' bank_runs
 
+kill "$(daemon_of 10.2.0.5:7100 fra-c)"
+echo 'put idle followed' >&8
+ok 'a client that was idle commits at the new coordinators' eventually shows followed assent get idle
+exec 8>&-
+halt 10.2.0.5:7100
+join_at 10.2.0.5:7100 'assent up assent-data --only fra-c'
+ok 'the third coordinator returns' eventually shows 'fra-c .* [mu]?s ' assent status
 ok 'a move is interrupted at its end' killed_at COMPLETED 'assent node replace ams-c=10.1.0.7'
 ok 'the coordinator moves again' run_task 'assent node replace ams-c=10.4.0.5'
 fails 'the interrupted command does not readmit the replaced one' 1 'has changed since.*--restart' \

@@ -36,7 +36,7 @@ struct members {
     int n;
     struct member *member; /* those that hold something, or shall */
     bool deciding;         /* enough coordinators know the change, */
-    char known[64];        /* or else: */
+    char known[96];        /* or else: */
     struct apply_modes modes;
 };
 
@@ -252,6 +252,13 @@ static void show(struct shown *shown, const struct members *all)
         if (terminal && line.len > before)
             put_bytes(&line, shown, &all->member[i]);
     }
+    bool leaves = false;
+    for (int i = 0; i < all->n; i++)
+        leaves |= all->member[i].leaving > 0;
+    for (int i = 0; leaves && i < all->n; i++)
+        if (all->member[i].lost > 0) /* A replica leaves only when all that stay are in sync. */
+            writer_format(&line, "; %s is down, which can delay this: start or replace it",
+                          all->member[i].node->name);
     if (all->modes.pending > 0)
         writer_format(&line, "%s%s", line.len == 0 ? "" : "; ", all->modes.text);
     if (terminal)
@@ -306,7 +313,8 @@ static bool look(const struct apply_wait *w, struct shown *shown, int *rc)
         all.modes = apply_modes_pending(w, view, said, n);
         int known = know(w, view->cluster, said, n), coordinators = view->cluster->coordinators;
         all.deciding = known > coordinators / 2;
-        snprintf(all.known, sizeof all.known, "%d of %d coordinators are there and know it", known,
+        snprintf(all.known, sizeof all.known,
+                 "waiting for the coordinators to confirm the change (%d of %d)", known,
                  coordinators);
         done = all.deciding && is_done(w, &all);
         if (done && some_lag(w, said, n)) /* not for ever: it may be cut off from the others */

@@ -258,8 +258,8 @@ static int wait_for(struct change *c, const struct cluster *leaves)
                                     leaves,  c->before, c->differences == 0};
     snprintf(line, sizeof line,
              "\n"
-             "assent: %s: interrupted: the cluster goes on by itself; the same command shows its "
-             "progress and completes any remaining steps\n",
+             "assent: %s: interrupted: the cluster goes on by itself with this step; run the same "
+             "command again to see its progress and complete the change\n",
              c->call->command->name);
     interrupt_says(EXIT_INTERRUPTED, line);
     int rc = c->activated == NULL ? 0 : c->activated(c, c->arg);

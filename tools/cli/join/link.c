@@ -16,8 +16,6 @@
 #define EXCHANGE_MS  120000u /* The machine creates databases before it replies. */
 #define BACKLOG      64
 
-/* It takes the place of a cluster id, so that nodes and joining machines refuse each other. */
-static const uint8_t protocol[CLUSTER_ID_BYTES] = "assent join 1";
 static const struct hello hello = {.role = ROLE_CLIENT, .name = "join"};
 
 struct link {
@@ -170,7 +168,7 @@ enum link_result link_call(const char *host, uint16_t port, const struct join_to
     const struct noise_keypair own = join_token_keys(token, JOIN_ADMIN);
     const struct noise_keypair peer = join_token_keys(token, JOIN_MACHINE);
     *reply = NULL;
-    l.channel = channel_connect(protocol, &hello, &own, peer.public, CHANNEL_VERSION);
+    l.channel = channel_connect(channel_join_id, &hello, &own, peer.public, CHANNEL_VERSION);
     if (dial(&l, host, port) && handshake(&l) && send_json(&l, request))
         *reply = receive_json(&l);
     return finish(&l, *reply != NULL);
@@ -225,7 +223,7 @@ enum link_result link_serve(int listener, int wait_ms, const struct join_token *
     struct link l = {.fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC), .why = why};
     const struct noise_keypair own = join_token_keys(token, JOIN_MACHINE);
     const struct noise_keypair peer = join_token_keys(token, JOIN_ADMIN);
-    l.channel = channel_accept(protocol, &hello, &own);
+    l.channel = channel_accept(channel_join_id, &hello, &own);
     if (l.fd < 0 || !handshake(&l) ||
         memcmp(channel_peer_key(l.channel), peer.public, NOISE_KEY_BYTES) != 0)
         return finish(&l, false);

@@ -76,9 +76,10 @@ struct cluster *local_node_load(const char *dir, const char *name, const struct 
 
 bool local_node_is_superseded(const char *dir, const struct local_node *all, int n, int index)
 {
-    char why[512];
+    char why[512], marker[PATH_MAX];
     const struct cluster_node *old, *other;
-    bool superseded = false;
+    snprintf(marker, sizeof marker, "%s/%s/" ACTIVE_FILE_REMOVED, dir, all[index].name);
+    bool superseded = access(marker, F_OK) == 0;
     struct cluster *own = local_node_load(dir, all[index].name, &old, why, sizeof why);
     if (own != NULL && strcmp(old->name, all[index].name) != 0)
         superseded = true; /* Its directory was renamed. */

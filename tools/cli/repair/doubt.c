@@ -166,7 +166,7 @@ static void print_advice(const struct doubts *d, const struct evidence *e)
         puts("  some votes are unknown: force abort, unless its client was told that it committed");
 }
 
-void doubt_print(const struct doubts *d, const struct evidence *e)
+void doubt_print_state(const struct doubts *d, const struct evidence *e)
 {
     char txid[TXID_TEXT_BYTES];
     uint64_t s = age_ms(e) / 1000;
@@ -188,6 +188,11 @@ void doubt_print(const struct doubts *d, const struct evidence *e)
     putchar('\n');
     for (int i = 0; i < e->parts; i++)
         print_part(d, &e->part[i]);
+}
+
+void doubt_print(const struct doubts *d, const struct evidence *e)
+{
+    doubt_print_state(d, e);
     if (e->in_doubt > 0)
         printf("  %s\n", evidence_remedy(e));
     if (e->in_doubt > 0 && !evidence_is_decidable(e))

@@ -21,6 +21,8 @@ const char *doubt_node_name(const struct doubts *d, node_id node);
 const char *doubt_outcome_word(enum outcome_kind outcome);
 /* A paragraph on stdout. */
 void doubt_print(const struct doubts *d, const struct evidence *e);
+/* The same paragraph without its advice. */
+void doubt_print_state(const struct doubts *d, const struct evidence *e);
 /* A line for each node that has not answered, and one if that leaves no majority. */
 void doubt_print_silent(const struct doubts *d);
 /* Where a database has a part in doubt: what the databases warn of. */

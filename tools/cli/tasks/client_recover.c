@@ -91,14 +91,29 @@ static int check_majority(const struct change *c, const struct coordinator_files
                      heard, c->before->coordinators, files->cluster, files->key);
 }
 
+/* A new client would leave the lost key valid. */
+static int fail_unknown(const struct change *c, const char *name)
+{
+    const struct cluster_client *admin = c->before->client;
+    while (admin < c->before->client + c->before->clients && !admin->admin)
+        admin++;
+    if (admin == c->before->client + c->before->clients)
+        return task_fail(c, EX_USAGE, "the cluster has no client %s", name);
+    return task_fail(c, EX_USAGE,
+                     "the cluster has no client %s: name the client whose key is lost, such as %s",
+                     name, admin->name);
+}
+
 /* If the command has one of the client's keys, it is being repeated, and keeps that key. */
 static int edit(struct change *c, struct cluster *draft, void *arg)
 {
     struct client_call *own = arg;
+    struct cluster_client *client = draft_client(draft, own->name, false);
+    if (client == NULL)
+        return fail_unknown(c, own->name);
     const int rc = client_file_open(&own->file, c, own->name);
     if (rc != 0)
         return rc;
-    struct cluster_client *client = draft_client(draft, own->name, true);
     if (client->keys != 1 || !client->admin || !client_file_find(&own->file, c, client->key[0]))
         client_file_new_key(&own->file, c);
     memcpy(client->key[0], own->file.keys.public, NOISE_KEY_BYTES);

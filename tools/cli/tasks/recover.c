@@ -221,7 +221,7 @@ static int record(struct growth *g, const struct doubts *d)
         json_object_set_new(json, "forced", json_string(doubt_outcome_word(outcome_for(e))));
         json_object_set_new(all, txid_text(&e->head.txid, txid), json);
         if (g->change.call->output != OUTPUT_JSON)
-            doubt_print(d, e);
+            doubt_print_state(d, e);
     }
     command_output_flush();
     return intake_save(&g->intake, &g->change);
