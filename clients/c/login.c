@@ -253,8 +253,8 @@ static assent_status load_keys(const assent_options *options, struct admin_login
             path, login->source);
     else if (client != NULL && !cluster_client_has_key(client, login->keys.public))
         status = error_set(ASSENT_KEY_FILE,
-                           "%s is not a key of the client %s in %s: add its public key to that "
-                           "file, or specify the correct key file. " CREDENTIALS_IF_LOST,
+                           "%s is not a key of the client %s in %s: specify the correct key "
+                           "file, or the cluster file that lists this key. " CREDENTIALS_IF_LOST,
                            login->credentials != NULL ? login->credentials : path, login->client,
                            login->source);
     free(path);

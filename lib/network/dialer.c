@@ -49,6 +49,12 @@ bool dialer_numeric(const char *host, uint16_t port, struct sockaddr_storage *ou
            uv_ip6_addr(host, port, (struct sockaddr_in6 *)out) == 0;
 }
 
+bool dialer_is_reserved(const char *host)
+{
+    const char *domain = strrchr(host, '.');
+    return domain != NULL && strcmp(domain, ".invalid") == 0;
+}
+
 static void dialer_lookup_failed(struct dialer *d, int err)
 {
     char why[512];
@@ -96,6 +102,10 @@ static void dialer_look_up(struct dialer *d)
         return;
     }
     d->state = DIALER_LOOKING_UP;
+    if (dialer_is_reserved(d->host)) {
+        dialer_lookup_failed(d, UV_EAI_NONAME);
+        return;
+    }
     if (d->looking_up)
         return; /* an earlier one, stopped meanwhile, will do */
     char port[8];

@@ -59,5 +59,8 @@ void dialer_close(struct dialer *d);
 
 /* The address without any lookup; false if the host is a name. */
 bool dialer_numeric(const char *host, uint16_t port, struct sockaddr_storage *out);
+/* Returns whether the name is under "invalid", which never resolves (RFC 6761). Asking a name
+ * server for it could only cost time. */
+bool dialer_is_reserved(const char *host);
 
 #endif

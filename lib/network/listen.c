@@ -23,6 +23,8 @@ int listen_address(uv_loop_t *loop, const char *host, uint16_t port, struct sock
 {
     if (dialer_numeric(host, port, out))
         return 0;
+    if (dialer_is_reserved(host))
+        return UV_EAI_NONAME;
     uv_getaddrinfo_t req;
     char service[8];
     snprintf(service, sizeof service, "%u", port);

@@ -29,6 +29,7 @@ fails 'without its key file, the admin is pointed to the recovery' 78 'assent cl
 fails "a participant's directory cannot recover" 66 'dc1-p is a participant' assent client recover app --data local/dc1-p --yes
 fails 'nor can its key' 78 'not the key of a coordinator' assent map --client @recovery --key-file local/dc1-p/node.key
 fails "a coordinator's key reads no data" 1 DENIED assent get dc1/a --client @recovery --key-file local/dc1-c/node.key
+fails 'a mistyped client is not added' 64 'such as app' assent client recover ap --data local/dc1-c --yes
 ok 'a dry run of the recovery' assent client recover app --data local/dc1-c --dry-run
 is 'writes nothing' "$(echo app.credentials*)" 'app.credentials*'
 ok 'the recovery' assent client recover app --data local/dc1-c --yes

@@ -45,7 +45,7 @@ ok 'the bank runs' bank_runs
 ok 'remove a node' follow nodes 'Remove a node' ACTIVATED ACTIVATED COMPLETED
 as_shown nodes 'Remove a node' 1 "$(cat said)"
 halt 10.2.0.6:7100
-fails 'a mistyped name is no repetition' 64 'has no node' assent node remove fra-bog --yes
+fails 'a mistyped name is no repetition' 64 'has no node' assent node remove in --yes
 fails 'an even number of coordinators is refused' 64 'must be odd' assent datacenter remove mad --yes
 ok 'remove datacenters' follow nodes 'Remove a datacenter' ACTIVATED ACTIVATED COMPLETED
 destroy 10.4.0.5

@@ -8,8 +8,6 @@
 # shellcheck source=tests/integration/operations/machines.sh
 . "$(dirname "$0")/machines.sh"
 
-# A failed node that is leaving has a name that does not resolve, and these machines have no name server.
-export RES_OPTIONS='timeout:1 attempts:1'
 admission=(TOKENS KEYS_RECEIVED KEYS_SAVED INSTALLED RUNNING ACTIVATED)
 members() { assent status -o json | jq -r '[.nodes[] | .name + if .reachable then "" else "?" end] | sort | join(" ")'; }
 killed_at() { ! ASSENT_CRASH_AT=task:$1 run_task "$2" >/dev/null && ! grep -qE '^(done|assent:)' said; } # STEP LINE

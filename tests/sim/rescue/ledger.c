@@ -81,6 +81,8 @@ static void note_map(struct ledger *l, const struct record *record)
 {
     struct map *map = map_decode(blob_bytes(record->body));
     l->rescued |= map_era(map->number) > 0;
+    for (int i = 0; i < map->placements; i++)
+        l->took_over |= map->placement[i].majority.active && !map->placement[i].majority.founded;
     for (uint32_t i = 0; i < map->listed; i++) {
         struct ledger_entry *t = ledger_entry(l, &map->list[i].head.txid);
         t->handed_on |= map_is_rescue(map);
@@ -177,6 +179,12 @@ static unsigned effects_of(const struct ledger_entry *t)
 bool ledger_is_split(const struct ledger_entry *t)
 {
     return __builtin_popcount(effects_of(t)) > 1;
+}
+
+bool ledger_splits_replicas(const struct ledger *l, const struct ledger_entry *t)
+{
+    return ledger_is_split(t) ||
+           (l->took_over && t->forced && __builtin_popcount(effects_of(t) | t->announced) > 1);
 }
 
 void ledger_check_force(struct ledger *l, const struct evidence *e, enum outcome_kind outcome,

@@ -42,6 +42,7 @@ struct ledger {
     struct sim *sim;
     struct ledger_entry *entries;
     bool rescued;
+    bool took_over; /* A standby has succeeded the primary of a majority prefix. */
     /* Called at a transaction's first PREPARE, with the encoded operations of that message. */
     void (*begun)(void *arg, const struct ledger_entry *entry, struct blob *ops);
     void *arg;
@@ -54,6 +55,9 @@ struct ledger_entry *ledger_entry(struct ledger *l, const struct txid *txid);
 
 /* Whether some of its participants have committed it, and others have not. */
 bool ledger_is_split(const struct ledger_entry *t);
+/* Returns whether the replicas of its keys may differ. A successor replays by the coordinators'
+ * outcome, so after a takeover they can also differ if that contradicts a forced one. */
+bool ledger_splits_replicas(const struct ledger *l, const struct ledger_entry *t);
 
 /* Before an outcome is forced on evidence that the operator began to gather at `asked_us`. */
 void ledger_check_force(struct ledger *l, const struct evidence *e, enum outcome_kind outcome,

@@ -317,7 +317,7 @@ static void check_data(struct disaster *d, int prefix, const struct machine *m)
             continue;
         for (node_id id = 1; prefix == PARTICIPANTS && id < OPERATOR_NODES_MAX; id++)
             committed |= a->entry->part[id].settled.kind == OUTCOME_COMMITTED;
-        split[a->txn] |= prefix == PARTICIPANTS && ledger_is_split(a->entry);
+        split[a->txn] |= prefix == PARTICIPANTS && ledger_splits_replicas(&d->ledger, a->entry);
         any_split |= split[a->txn];
         commits[a->txn] += committed;
         sum += committed;

@@ -351,9 +351,10 @@ void change_show(const struct change *c)
     writer_free(&text);
 }
 
+/* A successor with the same name must keep running. */
 static bool was_removed(const struct change *c, const struct cluster_node *node)
 {
-    return c->ordered && cluster_node(c->next, node->id) == NULL;
+    return c->ordered && cluster_node_named(c->next, node->name) == NULL;
 }
 
 json_t *change_json(const struct change *c)

@@ -349,7 +349,8 @@ static int finish(const struct command_call *call)
     if (rc == 0 && call->output == OUTPUT_JSON)
         command_json_print(json_pack("{s:I, s:b}", "map", (json_int_t)own->map->number, "done", 1));
     else if (rc == 0)
-        printf("done: %s is active, with map %u. Distribute it to all nodes and applications\n",
+        printf("done: %s is active, with map %u. Give it to the applications that use a "
+               "cluster file\n",
                own->file, own->map->number);
     return rc;
 }

@@ -91,29 +91,28 @@ static int check_majority(const struct change *c, const struct coordinator_files
                      heard, c->before->coordinators, files->cluster, files->key);
 }
 
-/* A new client would leave the lost key valid. */
-static int fail_unknown(const struct change *c, const char *name)
+/* Adding a client would leave the lost key valid, so that needs a cluster without any admin. */
+static int check_known(const struct change *c, const char *name)
 {
-    const struct cluster_client *admin = c->before->client;
-    while (admin < c->before->client + c->before->clients && !admin->admin)
-        admin++;
-    if (admin == c->before->client + c->before->clients)
-        return task_fail(c, EX_USAGE, "the cluster has no client %s", name);
-    return task_fail(c, EX_USAGE,
-                     "the cluster has no client %s: name the client whose key is lost, such as %s",
-                     name, admin->name);
+    for (int i = 0; cluster_client_named(c->before, name) == NULL && i < c->before->clients; i++)
+        if (c->before->client[i].admin)
+            return task_fail(c, EX_USAGE,
+                             "the cluster has no client %s: name the client whose key is lost, "
+                             "such as %s",
+                             name, c->before->client[i].name);
+    return 0;
 }
 
 /* If the command has one of the client's keys, it is being repeated, and keeps that key. */
 static int edit(struct change *c, struct cluster *draft, void *arg)
 {
     struct client_call *own = arg;
-    struct cluster_client *client = draft_client(draft, own->name, false);
-    if (client == NULL)
-        return fail_unknown(c, own->name);
-    const int rc = client_file_open(&own->file, c, own->name);
+    int rc = check_known(c, own->name);
+    if (rc == 0)
+        rc = client_file_open(&own->file, c, own->name);
     if (rc != 0)
         return rc;
+    struct cluster_client *client = draft_client(draft, own->name, true);
     if (client->keys != 1 || !client->admin || !client_file_find(&own->file, c, client->key[0]))
         client_file_new_key(&own->file, c);
     memcpy(client->key[0], own->file.keys.public, NOISE_KEY_BYTES);
@@ -158,7 +157,7 @@ const struct command command_client_recover = {
     .summary = "Replace a lost admin key, from a coordinator's machine",
     .detail = "The command needs no client key: it authenticates with the coordinator's own key. "
               "It replaces all keys of client NAME with a new one, makes the client an admin, and "
-              "writes its credentials. If the client does not exist, it is added. A majority of "
+              "writes its credentials. A majority of "
               "the coordinators must be running. The nodes log a warning, and 'assent map "
               "--history' shows the change.",
     .connects = true,

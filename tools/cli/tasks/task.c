@@ -155,3 +155,15 @@ bool task_remembers(const struct change *c, const char *word)
     blob_unref(history);
     return found;
 }
+
+bool task_remembers_removal(const struct change *c, const char *name)
+{
+    static const char *const kinds[] = {"participant", "coordinator", "datacenter"};
+    char phrase[128];
+    bool found = false;
+    for (size_t i = 0; !found && i < sizeof kinds / sizeof kinds[0]; i++) {
+        snprintf(phrase, sizeof phrase, "removes %s %.64s", kinds[i], name);
+        found = task_remembers(c, phrase);
+    }
+    return found;
+}

@@ -36,5 +36,7 @@ bool task_remembers(const struct change *c, const char *word);
 #define TASK_NOTE "# Unfinished: "
 /* Returns that line of the active file, with its line feed, or no bytes. */
 struct bytes task_note(const struct change *c);
+/* The same for the removal of a node or a datacenter. */
+bool task_remembers_removal(const struct change *c, const char *name);
 
 #endif
