@@ -108,7 +108,7 @@ ok 'the configuration is saved' admin map --save /tokens/before.yaml
 typed 'Stop the cluster'
 mv "$WORK"/logs/dc1{,.first}
 ASSENT_LOG_LEVEL=warn ok 'the cluster starts again from its volumes' docker compose up --detach --wait || finish
-is 'with the log level from the environment' "$(cd "$WORK/logs" && grep -lw -i info dc1 dc1.first)" dc1.first
+is 'with the log level from the environment' "$(cd "$WORK/logs" && grep -lF daemon.listening dc1 dc1.first)" dc1.first
 admin map --save /tokens/after.yaml >/dev/null
 ok 'with the same configuration' cmp "$WORK"/volumes/tokens/{before,after}.yaml
 is 'the same keys, token and certificate' \
