@@ -185,7 +185,7 @@ struct map *replicas_evict(struct coordinator *c, struct node_set *close)
             if ((victims >> i & 1) == 0)
                 continue;
             m = m == NULL ? map_copy(now) : m;
-            m->placement[p].replica[i].state = REPLICA_OUT;
+            wanted_evict(c, m, p, i);
             node_set_add(close, now->placement[p].replica[i].node);
         }
     }

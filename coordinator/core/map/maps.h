@@ -228,6 +228,9 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
 /* Whether a node that may have been dropped has been heard again for one `part`th of the time that
  * it must wait. */
 bool wanted_has_returned(const struct coordinator *c, node_id node, uint32_t part);
+/* Stops the writes to replica i in `next`, a copy of the active map. A follower that is being
+ * promoted follows again, so that it can still take over. Any other replica is dropped. */
+void wanted_evict(const struct coordinator *c, struct map *next, int placement, int i);
 /* Whether the prefix with this index is a multi-master prefix. */
 bool maps_has_masters(const struct coordinator *c, int placement);
 

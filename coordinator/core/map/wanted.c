@@ -153,6 +153,24 @@ static bool was_promoted(const struct coordinator *c, const struct map *m, int p
     return false;
 }
 
+/* Earlier releases clear ts when a follower joins. */
+static void set_state(const struct coordinator *c, struct map *next, int placement, int i,
+                      enum replica_state state)
+{
+    const struct map_replica *r = &c->maps.map->placement[placement].replica[i];
+    next->placement[placement].replica[i].state = state;
+    if (r->state == REPLICA_JOINING && state == REPLICA_FOLLOWING && r->ts == 0)
+        next->placement[placement].replica[i].ts = leases_copied(c, r->node, placement).upto;
+}
+
+void wanted_evict(const struct coordinator *c, struct map *next, int placement, int i)
+{
+    const struct map_replica *r = &c->maps.map->placement[placement].replica[i];
+    const bool follows = r->state == REPLICA_JOINING && !r->going && !r->follows &&
+                         was_promoted(c, c->maps.map, placement, r);
+    set_state(c, next, placement, i, follows ? REPLICA_FOLLOWING : REPLICA_OUT);
+}
+
 bool maps_has_masters(const struct coordinator *c, int placement)
 {
     const struct coordinator_files *files = c->config.files;
@@ -294,10 +312,7 @@ static struct map *change_of(const struct coordinator *c, bool lost, struct node
                 continue;
             if (m == NULL)
                 m = map_copy(now);
-            m->placement[p].replica[i].state = state;
-            /* Earlier releases clear ts when a follower joins. */
-            if (r->state == REPLICA_JOINING && state == REPLICA_FOLLOWING && r->ts == 0)
-                m->placement[p].replica[i].ts = leases_copied(c, r->node, p).upto;
+            set_state(c, m, p, i, state);
             if (!replica_written(r->state) && replica_written(state))
                 m->placement[p].replica[i].since = now->number + 1;
             if (replica_written(r->state) && !replica_written(state))
