@@ -49,7 +49,8 @@ WARN   := -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -Wshadow -Wconversio
           -Wformat=2 -Wnull-dereference -Wimplicit-fallthrough
 OPT_release := -O2 -g
 OPT_debug   := -Og -g3 -fno-omit-frame-pointer
-OPT_asan    := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all
+# Line tables are enough for a sanitizer's report, and are faster to compile and link.
+OPT_asan    := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all
 OPT_ubsan   := -O1 -g -fno-omit-frame-pointer -fsanitize=undefined -fno-sanitize-recover=all
 OPT_tsan    := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage

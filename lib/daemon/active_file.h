@@ -26,7 +26,8 @@ struct active_file {
  * errno says why. */
 bool active_file_write(const char *dir, const struct cluster *cluster);
 /* Starts to write the copy on libuv's thread pool, unless it is current or being written. Call it
- * periodically, so that a failed write is repeated. `cluster` must outlive the loop. A node that is no longer a member keeps the last file that listed it, and is marked as removed. */
+ * periodically, so that a failed write is repeated. `cluster` must outlive the loop. A node that is
+ * no longer a member keeps the last file that listed it, and is marked as removed. */
 void active_file_keep(struct active_file *f, uv_loop_t *loop, const struct cluster *cluster,
                       bool member);
 /* Finds the node whose key is in the data directory. Returns NULL with a message in `why` (at least

@@ -30,7 +30,9 @@ int local_nodes(const char *dir, struct local_node **out);
  * Returns NULL with a message in `why` (at least 512 bytes). */
 struct cluster *local_node_load(const char *dir, const char *name, const struct cluster_node **node,
                                 char *why, size_t why_size);
-/* Returns whether all[index] is a directory that a removed or replaced node has left behind: the node has marked it, it was renamed, or a newer node in `dir` has a cluster file without that node. */
+/* Returns whether all[index] is a directory that a removed or replaced node has left behind: the
+ * node has marked it, it was renamed, or a newer node in `dir` has a cluster file without that
+ * node. */
 bool local_node_is_superseded(const char *dir, const struct local_node *all, int n, int index);
 
 #endif
