@@ -16,7 +16,7 @@ PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
 
 declare -A holder=() joiner=() join_line=()
-links=0
+cables=0
 
 # ---- machines ----
 
@@ -28,11 +28,11 @@ machine() {
     unshare --net sleep infinity 3>&- &
     holder[$1]=$!
     children+=($!)
-    links=$((links + 1))
+    cables=$((cables + 1))
     mkdir -p "$WORK/$1"
     eventually has_own_network "${holder[$1]}" &&
-        ip link add "link$links" type veth peer name eth0 netns "${holder[$1]}" &&
-        ip link set "link$links" master switch up &&
+        ip link add "link$cables" type veth peer name eth0 netns "${holder[$1]}" &&
+        ip link set "link$cables" master switch up &&
         on "$1" sh -c "ip link set lo up && ip address add $1/8 dev eth0 && ip link set eth0 up" &&
         ip neighbour flush all
 }
@@ -134,9 +134,10 @@ follow() {
         done
         type_line "$line" || { echo "$line:" && cat "$WORK/said" && return 1; }
         is_task "$line" || continue
-        timeout "$DEADLINE" bash -c "exec $line" </dev/null >"$WORK/repeated" 2>&1 &&
-            grep -q '^nothing to change' "$WORK/repeated" ||
-            { echo "$line, repeated:" && cat "$WORK/repeated" && return 1; }
+        if ! timeout "$DEADLINE" bash -c "exec $line" </dev/null >"$WORK/repeated" 2>&1 ||
+            ! grep -q '^nothing to change' "$WORK/repeated"; then
+            echo "$line, repeated:" && cat "$WORK/repeated" && return 1
+        fi
     done 4<<<"$lines"
 }
 
@@ -149,8 +150,10 @@ run_task() {
 }
 
 # Creates the cluster of docs/guides/deploy.md: ams, fra and lhr at 10.1.0.5, 10.2.0.5 and 10.3.0.5.
+# The command is first killed at the steps in town_steps.
 town() {
-    ok 'the cluster is created' follow deploy 'Deploy on three machines' "$@" || finish
+    # shellcheck disable=SC2086 # one word for each step
+    ok 'the cluster is created' follow deploy 'Deploy on three machines' ${town_steps-} || finish
 }
 
 shows() { "${@:2}" 2>&1 | grep -E -- "$1" >/dev/null; } # REGEX COMMAND...

@@ -14,7 +14,7 @@ nodes_of() { assent status -o json | jq -r '[.nodes[] | select(.reachable) | .na
 fails 'a dry run shows the plan' 0 'creates participant lhr-p at 10.3.0.5 port 7101' \
     assent cluster create town ams=10.1.0.5 fra=10.2.0.5 lhr=10.3.0.5 --dry-run
 ok 'and saves nothing' test ! -e "$XDG_STATE_HOME"
-join_steps='DIRECTORY KEY DATABASE JOINED' town "${admission[@]}"
+join_steps='DIRECTORY KEY DATABASE JOINED' town_steps=${admission[*]} town
 is 'each machine was killed at each of its steps' "$(cat 10.*.log | grep -c '^killed at')" 12
 as_shown deploy 'Deploy on three machines' 1 "$(sed -E 's/join\.[-_0-9A-Za-z]+/TOKEN/' said)"
 as_shown deploy 'Deploy on three machines' 2 "$(cat said)"

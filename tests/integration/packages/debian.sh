@@ -123,10 +123,16 @@ is 'bash finds the completion' "$(inside 'set +e; . /usr/share/bash-completion/b
     COMP_LINE="assent get hel" COMP_POINT=14 _assent assent hel; echo $COMPREPLY')" hello
 is 'so does zsh' "$(inside "zsh -c 'autoload compinit; compinit -D; echo \$_comps[assent]'")" _assent
 
+ok 'a node joins as a service' inside 'export HOME=/root
+    assent node add joined=127.0.0.1:7110 --datacenter dc1 --prefix dc1/ --yes --token-dir /root/tokens &
+    ASSENT_TOKEN_FILE=/root/tokens/joined.token assent join 127.0.0.1:7110 --systemd
+    wait $!'
+ok 'it has the keys' says '^yes$' 'assent get dc1/kept --at joined'
+
 # ---- upgrade, reboot, purge ----
 
 before=$(processes)
-is 'all services run' "$(wc -l <<<"$before")" 10
+is 'all services run' "$(wc -l <<<"$before")" 11
 ok 'the packages are installed over themselves' inside 'dpkg -i $(ls ./*.deb | grep -v dbgsym)'
 is 'nothing is restarted by that' "$(processes)" "$before"
 kill "$container" && wait "$container"
