@@ -87,9 +87,7 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
     struct doubt_head head;
     if (m->type != MSG_DOUBTS)
         return;
-    struct reader r = reader_of(blob_bytes(m->doubts.body));
-    doubt_head_read(&r, &head);
-    struct map *map = r.bad ? NULL : map_decode(r.rest);
+    struct map *map = doubt_map_decode(blob_bytes(m->doubts.body), &head);
     if (map == NULL || map->text == NULL) {
         snprintf(f->why[cluster_node(&f->nodes, peer->node) - f->nodes.node], WHY_BYTES,
                  "it does not have the active cluster file yet");

@@ -23,11 +23,6 @@ static struct bytes take_line(struct bytes *text)
     return line;
 }
 
-static bool begins_with(struct bytes line, const char *start)
-{
-    return line.len >= strlen(start) && memcmp(line.data, start, strlen(start)) == 0;
-}
-
 void abandoned_describe(const struct cluster *c, int placement, const struct map_replica *r,
                         struct writer *out)
 {
@@ -47,9 +42,9 @@ bool abandoned_find(const struct blob *history, struct bytes *description)
     bool found = false;
     while (map_history_next(&r, &change)) {
         const struct bytes line = change.text.len == 0 ? change.text : take_line(&change.text);
-        if (begins_with(line, LINE_REVIEWED)) {
+        if (bytes_has_prefix(line, bytes_of_text(LINE_REVIEWED))) {
             found = false;
-        } else if (begins_with(line, LINE_ABANDONED)) {
+        } else if (bytes_has_prefix(line, bytes_of_text(LINE_ABANDONED))) {
             *description = bytes_of(line.data + skip, line.len - skip);
             found = true;
         }
@@ -69,7 +64,7 @@ void abandoned_mark_reviewed(const struct map *map, struct writer *out)
     char comment[COMMENT_BYTES];
     for (struct bytes rest = blob_bytes(map->text); rest.len > 0;) {
         const struct bytes line = take_line(&rest);
-        if (begins_with(line, COMMENT))
+        if (bytes_has_prefix(line, bytes_of_text(COMMENT)))
             continue;
         writer_raw(out, line.data, line.len);
         writer_u8(out, '\n');
@@ -82,7 +77,7 @@ static bool is_review(const struct map *before, const struct map *after)
     char comment[COMMENT_BYTES];
     comment_for(before, comment);
     for (struct bytes rest = blob_bytes(after->text); rest.len > 0;)
-        if (begins_with(take_line(&rest), comment))
+        if (bytes_has_prefix(take_line(&rest), bytes_of_text(comment)))
             return true;
     return false;
 }

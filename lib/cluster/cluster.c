@@ -79,6 +79,14 @@ bool cluster_client_has_key(const struct cluster_client *client, const uint8_t k
     return false;
 }
 
+bool cluster_node_has_key(const struct cluster_node *node, const uint8_t key[NOISE_KEY_BYTES])
+{
+    for (int i = 0; node != NULL && i < node->keys; i++)
+        if (memcmp(node->key[i], key, NOISE_KEY_BYTES) == 0)
+            return true;
+    return false;
+}
+
 bool cluster_share_key(const struct cluster_node *a, const struct cluster_node *b)
 {
     for (int i = 0; a != NULL && b != NULL && i < a->keys * b->keys; i++)
@@ -128,9 +136,8 @@ const struct cluster_client *cluster_client_named(const struct cluster *c, const
 bool cluster_is_coordinator_key(const struct cluster *c, const uint8_t key[NOISE_KEY_BYTES])
 {
     for (const struct cluster_node *n = c->node; n < c->node + c->nodes; n++)
-        for (int i = 0; n->role == ROLE_COORDINATOR && i < n->keys; i++)
-            if (memcmp(n->key[i], key, NOISE_KEY_BYTES) == 0)
-                return true;
+        if (n->role == ROLE_COORDINATOR && cluster_node_has_key(n, key))
+            return true;
     return false;
 }
 

@@ -153,6 +153,8 @@ const struct cluster_node *cluster_node_named(const struct cluster *c, const cha
 const struct cluster_client *cluster_client_named(const struct cluster *c, const char *name);
 /* Whether one of their keys is the same: then it is the same node. Either may be NULL. */
 bool cluster_share_key(const struct cluster_node *a, const struct cluster_node *b);
+/* Returns whether the key is one of the node's. `node` may be NULL. */
+bool cluster_node_has_key(const struct cluster_node *node, const uint8_t key[NOISE_KEY_BYTES]);
 /* Returns whether the key is one of the client's. `client` may be NULL. */
 bool cluster_client_has_key(const struct cluster_client *client,
                             const uint8_t key[NOISE_KEY_BYTES]);

@@ -74,14 +74,14 @@ const struct cluster_node *active_file_node(const struct cluster *cluster, const
 {
     char path[PATH_MAX];
     struct noise_keypair keys;
-    struct cluster_node own = {.keys = 1};
+    uint8_t key[NOISE_KEY_BYTES];
     snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, dir);
     if (key_file_load(path, &keys, why, why_size) != ASSENT_OK)
         return NULL;
-    memcpy(own.key[0], keys.public, NOISE_KEY_BYTES);
+    memcpy(key, keys.public, NOISE_KEY_BYTES);
     keypair_wipe(&keys);
     for (int i = 0; i < cluster->nodes; i++)
-        if (cluster_share_key(&own, &cluster->node[i]))
+        if (cluster_node_has_key(&cluster->node[i], key))
             return &cluster->node[i];
     snprintf(why, why_size,
              "the cluster file lists no node with the key in %.300s: the node has been replaced or "

@@ -594,7 +594,7 @@ static bool take_cluster(struct daemon *d, const struct noise_keypair *keys)
         d->cluster = cluster;
         return true;
     }
-    if (self == NULL || !identity_has_key(self, keys))
+    if (self == NULL || !cluster_node_has_key(self, keys->public))
         return false;
     LOG(LOGGER_INFO, "daemon.newer_cluster_file",
         "using the most recently applied cluster file (see 'assent map') instead of the file given "

@@ -38,14 +38,6 @@ void identity_advise_replacement(const struct node_role *role, const char *name)
             role->program, name != NULL ? name : "NAME");
 }
 
-bool identity_has_key(const struct cluster_node *node, const struct noise_keypair *keys)
-{
-    for (int i = 0; i < node->keys; i++)
-        if (memcmp(node->key[i], keys->public, NOISE_KEY_BYTES) == 0)
-            return true;
-    return false;
-}
-
 /* The systemd units name one cluster file for all nodes. A machine that has joined has no such
  * file, or one from before its nodes existed. */
 static bool prefers_own_file(const struct daemon_args *args)
@@ -103,7 +95,7 @@ static int load_key(const struct identity *id, const struct node_role *role, con
     snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, dir);
     if (key_file_load(path, keys, why, sizeof why) != ASSENT_OK)
         return fail(role, "key file", why);
-    if (!identity_has_key(id->self, keys))
+    if (!cluster_node_has_key(id->self, keys->public))
         return fail(role, path,
                     "this key is not one of the node's keys in the cluster file; use the data "
                     "directory that belongs to the node, or list its public key");

@@ -16,7 +16,6 @@ struct identity {
 /* Returns 0, or an exit status after printing the error. */
 int identity_load(struct identity *out, const struct node_role *role,
                   const struct daemon_args *args, struct noise_keypair *keys);
-bool identity_has_key(const struct cluster_node *node, const struct noise_keypair *keys);
 /* Returns false only if the data directory certainly has no database. */
 bool identity_has_database(const char *dir);
 /* Prints what to do about a node that has lost its data. `name` may be NULL. */

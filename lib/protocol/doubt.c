@@ -72,6 +72,13 @@ void doubt_head_read(struct reader *r, struct doubt_head *head)
     head->more = flag_read(r);
 }
 
+struct map *doubt_map_decode(struct bytes body, struct doubt_head *head)
+{
+    struct reader r = reader_of(body);
+    doubt_head_read(&r, head);
+    return r.bad ? NULL : map_decode(r.rest);
+}
+
 static int by_txid(const void *a, const void *b)
 {
     return txid_compare(a, b);

@@ -5,6 +5,7 @@
 #ifndef LIB_PROTOCOL_DOUBT_H
 #define LIB_PROTOCOL_DOUBT_H
 
+#include "lib/protocol/map.h"
 #include "lib/protocol/record.h"
 
 #define DOUBTS_MAX      4096u /* transactions of one question or answer */
@@ -42,6 +43,8 @@ struct doubt_head {
 
 void doubt_head_write(struct writer *w, const struct doubt_head *head);
 void doubt_head_read(struct reader *r, struct doubt_head *head);
+/* Decodes an answer to DOUBT_MAP. Returns NULL if it is malformed; the caller frees the map. */
+struct map *doubt_map_decode(struct bytes body, struct doubt_head *head);
 
 /* Sorts txids that stand one after the other, and keeps the oldest `limit`, each once. True: there
  * were more. */

@@ -112,7 +112,7 @@ revoked=$token
 waiting --restart --token-ttl 1s
 wait $admin
 is 'the command ends when its token expires' $? 77
-fails 'an expired token is refused' 77 'token expired' on 10.9.0.5 assent join 10.9.0.5 "$token"
+fails 'an expired token is refused' 77 'token expired' on 10.9.0.5 timeout "$DEADLINE" assent join 10.9.0.5 "$token"
 expired=$token
 ASSENT_CRASH_AT=task:KEYS_SAVED waiting
 ok 'the next run issues a new token' test "$token" != "$expired" -a "$token" != "$revoked"
@@ -123,7 +123,7 @@ join_at 10.9.0.5:7100 "assent join 10.9.0.5 $token"
 wait $admin
 destroy 10.9.0.5
 waiting
-fails 'a second machine cannot use the token' 77 'already been used' on 10.9.0.5 assent join 10.9.0.5 "$token"
+fails 'a second machine cannot use the token' 77 'already been used' on 10.9.0.5 timeout "$DEADLINE" assent join 10.9.0.5 "$token"
 wait $admin
 is 'and the command reports that' $? 77
 ok 'the second machine has no key' has_no_keys

@@ -124,6 +124,14 @@ bool change_heard(const struct change *c, const char *node)
     return answers(c->said, c->nodes, node);
 }
 
+int change_coordinators_heard(const struct change *c, const struct cluster *cluster)
+{
+    int heard = 0;
+    for (int i = 0; i < cluster->coordinators; i++)
+        heard += change_heard(c, cluster_node(cluster, cluster->coordinator[i])->name);
+    return heard;
+}
+
 void change_free(struct change *c)
 {
     free(c->difference);

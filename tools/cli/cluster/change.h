@@ -59,6 +59,8 @@ int change_open(struct change *c, const struct command_call *call);
 int change_refresh(struct change *c);
 /* Returns whether the node with this name answered when change_refresh() asked. */
 bool change_heard(const struct change *c, const char *node);
+/* Returns how many coordinators of `cluster` answered. */
+int change_coordinators_heard(const struct change *c, const struct cluster *cluster);
 /* Returns how many of those nodes had a connection from the client with this public key. */
 int change_connected(const struct change *c, const char *client, const uint8_t *key);
 /* Sets the new file, in place of any earlier one. `file` is its name, or NULL. */

@@ -92,10 +92,7 @@ static bool is_listed(const struct entry_call *own)
 /* Whether the node has already run with this key, as far as another file tells. */
 static bool was_listed(const struct entry_call *own)
 {
-    bool listed = false;
-    for (int i = 0; i < own->earlier.keys; i++)
-        listed |= memcmp(own->earlier.key[i], own->public_key, NOISE_KEY_BYTES) == 0;
-    return listed;
+    return cluster_node_has_key(&own->earlier, own->public_key);
 }
 
 /* Only if the text is then what it was and the key. */

@@ -57,10 +57,8 @@ struct answers {
 
 static void take_answer(struct answers *all, const struct node_answers *nodes, size_t i)
 {
-    struct reader r = reader_of(blob_bytes(nodes->answer[i].body));
     struct doubt_head head;
-    doubt_head_read(&r, &head);
-    struct map *map = r.bad ? NULL : map_decode(r.rest);
+    struct map *map = doubt_map_decode(blob_bytes(nodes->answer[i].body), &head);
     all->coordinators +=
         nodes->node[i].reachable && nodes->cluster->node[i].role == ROLE_COORDINATOR;
     if (map == NULL)

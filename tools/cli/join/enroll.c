@@ -136,10 +136,10 @@ static json_t *install(struct enrollment *e, const struct cluster *cluster, cons
 static bool has_listed_key(const struct enrollment *e, const struct cluster *cluster,
                            const char *name)
 {
-    struct cluster_node own = {.keys = 1};
+    uint8_t key[NOISE_KEY_BYTES];
     const struct local_node local = local_node_read(e->dir, name);
-    return is_ours(e, &local) && read_key(e, name, own.key[0]) &&
-           cluster_share_key(&own, cluster_node_named(cluster, name));
+    return is_ours(e, &local) && read_key(e, name, key) &&
+           cluster_node_has_key(cluster_node_named(cluster, name), key);
 }
 
 static json_t *answer_install(struct enrollment *e, const json_t *names, const char *text)

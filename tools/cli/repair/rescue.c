@@ -69,10 +69,8 @@ static int ask(const struct command_call *call, enum msg_type type, struct blob 
 
 static void hear(struct rescue_call *own, size_t i)
 {
-    struct reader r = reader_of(blob_bytes(own->nodes.answer[i].body));
     struct doubt_head head;
-    doubt_head_read(&r, &head);
-    struct map *m = r.bad ? NULL : map_decode(r.rest);
+    struct map *m = doubt_map_decode(blob_bytes(own->nodes.answer[i].body), &head);
     if (m == NULL) {
         own->nodes.answer[i].status = ASSENT_UNREACHABLE;
         return;

@@ -78,9 +78,7 @@ static int find_coordinator(const struct command_call *call, const char *dir,
 
 static int check_majority(const struct change *c, const struct coordinator_files *files)
 {
-    int heard = 0;
-    for (int i = 0; i < c->before->coordinators; i++)
-        heard += change_heard(c, cluster_node(c->before, c->before->coordinator[i])->name);
+    const int heard = change_coordinators_heard(c, c->before);
     if (heard > c->before->coordinators / 2)
         return 0;
     return task_fail(c, EX_UNAVAILABLE,

@@ -241,12 +241,11 @@ static int check_coordinators(const struct growth *g)
 {
     const struct change *c = &g->change;
     const struct newcomer *n = next_coordinator(c->before, &g->intake);
-    int heard = 0, others = 0;
+    int others = 0;
     if (n == NULL)
         return 0;
     for (int i = 0; i < c->before->coordinators; i++) {
         const struct cluster_node *node = cluster_node(c->before, c->before->coordinator[i]);
-        heard += change_heard(c, node->name);
         others += node->id != n->node.id && change_heard(c, node->name);
     }
     if (c->before->coordinators == 1)
@@ -259,7 +258,7 @@ static int check_coordinators(const struct growth *g)
     return task_fail(c, EX_UNAVAILABLE,
                      "replacing %s needs %d other coordinators, and only %d answer%s: %s",
                      n->node.name, c->before->coordinators / 2 + 1, others, others == 1 ? "s" : "",
-                     heard > c->before->coordinators / 2
+                     change_coordinators_heard(c, c->before) > c->before->coordinators / 2
                          ? "start or replace the failed ones first"
                          : "start them. If a majority is permanently lost, use 'assent cluster "
                            "recover'");

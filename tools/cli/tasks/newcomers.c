@@ -296,10 +296,8 @@ static int replace_coordinator(const struct change *c, struct cluster *draft,
                                const struct newcomer *n)
 {
     struct cluster_node *entry = draft_node(draft, n->node.name);
-    struct cluster_node old = {.keys = 1};
-    memcpy(old.key[0], n->old_key, sizeof n->old_key);
     /* After another replacement, this newcomer may itself be a coordinator that was replaced. */
-    if (entry == NULL || entry->id != n->replaces || !cluster_share_key(&old, entry))
+    if (entry == NULL || entry->id != n->replaces || !cluster_node_has_key(entry, n->old_key))
         return fail_overtaken(c, n);
     take_address(entry, n);
     entry->datacenter = draft_datacenter(draft, n->datacenter);

@@ -5,8 +5,9 @@
 
 #include "tools/cli/tasks/task.h"
 
-/* Like task_run(). The edit may add, change or remove the entry of `prefix`, and no other one. Its
- * draft includes the settings that an interrupted task has yet to restore. */
+/* Runs the whole task and frees the change. The edit may add, change or remove the entry of
+ * `prefix`, and no other one. Its draft includes the settings that an interrupted task has yet to
+ * restore. */
 int prefix_steps_run(struct change *c, const struct command_call *call, struct bytes prefix,
                      task_edit *edit, void *arg);
 

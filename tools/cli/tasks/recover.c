@@ -40,9 +40,7 @@ static int find_newest_map(struct recover_call *own)
     int rc = status == ASSENT_OK ? 0 : command_fail_status(c->call, status, assent_error());
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
         struct doubt_head head;
-        struct reader r = reader_of(blob_bytes(all.answer[i].body));
-        doubt_head_read(&r, &head);
-        struct map *map = r.bad ? NULL : map_decode(r.rest);
+        struct map *map = doubt_map_decode(blob_bytes(all.answer[i].body), &head);
         if (map != NULL && (own->newest == NULL || map->number > own->newest->number)) {
             map_free(own->newest);
             own->newest = map;
@@ -134,14 +132,12 @@ static int check_quorum_is_lost(const struct growth *g)
 {
     const struct change *c = &g->change;
     const char *unnamed = NULL;
-    int heard = 0;
     for (int i = 0; i < c->before->coordinators; i++) {
         const struct cluster_node *node = cluster_node(c->before, c->before->coordinator[i]);
-        heard += change_heard(c, node->name);
         if (!change_heard(c, node->name) && !is_replaced(&g->intake, node->id))
             unnamed = node->name;
     }
-    if (heard > c->before->coordinators / 2)
+    if (change_coordinators_heard(c, c->before) > c->before->coordinators / 2)
         return is_rescued(g) ? 0
                              : task_fail(c, EXIT_ABORTED,
                                          "a majority of the coordinators answers, so there is "

@@ -93,9 +93,7 @@ static int edit(struct change *c, struct cluster *draft, void *arg)
 /* After the change, every commit needs a majority of the coordinators that are left. */
 static int check_quorum(const struct change *c)
 {
-    int heard = 0;
-    for (int i = 0; i < c->next->coordinators; i++)
-        heard += change_heard(c, cluster_node(c->next, c->next->coordinator[i])->name);
+    const int heard = change_coordinators_heard(c, c->next);
     return heard > c->next->coordinators / 2
                ? 0
                : task_fail(c, EX_UNAVAILABLE,

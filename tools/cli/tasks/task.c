@@ -119,23 +119,6 @@ void task_finish(const struct change *c, json_t *more)
     json_decref(more);
 }
 
-int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg)
-{
-    int rc = task_open(c, call);
-    if (rc == 0)
-        rc = task_propose(c, edit, arg);
-    if (rc == 0)
-        rc = change_check(c);
-    if (rc == 0)
-        rc = task_review(c);
-    if (rc == 0 && !c->dry_run)
-        rc = change_carry_out(c);
-    if (rc == 0)
-        task_finish(c, NULL);
-    change_free(c);
-    return rc;
-}
-
 bool task_remembers(const struct change *c, const char *word)
 {
     struct blob *history = NULL;

@@ -25,18 +25,16 @@ int task_review(const struct change *c);
 /* Prints the result. The members of `more` are added to the JSON output; it may be NULL, and its
  * reference is taken. It also updates the nodes in the command's own credentials. */
 void task_finish(const struct change *c, json_t *more);
-/* Runs a whole task that consists of one edit, and frees the change. */
-int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg);
 /* Returns whether the cluster's recent history mentions the word. A command that removes something
  * uses it to tell a repetition from a typing error. */
 bool task_remembers(const struct change *c, const char *word);
+/* The same for the removal of a node or a datacenter. */
+bool task_remembers_removal(const struct change *c, const char *name);
 
 /* Begins a comment line in which an unfinished task records its remaining work. task_propose()
  * copies the line to the new file. */
 #define TASK_NOTE "# Unfinished: "
 /* Returns that line of the active file, with its line feed, or no bytes. */
 struct bytes task_note(const struct change *c);
-/* The same for the removal of a node or a datacenter. */
-bool task_remembers_removal(const struct change *c, const char *name);
 
 #endif
