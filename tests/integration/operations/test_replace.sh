@@ -11,6 +11,7 @@
 admission=(TOKENS KEYS_RECEIVED KEYS_SAVED INSTALLED RUNNING ACTIVATED)
 members() { assent status -o json | jq -r '[.nodes[] | .name + if .reachable then "" else "?" end] | sort | join(" ")'; }
 killed_at() { ! ASSENT_CRASH_AT=task:$1 run_task "$2" >/dev/null && ! grep -qE '^(done|assent:)' said; } # STEP LINE
+repeat() { timeout --foreground "$DEADLINE" bash -c "exec $1 --yes"; } # LINE
 daemon_of() { pgrep -P "${joiner[$1]}" -f -- "--node $2 "; } # ADDRESS NODE
 
 town
@@ -155,6 +156,14 @@ ok 'the command says how to replace the node' eventually grep -q "run 'assent no
 kill $admin
 wait $admin
 ok 'the node is removed' assent node remove brief --yes
-fails 'the interrupted command says how to begin again' 1 'has changed since.*--restart' bash -c "$line --yes"
+fails 'the interrupted command says how to begin again' 1 'has changed since.*--restart' repeat "$line"
+
+# No transaction ever writes to a node without prefixes, so the map keeps no trace of its id.
+line='assent node add bare=10.7.0.6 --datacenter ams'
+ok 'the addition of a node without prefixes is interrupted' killed_at ACTIVATED "$line"
+ok 'that node is removed too' assent node remove bare --yes
+fails 'the interrupted command does not admit it again' 1 'has changed since.*--restart' repeat "$line"
+destroy 10.7.0.6
+ok 'with --restart, it admits a new node of that name' run_task "$line --restart"
 bank_stop
 finish

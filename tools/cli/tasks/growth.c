@@ -5,6 +5,8 @@
 
 /* The member of intake.notes that lists the prefixes to convert back to majority prefixes. */
 #define SUSPENDED "suspended"
+/* The member that holds the number of the map that was active when the task was planned. */
+#define PLANNED "planned"
 
 /* ---- edits ---- */
 
@@ -291,16 +293,29 @@ static int review(struct growth *g)
     return rc == 0 ? task_review(c) : rc;
 }
 
+static int begin(struct growth *g, growth_plan *plan)
+{
+    const struct map *map = admin_view(g->change.db)->map;
+    json_object_set_new(g->intake.notes, PLANNED, json_integer(map->number));
+    return plan(&(struct planning){&g->change, &g->intake, map}, g);
+}
+
+static int resume(struct growth *g)
+{
+    if (intake_lacks_keys(&g->intake))
+        return renumber(g);
+    const json_int_t planned = json_integer_value(json_object_get(g->intake.notes, PLANNED));
+    return newcomers_check_removed(&g->change, &g->intake, (uint32_t)planned);
+}
+
 int growth_run(struct growth *g, const struct command_call *call, growth_plan *plan)
 {
     struct change *c = &g->change;
     int rc = task_open(c, call);
     if (rc == 0)
         rc = intake_load(&g->intake, c, bytes_of(c->before->id, sizeof c->before->id));
-    if (rc == 0 && g->intake.saved == NULL)
-        rc = plan(&(struct planning){c, &g->intake, admin_view(c->db)->map}, g);
-    else if (rc == 0 && intake_lacks_keys(&g->intake))
-        rc = renumber(g);
+    if (rc == 0)
+        rc = g->intake.saved == NULL ? begin(g, plan) : resume(g);
     if (rc == 0)
         rc = review(g);
     if (rc == 0 && c->dry_run)

@@ -274,6 +274,15 @@ static int fail_overtaken(const struct change *c, const struct newcomer *n)
                      n->node.name, n->node.host);
 }
 
+/* The map records a former node's id only if transactions have written to that node. */
+int newcomers_check_removed(const struct change *c, const struct intake *in, uint32_t planned)
+{
+    for (const struct newcomer *n = in->newcomer; n < in->newcomer + in->newcomers; n++)
+        if (!intake_is_member(c->before, n) && task_remembers_removal(c, n->node.name, planned))
+            return fail_overtaken(c, n);
+    return 0;
+}
+
 static void take_address(struct cluster_node *entry, const struct newcomer *n)
 {
     if (entry->port != n->node.port || strcmp(entry->host, n->node.host) != 0)

@@ -34,6 +34,8 @@ int newcomers_replace(const struct planning *p, const struct target *target, boo
 /* Gives new ids to the newcomers whose ids another change has taken. No machine may have received
  * the cluster file yet. */
 int newcomers_renumber(const struct planning *p);
+/* Fails if a newcomer was admitted and then removed since the map with the number `planned`. */
+int newcomers_check_removed(const struct change *c, const struct intake *in, uint32_t planned);
 
 /* Enters one newcomer, unless the draft has it already, and removes the node that it replaces. A
  * newcomer without a key gets a placeholder, so that the draft can be shown and checked. */

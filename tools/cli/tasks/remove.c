@@ -31,7 +31,7 @@ static int remove_named(const struct change *c, struct cluster *draft, const cha
     else if (node == NULL && datacenters && cluster_has_place(draft, name))
         remove_datacenter(draft, name);
     else if (cluster_has_place(draft, name) ||
-             (!cluster_has_place(c->before, name) && !task_remembers_removal(c, name)))
+             (!cluster_has_place(c->before, name) && !task_remembers_removal(c, name, 0)))
         return task_fail(c, EX_USAGE,
                          "the cluster has no %s '%.80s': run 'assent status' to see the names",
                          datacenters ? "datacenter" : "node", name);

@@ -42,7 +42,8 @@ static int plan_target(const struct planning *p, const struct target *t)
     const bool wants_node = c->call->command == &command_node_replace;
     const bool is_node = cluster_node_named(c->before, t->name) != NULL;
     const int before = p->intake->newcomers;
-    if (!cluster_has_place(c->before, t->name) && wants_node && task_remembers_removal(c, t->name))
+    if (!cluster_has_place(c->before, t->name) && wants_node &&
+        task_remembers_removal(c, t->name, 0))
         return 0; /* An earlier run has replaced it. */
     if (!cluster_has_place(c->before, t->name) || is_node != wants_node)
         return task_fail(c, EX_USAGE,
