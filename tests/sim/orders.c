@@ -552,6 +552,12 @@ static void on_care(void *arg)
 
 /* ---- turns ---- */
 
+/* Whether somebody was lost for good and has no successor yet. */
+static bool orders_miss_somebody(const struct orders *o)
+{
+    return o != NULL && (o->lost != 0 || o->master_lost);
+}
+
 static void next_turn(struct admin *a)
 {
     if (!a->all->stopping || orders_miss_somebody(a->all))
@@ -733,9 +739,9 @@ bool orders_force_stranded(struct orders *o)
     return o != NULL && oracle_stranded(o->oracle, force, &o->admin[0].client) > 0;
 }
 
-bool orders_miss_somebody(const struct orders *o)
+bool orders_need_all_coordinators(const struct orders *o)
 {
-    return o != NULL && (o->lost != 0 || o->master_lost);
+    return o != NULL && (orders_miss_somebody(o) || !replacement_is_complete(o));
 }
 
 bool orders_idle(const struct orders *o)

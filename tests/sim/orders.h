@@ -16,8 +16,9 @@ struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster
                           struct nemesis *nemesis);
 void orders_free(struct orders *o);
 void orders_start(struct orders *o);
-/* Whether somebody was lost for good and has no successor yet. */
-bool orders_miss_somebody(const struct orders *o);
+/* Whether a replacement is under way. Until all coordinators know the successor, the cluster
+ * tolerates no further loss. */
+bool orders_need_all_coordinators(const struct orders *o);
 /* No new ones, once nobody is missed; those under way end. */
 void orders_stop(struct orders *o);
 /* An operator forces what the coordinators can never decide. False: there is no such thing. */

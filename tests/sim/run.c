@@ -194,7 +194,7 @@ static uint64_t some_stay_away(struct run *r)
     uint64_t count = sim_below(&r->sim, f + 1);
     /* Who was away for longer than the retention may be needed: others may have forgotten. */
     if (r->config.retention_ms * UINT64_C(1000) < r->config.duration_us + DECIDED_US ||
-        orders_miss_somebody(r->orders) || r->config.spares > 0)
+        orders_need_all_coordinators(r->orders) || r->config.spares > 0)
         return 0;
     while (count-- > 0)
         down |= UINT64_C(1) << sim_below(&r->sim, (uint64_t)r->config.coordinators);
