@@ -82,9 +82,27 @@ static bool admit_time(struct coordinator *c, const struct event *e)
     return true;
 }
 
+/* Counts this coordinator and those that are connected to it. */
+static int coordinators_there(const struct coordinator *c)
+{
+    int there = 1;
+    for (int i = 0; i < c->config.coordinators; i++)
+        there += i != c->self_index && c->up[c->config.coordinator[i]] != 0;
+    return there;
+}
+
+/* Whether F+1 coordinators are there to accept the votes. One participant needs none; a txid
+ * without a route does. Else the keys would be locked until somebody is back. */
+static bool has_acceptors(const struct coordinator *c, const struct txid *txid)
+{
+    return txid_route(txid) != 0 || coordinators_there(c) >= quorum(c);
+}
+
 /* Whether this coordinator can use all participants, or at least no other one does better. */
 static bool admit_route(struct coordinator *c, const struct event *e)
 {
+    if (!has_acceptors(c, &e->msg->head.txid))
+        routes_recommend_any(c, e->from);
     node_id lost = c->health.troubled ? routes_admit(c, e) : 0;
     if (lost == 0)
         return true;
@@ -142,19 +160,14 @@ static bool admit(struct coordinator *c, const struct event *e)
     return true;
 }
 
-/* Whether F+1 coordinators are there to accept the votes. One participant needs none; a txid
- * without a route does. Else the keys would be locked until somebody is back. */
 static bool admit_quorum(struct coordinator *c, const struct event *e)
 {
-    int there = 1;
-    for (int i = 0; i < c->config.coordinators; i++)
-        there += i != c->self_index && c->up[c->config.coordinator[i]] != 0;
-    if (there >= quorum(c) || txid_route(&e->msg->head.txid) != 0)
+    if (has_acceptors(c, &e->msg->head.txid))
         return true;
     refuse(c, e, ASSENT_UNREACHABLE, 0,
            "%d of %d coordinators are there, including this one, but a quorum needs %d; nothing "
            "was sent: start the others, or repair the network",
-           there, c->config.coordinators, quorum(c));
+           coordinators_there(c), c->config.coordinators, quorum(c));
     return false;
 }
 

@@ -242,6 +242,7 @@
     X(RETURNS_WHILE_UNUSABLE, "a replica returns if one coordinator hears it")                     \
     X(BACKING_NOT_ASSESSED, "a home needs no acceptors that hear the participants")                \
     X(NO_DETOUR, "a client is never sent to a better home coordinator")                            \
+    X(ISOLATED_HOME_IS_KEPT, "a coordinator without a quorum does not send clients elsewhere")     \
     X(WAITS_FOR_THE_UNREACHABLE, "a leader waits for a vote behind a cut link")                    \
     X(LATE_ACCEPTORS_NOT_AVOIDED, "votes keep going to an acceptor that is late")                  \
     X(DETOURED_VOTES_ARE_PROMPT, "a replica beside a hung coordinator delays every commit") \

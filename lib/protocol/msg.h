@@ -499,7 +499,7 @@ struct msg_health {
 
 /* coordinator -> client: send transactions to another coordinator for a while. */
 struct msg_detour {
-    node_id home;
+    node_id home; /* 0: any other coordinator */
     uint32_t valid_ms;
     /* Only transactions with one of these, as node_set_list() writes them. NULL: all transactions
      * that need acceptors. */

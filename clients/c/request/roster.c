@@ -70,16 +70,31 @@ void roster_hear_detour(struct roster *r, node_id from, const struct msg_detour 
     node_set_add_list(&r->detour[n].participants, m->participants);
 }
 
+/* Whether the coordinator with this number has advised against itself for this transaction. */
+static bool advises_detour(const struct roster *r, int n, const struct txid *txid,
+                           const struct participants *participants, uint64_t now_us)
+{
+    const struct roster_detour *d = &r->detour[n];
+    if (now_us >= d->until_us)
+        return false;
+    bool applies = d->all && txid_route(txid) == 0;
+    for (int i = 0; i < participants->n; i++)
+        applies |= node_set_has(&d->participants, participants->id[i]);
+    return applies;
+}
+
 node_id roster_follow_detour(const struct roster *r, node_id home, const struct txid *txid,
                              const struct participants *participants, uint64_t now_us)
 {
     int n = roster_number(r, home);
-    if (n < 0 || now_us >= r->detour[n].until_us)
+    if (n < 0 || !advises_detour(r, n, txid, participants, now_us))
         return home;
-    const struct roster_detour *d = &r->detour[n];
-    bool applies = d->all && txid_route(txid) == 0;
-    for (int i = 0; i < participants->n; i++)
-        applies |= node_set_has(&d->participants, participants->id[i]);
-    bool usable = roster_is_up(r, d->home, ROLE_COORDINATOR) && !r->node[d->home].silent;
-    return applies && usable ? d->home : home;
+    node_id other = r->detour[n].home;
+    if (other == 0) {
+        uint64_t unfit = 0;
+        for (int i = 0; i < r->coordinators; i++)
+            unfit |= (uint64_t)advises_detour(r, i, txid, participants, now_us) << i;
+        other = roster_coordinator(r, 0, unfit, &n);
+    }
+    return roster_is_up(r, other, ROLE_COORDINATOR) && !r->node[other].silent ? other : home;
 }

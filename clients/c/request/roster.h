@@ -20,7 +20,7 @@ struct roster_node {
 
 /* A coordinator's advice to commit at another one. */
 struct roster_detour {
-    node_id home;
+    node_id home; /* 0: any other coordinator */
     uint64_t until_us;
     bool all;                     /* it applies to all transactions that need acceptors */
     struct node_set participants; /* otherwise to those with one of these */
@@ -47,7 +47,8 @@ node_id roster_coordinator(const struct roster *r, node_id avoid, uint64_t asked
 void roster_hear_detour(struct roster *r, node_id from, const struct msg_detour *m,
                         uint64_t now_us);
 /* The connected coordinator that `home` has recommended for a transaction with these participants,
- * or `home` itself. */
+ * or `home` itself. If the advice names no coordinator, this is the nearest one that has not given
+ * such advice itself. */
 node_id roster_follow_detour(const struct roster *r, node_id home, const struct txid *txid,
                              const struct participants *participants, uint64_t now_us);
 /* The place of a coordinator in `coordinator`, or -1. */

@@ -118,6 +118,9 @@ bool health_can_lead(const struct coordinator *c, int coordinator);
 /* Examines a COMMIT before it is led, and names a better home coordinator to the client if there is
  * one. Returns a participant for which the transaction must be refused, or 0. */
 node_id routes_admit(struct coordinator *c, const struct event *e);
+/* Advises a client to try any other coordinator. A coordinator that is not connected to a quorum
+ * may have no reports from which to choose one. A later recommendation replaces this advice. */
+void routes_recommend_any(struct coordinator *c, struct addr client);
 /* Tells a participant which acceptors to avoid, if any. Call it before sending PREPARE. */
 void routes_tell_acceptors(struct coordinator *c, node_id participant);
 /* How long a leader that has all votes waits for their acceptances before routes_ask_votes(). */

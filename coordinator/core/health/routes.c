@@ -61,6 +61,12 @@ static void send_detour(struct coordinator *c, struct addr client, node_id home,
     c->stats.detours++;
 }
 
+void routes_recommend_any(struct coordinator *c, struct addr client)
+{
+    if (!MUTANT(ISOLATED_HOME_IS_KEPT))
+        send_detour(c, client, 0, true, DETOUR_REFUSED_MS);
+}
+
 /* Whether a transaction that this coordinator leads would wait for the participant in vain. */
 static bool is_out_of_reach(const struct coordinator *c, const struct txid *txid, node_id node)
 {

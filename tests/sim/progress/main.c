@@ -114,6 +114,10 @@ static void try_others(struct session *s)
     t.slow_replica_ms = SLOW_REPLICA_OFF;
     try(s, "3/acceptor-hangs-no-drop", t, true);
 
+    t = (struct trial){.datacenters = 3, .longest_ms = PROMPT_MS};
+    t.ailment[s->seed % 3] = AILMENT_COORDINATOR_CUT_OFF;
+    try(s, "3/coordinator-cut-off", t, true);
+
     t = (struct trial){
         .datacenters = 3, .longest_ms = TIMEOUT_MS, .any_latency = true, .keeps_replicas = true};
     t.ailment[2] = AILMENT_SLOW_LINKS;

@@ -92,10 +92,10 @@ static uint64_t converted_us(const struct world *w)
 static bool is_judged(const struct site *s)
 {
     uint64_t now_us = s->world->sim.now_us;
-    /* Clients next to a hung disk may be slower, but must not fail. */
+    /* Clients next to a hung disk or a cut-off coordinator may be slower, but must not fail. */
     enum ailment ailment = s->world->trial->ailment[s->number];
-    bool served =
-        ailment == AILMENT_COORDINATOR_DISK_HANGS || ailment == AILMENT_REPLICA_DISK_HANGS;
+    bool served = ailment == AILMENT_COORDINATOR_DISK_HANGS ||
+                  ailment == AILMENT_REPLICA_DISK_HANGS || ailment == AILMENT_COORDINATOR_CUT_OFF;
     return (s->healthy || served) && now_us >= CALM_FROM_US + converted_us(s->world) &&
            now_us < s->world->fault_us + FAULT_US;
 }
@@ -229,6 +229,17 @@ static void lose_packets(struct world *w, bool faulty)
     }
 }
 
+static void cut_off_coordinator(struct world *w, int datacenter, bool cut)
+{
+    const int own = coordinator_in(w, datacenter)->end.index;
+    for (int other = 0; other < w->trial->datacenters; other++) {
+        if (other == datacenter)
+            continue;
+        net_cut(&w->net, own, coordinator_in(w, other)->end.index, cut);
+        net_cut(&w->net, coordinator_in(w, other)->end.index, own, cut);
+    }
+}
+
 static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t since_us)
 {
     enum ailment ailment = faulty ? w->trial->ailment[m->self->datacenter] : AILMENT_NONE;
@@ -268,6 +279,8 @@ static void beat(struct world *w, bool faulty)
         for (int b = 0; b < w->trial->datacenters; b++)
             if (a != b)
                 set_link(w, a, b, faulty, since_us);
+        if (w->trial->ailment[a] == AILMENT_COORDINATOR_CUT_OFF)
+            cut_off_coordinator(w, a, faulty);
         afflict(w, coordinator_in(w, a), faulty, since_us);
         afflict(w, replica_in(w, a), faulty, since_us);
     }
@@ -320,8 +333,9 @@ static void judge(struct world *w, struct site *s, struct trial_result *r)
     /* Without an acceptor beside a replica, its vote is accepted in a third datacenter, which takes
      * half a round trip more until it is dropped. With five coordinators that is always so. */
     for (int other = 0; other < t->datacenters; other++)
-        if (t->datacenters == 3 && t->ailment[other] == AILMENT_COORDINATOR_DISK_HANGS &&
-            t->slow_replica_ms == SLOW_REPLICA_OFF)
+        if (t->ailment[other] == AILMENT_COORDINATOR_CUT_OFF ||
+            (t->datacenters == 3 && t->ailment[other] == AILMENT_COORDINATOR_DISK_HANGS &&
+             t->slow_replica_ms == SLOW_REPLICA_OFF))
             detour_ms = ONE_WAY_US / 1000;
     uint32_t calm_ms = percentile(&s->calm, 50), p50_ms = percentile(&s->adapted, 50);
     uint32_t p99_ms = percentile(&s->adapted, 99), tail_ms = p99_ms;

@@ -25,7 +25,8 @@ enum ailment {
     AILMENT_ONLY_RECEIVES,
     AILMENT_ONE_HICCUP, /* a single pause of 0.9 s */
     AILMENT_REPLICA_DISK_FULL,
-    AILMENT_FAR, /* no fault: its round trips are 600 ms from the start */
+    AILMENT_COORDINATOR_CUT_OFF, /* only from the other coordinators */
+    AILMENT_FAR,                 /* no fault: its round trips are 600 ms from the start */
 };
 
 struct trial {

@@ -167,6 +167,23 @@ static void commit_goes_to_the_own_datacenter_and_names_it_as_home(void **state)
     assert_ptr_equal(m->commit.ops[0], w->ops[0]);
 }
 
+static void each_coordinator_without_a_quorum_is_tried_once(void **state)
+{
+    struct world *w = *state;
+    const struct msg_detour any = {.valid_ms = 1000};
+    start_sent(w);
+    for (node_id home = 1; home <= 3; home++) {
+        assert_sent(w, home, MSG_COMMIT);
+        roster_hear_detour(&w->roster, home, &any, w->now_us);
+        result(w, home, ASSENT_UNREACHABLE);
+        assert_done(w, ASSENT_UNREACHABLE);
+        assert_int_equal(w->pursuit.try_elsewhere, home < 3);
+        pursuit_free(&w->pursuit);
+        start(w, false);
+    }
+    assert_sent(w, 1, MSG_COMMIT);
+}
+
 static void without_the_own_datacenter_commit_goes_to_the_shortest_round_trip(void **state)
 {
     struct world *w = *state;
@@ -1039,6 +1056,7 @@ int main(void)
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, make_world, free_world)
     const struct CMUnitTest tests[] = {
         IN_WORLD(commit_goes_to_the_own_datacenter_and_names_it_as_home),
+        IN_WORLD(each_coordinator_without_a_quorum_is_tried_once),
         IN_WORLD(without_the_own_datacenter_commit_goes_to_the_shortest_round_trip),
         IN_WORLD(who_is_silent_is_asked_only_if_all_are),
         IN_WORLD(the_leader_gets_less_time_than_the_call_has),
