@@ -175,7 +175,9 @@ like 'and assent status says so, loudly' "$("$ASSENT" status --client app)" \
 ok 'most of them change while it is away' rows 1000 6000 after
 ok 'and hundreds are deleted' deletes 900 1200
 
+# A restart takes about as long as a lease. Waiting for the drop keeps it from happening later.
 stop dc1-p
+ok 'a second replica is stopped and dropped' eventually away 2
 start dc1-p ASSENT_CRASH_AT=before-send:FILL:3
 connected
 ok 'the others are whole' eventually away 1
