@@ -83,12 +83,14 @@ fails() {
     fi
 }
 
-# eventually COMMAND...: until it succeeds, or the deadline has passed.
+# eventually COMMAND...: repeats the command until it succeeds or the deadline has passed. The pause grows from 50 ms
+# to 300 ms, so that a long wait leaves the processor to the other tests.
 eventually() {
-    local end=$((SECONDS + DEADLINE))
+    local end=$((SECONDS + DEADLINE)) pause_cs=5
     until "$@"; do
         [ $SECONDS -lt $end ] || return 1
-        sleep 0.05
+        sleep "${pause_cs}e-2"
+        pause_cs=$((pause_cs < 30 ? pause_cs + 5 : 30))
     done
 }
 
@@ -211,21 +213,21 @@ framed() {
 
 # ---- clusters ----
 
+# port_used PORT [COUNT]: whether a socket is bound to one of COUNT consecutive ports.
 port_used() {
-    local hex
-    hex=$(printf '%04X' "$1")
-    cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v p=":$hex" '$2 ~ p "$" { found = 1 } END { exit !found }'
+    cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v first="$1" -v count="${2-1}" '
+        BEGIN { for (i = 0; i < count; i++) wanted[sprintf(":%04X", first + i)] }
+        substr($2, length($2) - 4) in wanted { found = 1 }
+        END { exit !found }'
 }
 
 # A base port with so many free ones from it on, below those that the kernel gives to connections. Tests that run
-# side by side look in ranges of their own.
+# side by side look in ranges of their own. Four ranges fit below those of assent-chaos, which begin at 29000.
 free_ports() {
-    local count=$1 base i
+    local count=$1 base
     while :; do
-        base=$((20000 + ${TEST_LANE:-0} * 3000 + RANDOM % (3000 - count)))
-        for ((i = 0; i < count; i++)); do
-            port_used $((base + i)) && continue 2
-        done
+        base=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % (2250 - count)))
+        ! port_used $base "$count" || continue
         echo $base
         return
     done

@@ -109,8 +109,8 @@ free_ports() {
         if (exec 3<>"/dev/tcp/127.0.0.1/$(($1 + i))") 2>/dev/null; then return 1; fi
     done
 }
-port=$((20000 + ${TEST_LANE:-0} * 3000 + RANDOM % 3000))
-until free_ports $port; do port=$((20000 + ${TEST_LANE:-0} * 3000 + RANDOM % 3000)); done
+port=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % 2244))
+until free_ports $port; do port=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % 2244)); done
 check 'init refuses an even number of coordinators' 64 '' 'even' init x --coordinators 2
 check 'init refuses a bad datacenter name' 64 '' 'name' init x --datacenters 'a,B c'
 check 'init refuses the same datacenter twice' 64 '' '.' init x --datacenters a,a
