@@ -127,6 +127,7 @@ done <<'END'
 ["lost:FIRST", "lost:KEY", new]
 END
 
+cp local/cluster.yaml local/between.yaml
 lose dc3-c
 with_keys dc3-c "[\"lost:$key\", new]"
 mkdir far
@@ -138,6 +139,8 @@ put_into_service dc3-c
 
 fails 'a file from before the replacements does not bring the first coordinator back' 64 'out of date.*assent map --save' \
     assent apply --yes local/first.yaml
+fails 'nor does a file from between them bring a later one back' 64 'out of date.*former key of coordinator dc3-c.*assent map --save' \
+    assent apply --yes local/between.yaml
 
 # ---- an empty database never gets the identity of a node ----
 

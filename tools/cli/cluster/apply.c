@@ -5,6 +5,7 @@
 
 #include "lib/system/file.h"
 #include "tools/cli/cluster/change.h"
+#include "tools/cli/cluster/history.h"
 #include "tools/common/show.h"
 
 static const struct argp_option options[] = {CHANGE_OPTIONS, {0}};
@@ -31,6 +32,23 @@ static int read_file(struct change *c, const char *file)
                  : command_fail(EX_NOINPUT, "apply: %s", why);
     writer_free(&text);
     return rc;
+}
+
+/* The cluster file remembers only a coordinator's first key, so a file from between two
+ * replacements looks like a further replacement. It would lock out the coordinator that works. */
+static int check_coordinator_keys(const struct change *c)
+{
+    for (int i = 0; i < c->next->coordinators; i++) {
+        const struct cluster_node *is = cluster_node(c->next, c->next->coordinator[i]);
+        const struct cluster_node *was = cluster_node(c->before, is->id);
+        if (was != NULL && !cluster_share_key(was, is) && history_has_retired_key(c, is))
+            return command_fail(EX_USAGE,
+                                "apply: %s is out of date, because it has a former key of "
+                                "coordinator %s: make your changes in a copy of the active file, "
+                                "which 'assent map --save FILE' writes",
+                                c->file, is->name);
+    }
+    return 0;
 }
 
 static void show(const struct change *c)
@@ -68,6 +86,8 @@ static int run(struct command_call *call)
         c->blind = c->described == 0 && same_file(c->file, c->login.source);
         rc = change_check(c);
     }
+    if (rc == 0)
+        rc = check_coordinator_keys(c);
     if (rc == 0 && call->output != OUTPUT_JSON)
         show(c);
     if (rc == 0 && !c->dry_run)

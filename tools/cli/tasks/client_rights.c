@@ -2,6 +2,7 @@
 #include "tools/cli/subcommands.h"
 
 #include "lib/cluster/write.h"
+#include "tools/cli/cluster/history.h"
 #include "tools/cli/tasks/client.h"
 
 /* clang-format off */
@@ -163,7 +164,7 @@ static int edit_remove(struct change *c, struct cluster *draft, void *arg)
     const struct client_call *own = arg;
     char removed[64];
     snprintf(removed, sizeof removed, "removes client %s", own->name);
-    if (cluster_client_named(draft, own->name) == NULL && task_remembers(c, removed))
+    if (cluster_client_named(draft, own->name) == NULL && history_mentions(c, removed))
         return 0;
     struct cluster_client *client = client_named(own, draft);
     if (client == NULL)

@@ -2,6 +2,7 @@
 
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/service_url.h"
+#include "tools/cli/cluster/history.h"
 
 int target_parse(const struct change *c, const char *word, bool needs_address, struct target *out)
 {
@@ -278,7 +279,7 @@ static int fail_overtaken(const struct change *c, const struct newcomer *n)
 int newcomers_check_removed(const struct change *c, const struct intake *in, uint32_t planned)
 {
     for (const struct newcomer *n = in->newcomer; n < in->newcomer + in->newcomers; n++)
-        if (!intake_is_member(c->before, n) && task_remembers_removal(c, n->node.name, planned))
+        if (!intake_is_member(c->before, n) && history_has_removal(c, n->node.name, planned))
             return fail_overtaken(c, n);
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "tools/cli/subcommands.h"
 
 #include "lib/cluster/write.h"
+#include "tools/cli/cluster/history.h"
 #include "tools/cli/tasks/prefix_steps.h"
 
 enum {
@@ -184,7 +185,7 @@ static int edit_remove(struct change *c, struct cluster *draft, void *arg)
                          word.text);
     if (p != NULL)
         draft_remove_placement(draft, p);
-    else if (task_note(c).len == 0 && !task_remembers(c, word.text))
+    else if (task_note(c).len == 0 && !history_mentions(c, word.text))
         return task_fail(c, EX_USAGE, "the cluster has no prefix %s: 'assent map' lists them",
                          word.text);
     return 0;

@@ -2,6 +2,7 @@
 #include "tools/cli/subcommands.h"
 
 #include "lib/cluster/write.h"
+#include "tools/cli/cluster/history.h"
 #include "tools/cli/tasks/task.h"
 
 static const struct argp_option options[] = {CHANGE_OPTIONS, {0}};
@@ -31,7 +32,7 @@ static int remove_named(const struct change *c, struct cluster *draft, const cha
     else if (node == NULL && datacenters && cluster_has_place(draft, name))
         remove_datacenter(draft, name);
     else if (cluster_has_place(draft, name) ||
-             (!cluster_has_place(c->before, name) && !task_remembers_removal(c, name, 0)))
+             (!cluster_has_place(c->before, name) && !history_has_removal(c, name, 0)))
         return task_fail(c, EX_USAGE,
                          "the cluster has no %s '%.80s': run 'assent status' to see the names",
                          datacenters ? "datacenter" : "node", name);

@@ -1,6 +1,7 @@
 /* `assent node replace` and `assent datacenter replace`. */
 #include "tools/cli/subcommands.h"
 
+#include "tools/cli/cluster/history.h"
 #include "tools/cli/tasks/growth.h"
 
 enum { OPTION_DATACENTER = 256 };
@@ -42,8 +43,7 @@ static int plan_target(const struct planning *p, const struct target *t)
     const bool wants_node = c->call->command == &command_node_replace;
     const bool is_node = cluster_node_named(c->before, t->name) != NULL;
     const int before = p->intake->newcomers;
-    if (!cluster_has_place(c->before, t->name) && wants_node &&
-        task_remembers_removal(c, t->name, 0))
+    if (!cluster_has_place(c->before, t->name) && wants_node && history_has_removal(c, t->name, 0))
         return 0; /* An earlier run has replaced it. */
     if (!cluster_has_place(c->before, t->name) || is_node != wants_node)
         return task_fail(c, EX_USAGE,

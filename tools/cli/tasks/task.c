@@ -7,7 +7,6 @@
 #include "lib/cluster/credentials.h"
 #include "lib/cluster/keys.h"
 #include "lib/cluster/write.h"
-#include "lib/protocol/map_history.h"
 #include "lib/system/file.h"
 #include "lib/wire/armor.h"
 #include "tools/common/output.h"
@@ -117,49 +116,4 @@ void task_finish(const struct change *c, json_t *more)
         puts("done");
     }
     json_decref(more);
-}
-
-static struct blob *fetch_history(const struct change *c)
-{
-    struct blob *history = NULL;
-    return admin_history(c->db, 0, &history) == ASSENT_OK ? history : NULL;
-}
-
-/* Searches the maps whose numbers are above `after`. */
-static bool mentions(const struct blob *history, uint32_t after, const char *word)
-{
-    struct map_change change;
-    bool found = false;
-    struct reader r = reader_of(blob_bytes(history));
-    const size_t len = strlen(word);
-    while (!found && map_history_next(&r, &change)) {
-        const uint8_t *text = change.text.data;
-        for (size_t i = 0; change.number > after && i + len <= change.text.len; i++)
-            found |= memcmp(text + i, word, len) == 0 &&
-                     (i == 0 || strchr(" \n", text[i - 1]) != NULL) &&
-                     (i + len == change.text.len || strchr(" ,:\n", text[i + len]) != NULL);
-    }
-    return found;
-}
-
-bool task_remembers(const struct change *c, const char *word)
-{
-    struct blob *history = fetch_history(c);
-    const bool found = mentions(history, 0, word);
-    blob_unref(history);
-    return found;
-}
-
-bool task_remembers_removal(const struct change *c, const char *name, uint32_t after)
-{
-    static const char *const kinds[] = {"participant", "coordinator", "datacenter"};
-    char phrase[128];
-    struct blob *history = fetch_history(c);
-    bool found = false;
-    for (size_t i = 0; !found && i < sizeof kinds / sizeof kinds[0]; i++) {
-        snprintf(phrase, sizeof phrase, "removes %s %.64s", kinds[i], name);
-        found = mentions(history, after, phrase);
-    }
-    blob_unref(history);
-    return found;
 }

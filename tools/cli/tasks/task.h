@@ -25,11 +25,6 @@ int task_review(const struct change *c);
 /* Prints the result. The members of `more` are added to the JSON output; it may be NULL, and its
  * reference is taken. It also updates the nodes in the command's own credentials. */
 void task_finish(const struct change *c, json_t *more);
-/* Returns whether the cluster's recent history mentions the word. A command that removes something
- * uses it to tell a repetition from a typing error. */
-bool task_remembers(const struct change *c, const char *word);
-/* The same for the removal of a node or a datacenter by a map whose number is above `after`. */
-bool task_remembers_removal(const struct change *c, const char *name, uint32_t after);
 
 /* Begins a comment line in which an unfinished task records its remaining work. task_propose()
  * copies the line to the new file. */
