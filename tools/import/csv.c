@@ -148,6 +148,9 @@ static void begin(struct table_csv *c)
 {
     if (csv_init(&c->parser, CSV_STRICT | CSV_STRICT_FINI) != 0)
         abort();
+    /* libcsv grows its buffer in steps of this size. With its default, a long field takes quadratic
+     * time wherever realloc() copies. */
+    csv_set_blk_size(&c->parser, 64 * 1024);
     csv_set_delim(&c->parser, (unsigned char)c->shape.separator);
     if (!c->trim && !c->shape.spaced)
         csv_set_space_func(&c->parser, never_space);
