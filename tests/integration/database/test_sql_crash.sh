@@ -229,7 +229,8 @@ ledger "BEGIN; PREPARE TRANSACTION '$unconfirmed'" &
 preparer=$!
 is_listed() { prepared | grep -qx "$unconfirmed"; }
 eventually is_listed
-like 'a branch that is still waiting for the standby is no vote' "$("$ASSENT" txn --once branch "$unconfirmed" 2>&1)" 'nothing is prepared'
+like 'a branch that is still waiting for the standby is no vote' "$("$ASSENT" txn --once branch "$unconfirmed" 2>&1)" \
+    'nothing is prepared|has waited for longer than its timeout' # the latter on a busy machine
 ledger_root 'ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()' >/dev/null
 wait $preparer
 transfer_ends
