@@ -92,7 +92,7 @@ tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(
 
 # ---- running tests ----
 
-test: deps-test ## test: unit tests, scenarios, models, the simulator and real clusters (about 10 minutes)
+test: deps-test ## test: unit tests, scenarios, models, the simulator and real clusters (about 20 minutes on 2 cores)
 	@+$(BUILD_NOW) tests
 	tests/run $(BUILD) basic
 
