@@ -1,5 +1,5 @@
-/* Searches the cluster's recent history, which `assent map --history` shows. Each function fetches it from a
- * coordinator, and finds nothing if none answers. */
+/* Searches the cluster's recent history, which `assent map --history` shows. Each function fetches
+ * it from a coordinator, and finds nothing if none answers. */
 #ifndef TOOLS_CLI_CLUSTER_HISTORY_H
 #define TOOLS_CLI_CLUSTER_HISTORY_H
 
