@@ -344,7 +344,8 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     primaries_free(primaries);
     settle(r);
     await_watermarks(r);
-    workload_read_all(r->workload);
+    workload_read_all(r->workload, &(struct view){.cluster = file_in_force(r),
+                                                  .map = chosen_newest(oracle_chosen(r->oracle))});
     if (!run_until(r, r->sim.now_us + FINAL_US, idle))
         sim_fail(&r->sim, "I9", "the final reads do not end");
     ask_again(r);

@@ -1327,9 +1327,21 @@ void workload_kill_client(struct workload *all, int client, uint64_t back_after_
     sim_at(all->sim, &w->timer, all->sim->now_us + back_after_us);
 }
 
-void workload_read_all(struct workload *all)
+static bool knows_a_coordinator(const struct cluster *known, const struct cluster *active)
+{
+    for (int i = 0; i < active->coordinators; i++) {
+        const node_id id = active->coordinator[i];
+        if (cluster_share_key(cluster_node(active, id), cluster_node(known, id)))
+            return true;
+    }
+    return false;
+}
+
+void workload_read_all(struct workload *all, const struct view *active)
 {
     struct worker *w = &all->worker[0];
+    if (!knows_a_coordinator(client_view(&w->client)->cluster, active->cluster))
+        client_tell(&w->client, active);
     all->reading_all = true;
     if (!w->client.alive)
         client_start(&w->client);

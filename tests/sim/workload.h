@@ -60,8 +60,10 @@ void workload_stop(struct workload *w);
 bool workload_idle(const struct workload *w);
 /* A client process dies and comes back after a while. */
 void workload_kill_client(struct workload *w, int client, uint64_t back_after_us);
-/* All keys are read once more, through the first client; then workload_idle again. */
-void workload_read_all(struct workload *w);
+/* All keys are read once more, through the first client; then workload_idle again. If that client
+ * has missed the replacement of every coordinator, it gets the `active` view, as a program does
+ * when it is restarted. */
+void workload_read_all(struct workload *w, const struct view *active);
 /* Asks for the outcomes of so many of the transactions, chosen by chance; then workload_idle again.
  * The oracle hears the answers. */
 void workload_ask_again(struct workload *w, int questions);
