@@ -224,15 +224,15 @@ ledger_root CHECKPOINT # who does that tells the others of the setting
 client=$!
 eventually cancel_wait
 wait $client
-unconfirmed=$("$ASSENT" branch --within 200ms ledger)
+unconfirmed=$("$ASSENT" branch --within "${DEADLINE}s" ledger) # It must not expire before the commit names it.
 ledger "BEGIN; PREPARE TRANSACTION '$unconfirmed'" &
 preparer=$!
 is_listed() { prepared | grep -qx "$unconfirmed"; }
 eventually is_listed
-like 'a branch that is still waiting for the standby is no vote' "$("$ASSENT" txn --once branch "$unconfirmed" 2>&1)" \
-    'nothing is prepared|has waited for longer than its timeout' # the latter on a busy machine
+like 'a branch that is still waiting for the standby is no vote' "$("$ASSENT" txn --once branch "$unconfirmed" 2>&1)" 'nothing is prepared'
 ledger_root 'ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()' >/dev/null
 wait $preparer
+! is_listed || ledger "ROLLBACK PREPARED '$unconfirmed'"
 transfer_ends
 like 'a cancelled wait for the standby is no vote' "$answer $(places) $(cat "$WORK/client")" "^aborted $moved $moved $moved" 'synchronous standby'
 
