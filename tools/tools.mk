@@ -7,10 +7,10 @@ $(call library,tools/backup,$(call pkg,libzstd))
 
 PROGRAMS += $(BUILD)/assent $(BUILD)/assent-gateway
 
-# The CLI links both roles because it creates their data directories.
-# The tests start it thousands of times. Under the sanitizers, a start without relocations takes a third less time.
+# The tests start the CLI thousands of times. Under the sanitizers, a start without relocations takes a third less time.
 QUICK_START_asan = $(call if-links,-no-pie -static-libasan -static-libubsan)
 $(BUILD)/assent: LIBS = $(call pkg,libedit) $(QUICK_START_$(VARIANT))
+# The CLI links both roles because it creates their data directories.
 $(BUILD)/assent: $(call objects,$(call files,tools/cli,*.c)) \
                  $(call archives,tools/backup tools/import tools/feed tools/status tools/common clients/c lib/service \
                                  $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))

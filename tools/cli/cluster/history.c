@@ -54,12 +54,14 @@ bool history_has_removal(const struct change *c, const char *name, uint32_t afte
 bool history_has_retired_key(const struct change *c, const struct cluster_node *node)
 {
     char hex[2 * 4 + 1], phrase[128];
+    struct blob *history = fetch_history(c);
     bool found = false;
     for (int i = 0; !found && i < node->keys; i++) {
         bytes_hex(bytes_of(node->key[i], 4), hex);
         snprintf(phrase, sizeof phrase, "removes key %s... of %s %.64s", hex, role_name(node->role),
                  node->name);
-        found = history_mentions(c, phrase);
+        found = mentions(history, 0, phrase);
     }
+    blob_unref(history);
     return found;
 }
