@@ -26,6 +26,7 @@ struct done {
     struct merge_stamp stamp;         /* its timestamp is known at the end */
     struct txid txid;
     uint32_t index;
+    uint32_t op; /* Its position among the operations of the transaction. */
     enum op_kind kind;
     int key;
     int64_t number;
@@ -72,7 +73,8 @@ static void some_write(struct writer_client *w)
         all->log = xrealloc(all->log, all->room * sizeof *all->log);
     }
     d = &all->log[all->n];
-    *d = (struct done){.open = w, .index = all->n++, .key = (int)sim_below(sim, KEYS)};
+    *d = (struct done){
+        .open = w, .index = all->n++, .op = w->txn->n, .key = (int)sim_below(sim, KEYS)};
     d->kind = which == 0 ? OP_DELETE : which <= 2 ? OP_PUT : OP_ADD;
     d->number = 1 + (int64_t)sim_below(sim, 9);
     snprintf(d->value, sizeof d->value, "%s%u", sim_one_in(sim, 4) ? "x" : "", d->index);
@@ -85,12 +87,13 @@ static void some_write(struct writer_client *w)
         assent_add(w->txn, key, strlen(key), d->number, NULL);
 }
 
-/* Who has got the first operation. */
-static node_id master_of(const assent_txn *t)
+/* Returns the master that received an operation. After the prefix has been split, one transaction
+ * can write its two parts at different masters. */
+static node_id master_of(const assent_txn *t, uint32_t op)
 {
     for (int i = 0; i < t->parts; i++)
         for (uint32_t k = 0; k < t->part[i].n; k++)
-            if (t->part[i].op[k] == 0)
+            if (t->part[i].op[k] == op)
                 return t->part[i].node;
     return 0;
 }
@@ -108,7 +111,7 @@ static void on_written(struct call *call)
             continue;
         d->open = NULL;
         d->txid = w->txn->txid;
-        d->stamp.node = master_of(w->txn);
+        d->stamp.node = master_of(w->txn, d->op);
     }
     assent_txn_free(w->txn);
     w->txn = NULL;
