@@ -20,10 +20,11 @@ as_server=() # PostgreSQL refuses to run as root
 # ledger SQL, shop SQL: as `app`; rows with tabs between their columns. ledger_root, shop_root: as administrator.
 ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$1"; }
 ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$1"; }
-shop() { mariadb --defaults-file="$WORK/shop.cnf" --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u app -BN bank <<<"$1"; }
-shop_root() { mariadb --no-defaults -S "$WORK/shop/socket" -u root -BN <<<"$1"; }
-depot() { mariadb --defaults-file="$WORK/shop.cnf" --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u app -BN bank <<<"$1"; }
-depot_root() { mariadb --no-defaults -S "$WORK/depot/socket" -u root -BN <<<"$1"; }
+# The MariaDB client uses a local socket here, and setting up TLS would take most of its time.
+shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u app -BN bank <<<"$1"; }
+shop_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root -BN <<<"$1"; }
+depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u app -BN bank <<<"$1"; }
+depot_root() { mariadb --no-defaults --skip-ssl -S "$WORK/depot/socket" -u root -BN <<<"$1"; }
 
 # Call this before servers_make. Without micromamba there is no MySQL, and the test says so.
 with_mysql() {

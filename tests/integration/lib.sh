@@ -10,6 +10,9 @@ set -u
 BUILD=$(cd "${1:?usage: bash $0 BUILD_DIR}" && pwd) || exit 64
 ROOT=$(pwd)
 ASSENT=$BUILD/assent
+# The tests poll the status thousands of times and discard the command's errors, which include the reports of a
+# sanitizer. A sanitizer run can therefore name a faster build of the command for this purpose.
+STATUS_PROGRAM=${STATUS_PROGRAM:-$ASSENT}
 # Seconds after which waiting is given up. Not a measure of speed: a slow machine under a sanitizer
 # must reach it only when something hangs.
 DEADLINE=${DEADLINE:-90}
@@ -385,7 +388,7 @@ stop_all() {
 
 # One line per node of the cluster file, as JSON.
 status_lines() {
-    "$ASSENT" status --client app -o json 2>/dev/null | sed 's/{"name":/\n&/g' | grep '"name"'
+    "$STATUS_PROGRAM" status --client app -o json 2>/dev/null | sed 's/{"name":/\n&/g' | grep '"name"'
 }
 
 # status_field LINE NAME: the number, or nothing.

@@ -39,6 +39,8 @@ databases_cluster c --datacenters 1 --database "books=${LEDGER/bank/books}"
 ok 'the cluster starts' start_all || finish
 gateway_start --timeout "${DEADLINE}s"
 export PYTHONPATH=$WORK/site:$packages:$here GATEWAY=$gateway_url DATABASES=${databases[*]} LEDGER no_proxy=127.0.0.1
+# PyMySQL parses all trusted certificates for each connection, which would take half of this test's time.
+export SSL_CERT_FILE=/dev/null
 
 moved=0
 balances() { echo "$(balance ledger alice) $(balance shop bob) $(value_of dc1/transferred)"; }

@@ -11,7 +11,7 @@ build_released() {
     pkg-config --exists msgpack || printf '%s\n' {Name,Description,Version}': 0' 'Requires: msgpack-c' >"$new/msgpack.pc"
     git archive "$1" | tar -x -C "$new" &&
         env -u MAKEFLAGS -u MAKELEVEL PKG_CONFIG_PATH="$new:${PKG_CONFIG_PATH-}" \
-            make -C "$new" -j"$(nproc)" OPT_release=-O1 WARN= MALLOC_release= "${@:3}" \
+            make -C "$new" -j"$(nproc)" OPT_release=-O0 WARN= MALLOC_release= "${@:3}" \
             build/release/{assent,assent-coordinator,assent-participant,libassent.so."$2"} || return 1
     mv -T "$new" "$RELEASED" 2>/dev/null || rm -rf "$new" # another run was faster
 }

@@ -10,7 +10,7 @@ copy=$WORK/tree
 mkdir "$copy"
 if [ -e .git ]; then git ls-files -z; else # the archive of a release
     find . \( -path ./build -o -path ./demo-cluster -o -path './chaos-*' \) -prune -o -type f -print0
-fi | xargs -0 -I{} cp --parents {} "$copy"
+fi | xargs -0 cp --parents -t "$copy"
 command -v clang-format >/dev/null || make --no-print-directory deps-dev >/dev/null 2>&1
 ok 'the tree as it is is clean' tests/tidy/tidy "$copy"
 
