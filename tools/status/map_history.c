@@ -21,7 +21,11 @@ const char *map_cause_text(enum map_cause cause)
 
 const char *map_cause_explanation(enum map_cause cause)
 {
-    return cause == MAP_LOST ? "replicas were silent or delayed commits" : map_cause_text(cause);
+    if (cause == MAP_LOST)
+        return "replicas were silent or delayed commits";
+    if (cause == MAP_COPIES)
+        return "replicas made progress in catching up, or changed roles";
+    return map_cause_text(cause);
 }
 
 /* The next line of a text, which goes on behind it. */

@@ -60,6 +60,7 @@ fails 'a strong read at a standby is refused with advice' 64 'level eventual' "$
 ok 'another primary is preferred' place majority 'dc2-p, dc1-p, dc3-p'
 ok 'the primary hands over' eventually placed dc2-p 'dc1-p dc3-p'
 ok 'the load continues after the handover' load_moves
+like 'the history does not call the handover a mere catch-up' "$("$ASSENT" map --history)" 'or changed roles$'
 
 # ---- crashes ----
 
