@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import shutil
 import time
@@ -102,6 +103,8 @@ def open_network(directory: Path, datacenters: int = len(DATACENTERS)) -> Iterat
         network.close()
         for data in directory.glob("*/"):
             shutil.rmtree(data, ignore_errors=True)
+        # A file system that discards freed blocks would otherwise stall the disk during the next measurement.
+        os.sync()
 
 
 def start_behind_links(system: System, build: Path) -> None:
