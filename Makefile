@@ -2,7 +2,9 @@
 #
 # This file has the compiler settings, the libraries and the two daemons. The *.mk files that it
 # includes at the end have the other programs, the tests, the benchmarks and the packaging.
-VERSION   := 0.2.0
+
+# The latest release. Change it with `packaging/version --set`, which also updates the client packages.
+VERSION   := 0.3.0
 SOVERSION := 0
 prefix    ?= $(if $(filter command,$(origin PREFIX)),$(PREFIX),/usr/local)
 bindir    ?= $(prefix)/bin
@@ -23,7 +25,8 @@ JOBS    ?= $(shell nproc)
 # any distribution.
 PACKAGES := gcc libc6-dev make pkg-config libuv1-dev libsqlite3-dev libmsgpack-dev libsodium-dev \
             libcyaml-dev libyaml-dev libjansson-dev uthash-dev libbsd-dev libcsv-dev libjs-dygraphs \
-            libedit-dev libmimalloc-dev libzstd-dev libmicrohttpd-dev libgnutls28-dev
+            libedit-dev libmimalloc-dev libzstd-dev libmicrohttpd-dev libgnutls28-dev \
+            libpq-dev libmariadb-dev libcurl4-openssl-dev
 
 CC     ?= gcc
 AR     ?= ar
@@ -55,7 +58,7 @@ OPT_ubsan   := -O1 -g -fno-omit-frame-pointer -fsanitize=undefined -fno-sanitize
 OPT_tsan    := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz    := -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
-DEFS   := -D_GNU_SOURCE -DASSENT_VERSION='"$(VERSION)"' -DASSENT_VARIANT='"$(VARIANT)"'
+DEFS   := -D_GNU_SOURCE -DASSENT_VARIANT='"$(VARIANT)"'
 INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
 # Without this option, GCC 15 and later clear only the first member of a union that is initialized with {0}.
 ZERO   := $(call if-links,-fzero-init-padding-bits=unions)
@@ -82,7 +85,7 @@ BUILD_NOW = { [ -e $(BUILD)/assent ] || echo 'building Assent, which takes about
 .DEFAULT_GOAL := all
 .SECONDARY:
 
-all: ## build: the daemons, the assent CLI, the gateway, the chaos harness and libassent
+all: ## build: the daemons, including those for databases and services, the CLI, the gateway, the chaos harness and libassent
 
 deps: ## setup: install the Debian packages that the build needs, if they are missing
 	@$(call install-missing,--optional $(PACKAGES))
@@ -135,7 +138,18 @@ $(Q)$(CC) $(LDFLAGS) $(filter %.o,$^) $(filter %.a,$^) $(LIBS) \
   $(foreach archive,$(filter %.a,$^),$(NEEDS_$(archive))) -lm -lpthread -o $@
 endef
 
-$(call library,lib/base,$(call pkg,libbsd))
+# The version changes with each commit. It has an archive of its own, so that the tests are not linked again for it.
+BUILD_VERSION := $(or $(ASSENT_BUILD_VERSION),$(shell packaging/version))
+VERSION_ARCHIVE := $(call archives,lib/base/version)
+.PHONY: $(if $(filter $(BUILD_VERSION),$(file <$(BUILD)/version)),,$(BUILD)/version)
+$(BUILD)/version: | can-build
+	@mkdir -p $(@D) && echo $(BUILD_VERSION) >$@
+$(BUILD)/lib/base/version.o: override CFLAGS += -DASSENT_VERSION='"$(BUILD_VERSION)"'
+$(BUILD)/lib/base/version.o: $(BUILD)/version
+$(BUILD)/lib/base.a: | $(VERSION_ARCHIVE)
+$(call library,lib/base/version,,lib/base/version.c)
+
+$(call library,lib/base,$(VERSION_ARCHIVE) $(call pkg,libbsd),$(filter-out %/version.c,$(wildcard lib/base/*.c)))
 $(call library,lib/protocol)
 $(call library,lib/system)
 $(call library,lib/wire,$(call pkg,$(MSGPACK) libsodium))
@@ -183,6 +197,10 @@ include chaos/chaos.mk tools/tools.mk participant/database/database.mk participa
 include tools/service_check/service_check.mk
 include tests/tests.mk clients/clients.mk bench/bench.mk packaging/packaging.mk
 
+# The programs for databases and services are built if their client libraries are installed.
+PROGRAMS += $(call if-installed,libpq,$(BUILD)/assent-postgresql) $(call if-installed,libmariadb,$(BUILD)/assent-mariadb) \
+            $(call if-installed,libcurl,$(SERVICE_PROGRAMS))
 all: $(PROGRAMS) $(LIB)
+$(PROGRAMS) $(BUILD)/assent-kafka $(BUILD)/assent-redis: $(VERSION_ARCHIVE)
 
 -include $(if $(wildcard $(BUILD)),$(call files,$(BUILD),*.d))

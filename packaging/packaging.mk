@@ -5,8 +5,8 @@ unitdir ?= $(prefix)/lib/systemd/system
 zshdir  ?= $(datadir)/zsh/site-functions
 bashdir ?= $(datadir)/bash-completion/completions
 
-DEB_PACKAGES   = build-essential debhelper $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES)
-RELEASE       := assent-$(VERSION)
+DEB_PACKAGES   = build-essential debhelper $(SINK_PACKAGES)
+RELEASE       := assent-$(BUILD_VERSION)
 RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 
 # Those that `make` alone does not build are installed if they have been built.
@@ -22,14 +22,11 @@ LDCONFIG ?= ldconfig
 absolute  = $(abspath $(patsubst ~/%,$(HOME)/%,$(1)))
 INSTALL_SETTINGS = $(foreach name,DESTDIR prefix bindir libdir includedir datadir mandir docdir unitdir zshdir bashdir \
                      MANIFEST,$(name)='$(call absolute,$($(name)))') \
-                   $(foreach name,VERSION SOVERSION RELEASE_DATE DOCS UNITS LDCONFIG,$(name)='$($(name))')
+                   $(foreach name,VERSION BUILD_VERSION SOVERSION RELEASE_DATE DOCS UNITS LDCONFIG,$(name)='$($(name))')
 
 $(if $(word 2,$(DESTDIR)$(prefix)),$(error prefix and DESTDIR must not contain spaces: choose another directory))
 
 .PHONY: install uninstall dist deb test-deb test-conda container-programs test-container cli-reference
-
-# A new version has a new heading there.
-$(patsubst %.c,$(BUILD)/%.o,$(shell grep -rl --include='*.c' ASSENT_VERSION $(SOURCE_FOLDERS))): CHANGELOG.md
 
 install: all $(INSTALLED) ## install: install the programs, libassent, the manual, completions and systemd units; prefix=/usr/local DESTDIR=
 	$(Q)$(INSTALL_SETTINGS) packaging/install $(LIB) $(INSTALLED)
@@ -52,7 +49,8 @@ deb: ## install: build the Debian packages, in build/deb
 	@$(call install-missing,--optional $(PACKAGES) $(DEB_PACKAGES))
 	@rm -rf build/deb && mkdir -p build/deb/$(RELEASE)
 	@cp -a $(filter-out build demo-cluster chaos-%,$(wildcard *)) build/deb/$(RELEASE)
-	cd build/deb/$(RELEASE) && env -u MAKEFLAGS -u MAKELEVEL -u CFLAGS dpkg-buildpackage --build=binary --no-sign --jobs=$(JOBS)
+	cd build/deb/$(RELEASE) && env -u MAKEFLAGS -u MAKELEVEL -u CFLAGS ASSENT_BUILD_VERSION=$(BUILD_VERSION) \
+	  dpkg-buildpackage --build=binary --no-sign --jobs=$(JOBS)
 	@rm -rf build/deb/$(RELEASE)
 	@ls build/deb/*.deb
 
@@ -66,7 +64,7 @@ test-conda: ## long: build, test and install with a compiler and libraries from 
 # The Containerfile calls this target in its first stage. The image has no sinks and no chaos harness.
 CONTAINER_PROGRAMS := $(filter-out %-chaos,$(PROGRAMS)) $(DATABASE_PROGRAMS) $(SERVICE_PROGRAMS)
 container-programs:
-	@$(call install-missing,--optional $(filter-out libjs-dygraphs,$(PACKAGES)) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES))
+	@$(call install-missing,--optional $(filter-out libjs-dygraphs,$(PACKAGES)))
 	@+$(BUILD_NOW) OPT_release=-O2 CPPFLAGS=-D_FORTIFY_SOURCE=2 CFLAGS=-fstack-protector-strong LDFLAGS=-Wl,-z,relro,-z,now \
 	  $(CONTAINER_PROGRAMS)
 	install -D -s -t $(OUT) $(CONTAINER_PROGRAMS)

@@ -9,7 +9,7 @@ EXTENDED_PACKAGES = $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES) $(
                     python3-jsonschema python3-pip python3-psycopg2 python3-selenium python3-setuptools python3-wheel \
                     $(call unless-there,javac,default-jdk-headless)
 LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv
-DEV_PACKAGES  := $(LINT_PACKAGES) clang-14 libclang-rt-14-dev gdb
+DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
 
 .PHONY: deps-test deps-test-all deps-dev tests test test-all unit scenario integration sim sim-long model \
         model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large tidy lint format
@@ -170,8 +170,8 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(ALL_ARCHIVES)
 # The corpus stays in build/fuzz/found, where the next run starts from it.
 fuzz: FUZZ = $(or $(TEST),codec)
 fuzz: ## long: fuzz the parser of tests/fuzz/fuzz_NAME.c; TEST=NAME SECONDS=60
-	@command -v clang-14 >/dev/null || { echo 'make: clang is missing. Install it with: make deps-dev' >&2; exit 1; }
-	@+$(BUILD_NOW) VARIANT=fuzz CC=clang-14 WARN= build/fuzz/tests/fuzz/fuzz_$(FUZZ) build/fuzz/tests/fuzz/seeds_codec
+	@command -v clang >/dev/null || { echo 'make: clang is missing. Install it with: make deps-dev' >&2; exit 1; }
+	@+$(BUILD_NOW) VARIANT=fuzz CC=clang WARN= build/fuzz/tests/fuzz/fuzz_$(FUZZ) build/fuzz/tests/fuzz/seeds_codec
 	@mkdir -p build/fuzz/found/$(FUZZ)
 	$(if $(filter codec,$(FUZZ)),build/fuzz/tests/fuzz/seeds_codec build/fuzz/found/codec)
 	$(if $(filter gateway,$(FUZZ)),split -l 1 tests/fuzz/seeds_gateway.txt build/fuzz/found/gateway/seed)

@@ -2,7 +2,7 @@
 # from $ports on. The caller sets $build, $work, $ports and $accounts, and stops the processes in $children.
 # shellcheck disable=SC2154
 
-pg_bin=/usr/lib/postgresql/15/bin
+pg_bin=$("$root/packaging/postgresql-bin")
 connections=400 # Each of the three managers has a pool of 64, and Assent's participant has its own.
 declare -A port=([ledger]=$ports [shop]=$((ports + 1)))
 declare -A url=(

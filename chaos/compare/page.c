@@ -4,6 +4,7 @@
 #include "chaos/report/json.h"
 #include "chaos/report/page.h"
 #include "chaos/compare/techniques.h"
+#include "lib/base/version.h"
 
 static json_t *distances(const struct technique_terms *t)
 {
@@ -25,7 +26,7 @@ json_t *techniques_json(const struct technique_result *r, int n, const char *com
         json_array_append_new(rows, technique_json(&r[i]));
     for (int i = 0; i < t->datacenters; i++)
         json_array_append_new(names, json_string(t->datacenter[i]));
-    return json_pack("{s:s, s:o, s:o, s:o, s:i, s:i, s:i, s:i, s:o}", "assent", ASSENT_VERSION,
+    return json_pack("{s:s, s:o, s:o, s:o, s:i, s:i, s:i, s:i, s:o}", "assent", version_text,
                      "command", report_json_text(command), "datacenters", names, "rtt_ms",
                      distances(t), "clients", t->clients, "calm_ms", (int)t->calm_ms,
                      "backup_every_ms", (int)t->backup_every_ms, "step_us", TECHNIQUE_STEP_US,

@@ -6,12 +6,13 @@
 #include <unistd.h>
 
 #include "clients/c/room.h"
+#include "lib/base/version.h"
 #include "lib/cluster/keys.h"
 #include "lib/system/process.h"
 
 const char *assent_library_version(void)
 {
-    return ASSENT_VERSION;
+    return version_text;
 }
 
 /* Takes over the cluster. */

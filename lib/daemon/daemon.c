@@ -22,6 +22,7 @@
 #include <uv.h>
 
 #include "lib/base/index.h"
+#include "lib/base/version.h"
 #include "lib/daemon/active_file.h"
 #include "lib/daemon/crashpoint.h"
 #include "lib/daemon/identity.h"
@@ -273,9 +274,10 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
                         struct writer *text)
 {
     writer_format(text,
-                  "\nversion " ASSENT_VERSION "\nstorage_queued %u\nbytes_in %" PRIu64
-                  "\nbytes_out %" PRIu64 "\nconnections_refused %" PRIu64 "\n",
-                  storage_queued(d->storage), net->bytes_in, net->bytes_out, net->refused);
+                  "\nversion %s\nstorage_queued %u\nbytes_in %" PRIu64 "\nbytes_out %" PRIu64
+                  "\nconnections_refused %" PRIu64 "\n",
+                  version_text, storage_queued(d->storage), net->bytes_in, net->bytes_out,
+                  net->refused);
     writer_format(text, "clients_max %u\n", d->room.clients);
     disk_probe_say(&d->disk, now_us(), text);
     for (int i = 0; i < d->cluster->nodes; i++) {

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sysexits.h>
 
+#include "lib/base/version.h"
+
 enum { OPTION_CHECK_CONFIG = 256, OPTION_LISTEN, OPTION_LOG_LEVEL };
 
 static const struct argp_option options[] = {
@@ -115,7 +117,7 @@ static const char *version_program;
 static void print_version(FILE *stream, struct argp_state *state)
 {
     (void)state;
-    fprintf(stream, "%s %s\n", version_program, ASSENT_VERSION);
+    fprintf(stream, "%s %s\n", version_program, version_text);
 }
 
 void daemon_args_parse(struct daemon_args *args, const char *program, const char *summary, int argc,

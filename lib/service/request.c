@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "lib/base/version.h"
+
 /* Addresses and connections are reused only for this long, so that calls follow a change in DNS. */
 #define REUSE_S 30L
 
@@ -49,11 +51,13 @@ struct service_request *service_request_new(const char *url, const char *ca_file
     CURL *curl = r->curl = curl_easy_init();
     if (curl == NULL)
         abort();
+    char agent[sizeof "assent/" + VERSION_TEXT];
+    snprintf(agent, sizeof agent, "assent/%s", version_text);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_PROXY, ""); /* The environment must not reroute calls. */
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "assent/" ASSENT_VERSION);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, agent);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
     curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, REUSE_S);
     curl_easy_setopt(curl, CURLOPT_MAXLIFETIME_CONN, REUSE_S);

@@ -1,7 +1,7 @@
-# The participants for PostgreSQL, MariaDB and MySQL. `make` alone does not build them, because only they
-# need the databases' client libraries.
+# The participants for PostgreSQL, MariaDB and MySQL. Only they need the databases' client libraries, so
+# `make` leaves them out if those are missing.
 DATABASE_PACKAGES := libpq-dev libmariadb-dev
-SERVER_PACKAGES   := postgresql-15 mariadb-server-core mariadb-client-core
+SERVER_PACKAGES   := postgresql mariadb-server-core mariadb-client-core
 DATABASE_DRIVERS  := $(wildcard participant/database/postgresql/*.c participant/database/mariadb/*.c)
 DATABASE_PROGRAMS := $(BUILD)/assent-postgresql $(BUILD)/assent-mariadb
 LIBRARY_postgresql := libpq
@@ -10,13 +10,13 @@ LIBRARY_mariadb    := libmariadb
 $(call library,participant/database,,$(filter-out $(DATABASE_DRIVERS),$(call files,participant/database,*.c)))
 
 .PHONY: databases deps-databases has-libpq has-libmariadb
-databases: all $(DATABASE_PROGRAMS) ## build: assent-postgresql and assent-mariadb (run make deps-databases first)
+databases: all $(DATABASE_PROGRAMS) ## build: like all, but fails without the libraries of assent-postgresql and assent-mariadb
 
 deps-databases: ## setup: install the libraries that `make databases` needs
-	@$(call install-missing,$(DATABASE_PACKAGES))
+	@$(call install-missing,--optional $(DATABASE_PACKAGES))
 
 has-libpq has-libmariadb: has-%:
-	@$(call require,$*-dev,deps-databases)
+	@$(call require,--optional $*-dev,deps-databases)
 
 $(call objects,$(DATABASE_DRIVERS)): CFLAGS += $(call pkg-cflags,$(LIBRARY_$(notdir $(@D))))
 $(call objects,$(wildcard participant/database/postgresql/*.c)): | has-libpq
@@ -30,7 +30,7 @@ $(DATABASE_PROGRAMS): $(BUILD)/assent-%: $(call archives,participant/database $(
 
 .PHONY: with-servers try-databases test-databases chaos-databases
 with-servers:
-	@$(call install-missing,$(PACKAGES) $(DATABASE_PACKAGES) $(SERVER_PACKAGES) jq sqlite3 procps python3)
+	@$(call install-missing,--optional $(PACKAGES) $(SERVER_PACKAGES) jq sqlite3 procps python3)
 	@+$(BUILD_NOW) databases
 
 try-databases: with-servers ## try: start PostgreSQL, MariaDB and a cluster over them, and open a prompt

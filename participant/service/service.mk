@@ -1,17 +1,17 @@
-# The participant for HTTP services. `make` alone does not build it, because only it needs libcurl.
+# The participant for HTTP services. Only it needs libcurl, so `make` leaves it out if that is missing.
 SERVICE_PACKAGES := libcurl4-openssl-dev
 SERVICE_PROGRAMS := $(BUILD)/assent-service $(BUILD)/assent-service-check
 SERVICE_REQUEST  := $(BUILD)/lib/service/request.o
 SERVICE_OBJECTS  := $(call objects,$(wildcard participant/service/*.c)) $(SERVICE_REQUEST)
 
 .PHONY: services deps-services has-libcurl
-services: all $(SERVICE_PROGRAMS) ## build: assent-service and its checker (run make deps-services first)
+services: all $(SERVICE_PROGRAMS) ## build: like all, but fails without the library of assent-service and its checker
 
 deps-services: ## setup: install the library that `make services` needs
-	@$(call install-missing,$(SERVICE_PACKAGES))
+	@$(call install-missing,--optional $(SERVICE_PACKAGES))
 
 has-libcurl:
-	@$(call require,$(SERVICE_PACKAGES),deps-services)
+	@$(call require,--optional $(SERVICE_PACKAGES),deps-services)
 
 $(SERVICE_OBJECTS): CFLAGS += $(call pkg-cflags,libcurl)
 $(SERVICE_OBJECTS): | has-libcurl
@@ -30,6 +30,6 @@ $(BUILD)/bench/services/load: %: %.o $(filter-out %/main.o,$(SERVICE_OBJECTS)) \
 	$(LINK)
 
 bench-services: ## bench: commits in two HTTP services, compared with a client that calls them itself; SECONDS ROUNDS
-	@$(call install-missing,$(PACKAGES) $(SERVICE_PACKAGES))
+	@$(call install-missing,--optional $(PACKAGES))
 	@+$(BUILD_NOW) services $(BUILD)/bench/services/service $(BUILD)/bench/services/load
 	@bench/services/run $(BUILD) $(or $(SECONDS),3) $(or $(ROUNDS),5)

@@ -4,8 +4,11 @@
 # also gets `depot` (MySQL). MariaDB and MySQL have a synced binary log. POSTGRESQL=18 and MYSQL=8.0.29 select
 # other versions, from conda-forge.
 
-PG_BIN=/usr/lib/postgresql/15/bin
-[ -z "${POSTGRESQL-}" ] || PG_BIN=$(packaging/conda-server postgresql "$POSTGRESQL") || exit 1
+if [ -n "${POSTGRESQL-}" ]; then
+    PG_BIN=$("$ROOT/packaging/conda-server" postgresql "$POSTGRESQL") || exit 1
+else
+    PG_BIN=$("$ROOT/packaging/postgresql-bin") || exit 1
+fi
 PATH=$PATH:/usr/sbin
 LEDGER="postgresql://app@/bank?host=$WORK/ledger"
 SHOP="mariadb://app@/bank?socket=$WORK/shop/socket&defaults-file=$WORK/shop.cnf"

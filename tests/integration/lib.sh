@@ -173,13 +173,14 @@ commands_of() {
     blocks_of "$1" "$2" sh
 }
 
-# Masks what differs between runs: transaction ids and leaders, times, measurements, map numbers, column widths, and
-# progress lines that a terminal overwrites.
+# Masks what differs between runs: transaction ids and leaders, times, measurements, map numbers, versions, column
+# widths, and progress lines that a terminal overwrites.
 masked() {
     sed -E 's/\r//g; s/.*\x1b\[K//
         s/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/TXID/g; s/20[0-9-]{6,8}T[0-9:.]+Z/TIME/g
         s/\b[0-9.]+ (us|ms|s|min)\b/DURATION/g; s/\b[0-9.]+ (MiB|rows|keys|were|retries)\b/N \1/g; s/\bmap [0-9]+/map N/g
-        s/by [a-z0-9]+-c\b/by COORDINATOR/; s|\[y/N\].*|[y/N]|; s/[[:space:]]+/ /g; s/ $//'
+        s/by [a-z0-9]+-c\b/by COORDINATOR/; s|\[y/N\].*|[y/N]|; s/[[:space:]]+/ /g; s/ $//
+        s/ [0-9]+\.[0-9]+\.[0-9]+(\+dev[.a-z0-9]+)?$/ VERSION/'
 }
 
 # as_shown GUIDE HEADING N OUTPUT: a check that the output has the lines of the section's Nth text block, in that order.

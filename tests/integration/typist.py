@@ -6,8 +6,8 @@ Prints one line per command, "ok COMMAND" or "not ok COMMAND", and stops at the 
 
 - A command starts with "$ " and continues after a trailing backslash or pipe, or inside single quotes.
 - Any other fenced block whose first line is a comment with only a file name is saved under that name.
-- Transaction ids, timestamps, times, durations, tokens and spacing may differ. In the page's output, "..."
-  matches any text, and any number of lines if it stands alone.
+- Transaction ids, timestamps, times, durations, tokens, versions and spacing may differ. In the page's output,
+  "..." matches any text, and any number of lines if it stands alone.
 - An id or timestamp that the page copies from an output into a later command is replaced by the real one.
 - A command that matches POLL_REGEX is repeated until its output is right. Such a command must change nothing.
 - A command for which the page shows no output, or only "...", must succeed.
@@ -25,7 +25,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 COPIED = [r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", r"\b\d{18}\b"]
-VARYING = [r"\d{4}-\d\d-\d\dT[\d:.]+Z", r"\b[\d.]+ (?:us|ms|s)\b", r"as1-[0-9a-f-]{58}", r" +"]
+VERSION = r"(?<![\d.])\d+\.\d+\.\d+(?:\+dev[.\w]+)?(?![\d.])"
+VARYING = [r"\d{4}-\d\d-\d\dT[\d:.]+Z", r"\b[\d.]+ (?:us|ms|s)\b", r"as1-[0-9a-f-]{58}", VERSION, r" +"]
 TOKEN = re.compile("|".join([r"^\.\.\.\n", r"\.\.\.", *COPIED, *VARYING]), re.M)
 FILE_NAME = re.compile(r"(?:#|/\*) (\w+\.\w+)(?: \*/)?\n")
 END = "end of command, status"

@@ -2,6 +2,7 @@
 
 #include <argp.h>
 
+#include "lib/base/version.h"
 #include "lib/cluster/credentials.h"
 #include "lib/base/number.h"
 
@@ -165,7 +166,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         o->connections_max = count(state, "--max-connections", arg, 1000000);
         return 0;
     case VERSION:
-        puts("assent-gateway " ASSENT_VERSION);
+        printf("assent-gateway %s\n", version_text);
         exit(EXIT_SUCCESS);
     case ARGP_KEY_END:
         if ((o->tls_cert_file == NULL) != (o->tls_key_file == NULL))

@@ -1,5 +1,6 @@
 #include "tools/gateway/routes.h"
 
+#include "lib/base/version.h"
 #include "tools/gateway/api/branches.h"
 #include "tools/gateway/monitor/health.h"
 #include "tools/gateway/api/keys.h"
@@ -23,7 +24,7 @@ static void openapi_get(struct request *r)
 
 static void version_get(struct request *r)
 {
-    request_answer_json(r, 200, json_pack("{s:s}", "version", ASSENT_VERSION));
+    request_answer_json(r, 200, json_pack("{s:s}", "version", version_text));
 }
 
 static const struct route routes[] = {

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "lib/base/version.h"
 #include "lib/cluster/cluster.h"
 #include "lib/service/contract.h"
 #include "lib/wire/random.h"
@@ -84,7 +85,7 @@ static error_t parse_general(int key, char *arg, struct argp_state *state)
         argp_state_help(state, stdout, ARGP_HELP_STD_HELP & ~ARGP_HELP_EXIT_OK);
         exit(command_output_end("help", EXIT_SUCCESS));
     case 'V':
-        puts("assent-service-check " ASSENT_VERSION);
+        printf("assent-service-check %s\n", version_text);
         exit(command_output_end("version", EXIT_SUCCESS));
     case ARGP_KEY_ARG:
         if (p->options->url != NULL)

@@ -1,4 +1,4 @@
-# The checker for services. Like the participant, it needs libcurl, so `make services` builds it.
+# The checker for services. Like the participant, it needs libcurl.
 SERVICE_CHECK_OBJECTS := $(call objects,$(wildcard tools/service_check/*.c))
 
 $(SERVICE_CHECK_OBJECTS): CFLAGS += $(call pkg-cflags,libcurl)

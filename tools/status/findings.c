@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lib/base/version.h"
 #include "tools/status/node_status.h"
 
 /* Older kernel headers lack these numbers. */
@@ -68,16 +69,12 @@ static struct bytes about(const char *figures, const char *name, node_id id)
 /* False: it is so old that it has no figures. */
 static bool look_at_version(const struct patient *p)
 {
-    char version[32] = "an earlier version";
-    struct bytes value;
-    const bool found = node_status_find(p->own, "version", &value);
-    if (found)
-        node_status_take_word(&value, version, sizeof version);
-    if (strcmp(version, ASSENT_VERSION) != 0)
+    char version[VERSION_TEXT] = "an earlier version";
+    const bool found = node_status_word(p->own, "version", version, sizeof version);
+    if (strcmp(version, version_text) != 0)
         findings_add(p->all, false, "versions",
-                     "%s runs %s, but this command is version " ASSENT_VERSION
-                     ": finish the upgrade%s",
-                     p->node->name, version,
+                     "%s runs %s, but this command is version %s: finish the upgrade%s",
+                     p->node->name, version, version_text,
                      found ? "" : ". Until then, no other checks can run on that node");
     return found;
 }

@@ -40,6 +40,12 @@ bool node_status_number(const char *text, const char *name, uint64_t *out)
     return node_status_find(text, name, &value) && node_status_take_unsigned(&value, out);
 }
 
+bool node_status_word(const char *text, const char *name, char *out, size_t size)
+{
+    struct bytes value;
+    return node_status_find(text, name, &value) && node_status_take_word(&value, out, size);
+}
+
 bool node_status_take_word(struct bytes *value, char *out, size_t size)
 {
     size_t begin = 0;

@@ -19,6 +19,8 @@ bool node_status_find(const char *text, const char *name, struct bytes *value);
 /* Reads the first word of that line as a number. Returns false, and leaves *out unchanged, if the
  * line is missing or the word is not a number. */
 bool node_status_number(const char *text, const char *name, uint64_t *out);
+/* The same for a word of fewer than `size` bytes. */
+bool node_status_word(const char *text, const char *name, char *out, size_t size);
 
 /* Each of these removes the first word from *value. It returns false, and leaves *out unchanged,
  * if there is no word or the word does not fit *out. */

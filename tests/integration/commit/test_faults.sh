@@ -26,7 +26,7 @@ refused() {
 # ---- arguments ----
 
 for program in assent-coordinator assent-participant; do
-    is "$program --version says what it is" "$("$BUILD/$program" --version)" "$program 0.2.0"
+    is "$program --version says what it is" "$("$BUILD/$program" --version)" "$program $(cat "$BUILD/version")"
     like "$program --help explains its options" "$("$BUILD/$program" --help)" '--cluster' '--node' '--data' '--check-config'
     fails "$program without arguments is a usage error" 64 'required' "$BUILD/$program"
 done

@@ -22,7 +22,8 @@ mkdir -p "$WORK/assent.git/clients"
 cp -r clients/go "$WORK/assent.git/clients/"
 repository() { git -C "$WORK/assent.git" -c user.name=test -c user.email=test@example.com "$@"; }
 repository init -q -b main && repository add . && repository commit -qm 'Add the Go modules'
-version=v0.2.1-tree$(repository rev-parse --short=12 'HEAD^{tree}')
+release=v$(cut -d+ -f1 "$BUILD/version")
+version=${release%.*}.$((${release##*.} + 1))-tree$(repository rev-parse --short=12 'HEAD^{tree}')
 
 # package MODULE FOLDER [PATHSPEC...]: adds the module to a module proxy in the file system.
 package() {
@@ -30,7 +31,7 @@ package() {
     mkdir -p "$at"
     repository archive --format=zip --prefix="$1@$version/" -o "$at/$version.zip" "HEAD:$2" "${@:3}"
     cp "$2/go.mod" "$at/$version.mod"
-    cp "$2/go.mod" "$at/v0.2.0.mod"
+    cp "$2/go.mod" "$at/$release.mod"
     echo "{\"Version\": \"$version\"}" >"$at/$version.info"
 }
 package $MODULE clients/go . ':!assentpgx'
@@ -41,7 +42,7 @@ export GOPROXY GONOSUMDB=assent.example
 # copy_module FOLDER NAME: copies a module out of the checkout, and makes it use the packaged modules.
 copy_module() {
     cp -r "$1" "$WORK/$2"
-    sed -i -E "/^replace /d; s|($MODULE.*) v0.2.0|\\1 $version|" "$WORK/$2/go.mod"
+    sed -i -E "/^replace /d; s|($MODULE.*) $release|\\1 $version|" "$WORK/$2/go.mod"
 }
 copy_module examples/go example
 copy_module tests/integration/frameworks/go suite

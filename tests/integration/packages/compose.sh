@@ -10,7 +10,7 @@ fi
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/containers.sh"
 
-PATH=$PATH:/usr/sbin:/usr/lib/postgresql/15/bin
+PATH=$PATH:/usr/sbin:$("$ROOT/packaging/postgresql-bin")
 unset "${!ASSENT_@}" COMPOSE_FILE DATABASE_PASSWORD
 mkdir "$WORK/packaging" && cp -r packaging/container "$WORK/packaging" && cd "$WORK" || exit 1
 

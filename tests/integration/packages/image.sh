@@ -23,6 +23,7 @@ bootstrap() {
 store rm --all >/dev/null
 store inspect --type image localhost/base >/dev/null 2>&1 || ok 'Debian is bootstrapped' bootstrap || finish
 ok 'the Containerfile builds' store build --layers --pull-never --network host --ulimit "nofile=$(ulimit -Hn):$(ulimit -Hn)" \
+    --build-arg ASSENT_BUILD_VERSION="$(packaging/version)" \
     --build-arg BASE=localhost/base -f packaging/container/Containerfile -t localhost/assent . || finish
 
 store from --pull-never --name assent localhost/assent >/dev/null
@@ -33,6 +34,7 @@ is 'its processes do not run as root' "$(inside id -un)" assent
 for program in assent assent-{coordinator,participant,gateway,postgresql,mariadb,service,service-check}; do
     ok "$program runs" inside "$program" --help
 done
+is 'it knows its version' "$(inside assent --version)" "assent $(packaging/version)"
 is 'it has no compiler and no sources' "$(inside sh -c 'command -v cc make; find / -maxdepth 1 -name source')" ''
 
 rm -rf "$BUILD/root"

@@ -29,11 +29,12 @@ ok 'make install puts everything under DESTDIR and prefix' \
     make --no-print-directory install BUILD="${BUILD#"$ROOT"/}" VARIANT="$variant" DESTDIR="$root" prefix=/usr
 said=$(cat "$WORK/ok.out")
 for file in bin/assent bin/assent-coordinator bin/assent-participant bin/assent-chaos lib/libassent.so \
+    bin/assent-{postgresql,mariadb,service,service-check} \
     include/assent/assent.h include/assent/uv.h include/assent/status.h lib/pkgconfig/assent.pc; do
     ok "$file is installed" test -e "$root/usr/$file"
 done
 is 'and nothing outside of the prefix' "$(ls "$root")" usr
-like 'the installed command runs' "$("$root/usr/bin/assent" --version)" '^assent [0-9]+\.[0-9]+\.[0-9]+$'
+is 'the installed command runs' "$("$root/usr/bin/assent" --version)" "assent $(cat "$BUILD/version")"
 
 foreign=$(nm -D --defined-only "$root/usr/lib/libassent.so" | awk '$2 ~ /[TDBRVWi]/ { print $3 }' |
     grep -vE '^assent_|^_(init|fini)$')
@@ -76,7 +77,7 @@ like 'a second time it says that there is nothing to remove' "$(make_own uninsta
 # ---- programs ----
 
 export PKG_CONFIG_PATH=$root/usr/lib/pkgconfig PKG_CONFIG_SYSROOT_DIR=$root LD_LIBRARY_PATH=$root/usr/lib
-ok 'pkg-config knows the version' pkg-config --exact-version="$("$ASSENT" --version | cut -d' ' -f2)" assent
+ok 'pkg-config knows the version' pkg-config --exact-version="$("$ASSENT" --version | cut -d' ' -f2 | cut -d+ -f1)" assent
 
 # build SENTENCE SOURCE PROGRAM
 build() {

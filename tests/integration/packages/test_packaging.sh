@@ -13,7 +13,7 @@ export PATH=$usr/bin:$PATH ASSENT_COMPLETION_TIMEOUT=${DEADLINE}s
 
 # ---- the release ----
 
-version=$(assent --version | cut -d' ' -f2)
+version=$(assent --version | cut -d' ' -f2 | cut -d+ -f1)
 like 'the newest release in the changelog is this version' \
     "$(grep '^## ' CHANGELOG.md | sed '1{/^## Unreleased$/d}' | head -1)" "^## $version \([0-9-]{10}\)$"
 like "so does Debian's" "$(head -1 debian/changelog)" "^assent \($version\)"

@@ -106,6 +106,10 @@ upgrade_with_leases() {
     load_begin old "$old"
     load_begin new "$NEW"
     for node in dc1-c dc2-p dc2-c; do ok "$node is upgraded" replace $node "$NEW"; done
+    is 'the status shows which nodes are upgraded' "$("$NEW/assent" status | awk '/^dc1-[cp] / { print $NF }' | xargs)" \
+        "$(cat "$NEW/version") 0.2.0"
+    is 'also as JSON' "$("$NEW/assent" status -o json | jq -r '.nodes[] | select(.datacenter == "dc1").version' | xargs)" \
+        "$(cat "$NEW/version") 0.2.0"
     fails 'a setting that the others do not know is refused' 78 'upgrade dc3-c, dc1-p and dc3-p first' sets_slow_replica
     ok 'a replica of the old version stops' stop dc3-p
     ok 'the mixed cluster drops it' eventually replicas_away 1

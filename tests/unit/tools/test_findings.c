@@ -4,8 +4,11 @@
 /* Of a program: not in the archive. */
 #include "tools/status/findings.h"
 
+/* This takes the place of the build's version. */
+const char version_text[] = "1.2.3";
+
 #define WELL                                                                                       \
-    "\nversion " ASSENT_VERSION "\ndisk_bytes 10000000000\ndisk_free_bytes 1000000000\n"           \
+    "\nversion 1.2.3\ndisk_bytes 10000000000\ndisk_free_bytes 1000000000\n"                        \
     "file_system 61267\nkey_mode 384\nclients_max 2048\nstorage_stalled_ms 0\n"                    \
     "peer.1 900 0\npeer.2 900 0\npeer.3 900 0\n"
 
@@ -36,6 +39,7 @@ static void what_a_node_says_is_judged(void **state)
         {C2, "", NULL},
         {P1, "in_doubt 0\n", "advice: p1 runs an earlier version"},
         {P1, "\nversion 9.9" WELL, "advice: p1 runs 9.9"},
+        {P1, "\nversion 1.2.3+dev.0123abcd" WELL, "advice: p1 runs 1.2.3+dev.0123abcd, but"},
         {P1, "disk_free_bytes 999999999" WELL, "advice: p1 has 953 of 9536 MiB"},
         {C1, "disk_free_bytes 0" WELL, "problem: c1 has 0 of"},
         {P1, "storage_stalled_ms 4999" WELL, NULL},
@@ -55,7 +59,7 @@ static void what_a_node_says_is_judged(void **state)
         {P1, "\npeer.1 400000 -400\npeer.2 400000 -400" WELL, NULL},
         {C3, "\npeer.1 900 3000\npeer.2 900 3000" WELL, "problem: the clock of c3 is 3.0 s behind"},
         {P1, "\npeer.2 600000 0" WELL, "advice: p1 and c2 are 600 ms apart"},
-        {C2, "\nversion " ASSENT_VERSION "\npeer.3 900 0\n", "problem: c2 and c1 both run"},
+        {C2, "\nversion 1.2.3\npeer.3 900 0\n", "problem: c2 and c1 both run"},
     };
     struct cluster *c = cluster_with(0, "p1, p2");
     (void)state;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clients/c/admin.h"
+#include "lib/base/version.h"
 #include "tools/cli/subcommands.h"
 #include "tools/cli/cluster/status_databases.h"
 #include "tools/cli/cluster/status_doubt.h"
@@ -44,8 +45,9 @@ static void print_table(const assent_node *nodes, size_t n)
         name_width = name > name_width ? name : name_width;
         dc_width = dc > dc_width ? dc : dc_width;
     }
-    printf("%-*s  %-*s  %-11s  %11s  %8s  %8s  %7s  %10s\n", (int)name_width, "node", (int)dc_width,
-           "datacenter", "role", "incarnation", "rtt", "in doubt", "leading", "recovering");
+    printf("%-*s  %-*s  %-11s  %11s  %8s  %8s  %7s  %10s  version\n", (int)name_width, "node",
+           (int)dc_width, "datacenter", "role", "incarnation", "rtt", "in doubt", "leading",
+           "recovering");
     for (size_t i = 0; i < n; i++) {
         const assent_node *node = &nodes[i];
         char doubt[24], leading[24], recovering[24], incarnation[24], rtt[COMMAND_TIME_TEXT];
@@ -56,10 +58,12 @@ static void print_table(const assent_node *nodes, size_t n)
             continue;
         }
         snprintf(incarnation, sizeof incarnation, "%u", node->incarnation);
-        printf("%11s  %8s  %8s  %7s  %10s\n", incarnation,
+        char version[VERSION_TEXT] = "-";
+        node_status_word(admin_node_status(nodes, n, i), "version", version, sizeof version);
+        printf("%11s  %8s  %8s  %7s  %10s  %s\n", incarnation,
                node->rtt_us == 0 ? "-" : command_us_text(node->rtt_us, rtt),
                cell(node, "in_doubt", doubt), cell(node, "leading", leading),
-               cell(node, "recovering", recovering));
+               cell(node, "recovering", recovering), version);
     }
 }
 
@@ -90,6 +94,10 @@ static void print_json(const struct view *view, const assent_node *nodes, size_t
             json_object_set_new(json, "incarnation", json_integer(node->incarnation));
             json_object_set_new(json, "rtt_us", json_integer(node->rtt_us));
             json_object_set_new(json, "counters", json_counters(node->text));
+            char version[VERSION_TEXT];
+            if (node_status_word(admin_node_status(nodes, n, i), "version", version,
+                                 sizeof version))
+                json_object_set_new(json, "version", json_string(version));
         } else {
             json_object_set_new(json, "why", json_string(node->why));
         }
@@ -205,8 +213,9 @@ const struct command command_status = {
     .words = "",
     .summary = "Show the state of every node",
     .detail =
-        "For each node, the table shows whether it is reachable and how many transactions it "
-        "has in doubt, is leading or is recovering. For each prefix with 'writes: majority', "
+        "For each node, the table shows whether it is reachable, how many transactions it "
+        "has in doubt, is leading or is recovering, and which version it runs. "
+        "For each prefix with 'writes: majority', "
         "the command shows the primary, the standbys and the primary that would commit fastest. "
         "Use -o json to see all of the nodes' "
         "metrics. The exit status is 69 if no node is reachable.",

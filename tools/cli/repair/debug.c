@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 
 #include "clients/c/admin.h"
+#include "lib/base/version.h"
 #include "lib/system/clock.h"
 #include "tools/cli/repair/doubt.h"
 #include "lib/protocol/map_history.h"
@@ -105,7 +106,7 @@ static json_t *json_report(const struct command_call *call, const struct checkup
     uname(&host);
     json_t *json = json_pack("{s:s, s:{s:s, s:s, s:s, s:s}, s:O}", "time",
                              command_time_text(hlc_from_ms(clock_wall_ms()), time), "command",
-                             "version", ASSENT_VERSION, "build", ASSENT_VARIANT, "kernel",
+                             "version", version_text, "build", ASSENT_VARIANT, "kernel",
                              host.release, "machine", host.machine, "findings", c->findings);
     json_object_set_new(json, "cluster", json_cluster(c->view));
     json_object_set_new(json, "history", json_history(call, c));
