@@ -22,17 +22,8 @@ port_used() {
     (: <"/dev/tcp/127.0.0.1/$1") 2>/dev/null
 }
 
-# free_ports N: a base port with so many free ones from it on, below those that the kernel gives to
-# connections.
-free_ports() {
-    local base port
-    while :; do
-        base=$((20000 + RANDOM % 12000))
-        for ((port = base; port < base + $1; port++)); do port_used $port && continue 2; done
-        break
-    done
-    echo $base
-}
+# shellcheck source=tests/integration/ports.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../tests/integration/ports.sh"
 
 # ---- distances, for the cluster in $work/cluster and the programs in $build ----
 

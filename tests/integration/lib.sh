@@ -10,6 +10,8 @@ set -u
 BUILD=$(cd "${1:?usage: bash $0 BUILD_DIR}" && pwd) || exit 64
 ROOT=$(pwd)
 ASSENT=$BUILD/assent
+# shellcheck source=tests/integration/ports.sh
+. "$ROOT/tests/integration/ports.sh"
 # The tests poll the status thousands of times and discard the command's errors, which include the reports of a
 # sanitizer. A sanitizer run can therefore name a faster build of the command for this purpose.
 STATUS_PROGRAM=${STATUS_PROGRAM:-$ASSENT}
@@ -86,15 +88,37 @@ fails() {
     fi
 }
 
-# eventually COMMAND...: repeats the command until it succeeds or the deadline has passed. The pause grows from 50 ms
-# to 300 ms, so that a long wait leaves the processor to the other tests.
-eventually() {
-    local end=$((SECONDS + DEADLINE)) pause_cs=5
+# may_time_out SECONDS COMMAND...: repeats the command until it succeeds, or returns 1 after that time. Use it only where
+# the test expects the timeout. The pause grows from 50 ms to 300 ms, which leaves the processor to the other tests.
+may_time_out() {
+    local end=$((SECONDS + $1)) pause_cs=5
+    shift
     until "$@"; do
         [ $SECONDS -lt $end ] || return 1
         sleep "${pause_cs}e-2"
         pause_cs=$((pause_cs < 30 ? pause_cs + 5 : 30))
     done
+}
+
+# eventually COMMAND...: repeats the command until it succeeds. After DEADLINE seconds it returns 1 and fails the test,
+# even if the caller ignores the status or runs in a subshell. A test that has failed in this way waits less afterwards.
+eventually() {
+    local wait_seconds=$DEADLINE
+    [ ! -e "$WORK/timeouts" ] || wait_seconds=$((DEADLINE / 9 + 1))
+    may_time_out "$wait_seconds" "$@" && return
+    local frame places='' command=$*
+    for ((frame = 1; frame < ${#BASH_SOURCE[@]}; frame++)); do places+=" ${BASH_SOURCE[frame]##*/}:${BASH_LINENO[frame - 1]}"; done
+    echo "timed out after $wait_seconds s at$places: ${command//$'\n'/ }" >>"$WORK/timeouts"
+    return 1
+}
+
+# Counts each wait that has timed out as a failed check. Returns 1 if there was any.
+report_timeouts() {
+    local line
+    [ -e "$WORK/timeouts" ] || return 0
+    while IFS= read -r line; do report 1 "$line"; done <"$WORK/timeouts"
+    rm "$WORK/timeouts"
+    return 1
 }
 
 # A program against the public headers and the library that was built: build_program NAME [SOURCE...], by
@@ -114,6 +138,7 @@ build_program() {
 
 # Ends a test: the line that tests/run reads, and the status.
 finish() {
+    report_timeouts
     echo "$passed passed, $failed failed"
     [ "$failed" = 0 ] && [ "$passed" -gt 0 ]
     exit
@@ -121,6 +146,7 @@ finish() {
 
 cleanup() {
     local status=$? p node running
+    report_timeouts || status=1
     # The number of one that has ended may be that of somebody else's process by now.
     running=" $(jobs -pr | tr '\n' ' ')"
     for p in "${children[@]}"; do [[ $running != *" $p "* ]] || kill "$p"; done
@@ -133,7 +159,13 @@ cleanup() {
             log_of "$node" | grep -v '"level":"info"' | tail -n 5 | cut -c 1-300 | sed "s/^/    # $node: /"
         done
     fi
-    [ "$failed" != 0 ] && [ -n "${KEEP-}" ] && echo "    # kept: $WORK" || rm -rf "$WORK"
+    if [ "$status" != 0 ] && [ -n "${TEST_EVIDENCE-}" ]; then # tests/run names this directory.
+        mv "$WORK" "$TEST_EVIDENCE"
+    elif [ "$failed" != 0 ]; then
+        echo "    # The test's files are in $WORK."
+    else
+        rm -rf "$WORK"
+    fi
     exit $status
 }
 trap cleanup EXIT
@@ -216,26 +248,6 @@ framed() {
 }
 
 # ---- clusters ----
-
-# port_used PORT [COUNT]: whether a socket is bound to one of COUNT consecutive ports.
-port_used() {
-    cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v first="$1" -v count="${2-1}" '
-        BEGIN { for (i = 0; i < count; i++) wanted[sprintf(":%04X", first + i)] }
-        substr($2, length($2) - 4) in wanted { found = 1 }
-        END { exit !found }'
-}
-
-# A base port with so many free ones from it on, below those that the kernel gives to connections. Tests that run
-# side by side look in ranges of their own. Four ranges fit below those of assent-chaos, which begin at 29000.
-free_ports() {
-    local count=$1 base
-    while :; do
-        base=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % (2250 - count)))
-        ! port_used $base "$count" || continue
-        echo $base
-        return
-    done
-}
 
 # cluster_make NAME [assent init's options]: a new cluster in $cluster; its nodes in nodes, role.
 # Doubt ends sooner than by default, because the tests wait for it. Replicas are dropped only in tests

@@ -1,35 +1,16 @@
 #!/usr/bin/env bash
 # The `assent` command against real daemons: every subcommand, its exit statuses, bad input.
 #     tests/integration/data/test_command.sh BUILD_DIR
-set -u
-bin=$(cd "${1:?usage: test_command.sh BUILD_DIR}" && pwd) || exit 64
-work=$(mktemp -d) || exit 1
+. "$(dirname "$0")/../lib.sh"
+bin=$BUILD work=$WORK
 cd "$work" || exit 1
-unset ASSENT_CLUSTER ASSENT_LOG
-passed=0 failed=0 number=0 up_pid=
+unset ASSENT_LOG
 
 pids_of() { pgrep -f -- "--data $work/c/$1\$"; }
 
-finish() {
-    local pid
-    [ -n "$up_pid" ] && kill -TERM "$up_pid" 2>/dev/null && wait "$up_pid" 2>/dev/null
-    for pid in $(pgrep -f -- "--data $work/"); do kill -KILL "$pid"; done
-    rm -rf "$work"
-}
-trap finish EXIT
-trap 'exit 130' INT TERM
-
 # verdict NAME CONDITION-STATUS [DETAIL]
 verdict() {
-    number=$((number + 1))
-    if [ "$2" = 0 ]; then
-        passed=$((passed + 1))
-        echo "ok $number - $1"
-    else
-        failed=$((failed + 1))
-        echo "not ok $number - $1"
-        printf '%s\n' "${3-}" | sed 's/^/# /'
-    fi
+    report "$2" "$1" "${3-}"
 }
 
 # check NAME STATUS STDOUT-PATTERN STDERR-PATTERN ARGUMENT...: an empty pattern means no output; every
@@ -50,24 +31,16 @@ stdout: $(head -c 2000 out)
 stderr: $(head -c 2000 err)"
 }
 
-# soon NAME COMMAND...: within 10 seconds
+# soon NAME COMMAND...
 soon() {
-    local name=$1 i
-    shift
-    for i in $(seq 200); do
-        if "$@" >/dev/null 2>&1; then
-            verdict "$name" 0
-            return
-        fi
-        sleep 0.05
-    done
-    verdict "$name" 1 "never: $*"
+    ok "$1" eventually "${@:2}"
 }
 
 start_up() {
     : >up.log
     "$bin/assent" up "$work/c" "$@" >up.log 2>&1 &
     up_pid=$!
+    children+=($!)
 }
 
 # ---- arguments ----
@@ -102,15 +75,7 @@ check 'a broken cluster file is bad configuration' 78 '' 'broken.yaml' get a -c 
 
 # ---- init ----
 
-# Below the ports that the system gives to outgoing connections, and nobody listens on six of them.
-free_ports() {
-    local i
-    for i in 0 1 2 3 4 5; do
-        if (exec 3<>"/dev/tcp/127.0.0.1/$(($1 + i))") 2>/dev/null; then return 1; fi
-    done
-}
-port=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % 2244))
-until free_ports $port; do port=$((20000 + ${TEST_LANE:-0} * 2250 + RANDOM % 2244)); done
+port=$(free_ports 6)
 check 'init refuses an even number of coordinators' 64 '' 'even' init x --coordinators 2
 check 'init refuses a bad datacenter name' 64 '' 'name' init x --datacenters 'a,B c'
 check 'init refuses the same datacenter twice' 64 '' '.' init x --datacenters a,a
@@ -478,7 +443,6 @@ up_pid=$first_up
 kill -TERM "$up_pid"
 wait "$up_pid"
 verdict 'up ends well on SIGTERM' $?
-up_pid=
 verdict 'no node is left' "$([ -z "$(pgrep -f -- "--data $work/")" ]; echo $?)"
 check 'the map is known while a coordinator runs' 69 '' 'map: no coordinator of' map
 
@@ -504,12 +468,10 @@ check 'keys go on without it' 0 '^committed' '' put without dc3-p
 check 'for who tries only once, too, and has not heard of the map' 0 '^status +committed' '' txn --once put without it
 kill -TERM "$up_pid"
 wait "$up_pid"
-up_pid=
 
 cp broken.yaml c/cluster.dc2.yaml
 check 'a node uses the cluster file of its datacenter; up ends when all nodes have' 69 \
     'dc2-p ended with status 78' 'all nodes have ended' up c --only dc2-p
 rm c/cluster.dc2.yaml
 
-echo "$passed passed, $failed failed"
-[ $failed = 0 ]
+finish

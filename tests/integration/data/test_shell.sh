@@ -288,11 +288,10 @@ shown() {
 }
 # shows TEXT [TIMES]: as a part of a line, without what moves the cursor
 shows() {
-    local text=$1 times=${2-1} end=$((SECONDS + DEADLINE))
-    until [ "$(shown | grep -cF -- "$text")" -ge "$times" ]; do
-        [ $SECONDS -lt $end ] || return 1
-        sleep 0.05
-    done
+    eventually has_shown "$1" "${2-1}"
+}
+has_shown() {
+    [ "$(shown | grep -cF -- "$1")" -ge "$2" ]
 }
 # see SENTENCE TEXT [TIMES]
 see() {

@@ -143,10 +143,10 @@ ok 'the abandoned key is deleted' test ! -e reports.credentials.pending
 
 # ---- the admin key and the majority are lost ----
 
-unset ASSENT_CREDENTIALS
-rm app.credentials
 kill "${children[@]}"
 eventually all_settled
+unset ASSENT_CREDENTIALS
+rm app.credentials
 kill9 dc2-c
 kill9 dc3-c
 rm -r local/dc2-c local/dc3-c

@@ -1,11 +1,15 @@
 # Builds of released versions, for the tests in this folder. Source it after lib.sh.
 
-# build_released COMMIT VERSION [MAKE'S ARGUMENT...]: into $RELEASED, once for all runs of this clone.
+# build_released COMMIT VERSION [MAKE'S ARGUMENT...]: into $RELEASED, once for all clones on this machine.
 build_released() {
-    RELEASED=$ROOT/build/released-$2
-    local new=$RELEASED.$$
-    [ ! -x "$RELEASED/build/release/assent" ] || return 0
-    rm -rf "$new"
+    RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/assent/released-$1
+    mkdir -p "${RELEASED%/*}" && { flock 9 && compile_released "$@"; } 9>"$RELEASED.lock"
+}
+
+compile_released() {
+    local new=$RELEASED.new
+    ! "$RELEASED/build/release/assent" --version 2>/dev/null || return 0 # An upgrade of the system may have broken it.
+    rm -rf "$new" "$RELEASED"
     mkdir -p "$new"
     # The releases know msgpack-c only under its old name, and demand mimalloc.
     pkg-config --exists msgpack || printf '%s\n' {Name,Description,Version}': 0' 'Requires: msgpack-c' >"$new/msgpack.pc"
@@ -13,5 +17,5 @@ build_released() {
         env -u MAKEFLAGS -u MAKELEVEL PKG_CONFIG_PATH="$new:${PKG_CONFIG_PATH-}" \
             make -C "$new" -j"$(nproc)" OPT_release=-O0 WARN= MALLOC_release= "${@:3}" \
             build/release/{assent,assent-coordinator,assent-participant,libassent.so."$2"} || return 1
-    mv -T "$new" "$RELEASED" 2>/dev/null || rm -rf "$new" # another run was faster
+    mv -T "$new" "$RELEASED"
 }

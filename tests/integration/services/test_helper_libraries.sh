@@ -29,7 +29,6 @@ declare -A targets=([python]='ledger shop sqlite +ledger-psycopg2 +depot' [javas
     [go]='ledger shop depot' [java]='ledger shop depot')
 declare -A rooms_sold=([python]=4 [javascript]=4 [go]=2 [java]=2)
 declare -A started=()
-attempt=0
 
 sqlite() { sqlite3 -cmd '.timeout 60000' "$WORK/rooms.db" <<<"$1"; }
 export -f ledger shop depot sqlite
@@ -120,11 +119,10 @@ for db in "${databases[@]}" sqlite; do
     "$db" 'CREATE TABLE stock (available int, reserved int, sold int); INSERT INTO stock VALUES (100000, 0, 0)'
 done
 
-# The ports of the services must not be among those of the nodes.
-until rooms_port=$(free_ports 4) && seats_port=$((rooms_port + 2)) && peer_port=$((rooms_port + 3)) &&
-    cluster_make "c$((++attempt))" --datacenters 1 --database "ledger=$LEDGER" --database "shop=$SHOP" \
-        --service "seats=http://127.0.0.1:$seats_port/assent" --service "rooms=http://127.0.0.1:$rooms_port/shop/assent" &&
-    ((peer_port < base_port || rooms_port >= base_port + 32)); do :; done
+rooms_port=$(free_ports 4)
+seats_port=$((rooms_port + 2)) peer_port=$((rooms_port + 3))
+cluster_make c --datacenters 1 --database "ledger=$LEDGER" --database "shop=$SHOP" \
+    --service "seats=http://127.0.0.1:$seats_port/assent" --service "rooms=http://127.0.0.1:$rooms_port/shop/assent"
 # On a loaded machine, the first call to a service can take seconds.
 sed -i -E 's/(call|in-doubt)-timeout: .*/\1-timeout: 60s/' "$cluster/cluster.yaml"
 # The file has a byte order mark, CRLF, a blank line, a lone CR, and the secret of the Standard Webhooks test vector.
