@@ -66,6 +66,9 @@ override CFLAGS += -std=c11 $(ZERO) $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fP
 override LDFLAGS += $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
 # The servers use mimalloc if it is installed. A sanitizer brings its own allocator.
 MALLOC_release = $(call if-links,-lmimalloc)
+# The tests start the CLI and the daemons thousands of times. Under the sanitizers, a start without relocations takes a
+# third less time.
+QUICK_START_asan = $(call if-links,-no-pie -static-libasan -static-libubsan)
 
 files   = $(sort $(shell find $(1) -name '$(2)'))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(1))
@@ -177,7 +180,7 @@ PARTICIPANT_LAYERS := participant participant/kv participant/core
 
 PROGRAMS := $(BUILD)/assent-coordinator $(BUILD)/assent-participant
 
-$(PROGRAMS): LIBS = $(MALLOC_$(VARIANT))
+$(PROGRAMS): LIBS = $(MALLOC_$(VARIANT)) $(QUICK_START_$(VARIANT))
 $(BUILD)/assent-coordinator: $(BUILD)/coordinator/main.o $(call archives,$(COORDINATOR_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 $(BUILD)/assent-participant: $(BUILD)/participant/main.o $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))

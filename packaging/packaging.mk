@@ -26,7 +26,7 @@ INSTALL_SETTINGS = $(foreach name,DESTDIR prefix bindir libdir includedir datadi
 
 $(if $(word 2,$(DESTDIR)$(prefix)),$(error prefix and DESTDIR must not contain spaces: choose another directory))
 
-.PHONY: install uninstall dist deb test-deb test-conda container-programs test-container cli-reference
+.PHONY: install uninstall dist deb test-deb test-fresh test-conda container-programs test-container cli-reference
 
 install: all $(INSTALLED) ## install: install the programs, libassent, the manual, completions and systemd units; prefix=/usr/local DESTDIR=
 	$(Q)$(INSTALL_SETTINGS) packaging/install $(LIB) $(INSTALLED)
@@ -57,6 +57,11 @@ deb: ## install: build the Debian packages, in build/deb
 test-deb: deb ## long: run lintian, and test the packages on a fresh Debian in a container (as root)
 	@$(call install-missing,lintian debootstrap systemd-container chromium procps)
 	bash tests/integration/packages/debian.sh build/deb
+
+test-fresh: ## long: type the README's commands on fresh Debian systems, as a user with sudo (as root); SUITES="bookworm trixie"
+	@$(call install-missing,mmdebstrap git python3)
+	@mkdir -p build/fresh
+	set -e; for suite in $(or $(SUITES),bookworm trixie); do bash tests/integration/packages/fresh.sh build/fresh $$suite; done
 
 test-conda: ## long: build, test and install with a compiler and libraries from conda-forge, without apt
 	bash tests/integration/packages/conda.sh build/conda

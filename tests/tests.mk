@@ -1,18 +1,18 @@
 # Tests, and checks of the sources. docs/internals/testing.md explains each kind.
 
 # `make test` needs these packages in addition to the build's.
-TEST_PACKAGES := libcmocka-dev curl git iproute2 jq procps python3 spin sqlite3 xz-utils
+TEST_PACKAGES := libcmocka-dev curl git iproute2 jq procps python3 sqlite3 xz-utils
 # `make test-all` needs these too.
-EXTENDED_PACKAGES = $(SINK_PACKAGES) $(DATABASE_PACKAGES) $(SERVICE_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
+EXTENDED_PACKAGES = spin $(SINK_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
                     redis-server prometheus nginx-light haproxy chromium chromium-driver valgrind gnuplot-nox \
                     openssl pgbouncer python3-dev python3-pymysql zsh mandoc systemd node-typescript $(call unless-there,npm,npm) \
                     python3-jsonschema python3-pip python3-psycopg2 python3-selenium python3-setuptools python3-wheel \
                     $(call unless-there,javac,default-jdk-headless)
-LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv
+LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv mypy python3-typeshed
 DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
 
-.PHONY: deps-test deps-test-all deps-dev tests test test-all unit scenario integration sim sim-long model \
-        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large tidy lint format
+.PHONY: deps-test deps-test-all deps-dev tests test test-all test-release unit scenario integration sim sim-long model \
+        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large check tidy lint format
 
 deps-test: ## setup: install the packages that `make test` needs
 	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES))
@@ -39,6 +39,8 @@ $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
+# With a sanitizer, optimizing the code of the unit tests takes longer than it saves.
+$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %san,$(VARIANT)),-O0)
 $(UNIT_TESTS): LIBS = $(call pkg,cmocka)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
@@ -86,26 +88,28 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 # Programs that need an optional library are built if it is installed.
 tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
-       $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers) \
-       $(call if-installed,libpq libmariadb,$(DATABASE_PROGRAMS)) \
-       $(call if-installed,libcurl,$(SERVICE_PROGRAMS))
+       $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers)
 
 # ---- running tests ----
 
-test: deps-test ## test: unit tests, scenarios, models, the simulator and real clusters (about 20 minutes on 2 cores)
+test: deps-test ## test: unit tests, scenarios, a short simulation, and real clusters under faults (about 4 minutes on 2 cores)
 	@+$(BUILD_NOW) tests
-	tests/run $(BUILD) basic
+	tests/run $(BUILD) quick
 
-test-all: deps-test-all ## test: the same, plus browsers, brokers, databases and other languages; ONLY=extended for just those
+test-all: deps-test-all ## test: all tests, including the models, browsers, brokers, databases and other languages
 	@+$(BUILD_NOW) tests
 	@tests/kafka/broker fetch
-	env -u ONLY tests/run $(BUILD) $(or $(ONLY),basic extended)
+	tests/run $(BUILD)
+
+RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-conda asan tsan planted mutants sim-long
+test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
+	@tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 
 unit: tests ## test: the unit tests; TEST=locks for those with "locks" in their names
 	tests/run $(BUILD) unit
 
 integration: tests ## test: the tests with real daemons, including those of test-all; TEST=shell for one
-	tests/run $(BUILD) integration services
+	tests/run $(BUILD) integration
 
 scenario: $(SCENARIO) ## test: the protocol scenarios; TEST=commit_f1 for one; REWRITE=1 accepts their traces
 	$< $(if $(filter 1,$(REWRITE)),--rewrite) $(if $(TEST),$(filter %$(TEST).txt,$(SCENARIOS)),$(SCENARIOS))
@@ -118,17 +122,19 @@ model-small: ## test: the small protocol models and their injected faults, with 
 
 asan-programs: deps-test-all
 	@+$(BUILD_NOW) VARIANT=asan tests
+	@tests/kafka/broker fetch
 
 asan: asan-programs ## long: the tests under the address and undefined-behaviour sanitizers
-	ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 tests/run build/asan
+	tests/run build/asan
 
 ubsan: deps-test-all ## long: the tests under the undefined-behaviour sanitizer
 	@+$(BUILD_NOW) VARIANT=ubsan tests
 	tests/run build/ubsan
 
-tsan: deps-test-all ## long: the tests under the thread sanitizer
+tsan: deps-test-all ## long: the unit and integration tests under the thread sanitizer
 	@+$(BUILD_NOW) VARIANT=tsan tests
-	TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan
+	@tests/kafka/broker fetch
+	TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan unit integration
 
 sim-long: $(SIM) ## long: all small worlds, 50,000 seeds and 2,000 long seeds in the simulator
 	$(SIM) --worlds --jobs $(JOBS)
@@ -181,15 +187,15 @@ fuzz: ## long: fuzz the parser of tests/fuzz/fuzz_NAME.c; TEST=NAME SECONDS=60
 
 SOURCE_FOLDERS := include lib coordinator participant clients/c tools chaos tests bench examples
 
+check: ## develop: format, lint and type-check your uncommitted files, or those of the last commit; SINCE=COMMIT for more
+	@+tests/tidy/check $(SINCE)
+
 tidy: ## develop: check formatting, lengths, the layer rules, banned calls and the manual's links
 	tests/tidy/tidy
 
-lint: ## develop: run each language's linter on the files added since release 0.2.0; FILES="..." for some
+lint: ## develop: run each language's linter on the files added since release 0.2.0; FILES="..." or SINCE=COMMIT for some
 	tests/tidy/lint $(FILES)
 
 format: ## develop: format the C sources and wrap the pages, in place
-	@command -v clang-format >/dev/null || { echo 'make: clang-format is missing. Install it with: make deps-dev' >&2; exit 1; }
-	@clang-format -i $(call files,$(SOURCE_FOLDERS),*.[ch])
-	@for page in $(wildcard *.md clients/*.md clients/*/*.md) $(call files,$(SOURCE_FOLDERS) docs packaging,*.md); do \
-	  LC_ALL=C awk -f tests/tidy/wrap.awk $$page > $$page.new && \
-	  if cmp -s $$page $$page.new; then rm $$page.new; else echo "wrapped $$page"; mv $$page.new $$page; fi; done
+	@tests/tidy/format $(call files,$(SOURCE_FOLDERS),*.[ch]) $(wildcard *.md clients/*.md clients/*/*.md) \
+	  $(call files,$(SOURCE_FOLDERS) docs packaging,*.md)

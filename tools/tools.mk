@@ -7,8 +7,6 @@ $(call library,tools/backup,$(call pkg,libzstd))
 
 PROGRAMS += $(BUILD)/assent $(BUILD)/assent-gateway
 
-# The tests start the CLI thousands of times. Under the sanitizers, a start without relocations takes a third less time.
-QUICK_START_asan = $(call if-links,-no-pie -static-libasan -static-libubsan)
 $(BUILD)/assent: LIBS = $(call pkg,libedit) $(QUICK_START_$(VARIANT))
 # The CLI links both roles because it creates their data directories.
 $(BUILD)/assent: $(call objects,$(call files,tools/cli,*.c)) \

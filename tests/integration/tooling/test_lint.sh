@@ -40,4 +40,10 @@ like 'ShellCheck finds a missing quote' "$said" 'In tests/new/script line 2' SC2
 like 'ruff finds an undefined name' "$said" 'F821.*a_name_that_is_not_defined'
 like 'ESLint finds an undefined name' "$said" 'aNameThatIsNotDefined.*no-undef'
 like 'no other file fails' "$said" '^[0-9]+ passed, 4 failed$'
+
+git add -A && git -c user.name=test -c user.email=test@example.org commit -q --no-gpg-sign -m defects
+echo 'print(another_name_that_is_not_defined)' | tee -a tests/new/undefined.py >tests/new/added.py
+echo 'int changed_again;' >>common/bytes.c
+is 'SINCE selects the new files that were changed or added after a commit' \
+    "$(SINCE=HEAD tests/tidy/lint | sed -n 's/^lint: //p' | sort | xargs)" 'tests/new/added.py tests/new/undefined.py'
 finish

@@ -12,6 +12,7 @@ if [ -e .git ]; then git ls-files -z; else # the archive of a release
     find . \( -path ./build -o -path ./demo-cluster -o -path './chaos-*' \) -prune -o -type f -print0
 fi | xargs -0 cp --parents -t "$copy"
 command -v clang-format >/dev/null || make --no-print-directory deps-dev >/dev/null 2>&1
+export FORMAT_ONLY='lib/base/timers.c lib/base/timers.h' # `make tidy` checks the format of the others.
 ok 'the tree as it is is clean' tests/tidy/tidy "$copy"
 
 # plant SENTENCE REGEX FILE TEXT: tidy will have to say REGEX, once TEXT stands at the end of FILE.
@@ -68,6 +69,7 @@ plant 'a page with a line that is too long' 'docs/performance.md:[0-9]+: line of
     docs/performance.md "$(printf 'word %.0s' {1..23})"
 plant 'a comment that cites a heading that does not exist' 'lib/protocol/stash.c: cites "Gone"' \
     lib/protocol/stash.c '/* docs/internals/reads-and-feeds.md, "Reads" and "Gone" */'
+plant 'a package of another version' 'examples/go/go.mod: its version is not' examples/go/go.mod 'require assent.example/assent v0.0.1'
 
 said=$(tests/tidy/tidy "$copy")
 is 'with faults in it, it fails' $? 1

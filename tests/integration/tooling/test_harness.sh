@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# The test runner and the helpers of lib.sh, on a small tree with tests that fail in various ways.
+. "$(dirname "$0")/../lib.sh"
+
+unset TEST SEEDS LANES
+listed=$(tests/run --list build/release quick unsanitized build/asan sanitized | sed -n 's|.*/test_|test_|p' | sort -u)
+is 'the gate runs every test file' "$listed" \
+    "$(find tests/{unit,integration} -name 'test_*.c' -o -name 'test_*.sh' | sed 's|.*/||; s/\.[a-z]*$//' | sort -u)"
+
+for _ in {1..20}; do free_ports 5 >>"$WORK/ports" & done
+wait
+is 'concurrent callers get different ports' "$(awk '{ for (i = 0; i < 5; i++) print $1 + i }' "$WORK/ports" | sort -u | wc -l)" 100
+
+mkdir -p "$WORK"/tree/{build/release,tests/integration/some}
+cp -r --parents tests/{run,runner,times} tests/integration/{lib,ports}.sh "$WORK/tree"
+cd "$WORK/tree" || exit 1
+
+# run_test BODY: runs a test that has one good check and this body.
+run_test() {
+    printf '%s\n' '. tests/integration/lib.sh' 'DEADLINE=1; ok fine true' "$1" finish >tests/integration/some/test_it.sh
+    tests/run build/release integration
+}
+
+like 'the runner counts the checks and names the slowest tests' "$(run_test 'eventually true')" \
+    '^1 passed, 0 failed$' 'The slowest were' '^ +integration/test_it '
+is 'a test that passes leaves nothing' "$(ls build/release/failed)" ''
+for body in 'eventually false' '(eventually false) || true' 'eventually false | cat' 'eventually false & wait' \
+    'eventually false; echo "1 passed, 0 failed"; exit 0'; do
+    fails "an impossible wait fails its test: $body" 1 'not ok .* timed out after 1 s at test_it.sh:3: false' run_test "$body"
+done
+ok 'an expected timeout does not' run_test 'may_time_out 1 false; is "it times out" $? 1'
+fails 'a test that reports nothing fails' 1 '^0 passed, 1 failed$' run_test 'exit 0'
+TEST_PATIENCE=1 fails 'a test that hangs is stopped' 1 'test_it: .* hung for' run_test 'sleep 600'
+echo 'int main(int n, char **v) { char a[1] = {0}; return a[n]; }' | gcc -fsanitize=address -x c - -o overflow
+fails "a sanitizer's report fails a test that has discarded it" 1 stack-buffer-overflow run_test './overflow 2>/dev/null'
+
+said=$(run_test "echo clue >\$WORK/node.log; is sum 3 4")
+logs=$(sed -n 's/^ *logs: *//p' <<<"$said")
+is 'a failed test leaves its files' "$(cat "$logs"/*/node.log)" clue
+like 'and its whole output' "$(cat "$logs/output")" '^ok 1 - fine' '^not ok 2 - sum'
+TEST_EVIDENCE=$WORK fails 'and a command that repeats it' 1 '^not ok 2 - sum' sh -c "$(sed -n 's/^ *repeat: //p' <<<"$said")"
+fails 'an unknown kind is refused' 64 "'units' is not a kind" tests/run build/release units
+TEST=absent fails 'and so is a selection without tests' 64 "no test has 'absent'" tests/run build/release integration
+finish

@@ -1,0 +1,108 @@
+"""Runs one test, counts its checks, and keeps the evidence if it fails."""
+
+import contextlib
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from .plan import Test
+
+# Counts in cmocka's words or in the plain closing line.
+PASSED = re.compile(r"^\[  PASSED  \] (\d+) test|^(?:scenarios: )?(\d+) passed, ", re.M)
+FAILED = re.compile(r"^\[  FAILED  \] (\d+) test|^(?:scenarios: )?\d+ passed, (\d+) failed", re.M)
+# Lines that are worth showing although the test has passed.
+NOTES = re.compile(r"^\d+ instructions for.*|(?<= - )skipped: .*|(?<=^# )MySQL is not tested.*", re.M)
+# The variables that change what a test does, and so belong to the command that repeats it.
+SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE"]
+CLEANUP_SECONDS = 60
+
+
+def last_count(pattern: re.Pattern[str], output: str) -> int:
+    found = pattern.findall(output)
+    return int("".join(found[-1])) if found else 0
+
+
+def lower_priority() -> None:
+    """Linux shares the processors among sessions first, so the session needs the low priority too."""
+    os.nice(19)
+    with contextlib.suppress(OSError):
+        Path("/proc/self/autogroup").write_text("19")
+
+
+class Job:
+    """A test in a session of its own, so that one test with many busy threads cannot starve the nodes of another."""
+
+    def __init__(self, test: Test, patience_seconds: float) -> None:
+        self.test = test
+        self.passed = self.failed = 0
+        self.seconds = self.processor_seconds = 0.0
+        self.began = time.monotonic()
+        self.deadline = self.began + patience_seconds
+        self.stopped = False
+        self.folder = Path(test.build, "failed", test.name.replace("/", "-"))
+        shutil.rmtree(self.folder, ignore_errors=True)
+        self.folder.mkdir(parents=True)
+        environment = os.environ | {"TEST_EVIDENCE": str(self.folder.resolve())}
+        for name in "ASAN_OPTIONS", "TSAN_OPTIONS":  # Tests discard the errors of many commands.
+            environment[name] = f"{environment.get(name, '')}:log_path='{self.folder.resolve()}/sanitizer'"
+        with (self.folder / "output").open("ab") as output:
+            self.process = subprocess.Popen(
+                ["env", *test.command], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                start_new_session=True, preexec_fn=None if test.timed else lower_priority)
+
+    def signal(self, number: int) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, number)
+
+    def stop(self) -> None:
+        """The first call lets the test clean up, and the second kills it."""
+        self.signal(signal.SIGKILL if self.stopped else signal.SIGTERM)
+        self.signal(signal.SIGCONT)
+        self.stopped = True
+        self.deadline = time.monotonic() + CLEANUP_SECONDS
+
+    def has_ended(self) -> bool:
+        self.seconds = time.monotonic() - self.began
+        if os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None:
+            if time.monotonic() > self.deadline:
+                self.stop()
+            return False
+        self.signal(signal.SIGKILL)  # The test is not reaped yet, so the group's id is still its own.
+        _, status, usage = os.wait4(self.process.pid, 0)
+        self.process.returncode = os.waitstatus_to_exitcode(status)
+        self.processor_seconds = usage.ru_utime + usage.ru_stime
+        return True
+
+    def conclude(self) -> str:
+        """Counts the checks of a test that has ended, and returns the text to show for it."""
+        output = (self.folder / "output").read_text(errors="replace")
+        self.passed, self.failed = last_count(PASSED, output), last_count(FAILED, output)
+        logs = [log.read_text(errors="replace") for log in self.folder.glob("sanitizer.*")]
+        reports = [log for log in logs if "SUMMARY: " in log]
+        output += "".join((reports or logs)[:3])
+        if reports or self.stopped or self.process.returncode != 0 or self.passed == 0:
+            self.failed = max(self.failed, 1)
+        if not self.failed:
+            shutil.rmtree(self.folder)
+            return "\n      ".join([f"ok    {self.summary()}", *NOTES.findall(output)])
+        settings = [f"{name}={os.environ[name]}" for name in SETTINGS if name in os.environ]
+        settings += re.findall(r"^# (SEED=\d+)$", output, re.M)[:1]
+        command = ["env", *settings, *self.test.command] if settings else self.test.command
+        (self.folder / "command").write_text(shlex.join(command) + "\n")
+        ending = f"hung for {self.seconds:.0f} s" if self.stopped else f"exit status {self.process.returncode}"
+        shown = [line for line in output.splitlines() if not re.match(r"ok \d+ - ", line)]
+        heading = f"FAIL  {self.test.label}: {self.passed} passed, {self.failed} failed, {ending}"
+        return "\n      | ".join([heading, *shown])
+
+    def summary(self) -> str:
+        times = f"{self.seconds:4.0f} s {self.processor_seconds:4.0f} s of CPU"
+        return f"{self.test.label:44} {self.passed:5} checks {times}"
+
+    def advice(self) -> str:
+        command = (self.folder / "command").read_text().strip()
+        return f"FAIL  {self.test.label}\n      logs:   {self.folder}\n      repeat: {command}"
