@@ -48,6 +48,8 @@ class Job:
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         environment = os.environ | {"TEST_EVIDENCE": str(self.folder.resolve())}
+        with contextlib.suppress(FileNotFoundError):  # A test that calls make must not link the programs again.
+            environment["ASSENT_BUILD_VERSION"] = Path(test.build, "version").read_text().strip()
         for name in "ASAN_OPTIONS", "TSAN_OPTIONS":  # Tests discard the errors of many commands.
             environment[name] = f"{environment.get(name, '')}:log_path='{self.folder.resolve()}/sanitizer'"
         with (self.folder / "output").open("ab") as output:
