@@ -39,8 +39,9 @@ $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
-# With a sanitizer, optimizing the code of the unit tests takes longer than it saves.
-$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %san,$(VARIANT)),-O0)
+# With a sanitizer, optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes
+# the sanitizer's own tests for null pointers as overlapping arguments. The release build still has that warning.
+$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %san,$(VARIANT)),-O0 -Wno-restrict)
 $(UNIT_TESTS): LIBS = $(call pkg,cmocka)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
