@@ -746,7 +746,8 @@ static void engine_turn(uv_idle_t *turn)
         else
             call->finished(call);
     }
-    if (e->closing && !e->transport_closing && TAILQ_EMPTY(&e->active)) {
+    if (e->closing && !e->transport_closing && TAILQ_EMPTY(&e->active) &&
+        TAILQ_EMPTY(&e->finished)) {
         e->transport_closing = true;
         transport_close(e->transport, CLOSE_DRAIN_MS, engine_transport_closed, e);
     }

@@ -804,6 +804,32 @@ static void closing_the_handle_of_a_loop_ends_its_calls_first(void **state)
     assert_int_equal(l.status, ASSENT_CLOSED); /* it was not connected yet */
 }
 
+static void close_after_commit(assent_txn *t, assent_status status, const assent_commit_info *info,
+                               const char *why, void *arg)
+{
+    struct on_loop *l = arg;
+    (void)info;
+    (void)why;
+    assert_status(status, ASSENT_NOT_SENT);
+    assent_txn_free(t);
+    assent_close_uv(l->db, loop_closed, l);
+    l->returned = true;
+}
+
+/* Without a connection to drain, the transport closes within the same turn of the loop. */
+static void closing_from_a_callback_ends_the_other_calls_first(void **state)
+{
+    (void)state;
+    struct on_loop l;
+    on_fakes(do_stop_all, NULL);
+    loop_open(&l);
+    assert_status(assent_commit_uv(put_txn(l.db), 0, commit_ended, &l), ASSENT_OK);
+    assert_status(assent_commit_uv(put_txn(l.db), 200, close_after_commit, &l), ASSENT_OK);
+    loop_end(&l);
+    assert_int_equal(l.callbacks, 1);
+    assert_int_equal(l.status, ASSENT_CLOSED);
+}
+
 /* Calls that are over at once, each from the callback of the one before. */
 struct endless {
     struct on_loop on;
@@ -881,6 +907,7 @@ int main(void)
         WITH_FAKES(a_client_that_the_nodes_do_not_know_is_told_so),
         WITH_FAKES(calls_on_the_programs_own_loop_end_in_callbacks),
         WITH_FAKES(closing_the_handle_of_a_loop_ends_its_calls_first),
+        WITH_FAKES(closing_from_a_callback_ends_the_other_calls_first),
         WITH_FAKES(callbacks_that_start_calls_leave_the_loop_time_for_others),
     };
     logger_open(NULL, LOGGER_ERROR); /* the nodes would report every killed connection */
