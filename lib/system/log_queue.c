@@ -25,6 +25,8 @@
 
 /* What a pipe takes whole: lines of several processes that share one do not mix. */
 #define WRITE_BYTES 4096u
+/* A longer line may reach the queue in pieces. */
+#define LINE_BYTES 65536u
 /* A flush gives up when nothing has left for so long, and at last in any case. */
 #define FLUSH_STILL_MS 1000
 #define FLUSH_MS       5000
@@ -193,7 +195,9 @@ void log_queue_open(void)
     if (stream == NULL || thread_start(&thread, run, NULL) != 0)
         return; /* then whoever writes waits */
     pthread_detach(thread);
-    setvbuf(stream, NULL, _IONBF, 0);
+    /* take() needs whole lines. Without a buffer, glibc may hand over 128 bytes at a time. */
+    static char line[LINE_BYTES];
+    setvbuf(stream, line, _IOLBF, sizeof line);
     stderr = stream;
     atexit(log_queue_flush);
     flush_at_faults();

@@ -145,6 +145,21 @@ static void lines_without_a_reader_are_counted(void **state)
     assert_int_equal(lost, 10);
 }
 
+/* Newer versions of glibc hand over the output of one fprintf() in several pieces. */
+static void a_line_that_is_written_in_pieces_stays_whole(void **state)
+{
+    (void)state;
+    struct pipe_end r = reader_open();
+    pthread_t thread;
+    pthread_create(&thread, NULL, drain, &r);
+    fputs("one ", stderr);
+    log_queue_flush();
+    fputs("line\n", stderr);
+    reader_end(&r, thread);
+    assert_string_equal((const char *)r.text.data, "one line\n");
+    writer_free(&r.text);
+}
+
 /* The limit on the size of a file stands for a full disk: both take the first part of a line. */
 static void a_line_that_was_cut_off_does_not_spoil_the_next(void **state)
 {
@@ -318,6 +333,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_waits_for_a_reader_that_stands_still),
         cmocka_unit_test(lines_without_a_reader_are_counted),
+        cmocka_unit_test(a_line_that_is_written_in_pieces_stays_whole),
         cmocka_unit_test(a_line_that_was_cut_off_does_not_spoil_the_next),
         cmocka_unit_test(lines_of_several_threads_do_not_mix),
     };
