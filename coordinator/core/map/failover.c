@@ -16,6 +16,9 @@
 #include "lib/protocol/failover.h"
 #include "lib/base/limits.h"
 
+/* How long a plan waits for a responsive follower to confirm a new map. */
+#define CONFIRM_US (4 * LEASE_LOST_US)
+
 struct who {
     const struct node_set *to;   /* may take over */
     const struct blob *prefixes; /* u16 each: only these; NULL: all */
@@ -53,6 +56,13 @@ static bool is_orphan(const struct coordinator *c, int placement, uint64_t *hear
     return last_us > 0 || stuck;
 }
 
+/* A follower's progress counts only under the current map, so it is briefly unknown after each. */
+static bool awaits_follower(const struct coordinator *c, const struct map_replica *r)
+{
+    return r->state == REPLICA_FOLLOWING && !leases_lost(c, r->node) &&
+           c->maps.has_map[r->node] != c->maps.map->number && maps_age_us(c) < CONFIRM_US;
+}
+
 /* A coordinator that has just started would take lost replicas for live ones, and one that lacks
  * the map of the order would take that map for outdated. */
 static bool can_judge(const struct coordinator *c, const struct msg_failover *ask)
@@ -63,10 +73,12 @@ static bool can_judge(const struct coordinator *c, const struct msg_failover *as
     if (ask->cut != 0 && ask->map != m->number)
         return ask->map < m->number;
     for (int p = 0; p < m->placements; p++)
-        for (int i = 0; i < m->placement[p].replicas; i++)
-            if (m->placement[p].replica[i].state == REPLICA_FULL &&
-                leases_undetermined(c, m->placement[p].replica[i].node))
+        for (int i = 0; i < m->placement[p].replicas; i++) {
+            const struct map_replica *r = &m->placement[p].replica[i];
+            if ((r->state == REPLICA_FULL && leases_undetermined(c, r->node)) ||
+                (ask->cut == 0 && awaits_follower(c, r)))
                 return false;
+        }
     return true;
 }
 

@@ -23,12 +23,6 @@ static const struct map_placement *placement_of(const struct coordinator *c, int
     return &c->maps.map->placement[placement];
 }
 
-static uint64_t map_age_us(const struct coordinator *c)
-{
-    const struct maps *s = &c->maps;
-    return c->now_us - (s->adopted_us > s->started_us ? s->adopted_us : s->started_us);
-}
-
 static bool has_map(const struct coordinator *c, node_id node)
 {
     return !leases_lost(c, node) && c->maps.has_map[node] == c->maps.map->number;
@@ -139,7 +133,7 @@ bool majority_is_stuck(const struct coordinator *c, int placement)
 {
     const struct map_replica *primary = map_primary(placement_of(c, placement));
     if (primary == NULL || placement_of(c, placement)->majority.founded ||
-        !has_map(c, primary->node) || map_age_us(c) < STUCK_US)
+        !has_map(c, primary->node) || maps_age_us(c) < STUCK_US)
         return false;
     const enum copy_stage stage = report_of(c, placement, primary->node).stage;
     return stage == COPY_FAR || stage == COPY_FOLLOWS;
@@ -172,7 +166,7 @@ int majority_rescuer(const struct coordinator *c, int placement)
         return -1;
     const hlc_ts best = best_position(c, placement, MAJORITY_ANY);
     const hlc_ts own = report_of(c, placement, primary->node).upto;
-    if (best == 0 || best < own || (best == own && map_age_us(c) < HOPELESS_US))
+    if (best == 0 || best < own || (best == own && maps_age_us(c) < HOPELESS_US))
         return -1;
     int i = 0;
     while (!p->replica[i].member || position_of(c, placement, i) != best)
@@ -202,12 +196,12 @@ static struct map_placement *edit(const struct planning *p)
 static bool may_pause(const struct coordinator *c)
 {
     const enum map_cause cause = c->maps.map->cause;
-    return cause == MAP_FIRST || cause == MAP_ORDERED || map_age_us(c) >= REST_US;
+    return cause == MAP_FIRST || cause == MAP_ORDERED || maps_age_us(c) >= REST_US;
 }
 
 static void resume_if_late(const struct planning *p)
 {
-    if (map_age_us(p->c) >= PAUSE_US)
+    if (maps_age_us(p->c) >= PAUSE_US)
         edit(p)->majority.paused = false;
 }
 
@@ -320,7 +314,7 @@ static void plan_end(const struct planning *p, const struct map_replica *primary
         return;
     }
     const int complete = report.stage == COPY_DRAINED ? standbys_at(p, report.upto, false) : -1;
-    if (complete >= needed && (complete >= responsive || map_age_us(p->c) >= STRAGGLE_US))
+    if (complete >= needed && (complete >= responsive || maps_age_us(p->c) >= STRAGGLE_US))
         end_mode(p, report.upto);
     else
         resume_if_late(p);

@@ -140,6 +140,12 @@ static void next_number(struct maps *s)
     s->accepted = NULL;
 }
 
+uint64_t maps_age_us(const struct coordinator *c)
+{
+    const struct maps *s = &c->maps;
+    return c->now_us - (s->adopted_us > s->started_us ? s->adopted_us : s->started_us);
+}
+
 void maps_free(struct coordinator *c)
 {
     struct maps *s = &c->maps;

@@ -172,6 +172,8 @@ struct maps {
 /* map.c */
 void maps_init(struct coordinator *c, const struct map *first);
 void maps_free(struct coordinator *c);
+/* The time since this coordinator adopted its map or started, whichever was later. */
+uint64_t maps_age_us(const struct coordinator *c);
 /* MAP_CHOSEN, MAP_PROMISE and MAP_ACCEPT records. False: damaged. */
 bool maps_restore(struct coordinator *c, const struct record *record);
 void maps_start(struct coordinator *c);

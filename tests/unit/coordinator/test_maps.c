@@ -1326,7 +1326,8 @@ static void start_with_follower(void)
     follower_speaks();
 }
 
-static void order_failover(uint32_t map)
+/* Without a cut, it only asks for the plan. */
+static void send_failover(uint32_t map, hlc_ts cut)
 {
     const uint8_t to[2] = {P1, 0}, prefixes[2] = {0, 0};
     struct event e = {.kind = EVENT_MESSAGE,
@@ -1335,13 +1336,40 @@ static void order_failover(uint32_t map)
                       .msg = msg_new(MSG_FAILOVER, NULL)};
     e.msg->failover = (struct msg_failover){.map = map,
                                             .timeout_ms = 60000,
-                                            .cut = hlc_from_ms(BASE_MS),
+                                            .cut = cut,
                                             .to = blob_new(bytes_of(to, 2)),
                                             .prefixes = blob_new(bytes_of(prefixes, 2))};
     effects_free(&r.effects);
     effects_init(&r.effects);
     step(&e);
     msg_unref(e.msg);
+}
+
+static void order_failover(uint32_t map)
+{
+    send_failover(map, hlc_from_ms(BASE_MS));
+}
+
+static assent_status plan_with_outdated_follower(void)
+{
+    struct msg *m = msg_new(MSG_LEASE_ASK, NULL);
+    m->lease_ask.map = 1;
+    receive(P1, m);
+    send_failover(0, 0);
+    return must_send(MSG_MAP_ORDERED)->map_ordered.status;
+}
+
+static void a_plan_waits_for_a_follower_to_confirm_a_new_map(void **state)
+{
+    (void)state;
+    start_with_follower();
+    r.passed_ms += 2000;
+    assert_int_equal(plan_with_outdated_follower(), ASSENT_STOPPING);
+    follower_speaks();
+    send_failover(0, 0);
+    assert_int_equal(must_send(MSG_MAP_ORDERED)->map_ordered.status, ASSENT_OK);
+    r.passed_ms += 10000;
+    assert_int_equal(plan_with_outdated_follower(), ASSENT_INVALID);
 }
 
 static void a_coordinator_that_cannot_judge_a_failover_does_not_refuse_it(void **state)
@@ -1421,6 +1449,7 @@ int main(void)
         MAP_TEST(an_acceptor_that_awaits_a_map_joins_no_recovery_under_it),
         MAP_TEST(a_participant_of_a_missed_map_is_not_taken_for_removed),
         MAP_TEST(a_coordinator_that_cannot_judge_a_failover_does_not_refuse_it),
+        MAP_TEST(a_plan_waits_for_a_follower_to_confirm_a_new_map),
         MAP_TEST(a_proposed_failover_is_answered_by_the_next_map),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
