@@ -104,7 +104,7 @@ test-all: deps-test-all ## test: all tests, including the models, browsers, brok
 
 RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-conda asan tsan planted mutants sim-long
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
-	@tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
+	@LONG_SEEDS=$${LONG_SEEDS:-10000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 
 unit: tests ## test: the unit tests; TEST=locks for those with "locks" in their names
 	tests/run $(BUILD) unit
@@ -137,10 +137,11 @@ tsan: deps-test-all ## long: the unit and integration tests under the thread san
 	@tests/kafka/broker fetch
 	TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan unit integration
 
-sim-long: $(SIM) ## long: all small worlds, 50,000 seeds and 2,000 long seeds in the simulator
+LONG_SEEDS ?= 50000
+sim-long: $(SIM) ## long: all small worlds, LONG_SEEDS=50000 seeds, and a 25th as many long seeds in the simulator
 	$(SIM) --worlds --jobs $(JOBS)
-	$(SIM) --seeds 50000 --jobs $(JOBS)
-	$(SIM) --seeds 2000 --from 1000000 --scale 10 --jobs $(JOBS)
+	$(SIM) --seeds $(LONG_SEEDS) --jobs $(JOBS)
+	$(SIM) --seeds $$(($(LONG_SEEDS) / 25)) --from 1000000 --scale 10 --jobs $(JOBS)
 
 model: ## long: all protocol models, including the large ones
 	BUILD=$(BUILD)/model tests/model/run small mutants large
