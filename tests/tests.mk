@@ -27,6 +27,13 @@ deps-dev: ## setup: install the formatter, the linters, the fuzzer and the debug
 
 $(call library,tests/lib,,$(wildcard tests/lib/*.c) tests/sim/disks.c tests/sim/disks_vfs.c)
 
+# Every program links lib/base, and so gets this object.
+ifeq ($(VARIANT),tsan)
+NEEDS_$(BUILD)/lib/base.a += $(BUILD)/tests/lib/tsan/redirect.o
+$(BUILD)/lib/base.a: | $(BUILD)/tests/lib/tsan/redirect.o
+$(BUILD)/tests/integration/sinks/kafka_mock: $(BUILD)/tests/lib/tsan/redirect.o
+endif
+
 # A test may use any library. The linker takes only what the test refers to.
 ALL_ARCHIVES := $(call archives,tests/lib chaos tools/backup tools/import tools/feed tools/status tools/common \
                   clients/c participant/database lib/service $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))

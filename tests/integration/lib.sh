@@ -128,7 +128,7 @@ build_program() {
     shift
     [ $# -gt 0 ] || set -- "$(dirname "$0")/$name.c"
     symbols=$(nm -D "$BUILD/libassent.so")
-    ! grep -q __tsan_ <<<"$symbols" || sanitize=-fsanitize=thread
+    ! grep -q __tsan_ <<<"$symbols" || sanitize="-fsanitize=thread tests/lib/tsan/redirect.c"
     ! grep -q __ubsan_ <<<"$symbols" || sanitize=-fsanitize=undefined
     ! grep -q __asan_ <<<"$symbols" || sanitize='-fsanitize=address,undefined'
     # shellcheck disable=SC2086
