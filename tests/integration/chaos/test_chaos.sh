@@ -42,6 +42,16 @@ chaos_wait() {
     reaped "${chaos[$1]}"
 }
 
+# chaos_verdict NAME OPTIONS...: like chaos_wait. A slow machine may gather too little data for a verdict, so a run
+# that says so is repeated for longer, with these options. A run in which a check has failed is not repeated.
+chaos_verdict() {
+    chaos_wait "$1" && return
+    grep -q '^NOT JUDGED' "$WORK/$1.out" || return
+    rm -r "${WORK:?}/$1"
+    chaos_start "$@" --duration 90s
+    chaos_wait "$1"
+}
+
 said() {
     cat "$WORK/$1.err" "$WORK/$1.out"
 }
@@ -278,8 +288,9 @@ refused 'a prefix cannot be listed twice' 64 '"all/" is listed twice' run "$(maj
 refused 'a majority prefix needs leases' 64 "'writes: majority' needs times.lease" run "$(majority_spoiled lease '/lease:/d')"
 like '--dry-run prints the placement' "$("$CHAOS" run "$WORK/majority.yaml" --dry-run)" '^  - \{prefix: p/, writes: majority\}$'
 
-chaos_start majority run "$WORK/majority.yaml" --seed "$SEED" --quiet
-chaos_wait majority
+majority=(majority run "$WORK/majority.yaml" --seed "$SEED" --quiet)
+chaos_start "${majority[@]}"
+chaos_verdict "${majority[@]}"
 report $? 'all checks pass across a takeover' "$(said majority)"
 is 'they include those of replicas, feeds, backups and serializability' "$(jq -r '.judgements[] | select(.verdict == "held") | .name' \
     "$WORK/majority/report.json" | grep -cxE 'replicas|feed|backups|list-serializable|bank-money|bank-snapshot')" 6
@@ -288,7 +299,8 @@ like 'both prefixes with their primary in ams were taken over' "$(grep 'match be
 
 # ---- planted faults; compare ----
 
-chaos_start planted run "$SCENARIO" --seed "$SEED" --plant all --quiet
+planted=(planted run "$SCENARIO" --seed "$SEED" --plant all --quiet)
+chaos_start "${planted[@]}"
 chaos_start compared compare "$WORK/two.yaml" --seed "$SEED" --quiet
 
 # ---- nothing outlives it ----
@@ -317,7 +329,7 @@ reaped "${chaos[killed]}"
 ok 'kill -9 of the harness leaves no node' eventually has_nodes killed 0 ||
     kill -9 $(pgrep -f -- "--data $WORK/killed/") # one is stopped
 
-chaos_wait planted
+chaos_verdict "${planted[@]}"
 report $? 'a run with planted faults ends with status 0' "$(said planted)"
 is 'every check that judges answers has found its own' "$(grep -c '^  held      planted: ' "$WORK/planted.out") $(grep -c '^            found, as it must be: ' "$WORK/planted.out")" '52 52'
 
