@@ -27,13 +27,6 @@ def last_count(pattern: re.Pattern[str], output: str) -> int:
     return int("".join(found[-1])) if found else 0
 
 
-def lower_priority() -> None:
-    """Linux shares the processors among sessions first, so the session needs the low priority too."""
-    os.nice(19)
-    with contextlib.suppress(OSError):
-        Path("/proc/self/autogroup").write_text("19")
-
-
 class Job:
     """A test in a session of its own, so that one test with many busy threads cannot starve the nodes of another."""
 
@@ -43,7 +36,7 @@ class Job:
         self.seconds = self.processor_seconds = 0.0
         self.began = time.monotonic()
         self.deadline = self.began + patience_seconds
-        self.stopped = False
+        self.stopped = self.gives_way = False
         self.folder = Path(test.build, "failed", test.name.replace("/", "-"))
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
@@ -54,8 +47,15 @@ class Job:
             environment[name] = f"{environment.get(name, '')}:log_path='{self.folder.resolve()}/sanitizer'"
         with (self.folder / "output").open("ab") as output:
             self.process = subprocess.Popen(
-                ["env", *test.command], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                start_new_session=True, preexec_fn=None if test.timed else lower_priority)
+                ["nice", "-n", "0" if test.timed else "19", *test.command], env=environment, stdin=subprocess.DEVNULL,
+                stdout=output, stderr=output, start_new_session=True)
+
+    def give_way(self, wanted: bool) -> None:
+        """Sets the priority of the session, which Linux considers before that of a process."""
+        if wanted != self.gives_way:
+            with contextlib.suppress(OSError):
+                Path(f"/proc/{self.process.pid}/autogroup").write_text("19" if wanted else "0")
+                self.gives_way = wanted
 
     def signal(self, number: int) -> None:
         with contextlib.suppress(ProcessLookupError):

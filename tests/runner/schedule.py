@@ -68,6 +68,8 @@ class Pool:
             self.ended.append(job)
             print(job.conclude(), flush=True)
         lanes = sum(job.test.timed for job in self.running)
+        for job in self.running:  # At the end, the simulators must not wait for the machine's other work.
+            job.give_way(not job.test.timed and (lanes > 0 or bool(self.timed)))
         if self.untimed and len(self.running) - lanes < PROCESSORS:
             self.start(self.untimed.popleft())
         if self.timed:
