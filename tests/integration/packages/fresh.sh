@@ -27,8 +27,9 @@ git bundle create -q "$home/assent.bundle" HEAD
 install /dev/stdin "$WORK/enter" <<END
 #!/bin/sh
 [ \$\$ = 1 ] || exec unshare --mount --pid --kill-child "\$0" "\$@"
+[ ! -t 0 ] || session="setsid --wait --ctty" # Job control needs a process group inside the namespace.
 mount --rbind /dev "$root/dev" && mount -t proc proc "$root/proc" &&
-    chroot "$root" setpriv --reuid newcomer --regid newcomer --init-groups --reset-env bash -lc "cd ~/\$1 && \$2"
+    \$session chroot "$root" setpriv --reuid newcomer --regid newcomer --init-groups --reset-env bash -lc "cd ~/\$1 && \$2"
 exit
 END
 
