@@ -100,7 +100,7 @@ tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(
 
 # ---- running tests ----
 
-test: deps-test ## test: unit tests, scenarios, a short simulation, and real clusters under faults (about 4 minutes on 2 cores)
+test: deps-test ## test: unit tests, scenarios, a short simulation, and real clusters under faults (under 5 minutes on 2 cores)
 	@+$(BUILD_NOW) tests
 	tests/run $(BUILD) quick
 
