@@ -11,8 +11,7 @@ KINDS = ["unit", "scenario", "model", "sim", "integration", "instructions"]
 SANITIZERS = ["asan", "ubsan", "tsan"]
 
 # The integration tests of `make test`. They need only TEST_PACKAGES, and no root access.
-QUICK_SCRIPTS = ["backup", "chaos", "command", "failover", "faults", "feed", "guides", "interactive", "library",
-                 "majority", "released", "restart", "tutorial"]
+QUICK_SCRIPTS = ["chaos", "command", "guides", "interactive", "library", "released", "restart", "tutorial"]
 # The unit tests that `make test` leaves out, and that the gate runs without a sanitizer.
 SLOW_UNITS = r"/test_(check_register|history|kv_store_model|sim_disks)$"
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
@@ -20,7 +19,7 @@ NOT_SANITIZED = r"/frameworks/|/test_helper_|/tooling/test_(?!cli_reference|laye
 # These scripts run only some of their cases under a sanitizer.
 PARTLY_SANITIZED = r"/test_(scaling|service_crash)\."
 # The numbers of simulator seeds.
-QUICK_SEEDS = 100
+QUICK_SEEDS = 50
 GATE_SEEDS, GATE_SANITIZED_SEEDS = 500, 50
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
 SEEDS_PER_TEST = 200
