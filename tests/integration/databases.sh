@@ -74,6 +74,17 @@ server_kill() {
     for p in $all; do eventually is_gone "$p"; done
 }
 
+# Initializing MySQL takes five seconds, so a copy of the empty data directory is kept beside its programs.
+mysql_initialize() {
+    local empty=$MYSQL_BIN/../empty-data
+    flock 9
+    [ ! -d "$empty" ] || { cp -a "$empty" "$WORK/depot/data"; return; }
+    "${as_server[@]}" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$WORK/depot/data" --tmpdir="$WORK/depot" \
+        --loose-innodb-redo-log-capacity=8M --innodb-flush-method=nosync --initialize-insecure || return
+    rm -rf "$WORK/depot/data/auto.cnf" "$empty.new" # Each server creates an id of its own.
+    cp -a "$WORK/depot/data" "$empty.new" && mv "$empty.new" "$empty"
+} 9<"$MYSQL_BIN"
+
 servers_make() {
     chmod 755 "$WORK"
     mkdir -p "$WORK/ledger" "$WORK/shop"
@@ -95,8 +106,7 @@ servers_make() {
     [ -n "${MYSQL_BIN-}" ] || return 0
     mkdir "$WORK/depot"
     [ "$(id -u)" != 0 ] || chown nobody: "$WORK/depot"
-    "${as_server[@]}" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$WORK/depot/data" --tmpdir="$WORK/depot" \
-        --loose-innodb-redo-log-capacity=8M --innodb-flush-method=nosync --initialize-insecure >"$WORK/depot.log" 2>&1
+    mysql_initialize >"$WORK/depot.log" 2>&1
     server_start depot
     depot_root "CREATE DATABASE bank; CREATE USER app@localhost IDENTIFIED BY 'sesame';
         GRANT ALL ON bank.* TO app@localhost; GRANT XA_RECOVER_ADMIN ON *.* TO app@localhost"
