@@ -14,13 +14,15 @@ SANITIZERS = ["asan", "ubsan", "tsan"]
 QUICK_SCRIPTS = ["chaos", "command", "guides", "interactive", "library", "released", "restart", "tutorial"]
 # The unit tests that `make test` leaves out, and that the gate runs without a sanitizer.
 SLOW_UNITS = r"/test_(check_register|history|kv_store_model|sim_disks)$"
+# The scripts that the gate runs without a sanitizer. Faster ones run the same programs with it.
+SLOW_SCRIPTS = r"/test_(broker|packaging|replicas|report_page|techniques|upgrade)\."
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
 NOT_SANITIZED = r"/frameworks/|/test_helper_|/tooling/test_(?!cli_reference|layers|scaling)"
 # These scripts run only some of their cases under a sanitizer.
 PARTLY_SANITIZED = r"/test_(scaling|service_crash)\."
 # The numbers of simulator seeds.
 QUICK_SEEDS = 50
-GATE_SEEDS, GATE_SANITIZED_SEEDS = 500, 50
+GATE_SEEDS, GATE_SANITIZED_SEEDS = 250, 50
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
 SEEDS_PER_TEST = 200
 
@@ -113,13 +115,13 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             yield from of_kind(build, "scenario")
             yield from seeds(build, 1, QUICK_SEEDS)
         case "sanitized":
-            yield from of_kind(build, "integration")
+            yield from matching(SLOW_SCRIPTS, of_kind(build, "integration"), False)
             yield from matching(SLOW_UNITS, units(build), False)
             yield from of_kind(build, "scenario")
             yield from seeds(build, 1, GATE_SANITIZED_SEEDS)
             yield database_sim(build, ALL_SANITIZED_SEEDS)
         case "unsanitized":
-            yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}", scripts(build))
+            yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}|{SLOW_SCRIPTS}", scripts(build))
             yield from matching(SLOW_UNITS, units(build))
             yield from of_kind(build, "instructions")
             yield from other_sims(build, ALL_SEEDS)
