@@ -11,7 +11,7 @@ EXTENDED_PACKAGES = spin $(SINK_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $
 LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv mypy python3-typeshed
 DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
 
-.PHONY: deps-test deps-test-all deps-dev tests test test-all test-release unit scenario integration sim sim-long model \
+.PHONY: deps-test deps-test-all deps-dev quick-programs tests test test-all test-release unit scenario integration sim sim-long model \
         model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large check tidy lint format
 
 deps-test: ## setup: install the packages that `make test` needs
@@ -46,9 +46,9 @@ $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
-# With a sanitizer, optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes
-# the sanitizer's own tests for null pointers as overlapping arguments. The release build still has that warning.
-$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %san,$(VARIANT)),-O0 -Wno-restrict)
+# Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
+# tests for null pointers as overlapping arguments.
+$(BUILD)/tests/unit/%.o: CFLAGS += -O0 -U_FORTIFY_SOURCE $(if $(filter %san,$(VARIANT)),-Wno-restrict)
 $(UNIT_TESTS): LIBS = $(call pkg,cmocka)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
@@ -93,15 +93,16 @@ $(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis)
 $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
 
+quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.
-tests: all $(UNIT_TESTS) $(SCENARIO) $(SIM) $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
+tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers)
 
 # ---- running tests ----
 
 test: deps-test ## test: unit tests, scenarios, a short simulation, and real clusters under faults (under 5 minutes on 2 cores)
-	@+$(BUILD_NOW) tests
+	@+$(BUILD_NOW) quick-programs
 	tests/run $(BUILD) quick
 
 test-all: deps-test-all ## test: all tests, including the models, browsers, brokers, databases and other languages
