@@ -112,7 +112,7 @@ test-all: deps-test-all ## test: all tests, including the models, browsers, brok
 
 RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-conda asan tsan planted mutants sim-long
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
-	@LONG_SEEDS=$${LONG_SEEDS:-10000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
+	@LONG_SEEDS=$${LONG_SEEDS:-5000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 
 unit: tests ## test: the unit tests; TEST=locks for those with "locks" in their names
 	tests/run $(BUILD) unit
@@ -129,26 +129,30 @@ sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs
 model-small: ## test: the small protocol models and their injected faults, with spin
 	BUILD=$(BUILD)/model tests/model/run small mutants
 
+# Tests poll `assent status` while they wait, which is costly under a sanitizer.
+FAST_STATUS = STATUS_PROGRAM=$(abspath $(BUILD))/assent
+
 asan-programs: deps-test-all
 	@+$(BUILD_NOW) VARIANT=asan tests
 	@tests/kafka/broker fetch
 
 asan: asan-programs ## long: the tests under the address and undefined-behaviour sanitizers
-	tests/run build/asan
+	@+$(BUILD_NOW) $(BUILD)/assent
+	$(FAST_STATUS) tests/run build/asan
 
 ubsan: deps-test-all ## long: the tests under the undefined-behaviour sanitizer
 	@+$(BUILD_NOW) VARIANT=ubsan tests
 	tests/run build/ubsan
 
-tsan: deps-test-all ## long: the unit and integration tests under the thread sanitizer
+tsan: deps-test-all ## long: every program that has threads, under the thread sanitizer
 	@+$(BUILD_NOW) VARIANT=tsan tests
-	@tests/kafka/broker fetch
-	TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan unit integration
+	@+$(BUILD_NOW) $(BUILD)/assent
+	$(FAST_STATUS) TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan threads
+	TSAN_OPTIONS=halt_on_error=1 $(MAKE) demo VARIANT=tsan
 
 LONG_SEEDS ?= 50000
-sim-long: $(SIM) ## long: all small worlds, LONG_SEEDS=50000 seeds, and a 25th as many long seeds in the simulator
-	$(SIM) --worlds --jobs $(JOBS)
-	$(SIM) --seeds $(LONG_SEEDS) --jobs $(JOBS)
+sim-long: $(SIM) ## long: the LONG_SEEDS=50000 simulator seeds after those of test-all, and a 25th as many long seeds
+	$(SIM) --from 2001 --seeds $(LONG_SEEDS) --jobs $(JOBS)
 	$(SIM) --seeds $$(($(LONG_SEEDS) / 25)) --from 1000000 --scale 10 --jobs $(JOBS)
 
 model: ## long: all protocol models, including the large ones

@@ -116,6 +116,7 @@
     X(OLD_SET_PROMISES_NEW, "an acceptor that awaits a map joins recoveries that go by it")        \
     X(NEW_PARTICIPANT_IS_GONE, "a participant that a missed map added counts as removed")          \
     X(FAILOVER_JUDGED_BLINDLY, "a coordinator that has just started refuses a failover")           \
+    X(FOLLOWER_NOT_AWAITED, "a failover is planned before a follower has confirmed the map") \
     X(FAILOVER_REFUSED_EARLY, "a failover is refused while its map may still be chosen")           \
     X(FORGETS_WHILE_FROZEN, "what waits for a map is forgotten before it comes")                   \
     X(MAP_IS_BUILT_ANEW, "a driver proposes its own map although another one was accepted")        \

@@ -20,6 +20,7 @@ NOTES = re.compile(r"^\d+ instructions for.*|(?<= - )skipped: .*|(?<=^# )MySQL i
 # The variables that change what a test does, and so belong to the command that repeats it.
 SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE"]
 CLEANUP_SECONDS = 60
+REPORT_START = "runtime error: |(ERROR|WARNING): [A-Za-z]+Sanitizer|Sanitizer has encountered"
 
 
 def last_count(pattern: re.Pattern[str], output: str) -> int:
@@ -105,6 +106,15 @@ class Job:
         times = f"{self.seconds:4.0f} s {self.processor_seconds:4.0f} s of CPU"
         return f"{self.test.label:44} {self.passed:5} checks {times}"
 
+    def cause(self) -> list[str]:
+        """Returns the first failed checks, and the start of a sanitizer's report from any of the test's files."""
+        checks = re.findall(r"^not ok .*", (self.folder / "output").read_text(errors="replace"), re.M)
+        search = ["grep", "-rhIE", "-m1", "-A12", REPORT_START, str(self.folder)]
+        report = subprocess.run(search, capture_output=True, text=True, errors="replace", check=False).stdout
+        return checks[:3] + report.splitlines()[:13]
+
     def advice(self) -> str:
+        """The cause is repeated here, because a CI service may keep only the end of the output."""
         command = (self.folder / "command").read_text().strip()
-        return f"FAIL  {self.test.label}\n      logs:   {self.folder}\n      repeat: {command}"
+        lines = [f"| {line[:160]}" for line in self.cause()]
+        return "\n      ".join([f"FAIL  {self.test.label}", *lines, f"logs:   {self.folder}", f"repeat: {command}"])

@@ -1,13 +1,15 @@
 """Decides which tests run on which build. A new test file needs no entry here: the gate runs it."""
 
+import hashlib
 import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 TIMES = Path("tests/times")
-KINDS = ["unit", "scenario", "model", "sim", "integration", "instructions"]
+KINDS = ["unit", "scenario", "model", "sim", "worlds", "integration", "instructions"]
 SANITIZERS = ["asan", "ubsan", "tsan"]
 
 # The integration tests of `make test`. They need only TEST_PACKAGES, and no root access.
@@ -15,11 +17,19 @@ QUICK_SCRIPTS = ["chaos", "command", "guides", "interactive", "library", "releas
 # The unit tests that `make test` leaves out, and that the gate runs without a sanitizer.
 SLOW_UNITS = r"/test_(check_register|history|kv_store_model|sim_disks)$"
 # The scripts that the gate runs without a sanitizer. Faster ones run the same programs with it.
-SLOW_SCRIPTS = r"/test_(broker|packaging|replicas|report_page|techniques|upgrade)\."
+SLOW_SCRIPTS = r"/test_(broker|chaos|packaging|replicas|report_page|techniques|upgrade)\."
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
 NOT_SANITIZED = r"/frameworks/|/test_helper_|/tooling/test_(?!cli_reference|layers|scaling)"
 # These scripts run only some of their cases under a sanitizer.
 PARTLY_SANITIZED = r"/test_(scaling|service_crash)\."
+# The tests for the thread sanitizer. Add one when a program gets a thread that none of these starts.
+THREADED = [
+    "storage", "store_pages", "log_queue", "transport", "restart", "client_keys",  # The daemons.
+    "client", "client_host", "library", "interactive",  # The client library.
+    "shell", "watch", "backup_faults", "gateway", "gateway_sql", "metrics",  # The CLI and the gateway.
+    "sql", "service_participant", "service_check",  # Database and service participants.
+    "kafka", "redis", "routes", "samples", "chaos", "chaos_services",  # The sinks and the chaos harness.
+]
 # The numbers of simulator seeds.
 QUICK_SEEDS = 50
 GATE_SEEDS, GATE_SANITIZED_SEEDS = 250, 50
@@ -38,6 +48,11 @@ class Test:
     def label(self) -> str:
         variant = Path(self.build).name
         return self.name if variant == "release" else f"{self.name} ({variant})"
+
+    @cached_property
+    def identity(self) -> str:
+        script = Path(self.command[1]).read_bytes() if self.command[0] == "bash" else b""
+        return " ".join([*self.command, hashlib.sha256(script).hexdigest()])
 
 
 def usual_seconds() -> dict[str, int]:
@@ -84,14 +99,12 @@ def database_sim(build: str, count: int) -> Test:
 def other_sims(build: str, count: int) -> Iterator[Test]:
     yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100}")
     yield database_sim(build, count)
-    if Path(build).name not in [*SANITIZERS, "coverage"]:
-        yield untimed(build, "sim/worlds", f"{build}/tests/sim/sim --worlds")
 
 
 def of_kind(build: str, kind: str) -> Iterator[Test]:
     sanitized = Path(build).name in SANITIZERS
     match kind:
-        case "model" | "instructions" if sanitized:
+        case "model" | "worlds" | "instructions" if sanitized:
             pass
         case "unit":
             yield from units(build)
@@ -106,6 +119,11 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             count = int(os.environ.get("SEEDS") or (ALL_SANITIZED_SEEDS if sanitized else ALL_SEEDS))
             yield from other_sims(build, count)
             yield from seeds(build, 1, count)
+        case "worlds":
+            yield untimed(build, "sim/worlds", f"{build}/tests/sim/sim --worlds")
+        case "threads":
+            by_name = {test.name.split("/test_")[1]: test for test in [*units(build), *scripts(build)]}
+            yield from (by_name[name] for name in THREADED)
         case "instructions":
             yield untimed(build, kind, f"bench/quick {build}")
         case "quick":
@@ -121,7 +139,8 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             yield from seeds(build, 1, GATE_SANITIZED_SEEDS)
             yield database_sim(build, ALL_SANITIZED_SEEDS)
         case "unsanitized":
-            yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}|{SLOW_SCRIPTS}", scripts(build))
+            others = (test for test in scripts(build) if test.name.split("/test_")[1] not in QUICK_SCRIPTS)
+            yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}|{SLOW_SCRIPTS}", others)
             yield from matching(SLOW_UNITS, units(build))
             yield from of_kind(build, "instructions")
             yield from other_sims(build, ALL_SEEDS)

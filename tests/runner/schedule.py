@@ -13,6 +13,7 @@ import tempfile
 import time
 from collections import deque
 from pathlib import Path
+from typing import TextIO
 
 from .job import Job
 from .plan import Test, usual_seconds
@@ -47,7 +48,8 @@ class Load:
 
 
 class Pool:
-    def __init__(self, tests: list[Test]) -> None:
+    def __init__(self, tests: list[Test], passed: TextIO) -> None:
+        self.passed = passed
         self.usual = usual_seconds()
         ordered = sorted(tests, key=lambda test: -self.usual.get(test.name, 1))  # The short ones fill the end.
         self.timed = deque(test for test in ordered if test.timed)
@@ -67,6 +69,8 @@ class Pool:
             self.running.remove(job)
             self.ended.append(job)
             print(job.conclude(), flush=True)
+            if not job.failed:
+                print(job.test.identity, file=self.passed)
         lanes = sum(job.test.timed for job in self.running)
         for job in self.running:  # At the end, the simulators must not wait for the machine's other work.
             job.give_way(not job.test.timed and (lanes > 0 or bool(self.timed)))
@@ -106,14 +110,14 @@ def summarize(jobs: list[Job], seconds: float) -> None:
     print(f"{sum(job.passed for job in jobs)} passed, {sum(job.failed for job in jobs)} failed")
 
 
-def run(tests: list[Test]) -> list[Job]:
-    """Runs the tests and prints their results. A signal stops them all, and then ends this process."""
+def run(tests: list[Test], passed: TextIO) -> list[Job]:
+    """Runs the tests, prints their results, and lists the good ones in `passed`. A signal stops all, and then exits."""
     signals: list[int] = []
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, lambda received, _: signals.append(received))
-    pool = Pool(tests)
+    pool = Pool(tests, passed)
     began = shown = time.monotonic()
-    print(f"Running {len(tests)} test{'s' * (len(tests) > 1)}.", flush=True)
+    print(f"Running {len(tests)} test{'s' * (len(tests) != 1)}.", flush=True)
     with tempfile.TemporaryDirectory() as folder:
         bypass_python_shim(folder)
         try:

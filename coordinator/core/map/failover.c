@@ -59,6 +59,8 @@ static bool is_orphan(const struct coordinator *c, int placement, uint64_t *hear
 /* A follower's progress counts only under the current map, so it is briefly unknown after each. */
 static bool awaits_follower(const struct coordinator *c, const struct map_replica *r)
 {
+    if (MUTANT(FOLLOWER_NOT_AWAITED))
+        return false;
     return r->state == REPLICA_FOLLOWING && !leases_lost(c, r->node) &&
            c->maps.has_map[r->node] != c->maps.map->number && maps_age_us(c) < CONFIRM_US;
 }

@@ -34,6 +34,15 @@ TEST_PATIENCE=1 fails 'a test that hangs is stopped' 1 'test_it: .* hung for' ru
 echo 'int main(int n, char **v) { char a[1] = {0}; return a[n]; }' | gcc -fsanitize=address -x c - -o overflow
 fails "a sanitizer's report fails a test that has discarded it" 1 stack-buffer-overflow run_test './overflow 2>/dev/null'
 
+like "the summary quotes a report from a node's log" \
+    "$(run_test "echo 'a.c:1: runtime error: shift' >\$WORK/log; is sum 3 4" | sed '1,/The slowest/d')" \
+    'not ok 2 - sum' 'runtime error: shift'
+
+for body in 'echo a >>ran' 'echo a >>ran' 'echo b >>ran' 'echo c >>ran; exit 1' 'echo c >>ran; exit 1'; do
+    TEST_PASSED=passed run_test "$body" >/dev/null
+done
+is 'a resumed run skips only an unchanged test that has passed' "$(paste -sd ' ' ran)" 'a b c c'
+
 said=$(run_test "echo clue >\$WORK/node.log; is sum 3 4")
 logs=$(sed -n 's/^ *logs: *//p' <<<"$said")
 is 'a failed test leaves its files' "$(cat "$logs"/*/node.log)" clue
