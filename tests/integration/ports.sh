@@ -17,7 +17,7 @@ ports_bound() {
 # free_ports COUNT: prints the first of COUNT consecutive ports that belong to the caller.
 free_ports() (
     mkdir -p "${PORT_COUNTER%/*}" && exec 9<>"$PORT_COUNTER" && flock 9 || exit
-    read -r first <&9 || first=$((PORT_FIRST + RANDOM % (PORT_END - PORT_FIRST)))
+    read -r first <&9 && [[ $first =~ ^[1-9][0-9]{4}$ ]] || first=$((PORT_FIRST + RANDOM % (PORT_END - PORT_FIRST)))
     while :; do
         ((first + $1 <= PORT_END)) || first=$PORT_FIRST
         ports_bound "$first" "$1" || break

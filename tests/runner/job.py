@@ -38,7 +38,7 @@ class Job:
         self.began = time.monotonic()
         self.deadline = self.began + patience_seconds
         self.stopped = self.gives_way = False
-        self.folder = Path(test.build, "failed", test.name.replace("/", "-"))
+        self.folder = Path(test.build, "failed", f"{test.name.replace('/', '-')}.{os.getpid()}")
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         environment = os.environ | {"TEST_EVIDENCE": str(self.folder.resolve())}
@@ -59,8 +59,15 @@ class Job:
                 self.gives_way = wanted
 
     def signal(self, number: int) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.process.pid, number)
+        """Signals the whole session, because a command under `timeout` has a process group of its own."""
+        groups = set()
+        for entry in Path("/proc").iterdir():
+            with contextlib.suppress(OSError):
+                if entry.name.isdigit() and os.getsid(int(entry.name)) == self.process.pid:
+                    groups.add(os.getpgid(int(entry.name)))
+        for group in groups:
+            with contextlib.suppress(OSError):
+                os.killpg(group, number)
 
     def stop(self) -> None:
         """The first call lets the test clean up, and the second kills it."""
@@ -75,7 +82,7 @@ class Job:
             if time.monotonic() > self.deadline:
                 self.stop()
             return False
-        self.signal(signal.SIGKILL)  # The test is not reaped yet, so the group's id is still its own.
+        self.signal(signal.SIGKILL)  # The test is not reaped yet, so the session's id is still its own.
         _, status, usage = os.wait4(self.process.pid, 0)
         self.process.returncode = os.waitstatus_to_exitcode(status)
         self.processor_seconds = usage.ru_utime + usage.ru_stime
@@ -99,6 +106,8 @@ class Job:
         (self.folder / "command").write_text(shlex.join(command) + "\n")
         ending = f"hung for {self.seconds:.0f} s" if self.stopped else f"exit status {self.process.returncode}"
         shown = [line for line in output.splitlines() if not re.match(r"ok \d+ - ", line)]
+        if self.stopped:
+            shown += [f"after {line}" for line in re.findall(r"^ok \d+ - .*", output, re.M)[-1:]]
         heading = f"FAIL  {self.test.label}: {self.passed} passed, {self.failed} failed, {ending}"
         return "\n      | ".join([heading, *shown])
 

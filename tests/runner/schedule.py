@@ -113,8 +113,11 @@ def summarize(jobs: list[Job], seconds: float) -> None:
 def run(tests: list[Test], passed: TextIO) -> list[Job]:
     """Runs the tests, prints their results, and lists the good ones in `passed`. A signal stops all, and then exits."""
     signals: list[int] = []
+    under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, lambda received, _: signals.append(received))
+    if under_nohup:  # The tests would inherit SIG_IGN, but not a handler.
+        signal.signal(signal.SIGHUP, lambda *_: None)
     pool = Pool(tests, passed)
     began = shown = time.monotonic()
     print(f"Running {len(tests)} test{'s' * (len(tests) != 1)}.", flush=True)
