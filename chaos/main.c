@@ -8,6 +8,7 @@
 #include "chaos/proxy/links.h"
 #include "chaos/demo/loss.h"
 #include "chaos/run.h"
+#include "lib/base/version.h"
 
 struct chaos_args {
     const char *dir;
@@ -84,6 +85,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     }
 }
 
+static void print_version(FILE *stream, struct argp_state *state)
+{
+    (void)state;
+    fprintf(stream, "assent-chaos %s\n", version_text);
+}
+
 int main(int argc, char **argv)
 {
     static const struct argp argp = {
@@ -108,6 +115,7 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < sizeof subcommands / sizeof subcommands[0]; i++)
         if (argc > 1 && strcmp(argv[1], subcommands[i].name) == 0)
             return subcommands[i].main(argc - 1, argv + 1);
+    argp_program_version_hook = print_version;
     argp_parse(&argp, argc, argv, 0, NULL, &args);
     return args.run(&args);
 }

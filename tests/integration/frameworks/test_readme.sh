@@ -7,7 +7,7 @@
 sed -n '/^# transfer.py/,/^```/p' README.md | sed '$d' >"$WORK/transfer.py"
 session=$(sed -n '/^databases> /,/^```/p' README.md | sed '$d')
 printed=$(sed -n "s|transfer.py|$WORK/&|; s/^databases> //p" <<<"$session" |
-    PATH=/usr/bin:$PATH PYTHONDONTWRITEBYTECODE=1 examples/databases "$BUILD" 2>&1)
+    PYTHONDONTWRITEBYTECODE=1 examples/databases "$BUILD" 2>&1)
 shown=$(grep -v '^databases> ' <<<"$session")
 like 'the README shows the balances after the transfer' "$shown" '^970$' '^1030$'
 is 'its commands print them, and nothing else' "$(sed '1,/^Press Ctrl-D/d' <<<"$printed")" "$shown"

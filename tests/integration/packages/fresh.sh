@@ -42,7 +42,7 @@ while IFS= read -r line; do
 done < <(blocks_of ../../README 'Quick start' sh)
 
 version=$("$WORK/enter" assent packaging/version)
-for program in assent assent-{coordinator,participant,gateway,postgresql,mariadb,service,service-check}; do
+for program in assent assent-{chaos,coordinator,participant,gateway,postgresql,mariadb,service,service-check}; do
     is "$suite: $program is installed" "$("$WORK/enter" . "$program --version" 2>&1 | cut -d' ' -f2-)" "$version"
 done
 is "$suite: sudo has left no file of root in the checkout" "$(find "$home/assent" -user root)" ''
