@@ -45,10 +45,13 @@ chaos_wait() {
 # chaos_verdict NAME OPTIONS...: like chaos_wait. A slow machine may gather too little data for a verdict, so a run
 # that says so is repeated for longer, with these options. A run in which a check has failed is not repeated.
 chaos_verdict() {
-    chaos_wait "$1" && return
-    grep -q '^NOT JUDGED' "$WORK/$1.out" || return
-    rm -r "${WORK:?}/$1"
-    chaos_start "$@" --duration 90s
+    local longer
+    for longer in 35s 90s; do
+        chaos_wait "$1" && return
+        grep -q '^NOT JUDGED' "$WORK/$1.out" || return
+        rm -r "${WORK:?}/$1"
+        chaos_start "$@" --duration $longer
+    done
     chaos_wait "$1"
 }
 

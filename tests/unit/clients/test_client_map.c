@@ -42,8 +42,9 @@ static void replace(const char *part, const char *with)
 {
     char *old = new_text, *at = strstr(old, part);
     assert_non_null(at);
-    new_text = xcalloc(1, 65536);
-    snprintf(new_text, 65536, "%.*s%s%s", (int)(at - old), old, with, at + strlen(part));
+    char *text = xcalloc(1, 65536);
+    snprintf(text, 65536, "%.*s%s%s", (int)(at - old), old, with, at + strlen(part));
+    new_text = text;
     free(old);
 }
 
