@@ -46,8 +46,9 @@ static void append_value(struct writer *w, assent_type type, struct bytes value)
         (type == ASSENT_NUMBER ? append_number : append_timestamp)(w, value);
         return;
     }
-    /* Values are hex: no mode of the server, and no broken character, reads that otherwise. */
-    writer_format(w, type == ASSENT_TEXT ? "_utf8mb4 X'" : "X'");
+    /* Values are hex: no mode of the server, and no broken character, reads that otherwise.
+     * Without a character set, MySQL would take the bytes as an integer in a numeric context. */
+    writer_format(w, type == ASSENT_TEXT ? "_utf8mb4 X'" : "_binary X'");
     writer_reserve(w, 2 * value.len + 1);
     bytes_hex(value, (char *)w->data + w->len);
     w->len += 2 * value.len;

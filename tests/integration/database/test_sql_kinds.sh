@@ -41,6 +41,8 @@ is 'ledger: an isolation level holds for one transaction' "$level $(told '.state
 
 connections() { "$1_root" "SHOW GLOBAL STATUS LIKE 'Connections'" | cut -f 2; }
 for db in "${xa[@]}"; do
+    txn "${T[@]}" sql "$db" 'SELECT ? + 0' hex:3432
+    is "$db: bytes are a string, even where a number is expected" "$(told '.statements[0].rows')" '[["42"]]'
     branch_prepare 'INSERT INTO item VALUES (2, 0)' "$db"
     txn "${T[@]}" sql "$db" 'SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED' , sql "$db" 'SELECT id FROM item'
     level=$(told '.statements[1].rows')
