@@ -7,6 +7,7 @@ export no_proxy=127.0.0.1 ASSENT_CLIENT=app
 cluster_make first
 grants='{prefix: dc1/, rights: [write]}, {prefix: dc1/open/, rights: [read]}, {prefix: _txn/, rights: [read, write]}'
 sed -i "/^clients:/a\\  - {name: dropbox, keys: [new], grants: [$grants]}" "$ASSENT_CLUSTER"
+echo '  - {prefix: _txn/far, participants: [dc1-p]}' >>"$ASSENT_CLUSTER"
 ok 'a client that may only write gets a key' "$ASSENT" client init dropbox
 ok 'the cluster starts' start_all || finish
 python_tests test_privacy
@@ -33,6 +34,15 @@ is 'a repeat has the same' "$(order order-1)" 'committed 20 20 1'
 is 'also with the receipt of a released gateway' "$(order old-1), $(order zz-last)" 'committed 20 20 2, committed 20 20 3'
 "$ASSENT" put _txn/copy "$(value_of _txn/order-1)" >/dev/null
 is 'a receipt that was copied has no results' "$(order copy)" 'committed lost lost lost'
+# The receipt of this id is in another datacenter than the keys.
+read_far() { curl -sS -w ' %{http_code}' -X PUT "$gateway_url/v1/txn/far?timeout=$1s" --json '{"ops": [{"op": "get", "key": "dc2/k"}]}'; }
+first=$(read_far "$DEADLINE")
+stop dc2-p
+is_postponed() { [[ $(read_far 1) == *'has committed, but its results cannot be read now'*503 ]]; }
+ok 'results that cannot be read for now are not called lost' eventually is_postponed
+start dc2-p
+connected
+is 'a later repeat returns them' "$(read_far "$DEADLINE")" "$first"
 ok 'a backup is taken' "$ASSENT" backup "$WORK/backups"
 gateway_stop
 stop_all

@@ -104,6 +104,27 @@ static bool reserve(struct recovery *r, const assent_list *list, struct refusal 
     return request_reserve(r->how.request, memory, no);
 }
 
+static void give_up(struct recovery *r, const struct refusal *no)
+{
+    json_decref(r->results);
+    r->how.done(NULL, no, r->how.arg);
+    free(r);
+}
+
+/* Returns true if it has ended the recovery, because a later request may get the results. */
+static bool postpone(struct recovery *r, assent_status status, const char *why)
+{
+    struct refusal no;
+    if (!assent_retryable(status) && !assent_maybe_committed(status) && status != ASSENT_NO_MEMORY)
+        return false;
+    refuse(&no, 503, assent_status_name(status),
+           "the transaction has committed, but its results cannot be read now; send the same "
+           "request again: %s",
+           why);
+    give_up(r, &no);
+    return true;
+}
+
 static void on_read(assent_status status, assent_list *list, const char *why, void *arg)
 {
     struct recovery *r = arg;
@@ -111,11 +132,11 @@ static void on_read(assent_status status, assent_list *list, const char *why, vo
     struct refusal no;
     if (!reserve(r, list, &no)) {
         assent_list_free(list);
-        json_decref(r->results);
-        r->how.done(NULL, &no, r->how.arg);
-        free(r);
+        give_up(r, &no);
         return;
     }
+    if (postpone(r, status, why))
+        return;
     if (status != ASSENT_OK && status != ASSENT_NOT_FOUND)
         json_array_append_new(r->results, lost(why));
     else if (s->kind == STEP_SCAN)
@@ -123,7 +144,10 @@ static void on_read(assent_status status, assent_list *list, const char *why, vo
     else
         json_array_append_new(r->results, render_one(s, assent_list_entry(list, 0)));
     assent_list_free(list);
-    recover_next(r);
+    if (clock_now_us() >= r->deadline_us && json_array_size(r->results) < r->how.plan->steps)
+        postpone(r, ASSENT_TIMED_OUT, "reading them needs a longer timeout");
+    else
+        recover_next(r);
 }
 
 static assent_read_options snapshot_at(const struct recovery *r, assent_ts ts, uint32_t limit)
@@ -155,7 +179,7 @@ static const char *ask(struct recovery *r, const struct step *s)
     if (r->how.origin == RECEIPT_COPY)
         return "the receipt was restored from a backup or copied, and the cluster does not have "
                "the versions that the transaction read";
-    if (clock_now_us() >= r->deadline_us || r->bytes > RECOVERED_BYTES_MAX)
+    if (r->bytes > RECOVERED_BYTES_MAX)
         return "the results are too large to read again within one request";
     if (s->kind == STEP_ADD && is_overwritten(r->how.plan, s))
         return "a later operation of the transaction wrote this key again";
@@ -173,7 +197,8 @@ static const char *ask(struct recovery *r, const struct step *s)
 static void on_neighbour(assent_status status, assent_list *list, const char *why, void *arg)
 {
     struct recovery *r = arg;
-    (void)why;
+    if (postpone(r, status, why))
+        return;
     if (status == ASSENT_OK && assent_list_size(list) > 0 &&
         memcmp(&assent_list_entry(list, 0)->version.txid, &r->how.version.txid,
                sizeof(assent_txid)) == 0)

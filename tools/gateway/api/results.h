@@ -16,8 +16,8 @@ struct results_recovery {
     assent_version version; /* of the receipt */
     enum receipt_origin origin;
     uint32_t timeout_ms;
-    /* Owns the results, in which those that are unavailable are {"lost": "why"}. If the gateway has
-     * no memory for them, they are NULL and `no` says so. It may be called at once. */
+    /* Owns the results, in which those that no longer exist are {"lost": "why"}. If they cannot
+     * be read for now, they are NULL and `no` says why. It may be called at once. */
     void (*done)(json_t *results, const struct refusal *no, void *arg);
     void *arg;
 };
