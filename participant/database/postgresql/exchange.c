@@ -158,9 +158,11 @@ static bool send_some(struct postgresql *pg)
 
 static void take_finish(struct postgresql *pg, struct job *job, const PGresult *result)
 {
+    const char *state = pg_field(result, PG_DIAG_SQLSTATE);
+    pg->other_owner = strcmp(state, "42501") == 0;
     if (pg_is_good(result))
         job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
-    else if (strcmp(pg_field(result, PG_DIAG_SQLSTATE), "42704") == 0) /* It does not exist. */
+    else if (pg->other_owner || strcmp(state, "42704") == 0) /* 42704: it does not exist. */
         job->unsettled = true;
     else
         pg_fail(pg, job, result, false);
@@ -303,7 +305,10 @@ void pg_settle(struct connection *c, struct job *job)
 {
     struct postgresql *pg = pg_of(c);
     if (job->kind != JOB_RUN) {
-        job->fate = pg_find_fate(pg, job);
+        if (pg->other_owner)
+            pg_finish_as_owner(pg, job);
+        else
+            job->fate = pg_find_fate(pg, job);
         return;
     }
     if (pg_rows(pg, job, "ROLLBACK", NULL) < 0) {

@@ -10,8 +10,8 @@ enum { GID, PROOF, FINISHABLE, OWNER, DATABASE, OWN_ROLE, OWN_DATABASE };
  * standby. A failover could lose that one, so it counts only when its session has let go of it. */
 static const char find_branches[] =
     "SELECT gid, x + ((transaction::text::int8 - x) & 4294967295) || '/' || " PG_TIMELINE ", "
-    "database = current_database() AND (owner = current_user OR "
-    "current_setting('is_superuser') = 'on'), "
+    "database = current_database() AND pg_has_role(owner, CASE WHEN "
+    "current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END), "
     "owner, database, current_user, current_database() FROM pg_prepared_xacts, "
     "CAST(pg_snapshot_xmin(pg_current_snapshot())::text AS int8) x "
     "WHERE gid = ANY ((SELECT $1::text[])::text[]) " /* This way, one plan serves all arrays. */
@@ -33,7 +33,7 @@ static void adopt_one(struct job *job, const PGresult *found)
         job_fail(
             job, ASSENT_SQL_FAILED,
             "the branch is a transaction of role %s in database %s, but the participant can finish "
-            "only those of %s in %s",
+            "only those of %s and of roles that it can set, in %s",
             PQgetvalue(found, row, OWNER), PQgetvalue(found, row, DATABASE),
             PQgetvalue(found, row, OWN_ROLE), PQgetvalue(found, row, OWN_DATABASE));
     else
@@ -66,6 +66,20 @@ void pg_adopt(struct connection *c, const struct adoptions *all, struct job *que
             adopt_one(all->job[i], found);
     PQclear(found);
     writer_free(&names);
+}
+
+void pg_finish_as_owner(struct postgresql *pg, struct job *job)
+{
+    char finish[QUERY_BYTES];
+    snprintf(finish, sizeof finish, "%s PREPARED '%s'", job_name(job->kind), job->name.text);
+    if (pg_rows(pg, job,
+                "SELECT set_config('role', owner, false) FROM pg_prepared_xacts WHERE gid = $1",
+                job->name.text) < 0)
+        return;
+    if (pg_rows(pg, job, finish, NULL) >= 0)
+        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+    if (pg_rows(pg, job, "RESET ROLE", NULL) < 0)
+        pg->c.broken = true;
 }
 
 /* A number that is still to come would be an error. */

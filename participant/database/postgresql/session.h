@@ -37,7 +37,8 @@ struct postgresql {
     uint32_t sent, received, statements_sent;
     bool reading; /* The answer to the next command is being read. */
     bool uses_kept;
-    uint64_t rows; /* The current statement has returned this many. */
+    bool other_owner; /* Another role has prepared the transaction that is to be finished. */
+    uint64_t rows;    /* The current statement has returned this many. */
 };
 
 static inline struct postgresql *pg_of(struct connection *c)
@@ -84,6 +85,8 @@ enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
 
 /* recovery.c */
+/* Finishes a branch that its application has prepared after SET ROLE. */
+void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
