@@ -37,8 +37,7 @@ type sqlConn struct {
 	conn      *sql.Conn
 	tx        *sql.Tx
 	interrupt context.CancelFunc // cancels the context of tx, which also governs its Rollback method
-	preparing bool
-	ended     bool // The block has ended the transaction with a statement.
+	bracket   postgresql.Bracket
 	clean     bool // The connection is known to be outside any transaction.
 }
 
@@ -64,7 +63,7 @@ func (d sqlDatabase) begin(ctx context.Context, branch Branch, isolation sql.Iso
 	if c.xa {
 		err = c.beginXA(txCtx, isolation)
 	} else if c.tx, err = conn.BeginTx(txCtx, &sql.TxOptions{Isolation: isolation}); err == nil {
-		err = c.exec(txCtx, postgresql.Guard)
+		err = c.bracket.Open(c.counting(txCtx), isolation)
 	}
 	if !stop() {
 		err = ctx.Err()
@@ -102,17 +101,28 @@ func (c *sqlConn) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-func (c *sqlConn) Prepare(ctx context.Context) error {
-	defer context.AfterFunc(ctx, c.interrupt)()
-	statements := c.branch.Prepare
-	if !c.xa {
-		statements = []string{postgresql.Prepare(statements)}
+func (c *sqlConn) counting(ctx context.Context) postgresql.Exec {
+	return func(statements string) (int64, error) {
+		result, err := c.tx.ExecContext(ctx, statements)
+		if err != nil && ctx.Err() != nil {
+			return 0, ctx.Err() // The interrupt has ended the sql.Tx, and not the block.
+		} else if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
 	}
-	c.preparing = true
-	if err := c.exec(ctx, statements...); errors.Is(err, sql.ErrTxDone) {
+}
+
+func (c *sqlConn) Prepare(ctx context.Context) (err error) {
+	defer context.AfterFunc(ctx, c.interrupt)()
+	if c.xa {
+		err = c.exec(ctx, c.branch.Prepare...)
+	} else {
+		err = c.bracket.Prepare(c.counting(ctx), c.branch.Prepare)
+	}
+	if errors.Is(err, sql.ErrTxDone) {
 		return fmt.Errorf("the block must not call Commit or Rollback: %w", err)
 	} else if err != nil {
-		c.ended = postgresql.Ended(err)
 		return err
 	}
 	// The branch has left the connection, so this only ends the sql.Tx.
@@ -131,16 +141,14 @@ func (c *sqlConn) Rollback(ctx context.Context) error {
 	if c.xa {
 		return c.rollBackXA(ctx)
 	}
-	if !c.preparing {
-		c.ended = postgresql.Ended(c.exec(ctx, postgresql.Unguard))
-	}
+	c.bracket.Verify(c.counting(ctx))
 	prepared := c.clean
 	err := c.tx.Rollback()
 	if prepared {
 		_, err = c.conn.ExecContext(ctx, postgresql.RollbackPrepared(c.branch.Name))
 	}
 	c.clean = err == nil
-	if c.ended {
+	if c.bracket.Ended {
 		return postgresql.ErrEnded
 	}
 	return err

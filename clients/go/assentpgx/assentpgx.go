@@ -6,10 +6,12 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"assent.example/assent"
@@ -41,7 +43,37 @@ func Tx(block *assent.Block, database string) pgx.Tx {
 	if !ok {
 		panic(fmt.Sprintf("assentpgx: the database %q does not use pgx", database))
 	}
-	return conn.tx
+	return blockTx{conn.tx, conn}
+}
+
+// mayCommit also matches inside a quotation, which costs two round trips and does no harm.
+var mayCommit = regexp.MustCompile(`(?i)(^|[;\n\r]|\*/)\s*(COMMIT|END)\b`)
+
+// blockTx prevents a commit at the isolation levels at which the bracket cannot.
+type blockTx struct {
+	pgx.Tx
+	conn *branchConn
+}
+
+func (t blockTx) Commit(ctx context.Context) error {
+	return errors.Join(errors.New("COMMIT is not allowed inside an atomic block"), t.Rollback(ctx))
+}
+
+func (t blockTx) Rollback(ctx context.Context) error {
+	t.conn.bracket.Verify(t.conn.counting(ctx))
+	return t.Tx.Rollback(ctx)
+}
+
+func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) (tag pgconn.CommandTag, err error) {
+	if t.conn.bracket.ForbidsCommit || !mayCommit.MatchString(statements) {
+		return t.Tx.Exec(ctx, statements, arguments...)
+	}
+	if tag, err = t.Tx.Exec(ctx, postgresql.ForbidCommit); err == nil {
+		if tag, err = t.Tx.Exec(ctx, statements, arguments...); err == nil {
+			_, err = t.Tx.Exec(ctx, postgresql.AllowCommit)
+		}
+	}
+	return tag, err
 }
 
 type database struct {
@@ -50,13 +82,12 @@ type database struct {
 }
 
 type branchConn struct {
-	branch    assent.Branch
-	conn      *pgx.Conn
-	release   func()
-	tx        pgx.Tx
-	preparing bool
-	prepared  bool
-	ended     bool // The block has ended the transaction with a statement.
+	branch   assent.Branch
+	conn     *pgx.Conn
+	release  func()
+	tx       pgx.Tx
+	prepared bool
+	bracket  postgresql.Bracket
 }
 
 func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.IsolationLevel) (assent.BranchConn, error) {
@@ -80,7 +111,10 @@ func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.Iso
 		begin += " ISOLATION LEVEL " + strings.ToUpper(level.String())
 	}
 	var err error
-	if c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin + "; " + postgresql.Guard}); err != nil {
+	if c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin}); err == nil {
+		err = c.bracket.Open(c.counting(ctx), level)
+	}
+	if err != nil {
 		c.Release()
 		return nil, err
 	}
@@ -91,12 +125,17 @@ func (c *branchConn) idle() bool {
 	return !c.conn.PgConn().IsBusy() && c.conn.PgConn().TxStatus() == 'I'
 }
 
+func (c *branchConn) counting(ctx context.Context) postgresql.Exec {
+	return func(statements string) (int64, error) {
+		tag, err := c.tx.Exec(ctx, statements)
+		return tag.RowsAffected(), err
+	}
+}
+
 func (c *branchConn) Prepare(ctx context.Context) error {
-	c.preparing = true
-	if _, err := c.tx.Exec(ctx, postgresql.Prepare(c.branch.Prepare)); errors.Is(err, pgx.ErrTxClosed) {
+	if err := c.bracket.Prepare(c.counting(ctx), c.branch.Prepare); errors.Is(err, pgx.ErrTxClosed) {
 		return fmt.Errorf("the block must not call Commit or Rollback: %w", err)
 	} else if err != nil {
-		c.ended = postgresql.Ended(err)
 		return err
 	}
 	c.prepared = true
@@ -105,15 +144,12 @@ func (c *branchConn) Prepare(ctx context.Context) error {
 }
 
 func (c *branchConn) Rollback(ctx context.Context) error {
-	if !c.preparing {
-		_, err := c.tx.Exec(ctx, postgresql.Unguard)
-		c.ended = postgresql.Ended(err)
-	}
+	c.bracket.Verify(c.counting(ctx))
 	err := c.tx.Rollback(ctx)
 	if c.prepared {
 		_, err = c.conn.Exec(ctx, postgresql.RollbackPrepared(c.branch.Name))
 	}
-	if c.ended {
+	if c.bracket.Ended {
 		return postgresql.ErrEnded
 	}
 	return err

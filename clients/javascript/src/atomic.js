@@ -64,6 +64,7 @@ function ignoreErrorEvent() {}
 class Part {
   /** @type {"idle" | "begun" | "preparing"} */ #state = "idle";
   #usable = true;
+  /** @type {Promise<void> | undefined} */ #verified;
 
   /**
    * @param {string} database @param {import("./dialects.js").Dialect} dialect
@@ -93,9 +94,14 @@ class Part {
     }
   }
 
+  /** It runs once, because it ends a transaction that has failed. */
+  #verify() {
+    return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
+  }
+
   async prepare() {
     try {
-      await this.dialect.verify(this.session.query, this.branch);
+      await this.#verify();
       this.#state = "preparing";
       await this.dialect.prepare(this.session.query, this.branch);
     } catch (/** @type {any} */ cause) {
@@ -113,7 +119,7 @@ class Part {
   async rollBack() {
     if (this.#state === "idle") return undefined;
     const { query } = this.session;
-    const ended = this.#state === "begun" && (await this.dialect.verify(query, this.branch).catch((error) => error));
+    const ended = await this.#verify().catch((error) => error);
     await this.dialect.rollBack(query, this.branch, this.#state === "preparing").catch(() => (this.#usable = false));
     return ended instanceof Mixed ? ended : undefined;
   }

@@ -27,6 +27,10 @@ function alreadyInTransaction() {
   return new Refused({ reason: "INVALID", message });
 }
 
+function statementFailed() {
+  return new Error("a statement failed and the block continued; rethrow the error or roll back to a savepoint");
+}
+
 /**
  * Returns a rejection handler that ignores the given SQLSTATEs or error numbers.
  * @param {(string | number)[]} codes
@@ -48,13 +52,18 @@ export const postgresql = {
     const result = await query(idle).catch(ignoring(PG_IN_FAILED_TRANSACTION));
     if (result?.rows[0].idle !== "true") throw alreadyInTransaction();
     const isolation = isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`] : [];
-    // This setting disappears when the transaction ends, so verify() can tell it from a later transaction.
-    await query([...begin, ...isolation, `SET LOCAL assent.branch = '${branch}'`].join("; "));
+    // The first value becomes visible only after a commit. The second lasts as long as the transaction.
+    const markers = [`SET assent.branch = 'committed ${branch}'`, `SET LOCAL assent.branch = '${branch}'`];
+    await query([...begin, ...isolation, ...markers].join("; "));
   },
 
   async verify(query, { branch }) {
-    const result = await query("SHOW assent.branch").catch(ignoring(PG_IN_FAILED_TRANSACTION));
-    if (result === undefined || Object.values(result.rows[0])[0] === branch) return;
+    const show = "SELECT pg_catalog.current_setting('assent.branch', true) AS marker";
+    const result = await query(show).catch(ignoring(PG_IN_FAILED_TRANSACTION));
+    if (result?.rows[0].marker === branch) return;
+    if (result === undefined && (await query(`ROLLBACK; ${show}`))[1].rows[0].marker !== `committed ${branch}`) {
+      throw statementFailed();
+    }
     const message =
       "the block ended its PostgreSQL transaction itself, so its work there may have committed; " +
       "all other work was rolled back. Check the tables, and remove COMMIT, ROLLBACK and RESET ALL from the block";
@@ -65,9 +74,7 @@ export const postgresql = {
     let result;
     for (const statement of prepare) result = await query(statement);
     // After a failed statement, PREPARE TRANSACTION rolls back without an error.
-    if (result.command !== "PREPARE") {
-      throw new Error("a statement failed and the block continued; rethrow the error or roll back to a savepoint");
-    }
+    if (result.command !== "PREPARE") throw statementFailed();
   },
 
   async rollBack(query, { branch }, maybePrepared) {

@@ -1,16 +1,15 @@
 // Keeps a block from ending its transaction, and from using a connection after the block has ended.
+import { controlInMysql, controlInPostgresql } from "./control.js";
 import { Refused } from "./errors.js";
 
-const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
-const TRANSACTION_CONTROL =
-  /^(?:BEGIN(?!\s+NOT\b)|START\s+TRANSACTION|COMMIT|END|ABORT|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)|PREPARE\s+TRANSACTION|XA)\b/i;
 const STATEMENT_METHODS = ["query", "execute", "prepare"];
 const FORBIDDEN_METHODS = ["beginTransaction", "commit", "rollback", "changeUser", "reset", "release"];
 
-/** @param {any} argument The first argument of a driver's query method. */
-function transactionControlIn(argument) {
+/** @param {object} target A connection or a prepared statement. @param {any} argument That of its query method. */
+function transactionControlIn(target, argument) {
   const sql = argument?.text ?? argument?.sql ?? argument;
-  return typeof sql === "string" ? TRANSACTION_CONTROL.exec(sql.replace(LEADING_COMMENTS, ""))?.[0] : undefined;
+  if (typeof sql !== "string" || "statement" in target) return undefined;
+  return "escapeIdentifier" in target ? controlInPostgresql(sql) : controlInMysql(sql);
 }
 
 export class Guard {
@@ -27,8 +26,8 @@ export class Guard {
     return error;
   }
 
-  /** @param {string} method @param {unknown} argument */
-  #refusalOf(method, argument) {
+  /** @param {object} target @param {string} method @param {unknown} argument */
+  #refusalOf(target, method, argument) {
     if (!this.open) {
       // When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves.
       const message = "the atomic() block has ended; await all of its statements before it returns";
@@ -36,7 +35,7 @@ export class Guard {
       this.violation ??= error;
       return error;
     }
-    const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(argument);
+    const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, argument);
     return action === undefined ? undefined : this.forbid(action);
   }
 
@@ -52,7 +51,7 @@ export class Guard {
         if (typeof name !== "string" || typeof member !== "function") return member;
         if (!STATEMENT_METHODS.includes(name) && !FORBIDDEN_METHODS.includes(name)) return member;
         return (/** @type {any[]} */ ...args) => {
-          const error = this.#refusalOf(name, "statement" in target ? undefined : args[0]);
+          const error = this.#refusalOf(target, name, args[0]);
           if (error === undefined) {
             const result = member.apply(target, args);
             const isStatement = name === "prepare" && !returnsEmitters;

@@ -15,6 +15,7 @@ from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on
 from .atomic import WITHIN_SECONDS, Block, nothing_sent, refuse_reuse
 from .client import Client, Level
+from .drivers import report_mixed
 from .errors import Aborted
 from .transaction import Operations
 from .transport import back_off
@@ -112,7 +113,11 @@ class AsyncClient:
                 await uninterrupted(open.prepare())
             body = txn._seal(open.branch for open in branches)
         except BaseException:
-            await uninterrupted(asyncio.gather(*(open.roll_back() for open in branches)))
+            rollbacks = asyncio.gather(*(open.roll_back() for open in branches))
+            try:
+                await uninterrupted(rollbacks)
+            finally:
+                report_mixed(rollbacks.result())
             raise
         # The shield keeps a request that still waits for a thread from being dropped.
         await asyncio.shield(asyncio.wrap_future(self._threads.submit(txn._send, body)))

@@ -7,8 +7,9 @@ from abc import ABC, abstractmethod
 from contextlib import suppress
 from typing import Any
 
-from .drivers import (ALLOW_PREPARE, FORBID_COMMIT, already_in_transaction, check_idle, explaining_close, is_psycopg,
-                      is_xa)
+from .drivers import SHOW_ISOLATION, Bracket, already_in_transaction, check_idle, is_psycopg, is_xa
+from .errors import Mixed
+from .guard import Guard
 from .values import Branch
 
 AsyncConnection = Any
@@ -22,6 +23,7 @@ class AsyncBranch(ABC):
         self.database, self.connection, self.branch = database, connection, branch
         self.open = False  # Whether the driver has a transaction for the branch.
         self.may_be_prepared = False
+        self.guard, self.bracket = Guard(database), Bracket(database)
 
     async def execute(self, statement: str) -> None:
         await self.connection.execute(statement)
@@ -31,8 +33,8 @@ class AsyncBranch(ABC):
         """Raises RuntimeError unless a branch can begin on the connection."""
 
     @abstractmethod
-    async def enter(self) -> None:
-        """Begins a transaction through the driver, so that the driver makes savepoints of the block's own."""
+    async def enter(self) -> str:
+        """Begins a transaction through the driver, which then makes savepoints of inner ones. Returns its level."""
 
     @abstractmethod
     async def leave(self) -> None:
@@ -45,25 +47,29 @@ class AsyncBranch(ABC):
     async def begin(self) -> None:
         self.check()
         self.open = True
-        await self.enter()
-        await self.execute(FORBID_COMMIT)
+        await self.execute(self.bracket.opening(await self.enter()))
+        self.bracket.open = True
 
     async def prepare(self) -> None:
-        with explaining_close(self.database):
-            await self.execute(ALLOW_PREPARE)
+        self.guard.finish()
         self.may_be_prepared = True
-        for statement in self.branch.prepare:
-            await self.execute(statement)
+        with self.bracket.preparing(self.branch) as statements:
+            await self.execute(statements)
         self.open = False
         await self.leave()
 
-    async def roll_back(self) -> None:
-        """Never fails: a lost connection ends an open branch, and the participant ends a prepared one."""
+    async def roll_back(self) -> Mixed | None:
+        """Does what OpenBranch.roll_back() does."""
+        self.guard.release()
+        if self.bracket.open:
+            with self.bracket.verifying() as statement:
+                await self.execute(statement)
         with suppress(Exception):
             if self.open:
                 await self.leave()
-            if self.may_be_prepared:
+            if self.may_be_prepared and not self.bracket.open:
                 await self.execute_outside(f"ROLLBACK PREPARED '{self.branch.name}'")
+        return self.bracket.ended
 
 
 class PsycopgBranch(AsyncBranch):
@@ -72,9 +78,15 @@ class PsycopgBranch(AsyncBranch):
     def check(self) -> None:
         check_idle(self.database, self.connection)
 
-    async def enter(self) -> None:
+    async def enter(self) -> str:
         self.autocommit = self.connection.autocommit
         await self.connection.set_autocommit(False)
+        self.guard.forbid(self.connection, "commit", "rollback")
+        self.guard.screen(self.connection)
+        return str((await self.connection.execute(SHOW_ISOLATION, prepare=False)).pgresult.get_value(0, 0), "ascii")
+
+    async def execute(self, statement: str) -> None:
+        await self.connection.execute(statement, prepare=False)
 
     async def leave(self) -> None:
         await self.connection.rollback()
@@ -93,9 +105,10 @@ class AsyncpgBranch(AsyncBranch):
         if self.connection.is_in_transaction():
             raise already_in_transaction(self.database)
 
-    async def enter(self) -> None:
+    async def enter(self) -> str:
         self.transaction = self.connection.transaction()
         await self.transaction.start()
+        return str(await self.connection.fetchval(SHOW_ISOLATION))
 
     async def leave(self) -> None:
         await self.transaction.rollback()
@@ -106,7 +119,7 @@ def async_branch_on(database: str, connection: AsyncConnection, branch: Branch) 
     if is_xa(branch):
         raise TypeError(f"{database} is a MariaDB or MySQL database, for which AsyncClient.atomic() supports no "
                         "driver; send its statements with the transaction's sql()")
-    if is_psycopg(connection) and inspect.iscoroutinefunction(connection.commit):
+    if is_psycopg(connection) and inspect.iscoroutinefunction(connection.close):
         return PsycopgBranch(database, connection, branch)
     if hasattr(connection, "is_in_transaction"):
         return AsyncpgBranch(database, connection, branch)

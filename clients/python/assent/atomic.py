@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Iterable, Iterator, Mapping, NoReturn, TypeVar
 
-from .drivers import Connection, OpenBranch, branch_on
+from .drivers import Connection, OpenBranch, branch_on, report_mixed
 from .errors import Refused, Unknown
 from .transaction import Operations, Transaction
 from .values import Branch, Commit
@@ -39,9 +39,9 @@ class Block(Operations):
         """Returns the commit request for the prepared branches. From now on, only Assent may finish them."""
         for branch in branches:
             self.branch(branch.name)
-        body = self._body()
+        self._request = self._body()
         self._sent = True
-        return body
+        return self._request
 
     def _send(self, body: bytes) -> None:
         if not self.empty:
@@ -58,16 +58,17 @@ class Atomic(Block, Transaction):
         self._branches: list[OpenBranch] = []
 
     def _decide(self) -> None:
-        """Commits the prepared branches."""
+        """Commits the prepared branches. A second call gets the same outcome."""
+        if self.committed is not None:
+            return
         for open in self._branches:
             if not open.prepared:
                 raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
-        self._send(self._seal(open.branch for open in self._branches))
+        self._send(self._request if self._sent else self._seal(open.branch for open in self._branches))
 
     def _roll_back(self, *branches: OpenBranch) -> None:
         if not self._sent:
-            for open in branches:
-                open.roll_back()
+            report_mixed(open.roll_back() for open in branches)
 
 
 @contextmanager

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import ExitStack, contextmanager
 from typing import Any, Iterator, Mapping
 
@@ -52,11 +53,13 @@ def block_of(wrapper: Any) -> Iterator[None]:
     """Enters Django's own atomic block, whose end has nothing left to do and must not hide the outcome."""
     block = transaction.atomic(using=wrapper.alias)
     block.__enter__()
+    process = os.getpid()
     try:
         yield
     finally:
         wrapper.needs_rollback = True  # Whatever the connection may still hold was not part of the decision.
         try:
-            block.__exit__(None, None, None)
+            if os.getpid() == process:  # A child process shares its parent's connection.
+                block.__exit__(None, None, None)
         except Error:
             wrapper.close()

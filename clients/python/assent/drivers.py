@@ -3,26 +3,27 @@
 from __future__ import annotations
 
 import inspect
+import os
 from abc import ABC, abstractmethod
 from contextlib import closing, contextmanager, suppress
-from typing import Any, Iterator
+from typing import Any, Iterable, Iterator
 
 from .errors import Aborted, Mixed
+from .guard import Guard
 from .values import Branch
 
 Connection = Any
 """A connection of psycopg 2 or 3, PyMySQL or mysqlclient."""
 
 IDLE = 0  # A value of libpq's PGTransactionStatusType.
-IN_FAILED_TRANSACTION, INVALID_CURSOR_NAME = "25P02", "34000"  # SQLSTATEs of PostgreSQL.
+IN_FAILED_TRANSACTION, NO_TRANSACTION, NO_SAVEPOINT = "25P02", "25P01", "3B001"  # SQLSTATEs of PostgreSQL.
 IN_TRANSACTION = 1  # A bit in the server status of MariaDB and MySQL.
 XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these errors of MariaDB and MySQL begin.
 
 # COMMIT evaluates a cursor WITH HOLD, so this one makes a COMMIT inside the block fail with a message that says why.
-# The cursor also disappears with its transaction, which reveals a ROLLBACK inside the block.
 FORBID_COMMIT = ("DECLARE assent_block CURSOR WITH HOLD FOR "
                  "SELECT current_setting('Assent commits this transaction, so COMMIT is not allowed')")
-ALLOW_PREPARE = "CLOSE assent_block"
+SHOW_ISOLATION = "SHOW transaction_isolation"
 
 
 def already_in_transaction(database: str) -> RuntimeError:
@@ -31,8 +32,8 @@ def already_in_transaction(database: str) -> RuntimeError:
 
 def transaction_ended(database: str, how: str) -> Mixed:
     return Mixed({"reason": "TRANSACTION_ENDED",
-                  "message": f"{database}: the transaction ended early because {how}. Later statements there may have "
-                             "committed on their own, so check the tables. All other work was rolled back"})
+                  "message": f"{database}: the transaction ended early because {how}. Some statements there may have "
+                             "committed, so check the tables. All other work was rolled back"})
 
 
 def check_idle(database: str, connection: Connection) -> None:
@@ -45,19 +46,58 @@ def check_idle(database: str, connection: Connection) -> None:
         raise already_in_transaction(database)
 
 
-@contextmanager
-def explaining_close(database: str) -> Iterator[None]:
-    """Turns an error of ALLOW_PREPARE into one that says what happened to the transaction."""
-    try:
-        yield
-    except Exception as error:
-        sqlstate = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
-        if sqlstate == IN_FAILED_TRANSACTION:
+def report_mixed(results: Iterable[Mixed | None]) -> None:
+    """Raises the first error that the rollbacks have returned, which matters more than the error that caused them."""
+    for error in list(results):
+        if error is not None:
+            raise error
+
+
+class Bracket:
+    """The statements around a block in PostgreSQL. docs/internals/databases.md explains them."""
+
+    def __init__(self, database: str) -> None:
+        self.database = database
+        self.forbids_commit = False
+        self.open = False  # Whether the savepoint must exist, unless the block has ended the transaction.
+        self.ended: Mixed | None = None
+
+    def opening(self, isolation: str) -> str:
+        self.forbids_commit = isolation.startswith("read ")  # At a higher level, the cursor would fix the snapshot.
+        return f"{FORBID_COMMIT}; " * self.forbids_commit + "SAVEPOINT assent_block"
+
+    @contextmanager
+    def preparing(self, branch: Branch) -> Iterator[str]:
+        """Yields the statements that prepare the branch, and explains their error."""
+        self.open = False
+        try:
+            yield "RELEASE assent_block; " + "CLOSE assent_block; " * self.forbids_commit + "; ".join(branch.prepare)
+        except Exception as error:
+            if self.note(error) != IN_FAILED_TRANSACTION:
+                raise
+            self.open = True
             why = "a statement failed, which aborts a PostgreSQL transaction even if you catch the error"
-            raise Aborted({"reason": "SQL_FAILED", "message": f"{database}: {why}"}) from error
-        if sqlstate == INVALID_CURSOR_NAME:
-            raise transaction_ended(database, "the block tried to commit it or rolled it back") from error
-        raise
+            raise Aborted({"reason": "SQL_FAILED", "message": f"{self.database}: {why}"}) from error
+
+    @contextmanager
+    def verifying(self) -> Iterator[str]:
+        """Yields a statement that succeeds only in the block's own transaction, even if that has failed."""
+        try:
+            yield "ROLLBACK TO assent_block"
+        except Exception as error:
+            self.note(error)
+
+    def note(self, error: Exception) -> str | None:
+        sqlstate = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+        if sqlstate in (NO_TRANSACTION, NO_SAVEPOINT):
+            self.ended = transaction_ended(self.database, "the block ran COMMIT or ROLLBACK")
+        return sqlstate
+
+
+def driver_connection(connection: Connection) -> Connection:
+    """Returns the connection that a pool's wrapper uses at this moment."""
+    with closing(connection.cursor()) as cursor:
+        return getattr(cursor, "connection", connection)
 
 
 def is_psycopg(connection: Connection) -> bool:
@@ -72,63 +112,125 @@ class OpenBranch(ABC):
     """Follows one branch from its beginning until it is prepared or rolled back."""
 
     def __init__(self, database: str, connection: Connection, branch: Branch) -> None:
-        self.database, self.connection, self.branch = database, connection, branch
+        self.database, self.given, self.branch = database, connection, branch
+        self.connection = driver_connection(connection)
+        self.session = self.current_session()
+        self.process = os.getpid()
+        self.guard = Guard(database)
+        self.ended: Mixed | None = None
         self.begun = False
         self.may_be_prepared = False
         self.prepared = False
 
     def execute(self, *statements: str) -> None:
+        options = {"prepare": False} if hasattr(self.connection, "prepare_threshold") else {}
         with closing(self.connection.cursor()) as cursor:
             for statement in statements:
-                cursor.execute(statement)
+                cursor.execute(statement, **options)
+
+    def current_session(self) -> tuple[int, int | None]:
+        connection = driver_connection(self.given)
+        return id(connection), connection.thread_id() if hasattr(connection, "thread_id") else None
+
+    def note_reconnection(self) -> None:
+        with suppress(Exception):  # A connection that stays closed has run nothing more.
+            if not self.may_be_prepared and self.current_session() != self.session:
+                self.ended = transaction_ended(self.database, "the driver reconnected inside the block")
+                self.guard.release()
+                self.given.rollback()  # The statements since then are in an ordinary transaction.
 
     @abstractmethod
-    def begin(self) -> None:
+    def start(self) -> None:
         """Raises an exception, and leaves the connection as it was, if it is already in a transaction."""
 
     @abstractmethod
-    def prepare(self) -> None:
-        """Leaves the connection free for other work."""
+    def detach(self) -> None:
+        """Prepares the branch, and leaves the connection free for other work."""
 
     @abstractmethod
     def undo(self) -> None:
         """Rolls back, whichever step was the last to reach the server."""
 
-    def roll_back(self) -> None:
-        """Never fails: a lost connection ends an open branch, and the participant ends a prepared one."""
-        if self.begun:
+    def begin(self) -> None:
+        self.start()
+        if type(self.given).__module__.startswith("dbutils."):
+            # DBUtils would answer many errors with a new connection, and it has no public way to suspend that.
+            self.guard.replace(self.given.cursor()._con, _transaction=True, _failures=())
+
+    def prepare(self) -> None:
+        if os.getpid() != self.process:
+            raise RuntimeError("only the process that began an atomic block can commit it")
+        self.note_reconnection()
+        self.guard.finish()
+        report_mixed([self.ended])
+        self.may_be_prepared = True
+        self.detach()
+        self.prepared = True
+
+    def roll_back(self) -> Mixed | None:
+        """Returns an error if some work may have committed.
+
+        It never fails: a lost connection ends an open branch, and the participant ends a prepared one.
+        """
+        if self.begun and os.getpid() == self.process:
             self.begun = self.prepared = False
+            self.note_reconnection()
+            self.guard.release()
             with suppress(Exception):
                 self.undo()
+        return self.ended
 
 
 class PostgresqlBranch(OpenBranch):
     """The driver sends BEGIN itself, so the isolation level that is set on the connection applies."""
 
     autocommit = False  # The connection's setting before the branch began.
+    two_phase = False  # In this mode, psycopg 2 refuses commit() and rollback().
 
-    def begin(self) -> None:
+    def start(self) -> None:
         if not is_psycopg(self.connection):
             raise TypeError(f"{self.database} is a PostgreSQL database and needs a connection of psycopg 2 or 3")
         check_idle(self.database, self.connection)
-        self.autocommit = self.connection.autocommit
+        self.autocommit, self.bracket = self.connection.autocommit, Bracket(self.database)
         self.begun = True
         self.connection.autocommit = False
-        self.execute(FORBID_COMMIT)
+        opening = self.bracket.opening(self.isolation())
+        if not self.guard.forbid(self.connection, "commit", "rollback") and not self.bracket.forbids_commit:
+            self.connection.rollback()
+            self.connection.tpc_begin(self.branch.name)
+            self.two_phase = True
+        self.execute(opening)
+        self.bracket.open = True
+        self.guard.screen(self.connection)
 
-    def prepare(self) -> None:
-        with explaining_close(self.database):
-            self.execute(ALLOW_PREPARE)
-        self.may_be_prepared = True
-        self.execute(*self.branch.prepare)
-        self.connection.commit()  # Until this call, psycopg2 believes that it is still in the transaction.
+    def isolation(self) -> str:
+        """Works with any row factory."""
+        with closing(self.connection.cursor()) as cursor:
+            if hasattr(cursor, "pgresult"):
+                return str(cursor.execute(SHOW_ISOLATION, prepare=False).pgresult.get_value(0, 0), "ascii")
+            cursor.execute(SHOW_ISOLATION)
+            row = cursor.fetchone()
+            return str(row["transaction_isolation"] if isinstance(row, dict) else row[0])
+
+    def leave(self) -> None:
+        """Until this call, psycopg 2 believes that it is still in the transaction."""
+        two_phase, self.two_phase = self.two_phase, False
+        self.connection.tpc_rollback() if two_phase else self.connection.rollback()
+
+    def detach(self) -> None:
+        with self.bracket.preparing(self.branch) as statements:
+            self.execute(statements)
+        self.leave()
         self.connection.autocommit = self.autocommit
-        self.prepared = True
 
     def undo(self) -> None:
-        self.connection.rollback()
+        if self.bracket.open:
+            with self.bracket.verifying() as statement:
+                self.execute(statement)
+        self.ended = self.ended or self.bracket.ended
+        self.leave()
         try:
-            if self.may_be_prepared:
+            if self.may_be_prepared and not self.bracket.open:
                 self.connection.autocommit = True
                 self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
         finally:
@@ -138,12 +240,7 @@ class PostgresqlBranch(OpenBranch):
 class XaBranch(OpenBranch):
     """MariaDB and MySQL themselves refuse to begin inside a transaction, and to commit inside a branch."""
 
-    session: int | None = None  # The server's id of the session in which the branch began.
-
-    def current_session(self) -> int | None:
-        return self.connection.thread_id() if hasattr(self.connection, "thread_id") else None
-
-    def begin(self) -> None:
+    def start(self) -> None:
         if is_psycopg(self.connection):
             raise TypeError(f"{self.database} is a MariaDB or MySQL database, but the connection is for PostgreSQL")
         self.begun = True
@@ -154,15 +251,13 @@ class XaBranch(OpenBranch):
                 self.begun = False
                 raise already_in_transaction(self.database) from error
             raise
-        self.session = self.current_session()
+        self.session = self.current_session()  # The driver may have reconnected for these statements.
+        self.guard.forbid(self.connection, "commit", "rollback", "connect")
+        self.guard.replace(self.connection, ping=lambda *_, **__: self.execute("DO 0"))  # It must not reconnect.
 
-    def prepare(self) -> None:
-        if self.current_session() != self.session:
-            raise transaction_ended(self.database, "the driver reconnected inside the block")
-        self.may_be_prepared = True
+    def detach(self) -> None:
         self.execute(*self.branch.prepare)
         self.check_detached()
-        self.prepared = True
 
     def check_detached(self) -> None:
         """Raises Aborted if the connection still holds the prepared branch, which Assent could not commit then."""
@@ -177,8 +272,6 @@ class XaBranch(OpenBranch):
             raise Aborted({"reason": "SQL_FAILED", "message": f"{self.database}: {why}"}) from error
 
     def undo(self) -> None:
-        if self.session not in (None, self.current_session()):
-            self.connection.rollback()  # The statements since the reconnection are in an ordinary transaction.
         roll_back = f"XA ROLLBACK '{self.branch.name}'"
         with suppress(Exception):
             self.execute(f"XA END '{self.branch.name}'")

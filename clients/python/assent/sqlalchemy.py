@@ -5,9 +5,10 @@
 
 from __future__ import annotations
 
+import threading
 from dataclasses import dataclass
 from typing import Any, Mapping
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, ref
 
 from sqlalchemy import Connection, Engine, event
 from sqlalchemy.orm import Session, SessionTransaction
@@ -24,13 +25,61 @@ class Member:
     """A branch and the transaction that decides it, which is its own until a session claims the branch."""
 
     branch: OpenBranch
-    txn: Atomic
+    txn: SessionAtomic
 
 
 members: WeakKeyDictionary[Connection, Member] = WeakKeyDictionary()
-transactions: WeakKeyDictionary[SessionTransaction, Atomic] = WeakKeyDictionary()
+transactions: WeakKeyDictionary[SessionTransaction, SessionAtomic] = WeakKeyDictionary()
 unenlisted: WeakKeyDictionary[SessionTransaction, str] = WeakKeyDictionary()
 """The URL of an engine that the session uses although Assent cannot commit it."""
+thread = threading.local()
+"""`prepared` is a weak reference to the transaction that the thread has prepared last."""
+
+
+class SessionAtomic(Atomic):
+    _prepared = False
+
+    def _prepare(self, *branches: OpenBranch) -> None:
+        """Refuses a caller that acts as a transaction manager, because each transaction has its own decision."""
+        other = thread.prepared() if hasattr(thread, "prepared") else None
+        if other is not None and other is not self and other._prepared and not other._sent:
+            raise RuntimeError("another session is already prepared, and two sessions cannot commit atomically; "
+                               "use one session with `binds` for all engines")
+        thread.prepared, self._prepared = ref(self), True
+        for open in branches:
+            open.prepare()
+
+    def _roll_back(self, *branches: OpenBranch) -> None:
+        self._prepared = False
+        super()._roll_back(*branches)
+
+
+@dataclass(eq=False)
+class Keys:
+    """Stands among a session's connections, so that keys commit after all listeners even if there is no branch."""
+
+    root: ref[SessionTransaction]
+    txn: SessionAtomic
+    is_active = True
+
+    def prepare(self) -> None:
+        refuse_unenlisted(self.root())
+        self.txn._prepare()
+
+    def commit(self) -> None:
+        self.txn._decide()
+
+    def rollback(self) -> None:
+        self.txn._roll_back()
+
+    close = invalidate = rollback
+
+
+def attach(root: SessionTransaction, txn: SessionAtomic) -> None:
+    """SQLAlchemy has no event between a session's last flush and its commit, so this uses a private attribute."""
+    transactions[root] = txn
+    keys: Any = Keys(ref(root), txn)
+    root._connections[keys] = (keys, keys, True, False)
 
 
 @dataclass
@@ -48,11 +97,11 @@ class TwoPhase:
         except BaseException:
             branch.roll_back()
             raise
-        members[connection] = Member(branch, Atomic(self.client))
+        members[connection] = Member(branch, SessionAtomic(self.client))
         members[connection].txn._branches.append(branch)
 
     def do_prepare_twophase(self, connection: Connection, xid: object) -> None:
-        members[connection].branch.prepare()
+        members[connection].txn._prepare(members[connection].branch)
 
     def do_rollback_twophase(self, connection: Connection, xid: object, is_prepared: bool = True,
                              recover: bool = False) -> None:
@@ -65,11 +114,9 @@ class TwoPhase:
         """A session prepares all its connections before it commits one, so the first commit decides for all."""
         refuse_recovery(recover)
         member = members.pop(connection)
-        if member.txn.committed is not None:
-            return
         try:
             if not is_prepared:
-                member.branch.prepare()
+                member.txn._prepare(member.branch)
             member.txn._decide()
         except BaseException:
             member.txn._roll_back(member.branch)
@@ -96,7 +143,6 @@ def enlist(client: Client, engines: Mapping[str, Engine] | None = None, /, *, wi
             setattr(engine.dialect, f"do_{step}_twophase", getattr(replacement, f"do_{step}_twophase"))
     if not event.contains(Session, "after_begin", claim_branch):
         event.listen(Session, "after_begin", claim_branch)
-        event.listen(Session, "before_commit", commit_without_branches)
 
 
 def transaction(client: Client, session: Session) -> Atomic:
@@ -107,13 +153,13 @@ def transaction(client: Client, session: Session) -> Atomic:
         raise RuntimeError("call assent.sqlalchemy.enlist() first")
     root = session.get_transaction() or session.begin()
     if root not in transactions:
-        transactions[root] = Atomic(client)
+        attach(root, SessionAtomic(client))
     refuse_unenlisted(root)
     return transactions[root]
 
 
-def refuse_unenlisted(root: SessionTransaction) -> None:
-    if root in transactions and root in unenlisted:
+def refuse_unenlisted(root: SessionTransaction | None) -> None:
+    if root is not None and root in transactions and root in unenlisted:
         raise RuntimeError(f"the session also uses {unenlisted[root]}, which is not enlisted with Assent")
 
 
@@ -127,16 +173,5 @@ def claim_branch(session: Session, root: SessionTransaction, connection: Connect
         member.txn = transactions[root]
         member.txn._branches.append(member.branch)
     else:
-        transactions[root] = member.txn
+        attach(root, member.txn)
     refuse_unenlisted(root)
-
-
-def commit_without_branches(session: Session, *_: Any) -> None:
-    """Commits a transaction that has only keys and events, because no dialect is called for it."""
-    root = session.get_transaction()
-    if root is None or root not in transactions or session.in_nested_transaction():
-        return
-    session.flush()
-    refuse_unenlisted(root)
-    if not transactions[root]._branches:
-        transactions[root]._decide()

@@ -6,6 +6,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/mixed.sh"
 
 MODULE=assent.example/assent
@@ -99,6 +100,8 @@ is 'the example does not repeat it' "$(transfer order-1 alice bob 30 2>&1)" 'thi
 fails 'the example reports a missing account' 1 'changed nothing.*"carol" does not exist' transfer order-2 alice carol 30
 is 'the money has moved once' "$(balance ledger alice) $(balance shop bob)" '970 1030'
 is 'one event was published' "$("$ASSENT" scan dc1/transfers | grep -c .)" 1
+
+conforms go "$WORK/suite/suite" adapter
 
 "$WORK/suite/suite" -test.v -test.timeout $((6 * DEADLINE))s >"$WORK/suite.out" 2>&1
 status=$?

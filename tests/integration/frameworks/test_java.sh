@@ -7,6 +7,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/conformance/conformance.sh"
 
 HERE=$(cd "$(dirname "$0")/java" && pwd)
 REPOSITORY=${XDG_CACHE_HOME:-$HOME/.cache}/assent/maven
@@ -117,6 +118,7 @@ for db in "${databases[@]}"; do
     "$db" 'CREATE TABLE item (id varchar(40) PRIMARY KEY)'
     DATABASES+="$db=${jdbc[$db]} "
 done
+conforms java java "${JVM[@]}" Adapter
 checks ManagerChecks
 crashes Crashes
 all_agree

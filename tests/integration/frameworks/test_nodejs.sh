@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/mixed.sh"
 
 PACKAGES=(pg@8.23.1 mysql2@3.27.0 knex@3.3.0 typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
@@ -62,6 +63,8 @@ fails 'the example commits' 0 'Alice has 900' run transfer.js transfer-1 40
 fails 'the example recognizes a repeated id' 0 'already committed' run transfer.js transfer-1 40
 fails 'the example reports a failure' 1 'not have enough' run transfer.js transfer-2 5000
 is 'the example has moved the money once' "$(balances)" '900 1100'
+
+conforms nodejs node "$app/adapter.mjs"
 
 said=$(run --test-reporter=tap atomic.mjs 2>&1)
 status=$?

@@ -5,17 +5,11 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/mixed.sh"
 
 here=$(dirname "$0")/python
-pip=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check)
-packages=${XDG_CACHE_HOME:-$HOME/.cache}/assent/python-$(sha256sum <"$here/requirements.txt" | cut -c 1-12)
-if [ ! -d "$packages" ]; then
-    echo "# installing the drivers and frameworks into $packages"
-    mkdir -p "${packages%/*}"
-    ok 'pip installs the drivers and frameworks' "${pip[@]}" --target "$packages.$$" -r "$here/requirements.txt" || finish
-    mv -T "$packages.$$" "$packages"
-fi
+install_python_packages
 
 mkdir -p "$WORK/source/clients" && cp -r clients/python "$WORK/source/clients"
 git -C "$WORK/source" init -q && git -C "$WORK/source" add . &&
@@ -63,6 +57,7 @@ for heading in 'DB-API drivers' asyncio; do
 done
 is 'both have moved the money' "$(balances)" '850 1150 90'
 
+conforms python /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
 python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''

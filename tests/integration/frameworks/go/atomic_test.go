@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 
 	"assent.example/assent"
@@ -89,21 +88,6 @@ func TestA_swallowed_PostgreSQL_error_aborts(t *testing.T) {
 		})
 		equal(t, fails(t, err, assent.ErrAborted, "PREPARE_FAILED").SQLState, "25P02")
 		a.rolledBack(t, id)
-	})
-}
-
-func TestA_savepoint_recovers_from_an_error(t *testing.T) {
-	withEachDriver(t, func(t *testing.T, a *app) {
-		id, err := a.run(func(ctx context.Context, b *assent.Block) (err error) {
-			for _, name := range names {
-				err = errors.Join(err, a.exec(ctx, b, name, "SAVEPOINT s"))
-				_ = a.exec(ctx, b, name, "SELECT * FROM missing")
-				err = errors.Join(err, a.exec(ctx, b, name, "ROLLBACK TO SAVEPOINT s"))
-			}
-			return err
-		})
-		equal(t, err, nil)
-		equal(t, a.state(id), "all")
 	})
 }
 
@@ -209,18 +193,9 @@ func TestAn_abort_by_Assent_rolls_back(t *testing.T) {
 func TestCommit_or_Rollback_by_the_block_commits_nothing(t *testing.T) {
 	withEachDriver(t, func(t *testing.T, a *app) {
 		for _, name := range names {
-			for _, commit := range []bool{true, false} {
+			for _, method := range []string{"commit", "rollback"} {
 				id, err := a.run(func(ctx context.Context, b *assent.Block) error {
-					switch native := name == "ledger" && a.native != nil; {
-					case native && commit:
-						_ = assentpgx.Tx(b, name).Commit(ctx)
-					case native:
-						_ = assentpgx.Tx(b, name).Rollback(ctx)
-					case commit:
-						_ = b.Tx(name).Commit()
-					default:
-						_ = b.Tx(name).Rollback()
-					}
+					_ = a.call(b, name, method)
 					return nil
 				})
 				fails(t, err, assent.ErrAborted, "PREPARE_FAILED")
@@ -243,18 +218,6 @@ func TestCOMMIT_or_ROLLBACK_as_a_PostgreSQL_statement_is_reported_as_mixed(t *te
 			}
 		}
 	})
-}
-
-func TestMariaDB_and_MySQL_reject_statements_that_end_the_branch(t *testing.T) {
-	a := open("stdlib")
-	defer a.close()
-	for _, name := range names[1:] {
-		for _, statement := range []string{"COMMIT", "ROLLBACK", "BEGIN", "CREATE TABLE other (id int)"} {
-			id, err := a.run(func(ctx context.Context, b *assent.Block) error { return a.exec(ctx, b, name, statement) })
-			equal(t, errors.Is(err, &mysql.MySQLError{Number: 1399}), true)
-			a.rolledBack(t, id)
-		}
-	}
 }
 
 func TestA_swallowed_deadlock_in_an_XA_branch_aborts(t *testing.T) {

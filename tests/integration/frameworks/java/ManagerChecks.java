@@ -305,16 +305,8 @@ final class ManagerChecks {
             Checks.fails(SQLException.class, "zero", () -> BANK.sql("ledger", "SELECT 1 / 0"));
             rollsBack(id, "current transaction is aborted");
         });
-        check("ledger: a COMMIT that is hidden in a statement is reported as a mixed outcome", () -> {
-            String id = BANK.begin();
-            BANK.sql("ledger", "SELECT 1; COMMIT");
-            Checks.fails(HeuristicMixedException.class, "the application ran COMMIT", TM::commit);
-            BANK.sql("ledger", "DELETE FROM item WHERE id = '" + id + "'");
-            Bank.expect(id, false);
-        });
-        check("ledger: a COMMIT behind a comment, or through an object of the driver, is reported too", () -> {
+        check("ledger: a COMMIT through an object of the driver is reported as a mixed outcome", () -> {
             List<ConnectionBody> commits = List.of(
-                    connection -> connection.prepareStatement("/* SELECT */ COMMIT").execute(),
                     connection -> ((Connection) connection.unwrap(PGConnection.class)).commit(),
                     connection -> connection.createArrayOf("int4", new Object[0]).getResultSet().getStatement()
                             .getConnection().commit());
@@ -333,15 +325,6 @@ final class ManagerChecks {
             connection.rollback(savepoint);
             TM.commit();
             Bank.expect(id, true);
-        });
-        check("ledger: a hidden COMMIT is also reported after a later error, and by rollback", () -> {
-            TM.begin();
-            BANK.sql("ledger", "SELECT 1; COMMIT");
-            Checks.fails(SQLException.class, "zero", () -> BANK.sql("ledger", "SELECT 1 / 0"));
-            Checks.fails(HeuristicMixedException.class, "may have committed", TM::commit);
-            TM.begin();
-            BANK.sql("ledger", "SELECT 1; COMMIT");
-            Checks.fails(SystemException.class, "may have committed", TM::rollback);
         });
     }
 

@@ -132,7 +132,7 @@ final class OverlapChecks {
         });
         check("a hidden COMMIT is reported as a mixed outcome", () -> {
             manager.begin();
-            bank.sql("ledger", "SELECT 1; COMMIT");
+            bank.sources.get("ledger").getConnection().unwrap(org.postgresql.jdbc.PgConnection.class).commit();
             Checks.fails(HeuristicMixedException.class, "the application ran COMMIT", manager::commit);
             Checks.equal(requests.contains("after PUT"), true);
         });

@@ -83,8 +83,6 @@ class Cases:
                 await self.c["books"].execute("SELECT 1 / 0")
 
         await self.fails(swallow, assent.Aborted, "books: a statement failed")
-        await self.fails(lambda: self.c["books"].execute("COMMIT"), Exception, "COMMIT is not allowed")
-        await self.fails(lambda: self.c["books"].execute("ROLLBACK"), assent.Mixed, "TRANSACTION_ENDED")
         await self.fails(lambda: self.c["books"].execute("NOTIFY x"), Exception, "cannot PREPARE")
         await self.fails(lambda: self.t.commit(), RuntimeError, "do not call its commit")
         await self.fails(lambda: self.db.atomic(self.c).__aenter__(), RuntimeError, "already in a transaction")
@@ -130,8 +128,9 @@ class Cases:
         def around(original):
             async def call(*arguments):
                 step()
-                await original(*arguments)
+                result = await original(*arguments)
                 step()
+                return result
             return call
 
         def exchange(transport, url, method, *arguments, original=Transport.exchange):
@@ -159,7 +158,7 @@ class Cases:
                 self.assertEqual(self.places(), EVERYWHERE if sent else [], f"step {number}")
                 self.assertTrue(self.as_before(), f"step {number}")
                 commits.append(sent)
-            self.assertEqual(commits[:23], [False] * 23)
+            self.assertEqual(commits[:19], [False] * 19)
             self.assertTrue(commits[-1])
 
 

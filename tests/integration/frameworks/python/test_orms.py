@@ -51,14 +51,6 @@ class Sqlalchemy(Case):
             eventually(lambda: not prepared())
             self.nowhere()
 
-    def test_sqlalchemy_aborts_after_a_swallowed_postgresql_error(self):
-        for session in self.each():
-            self.work(session)
-            with suppress(IntegrityError):
-                self.work(session)
-            self.assertRaises(assent.Aborted, session.commit)
-            self.nowhere()
-
     def test_sqlalchemy_savepoints_commit_nothing_early(self):
         for session in self.each():
             with session.begin_nested():
@@ -77,6 +69,24 @@ class Sqlalchemy(Case):
             self.nowhere()
             session.commit()
             self.assertEqual(places(self.id_), ["key"])
+
+    def test_sqlalchemy_keys_follow_the_end_of_the_session(self):
+        for session in self.each():
+            for first, end, expected in ("prepare", "rollback", []), ("begin_nested", "commit", ["key"]):
+                assent.sqlalchemy.transaction(db, session).put(f"dc1/item/{self.fresh()}", "")
+                getattr(session, first)()
+                getattr(session, end)()
+                self.assertEqual(places(self.id_), expected)
+
+    def test_sqlalchemy_refuses_to_prepare_two_sessions(self):
+        for session in self.each():
+            self.work(session)
+            session.prepare()
+            with Session(self.engines["shop"], twophase=True) as second:
+                second.execute(text("SELECT 1"))
+                self.assertRaisesRegex(RuntimeError, "use one session", second.prepare)
+            session.rollback()
+            self.nowhere()
 
     def test_sqlalchemy_refuses_an_engine_that_is_not_enlisted(self):
         for session in self.each():

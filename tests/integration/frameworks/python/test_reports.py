@@ -5,7 +5,8 @@ from contextlib import closing, suppress
 
 import assent.sqlalchemy
 import psycopg
-import psycopg2
+import psycopg2.extras
+import psycopg2.sql
 from bank import DATABASES, DEADLINE, DRIVERS, Case, connect, db, engine, execute, insert, places, prepared, query
 from harness import eventually
 from sqlalchemy import text
@@ -45,16 +46,30 @@ class Drivers(Case):
         for _ in range(3):
             self.commits()
 
+    def test_row_factories_and_composed_statements_work_and_are_kept(self):
+        for drivers, name, factory in ((DRIVERS[0], "row_factory", psycopg.rows.dict_row),
+                                       (DRIVERS[1], "cursor_factory", psycopg2.extras.RealDictCursor)):
+            ledger = self.open(drivers)["ledger"]
+            setattr(ledger, name, factory)
+            before = ledger.cursor_factory
+            with db.atomic(self.c, within=DEADLINE):
+                self.assertEqual(execute(ledger, drivers[0].sql.SQL("SELECT 1 AS end")), [{"end": 1}])
+                kept = ledger.cursor()
+            kept.execute("COMMIT")
+            self.assertIs(ledger.cursor_factory, before)
+
     def test_a_reconnection_inside_the_block_is_reported_as_mixed(self):
         # PyMySQL/PyMySQL#372: a wrapper reconnects after a lost connection, and repeats only the last statement.
         shop = self.open()["shop"]
-        for autocommit in False, True:
+        for autocommit, raises in (False, False), (True, False), (True, True):
             shop.autocommit(autocommit)
             with self.assertRaisesRegex(assent.Mixed, "TRANSACTION_ENDED: shop"), db.atomic(self.c) as t:
                 self.work(t)
                 shop.close()
-                shop.connect()
+                type(shop).connect(shop)
                 execute(shop, insert(self.id_))
+                if raises:
+                    raise KeyError
             shop.commit()
             self.assertEqual((places(self.id_), prepared()), (["shop"] * autocommit, []))
             self.commits()
@@ -64,7 +79,7 @@ class Drivers(Case):
         ledger = self.open(DRIVERS[1])["ledger"]
         with self.assertRaisesRegex(assent.Mixed, "TRANSACTION_ENDED: ledger"), db.atomic(self.c) as t:
             self.work(t)
-            execute(ledger, "ROLLBACK")
+            psycopg2.extensions.cursor(ledger).execute("ROLLBACK")
             execute(ledger, insert(self.id_))
         self.assertEqual((places(self.id_), prepared()), (["ledger"], []))
         self.commits()

@@ -81,6 +81,10 @@ final class DatabaseBranch {
         return branch.name();
     }
 
+    boolean wouldEndWith(String sql) {
+        return xa ? TransactionControl.inMysql(sql) : TransactionControl.inPostgresql(sql);
+    }
+
     boolean endedByApplication() {
         return endedByApplication;
     }

@@ -21,8 +21,6 @@ import java.util.regex.Pattern;
  * escaping the thread's transaction.
  */
 final class Handle {
-    private static final Pattern TRANSACTION_CONTROL = Pattern.compile("(?i)\\s*(COMMIT|END|ABORT|XA"
-            + "|PREPARE\\s+TRANSACTION|ROLLBACK(?!(\\s+WORK|\\s+TRANSACTION)?\\s+TO\\b))\\b");
     private static final Pattern PLAIN_SQL = Pattern.compile("(?i)\\s*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH)\\s");
     private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "addBatch", "execute",
             "executeQuery", "executeUpdate", "executeLargeUpdate");
@@ -141,8 +139,7 @@ final class Handle {
         private boolean endsTransaction(String name, Object first) {
             return name.equals("commit") || name.equals("rollback") && first == null
                     || name.equals("setAutoCommit") && first.equals(true)
-                    || TAKES_SQL.contains(name) && first instanceof String sql
-                            && TRANSACTION_CONTROL.matcher(sql).lookingAt();
+                    || TAKES_SQL.contains(name) && first instanceof String sql && branch.wouldEndWith(sql);
         }
 
         /** A single query or data change cannot end a transaction block, not even in a function that it calls. */

@@ -1,0 +1,57 @@
+package assent.jta;
+
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Finds the commands in a string of SQL that would end a branch. */
+final class TransactionControl {
+    private static final Pattern MAY_END = Pattern.compile("(?i)\\b(COMMIT|END|ABORT|PREPARE|ROLLBACK)\\b");
+    private static final Pattern ENDS = Pattern.compile("(?i)(^|;)\\s*(COMMIT|END|ABORT|XA"
+            + "|PREPARE\\s+TRANSACTION|ROLLBACK(?!(\\s+WORK|\\s+TRANSACTION)?\\s+TO\\b))\\b");
+    private static final Pattern FUNCTION_BODY = Pattern.compile("(?is)\\bBEGIN\\s+ATOMIC\\b.*?(;\\s*END\\b|\\z)");
+    /** Each of these opens a quotation or a comment in PostgreSQL. */
+    private static final Pattern OPENING =
+            Pattern.compile("(?U)--|/\\*|['\"]|(?<![\\w$])([eE]'|\\$([^\\W\\d]\\w*)?\\$)");
+    private static final Pattern ESCAPES = Pattern.compile("(?s)\\\\.|''|'");
+    private static final Map<String, Pattern> MARKS = Map.of("--", Pattern.compile("[\\n\\r]"),
+            "/*", Pattern.compile("/\\*|\\*/"), "e'", ESCAPES, "E'", ESCAPES);
+
+    private TransactionControl() {
+    }
+
+    /** The server rejects such a command in any position, so this only improves the usual error. */
+    static boolean inMysql(String sql) {
+        return ENDS.matcher(sql).lookingAt();
+    }
+
+    static boolean inPostgresql(String sql) {
+        if (!MAY_END.matcher(sql).find()) {
+            return false;
+        }
+        StringBuilder code = new StringBuilder();
+        int position = 0;
+        for (Matcher opening = OPENING.matcher(sql); opening.find(position);) {
+            code.append(sql, position, opening.start()).append(' ');
+            position = endOf(sql, opening.group(), opening.end());
+        }
+        return ENDS.matcher(FUNCTION_BODY.matcher(code.append(sql, position, sql.length())).replaceAll("")).find();
+    }
+
+    /** Returns the position after a quotation or a comment. */
+    private static int endOf(String sql, String opening, int position) {
+        if (!MARKS.containsKey(opening)) {
+            int end = sql.indexOf(opening, position);
+            return end < 0 ? sql.length() : end + opening.length();
+        }
+        Matcher mark = MARKS.get(opening).matcher(sql).region(position, sql.length());
+        for (int depth = 1; mark.find();) {
+            if (mark.group().equals("/*")) {
+                depth++;
+            } else if (!mark.group().equals("''") && !mark.group().startsWith("\\") && --depth == 0) {
+                return mark.end();
+            }
+        }
+        return sql.length();
+    }
+}

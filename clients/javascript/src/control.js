@@ -1,0 +1,49 @@
+// Finds the commands in a string of SQL that would end a block's transaction.
+
+const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
+const ENDS = String.raw`COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`;
+const FIRST_STATEMENT = new RegExp(String.raw`^(?:BEGIN(?!\s+NOT\b)|START\s+TRANSACTION|XA|${ENDS})\b`, "i");
+const ANY_STATEMENT = new RegExp(String.raw`(?:^\s*(BEGIN|START\s+TRANSACTION)|(?:^|;)\s*(${ENDS}))\b`, "i");
+const FUNCTION_BODY = /\bBEGIN\s+ATOMIC\b[^]*?(?:;\s*END\b|$)/gi;
+/** Each of these opens a quotation or a comment in PostgreSQL. */
+const OPENING = /--|\/\*|['"]|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
+/** @type {Record<string, RegExp | undefined>} */
+const MARKS = { "--": /[\n\r]/g, "/*": /\/\*|\*\//g, "e'": /\\[^]|''|'/g };
+
+/**
+ * Returns the position after a quotation or a comment.
+ * @param {string} sql @param {string} opening @param {number} position
+ */
+function endOf(sql, opening, position) {
+  const marks = MARKS[opening.toLowerCase()];
+  if (marks === undefined) {
+    const end = sql.indexOf(opening, position);
+    return end < 0 ? sql.length : end + opening.length;
+  }
+  marks.lastIndex = position;
+  for (let depth = 1, mark; (mark = marks.exec(sql)?.[0]); ) {
+    if (mark === "/*") depth++;
+    else if (mark !== "''" && mark[0] !== "\\" && --depth === 0) return marks.lastIndex;
+  }
+  return sql.length;
+}
+
+/** @param {string} sql @returns {string | undefined} */
+export function controlInPostgresql(sql) {
+  let code = "";
+  let position = 0;
+  for (let opening; (opening = OPENING.exec(sql)); ) {
+    code += `${sql.slice(position, opening.index)} `;
+    position = OPENING.lastIndex = endOf(sql, opening[0], OPENING.lastIndex);
+  }
+  const found = ANY_STATEMENT.exec((code + sql.slice(position)).replace(FUNCTION_BODY, ""));
+  return found?.[1] ?? found?.[2];
+}
+
+/**
+ * The server rejects such a command in any position, so this only improves the usual error.
+ * @param {string} sql @returns {string | undefined}
+ */
+export function controlInMysql(sql) {
+  return FIRST_STATEMENT.exec(sql.replace(LEADING_COMMENTS, ""))?.[0];
+}

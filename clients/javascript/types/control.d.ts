@@ -1,0 +1,7 @@
+/** @param {string} sql @returns {string | undefined} */
+export function controlInPostgresql(sql: string): string | undefined;
+/**
+ * The server rejects such a command in any position, so this only improves the usual error.
+ * @param {string} sql @returns {string | undefined}
+ */
+export function controlInMysql(sql: string): string | undefined;

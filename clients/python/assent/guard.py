@@ -1,0 +1,100 @@
+"""Keeps a block from ending its transaction, as far as a driver lets the package see the block's calls."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack
+from functools import lru_cache, partial
+from typing import Any, NoReturn
+
+MAY_END = re.compile(r"\b(?:COMMIT|END|ABORT|ROLLBACK|PREPARE)\b", re.I)
+ENDS = re.compile(r"(?:^|;)\s*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b))\b", re.I)
+FUNCTION_BODY = re.compile(r"\bBEGIN\s+ATOMIC\b.*?(?:;\s*END\b|\Z)", re.I | re.S)
+# Each of these opens a quotation or a comment in PostgreSQL.
+OPENING = re.compile(r"""--|/\*|['"]|(?<![\w$])(?:[eE]'|\$(?:[^\W\d]\w*)?\$)""")
+MARKS = {"--": r"[\n\r]", "/*": r"/\*|\*/", "e'": r"\\.|''|'"}
+
+guards: dict[int, Guard] = {}
+"""The guards of the connections whose statements are screened, by the connection's id()."""
+
+
+def end_of(statement: str, opening: re.Match[str]) -> int:
+    """Returns the position after the quotation or comment."""
+    depth = 1
+    marks = re.compile(MARKS.get(opening[0].lower(), re.escape(opening[0])), re.S)
+    for mark in marks.finditer(statement, opening.end()):
+        if mark[0] == "/*":
+            depth += 1
+        elif mark[0] != "''" and mark[0][0] != "\\" and (depth := depth - 1) == 0:
+            return mark.end()
+    return len(statement)
+
+
+def transaction_end_in(statements: str) -> str | None:
+    """Returns the first command that would end a PostgreSQL transaction."""
+    if not MAY_END.search(statements):
+        return None
+    code, position = [], 0
+    while opening := OPENING.search(statements, position):
+        code.append(statements[position:opening.start()])
+        position = end_of(statements, opening)
+    found = ENDS.search(FUNCTION_BODY.sub("", " ".join([*code, statements[position:]])))
+    return found[1].upper() if found else None
+
+
+@lru_cache(maxsize=64)
+def screened(base: Any) -> type:
+    """Returns a subclass of a cursor class of psycopg. Outside a block, it behaves like its base."""
+
+    def execute(self: Any, query: Any, *arguments: Any, **options: Any) -> Any:
+        if guard := guards.get(id(self.connection)):
+            text = query.as_string(self) if hasattr(query, "as_string") else query
+            if command := transaction_end_in(text.decode(errors="replace") if isinstance(text, bytes) else str(text)):
+                guard.refuse(command)
+        return base.execute(self, query, *arguments, **options)
+
+    return type(base.__name__, (base,), {"execute": execute})
+
+
+class Guard:
+    def __init__(self, database: str) -> None:
+        self.database = database
+        self.violation: RuntimeError | None = None
+        self.changes = ExitStack()
+
+    def refuse(self, action: str, /, *_: object, **__: object) -> NoReturn:
+        error = RuntimeError(f"{self.database}: {action} is not allowed inside an atomic block; "
+                             "leave the block to commit, or raise an exception to roll back")
+        self.violation = self.violation or error
+        raise error
+
+    def replace(self, connection: object, **new: object) -> bool:
+        """Sets attributes until the block ends. Returns false if that is not possible, as in psycopg 2."""
+        attributes = getattr(connection, "__dict__", None)
+        if attributes is None:
+            return False
+        self.changes.callback(attributes.update, {name: attributes[name] for name in new if name in attributes})
+        for name in new:
+            self.changes.callback(attributes.pop, name, None)
+        attributes.update(new)
+        return True
+
+    def forbid(self, connection: object, *methods: str) -> bool:
+        return self.replace(connection, **{name: partial(self.refuse, f"{name}()") for name in methods})
+
+    def screen(self, connection: Any) -> None:
+        """Checks the statements of the cursors that a connection of psycopg creates from now on."""
+        base = connection.cursor_factory or type(connection.cursor())
+        if isinstance(base, type):
+            self.changes.callback(setattr, connection, "cursor_factory", connection.cursor_factory)
+            self.changes.callback(lambda: guards.pop(id(connection), None))
+            connection.cursor_factory, guards[id(connection)] = screened(base), self
+
+    def release(self) -> None:
+        self.changes.close()
+
+    def finish(self) -> None:
+        """Releases the connection. Raises the first refusal, because the block may have swallowed it."""
+        self.release()
+        if self.violation:
+            raise self.violation

@@ -1,0 +1,39 @@
+# shellcheck shell=bash disable=SC2154 # The files that are sourced before this one set the variables.
+# Runs the conformance suite. Sourced after lib.sh, databases.sh and gateway.sh.
+
+FRAMEWORKS=$ROOT/tests/integration/frameworks
+pip=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check)
+packages=${XDG_CACHE_HOME:-$HOME/.cache}/assent/python-$(sha256sum <"$FRAMEWORKS/python/requirements.txt" | cut -c 1-12)
+mkdir -p "${packages%/*}"
+
+install_python_packages() {
+    flock 9
+    [ ! -d "$packages" ] || return 0
+    echo "# installing the Python drivers and frameworks into $packages"
+    ok 'pip installs them' "${pip[@]}" --target "$packages.$$" -r "$FRAMEWORKS/python/requirements.txt" || finish
+    mv -T "$packages.$$" "$packages"
+} 9>"$packages.lock"
+
+conformance_tables() {
+    local db
+    for db in "${databases[@]}"; do "$db" 'CREATE TABLE trial (id varchar(80) PRIMARY KEY)'; done
+    ledger 'CREATE TABLE trial_deferred (n int UNIQUE INITIALLY DEFERRED); GRANT ALL ON trial TO PUBLIC'
+    ledger_root "CREATE ROLE \"trial's tenant\" ROLE app"
+}
+
+# conforms LANGUAGE ADAPTER...: each scenario is one check for each driver.
+conforms() {
+    local verdict sentence why
+    install_python_packages
+    conformance_tables
+    # Without SSL_CERT_FILE, PyMySQL parses all trusted certificates for each connection.
+    env PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$packages:$ROOT/clients/python" SERVERS="${databases[*]}" LEDGER="$LEDGER" \
+        GATEWAY="$gateway_url" WORK="$WORK" DEADLINE="$DEADLINE" SSL_CERT_FILE=/dev/null no_proxy=127.0.0.1 \
+        /usr/bin/python3 -B "$FRAMEWORKS/conformance/run.py" "$@" >"$WORK/conformance.out" 2>"$WORK/conformance.err" &&
+        test -s "$WORK/conformance.out"
+    report $? 'the conformance suite runs to its end' "$(tail -n 30 "$WORK/conformance.err")"
+    while IFS=$'\t' read -r verdict sentence why; do
+        [ "$verdict" = PASS ]
+        report $? "$sentence" "$why"
+    done <"$WORK/conformance.out"
+}

@@ -1,0 +1,99 @@
+package assenttest
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"assent.example/assent"
+	"assent.example/assent/assentpgx"
+)
+
+// With this argument, the program is the adapter that ../conformance/README.md describes.
+func init() {
+	if len(os.Args) == 2 && os.Args[1] == "adapter" {
+		adapt()
+		os.Exit(0)
+	}
+}
+
+var lines = bufio.NewScanner(os.Stdin)
+
+func readFields() []string {
+	lines.Scan()
+	return strings.Split(strings.ReplaceAll(lines.Text(), `\n`, "\n"), "\t")
+}
+
+func say(good, bad string, err error) {
+	switch {
+	case err == nil:
+		bad = good
+	case errors.Is(err, assent.ErrMixed):
+		bad = "mixed"
+	case errors.Is(err, assent.ErrUnknown):
+		bad = "unknown"
+	}
+	fmt.Printf("%s %q\n", bad, fmt.Sprint(err))
+}
+
+func adapt() {
+	a := &app{}
+	for fields := readFields(); fields[0] != ""; fields = readFields() {
+		if fields[0] == "open" {
+			a.close()
+			err := os.Setenv("PGOPTIONS", fields[2])
+			a = open(fields[1])
+			say("ok", "error", err)
+			continue
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		_, err := client.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
+			return a.follow(ctx, cancel, b)
+		}, patient)
+		cancel()
+		say("committed", "failed", err)
+	}
+}
+
+func (a *app) follow(ctx context.Context, cancel func(), b *assent.Block) (err error) {
+	for {
+		say("ok", "error", err)
+		err = nil
+		switch fields := readFields(); fields[0] {
+		case "sql":
+			err = a.exec(ctx, b, fields[1], fields[2])
+		case "bypass":
+			_, err = assentpgx.Tx(b, fields[1]).Conn().Exec(ctx, fields[2])
+		case "call":
+			err = a.call(b, fields[1], fields[2])
+		case "put":
+			b.Put(fields[1], nil)
+		case "check":
+			b.Check(fields[1], assent.Exists())
+		case "cancel":
+			cancel()
+			return nil
+		case "return":
+			return nil
+		default:
+			return errOwn
+		}
+	}
+}
+
+func (a *app) call(b *assent.Block, name, method string) error {
+	switch native := name == "ledger" && a.native != nil; {
+	case method == "ping":
+		return a.exec(ctx, b, name, "SELECT 1")
+	case native && method == "commit":
+		return assentpgx.Tx(b, name).Commit(ctx)
+	case native:
+		return assentpgx.Tx(b, name).Rollback(ctx)
+	case method == "commit":
+		return b.Tx(name).Commit()
+	}
+	return b.Tx(name).Rollback()
+}
