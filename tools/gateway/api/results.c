@@ -135,8 +135,10 @@ static void on_read(assent_status status, assent_list *list, const char *why, vo
         give_up(r, &no);
         return;
     }
-    if (postpone(r, status, why))
+    if (postpone(r, status, why)) {
+        assent_list_free(list);
         return;
+    }
     if (status != ASSENT_OK && status != ASSENT_NOT_FOUND)
         json_array_append_new(r->results, lost(why));
     else if (s->kind == STEP_SCAN)
@@ -197,8 +199,10 @@ static const char *ask(struct recovery *r, const struct step *s)
 static void on_neighbour(assent_status status, assent_list *list, const char *why, void *arg)
 {
     struct recovery *r = arg;
-    if (postpone(r, status, why))
+    if (postpone(r, status, why)) {
+        assent_list_free(list);
         return;
+    }
     if (status == ASSENT_OK && assent_list_size(list) > 0 &&
         memcmp(&assent_list_entry(list, 0)->version.txid, &r->how.version.txid,
                sizeof(assent_txid)) == 0)
