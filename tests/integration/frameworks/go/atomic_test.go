@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 
 	"assent.example/assent"
@@ -218,6 +219,18 @@ func TestCOMMIT_or_ROLLBACK_as_a_PostgreSQL_statement_is_reported_as_mixed(t *te
 			}
 		}
 	})
+}
+
+func TestMariaDB_and_MySQL_reject_statements_that_end_the_branch(t *testing.T) {
+	a := open("stdlib")
+	defer a.close()
+	for _, name := range names[1:] {
+		for _, statement := range []string{"COMMIT", "ROLLBACK", "BEGIN", "CREATE TABLE other (id int)"} {
+			id, err := a.run(func(ctx context.Context, b *assent.Block) error { return a.exec(ctx, b, name, statement) })
+			equal(t, errors.Is(err, &mysql.MySQLError{Number: 1399}), true)
+			a.rolledBack(t, id)
+		}
+	}
 }
 
 func TestA_swallowed_deadlock_in_an_XA_branch_aborts(t *testing.T) {

@@ -281,6 +281,11 @@ testWith(["pools", "knex"], "a driver's query timeout rolls back and leaves the 
   }
 });
 
+testWith(["pools"], "a signal ends a block that never returns", (sources) => {
+  const controller = new AbortController();
+  return assertFails(sources, () => new Promise(() => controller.abort(failure)), failure, { signal: controller.signal });
+});
+
 testWith(KINDS, "a nested block is refused", (sources) =>
   assertFails(sources, () => db.atomic(sources, assert.fail).catch(() => {}), refused(/nested/)),
 );

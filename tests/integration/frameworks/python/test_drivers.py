@@ -7,7 +7,7 @@ from unittest import mock
 import assent
 import psycopg
 from assent.transport import Transport
-from bank import DATABASES, DEADLINE, DRIVERS, Case, connect, db, execute, insert, places, prepared
+from bank import DATABASES, DEADLINE, DRIVERS, Case, connect, db, execute, insert, places, prepared, query
 from harness import eventually
 
 
@@ -77,6 +77,15 @@ class Drivers(Case):
                         execute(c["ledger"], insert(self.id_))
             self.nowhere()
 
+    def test_a_deferred_constraint_fails_the_prepare_and_aborts(self):
+        with connect("ledger") as connection:
+            connection.execute("CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+        for c in self.each():
+            with self.assertRaisesRegex(Exception, "late_n_key"), db.atomic(dict(reversed(c.items()))) as t:
+                self.work(t)
+                execute(c["ledger"], "INSERT INTO late VALUES (1), (1)")
+            self.nowhere()
+
     def test_the_block_cannot_commit_its_keys(self):
         for c in self.each():
             with self.assertRaisesRegex(RuntimeError, "do not call its commit"), db.atomic(c) as t:
@@ -144,6 +153,14 @@ class Drivers(Case):
                 self.work(t)
             with self.assertRaisesRegex(assent.Refused, "ID_REUSED"), db.atomic(c, id=self.id_):
                 self.fail("the block ran")
+
+    def test_a_lost_connection_aborts(self):
+        self.c = {name: connect(name) for name in reversed(DATABASES)}
+        self.fresh()
+        with self.assertRaises(psycopg.OperationalError), db.atomic(self.c) as t:
+            self.work(t)
+            query("ledger", f"SELECT pg_terminate_backend({self.c['ledger'].info.backend_pid}, {DEADLINE}000)")
+        self.nowhere()
 
     def test_an_unknown_outcome_leaves_the_branches_to_a_commit_that_arrives_late(self):
         for c in self.each():

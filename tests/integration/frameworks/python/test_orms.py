@@ -51,6 +51,14 @@ class Sqlalchemy(Case):
             eventually(lambda: not prepared())
             self.nowhere()
 
+    def test_sqlalchemy_aborts_after_a_swallowed_postgresql_error(self):
+        for session in self.each():
+            self.work(session)
+            with suppress(IntegrityError):
+                self.work(session)
+            self.assertRaises(assent.Aborted, session.commit)
+            self.nowhere()
+
     def test_sqlalchemy_savepoints_commit_nothing_early(self):
         for session in self.each():
             with session.begin_nested():
