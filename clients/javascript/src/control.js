@@ -3,7 +3,7 @@
 const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
 const ENDS = String.raw`COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`;
 const FIRST_STATEMENT = new RegExp(String.raw`^(?:BEGIN(?!\s+NOT\b)|START\s+TRANSACTION|XA|${ENDS})\b`, "i");
-const ANY_STATEMENT = new RegExp(String.raw`(?:^\s*(BEGIN|START\s+TRANSACTION)|(?:^|;)\s*(${ENDS}))\b`, "i");
+const ANY_STATEMENT = new RegExp(String.raw`(?:^[\s;]*(BEGIN|START\s+TRANSACTION)|(?:^|;)\s*(${ENDS}))\b`, "i");
 const FUNCTION_BODY = /\bBEGIN\s+ATOMIC\b[^]*?(?:;\s*END\b|$)/gi;
 /** Each of these opens a quotation or a comment in PostgreSQL. */
 const OPENING = /--|\/\*|['"]|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;

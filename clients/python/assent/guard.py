@@ -6,6 +6,7 @@ import re
 from contextlib import ExitStack
 from functools import lru_cache, partial
 from typing import Any, NoReturn
+from weakref import WeakValueDictionary
 
 MAY_END = re.compile(r"\b(?:COMMIT|END|ABORT|ROLLBACK|PREPARE)\b", re.I)
 ENDS = re.compile(r"(?:^|;)\s*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b))\b", re.I)
@@ -14,7 +15,7 @@ FUNCTION_BODY = re.compile(r"\bBEGIN\s+ATOMIC\b.*?(?:;\s*END\b|\Z)", re.I | re.S
 OPENING = re.compile(r"""--|/\*|['"]|(?<![\w$])(?:[eE]'|\$(?:[^\W\d]\w*)?\$)""")
 MARKS = {"--": r"[\n\r]", "/*": r"/\*|\*/", "e'": r"\\.|''|'"}
 
-guards: dict[int, Guard] = {}
+guards: WeakValueDictionary[int, Guard] = WeakValueDictionary()
 """The guards of the connections whose statements are screened, by the connection's id()."""
 
 
