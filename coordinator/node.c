@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/cluster/abandoned.h"
+#include "lib/cluster/loss.h"
 #include "lib/cluster/changes.h"
 #include "lib/cluster/files.h"
 #include "lib/cluster/older.h"
@@ -161,7 +162,8 @@ static bool are_neighbors(void *arg, node_id a, node_id b)
     return x != NULL && y != NULL && x->datacenter == y->datacenter;
 }
 
-static struct blob *history(void *arg, const struct map *now, const struct map *next)
+static struct blob *history(void *arg, const struct map *now, const struct map *next,
+                            struct bytes restore)
 {
     const struct cluster *cluster = ((struct coordinator_node *)arg)->cluster;
     struct map_change change = {
@@ -174,6 +176,9 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
         described = cluster_parse((const char *)file.data, file.len, "the file", why, sizeof why);
     if (next->cause != MAP_ORDERED && next->cause != MAP_FAILOVER)
         snprintf(change.by.text, sizeof change.by.text, "%s", name(arg, next->driver));
+    writer_raw(&text, restore.data, restore.len);
+    if (next->cause == MAP_FAILOVER)
+        loss_write_failover(&text, cluster, now, next);
     cluster_changes(cluster, described, now, next, &text);
     change.text = writer_view(&text);
     struct blob *all = abandoned_history_add(cluster, described, now, next, change);

@@ -35,23 +35,29 @@ static assent_status ask_adapter(assent *db, const char *participant, enum op_ki
 }
 
 static assent_status tell_adapter(assent *db, const char *participant, enum op_kind kind,
-                                  const assent_txid *txid)
+                                  const assent_txid *txid, uint32_t timeout_ms)
 {
     assent_list *list = NULL;
     assent_status status =
-        ask_adapter(db, participant, kind, bytes_of(txid->bytes, TXID_BYTES), 0, &list);
+        ask_adapter(db, participant, kind, bytes_of(txid->bytes, TXID_BYTES), timeout_ms, &list);
     assent_list_free(list);
     return status;
 }
 
+assent_status admin_finished(assent *db, const char *participant, const assent_txid *txid,
+                             uint32_t timeout_ms)
+{
+    return tell_adapter(db, participant, OP_FINISHED, txid, timeout_ms);
+}
+
 assent_status admin_mended(assent *db, const char *participant, const assent_txid *txid)
 {
-    return tell_adapter(db, participant, OP_MENDED, txid);
+    return tell_adapter(db, participant, OP_MENDED, txid, 0);
 }
 
 assent_status admin_abandon(assent *db, const char *service, const assent_txid *txid)
 {
-    return tell_adapter(db, service, OP_ABANDON, txid);
+    return tell_adapter(db, service, OP_ABANDON, txid, 0);
 }
 
 assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeout_ms,

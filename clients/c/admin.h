@@ -12,6 +12,7 @@
 #include "lib/cluster/view.h"
 #include "lib/protocol/evidence.h"
 #include "lib/protocol/retry.h"
+#include "lib/protocol/sql_id.h"
 
 /* ---- errors ---- */
 
@@ -110,6 +111,9 @@ void admin_txn_set_priority(assent_txn *t, uint64_t priority_ms);
 /* Makes the txid end in these four bytes (big-endian), so that a value which the transaction writes
  * can identify it. Call it before sealing, with a fresh random number other than 0. */
 void admin_txn_set_tag(assent_txn *t, uint32_t tag);
+/* Makes the databases and services that are added afterwards keep evidence of this id, and refuse
+ * it if it has committed before. The id must live as long as the transaction. */
+void admin_txn_set_id(assent_txn *t, const struct sql_id *id);
 /* Returns false if `ts` is too far in the future to be the timestamp of any commit. */
 bool admin_txn_timestamp_possible(const assent_txn *t, assent_ts ts);
 /* Calls visit() for each key that a committed transaction read. `op` is the index of the operation
@@ -183,11 +187,19 @@ assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeou
                                 assent_list **out);
 /* Asks a participant on the program's loop whether its database has applied a committed
  * transaction. The callback gets ASSENT_OK if it has, and ASSENT_SQL_FAILED if it never will. Any
- * other status means that it is not known. The callback frees the list. */
-assent_status
-admin_finished_uv(assent *db, const char *participant, const assent_txid *txid, uint32_t timeout_ms,
-                  void (*cb)(assent_status status, assent_list *list, const char *why, void *arg),
-                  void *arg);
+ * other status means that it is not known. The callback frees the list.
+ *
+ * With a txid of zeros, it asks for the evidence of the id instead, which is the value of the only
+ * entry. A released participant gives no entry. */
+assent_status admin_finished_uv(assent *db, const char *participant, const assent_txid *txid,
+                                const struct sql_id *id, uint32_t timeout_ms,
+                                void (*cb)(assent_status status, assent_list *list, const char *why,
+                                           void *arg),
+                                void *arg);
+
+/* Asks the first of these two questions, and blocks. */
+assent_status admin_finished(assent *db, const char *participant, const assent_txid *txid,
+                             uint32_t timeout_ms);
 
 /* Returns the greatest timestamp that the session has seen. */
 assent_ts admin_session_ts(const assent_session *session);
@@ -219,6 +231,10 @@ assent_status admin_failover(assent *db, const struct admin_failover *f, uint32_
 /* The last changes of the cluster (lib/protocol/map_history.h), as a coordinator tells them.
  * *history is the caller's to free, and NULL if there are none. Blocks as above. */
 assent_status admin_history(assent *db, uint32_t timeout_ms, struct blob **history);
+/* Does the same on the loop. done() borrows the history of map `number`, which is 0 after a
+ * failure. */
+void admin_history_uv(assent *db, uint32_t timeout_ms,
+                      void (*done)(uint32_t number, struct bytes history, void *arg), void *arg);
 
 /* ---- questions to all nodes ---- */
 

@@ -74,3 +74,30 @@ void admin_doubts_uv(assent *db, const struct doubts_query *query,
     u->arg = arg;
     doubts_start(db->engine, &u->call);
 }
+
+struct history_uv {
+    struct order_call call;
+    void (*done)(uint32_t number, struct bytes history, void *arg);
+    void *arg;
+};
+
+static void on_history(struct call *call)
+{
+    struct history_uv *u = call->arg;
+    const struct order *order = &u->call.order;
+    u->done(call->status == ASSENT_OK ? order->number : 0, blob_bytes(order->history), u->arg);
+    blob_unref(order->history);
+    free(u);
+}
+
+void admin_history_uv(assent *db, uint32_t timeout_ms,
+                      void (*done)(uint32_t number, struct bytes history, void *arg), void *arg)
+{
+    struct history_uv *u = xcalloc(1, sizeof *u);
+    u->call.call.finished = on_history;
+    u->call.call.arg = u;
+    u->done = done;
+    u->arg = arg;
+    engine_start_order(db->engine, &u->call,
+                       &(struct order_config){.deadline_us = handle_deadline_us(db, timeout_ms)});
+}

@@ -58,6 +58,11 @@ void admin_txn_set_tag(assent_txn *t, uint32_t tag)
     t->tag = tag;
 }
 
+void admin_txn_set_id(assent_txn *t, const struct sql_id *id)
+{
+    t->caller_id = id;
+}
+
 bool admin_txn_timestamp_possible(const assent_txn *t, assent_ts ts)
 {
     return token_possible(t->view->cluster, ts, clock_cluster_ms(t->clock));

@@ -213,11 +213,12 @@ static assent_status read_uv(assent *db, const assent_read_options *options, boo
 }
 
 assent_status admin_finished_uv(assent *db, const char *participant, const assent_txid *txid,
-                                uint32_t timeout_ms, assent_list_cb cb, void *arg)
+                                const struct sql_id *id, uint32_t timeout_ms, assent_list_cb cb,
+                                void *arg)
 {
     const assent_read_options options = {
         .level = ASSENT_EVENTUAL, .where = participant, .timeout_ms = timeout_ms};
-    const struct sql_key key = sql_key_of(participant);
+    const struct sql_key key = sql_id_attach(sql_key_of(participant), id);
     const struct op op = {.kind = OP_FINISHED,
                           .key = bytes_of_text(key.text),
                           .value = bytes_of(txid->bytes, TXID_BYTES)};

@@ -23,8 +23,10 @@ struct coordinator_files {
                      size_t why_size);
     /* Of a node of the file in force; NULL: it has none such. */
     const char *(*name)(void *arg, node_id node);
-    /* now->history, and in it what `next` changes (lib/protocol/map_history.h). */
-    struct blob *(*history)(void *arg, const struct map *now, const struct map *next);
+    /* now->history, and in it what `next` changes (lib/protocol/map_history.h). `restore` has the
+     * lines of a restore that the map records, or is empty. */
+    struct blob *(*history)(void *arg, const struct map *now, const struct map *next,
+                            struct bytes restore);
     /* Whether the client may change the cluster. */
     bool (*admin)(void *arg, const struct client_name *client);
     /* Whether this prefix of the file in force has several masters. NULL: none has. */

@@ -293,6 +293,16 @@
     X(SQL_LAST_BRANCH_VOTES, "only the last of several branches has to be prepared")               \
     X(SQL_FIRST_BRANCH_FINISHES, "only the first of several branches is committed")                \
     X(SQL_OVERTAKES_IN_ROW, "statements do not wait for an earlier writer of their row")           \
+    X(SQL_ID_REPEATED, "an id that has committed gets another vote") \
+    X(SQL_ID_NOT_HELD, "two transactions with one id are prepared together") \
+    X(SQL_UNDECIDED_ID_IS_ABSENT, "an id that may still commit is reported as absent") \
+    X(SQL_BRANCH_WITHOUT_ID_ROW, "a branch commits without evidence of its id") \
+    X(SQL_ID_SWEPT_EARLY, "the row of an id is deleted before it expires") \
+    X(SQL_BLINDNESS_FORGOTTEN, "a restart forgets that commits have left no evidence") \
+    X(SQL_LOST_ID_IS_ABSENT, "absence counts as proof on a server that has lost commits") \
+    X(SQL_ONE_WITNESS, "a commit on the new server hides the loss of the old one's") \
+    X(SQL_WITNESS_FORGOTTEN, "a restart forgets what the server has confirmed") \
+    X(SQL_WITNESS_SWEPT, "a witness's row is deleted, and then reported as lost") \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
 
 /* The same simulator must find these with a service in place of the database. */
@@ -303,6 +313,7 @@
     X(SERVICE_INTENT_STAYS, "the intent of a finished transaction is not erased")                  \
     X(SERVICE_INTENT_REUSED_EARLY, "an intent's id is reused before its erasure is durable")       \
     X(SERVICE_FAILED_INTENT_COUNTS, "a service is called although its intent was not written")     \
+    X(SERVICE_ID_NOT_LOGGED, "the log keeps no evidence of an id") \
     X(SERVICE_NOT_REPEATED, "a commit or abort call that has failed is not repeated")              \
     X(SERVICE_ABANDONS_ANYTHING, "an operator can abandon a transaction that is not decided")
 /* clang-format on */

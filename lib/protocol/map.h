@@ -123,7 +123,7 @@ enum map_cause {
     MAP_FIRST = 0,    /* as the cluster file says */
     MAP_LOST = 1,     /* replicas were silent */
     MAP_COPIES = 2,   /* replicas copy, join, or are full again */
-    MAP_AGAIN = 3,    /* nothing changes: a change was begun and not needed */
+    MAP_AGAIN = 3,    /* nothing changes: a change was not needed, or a restore is recorded */
     MAP_ORDERED = 4,  /* somebody gave a new cluster file */
     MAP_LEFT = 5,     /* replicas went that the cluster file has no more */
     MAP_FAILOVER = 6, /* somebody had followers take over */

@@ -1,5 +1,7 @@
 #include "lib/protocol/map_history.h"
 
+#include <sys/param.h>
+
 static void change_write(struct writer *w, const struct map_change *c)
 {
     writer_u32(w, c->number);
@@ -36,15 +38,35 @@ bool map_history_valid(struct bytes history)
     return reader_done(&r);
 }
 
+bool map_text_is_loss(struct bytes text)
+{
+    return text.len <= MAP_CHANGE_TEXT_MAX && bytes_has_prefix(text, bytes_of_text(MAP_LOSS_WORD));
+}
+
+bool map_change_is_loss(const struct map_change *change)
+{
+    return change->cause == MAP_FAILOVER || (change->number > 0 && change->number % MAP_ERA == 0) ||
+           (change->cause == MAP_AGAIN && change->text.len > 0 &&
+            memmem(change->text.data, change->text.len, MAP_LOSS_WORD, strlen(MAP_LOSS_WORD)) !=
+                NULL);
+}
+
 struct blob *map_history_add(const struct blob *history, const struct map_change *change)
 {
-    struct writer w = {0};
+    struct writer w = {0}, losses = {0}, last = {0};
     struct reader r = reader_of(blob_bytes(history));
     struct map_change oldest;
-    struct writer last = {0};
     change_write(&last, change);
-    while (r.rest.len + last.len > MAP_HISTORY_BYTES_MAX && map_history_next(&r, &oldest))
+    while (MIN(losses.len, MAP_HISTORY_BYTES_MAX / 2) + r.rest.len + last.len >
+               MAP_HISTORY_BYTES_MAX &&
+           map_history_next(&r, &oldest))
+        if (map_change_is_loss(&oldest))
+            change_write(&losses, &oldest);
+    struct reader kept = reader_of(writer_view(&losses));
+    while (kept.rest.len > MAP_HISTORY_BYTES_MAX / 2 && map_history_next(&kept, &oldest))
         ;
+    writer_raw(&w, kept.rest.data, kept.rest.len);
+    writer_free(&losses);
     writer_raw(&w, r.rest.data, r.rest.len);
     writer_raw(&w, last.data, last.len);
     struct blob *blob = blob_new(writer_view(&w));

@@ -13,8 +13,16 @@ struct map_change {
     struct bytes text;     /* sentences, a line each; may be empty */
 };
 
+/* A line that records a loss (lib/cluster/loss.h) begins with this. */
+#define MAP_LOSS_WORD "discards "
+
+/* Returns whether the text of an order is such lines, which a restore sends, and no cluster file. */
+bool map_text_is_loss(struct bytes text);
+/* Returns whether the change is a failover, a rescue or the record of a restore. */
+bool map_change_is_loss(const struct map_change *change);
+
 /* A new blob: those of `history`, which may be NULL, and this one. The oldest go where there is no
- * room. */
+ * room, but losses stay as long as they fill at most half of it. */
 struct blob *map_history_add(const struct blob *history, const struct map_change *change);
 /* The next one, oldest first; false: there is none. Its text lies in the reader's bytes. */
 bool map_history_next(struct reader *r, struct map_change *out);

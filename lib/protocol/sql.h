@@ -19,7 +19,7 @@ enum sql_dialect sql_dialect_of(const char *url);
 
 /* "database:NAME/": the key of operations for that participant, and so what a grant must cover. */
 struct sql_key {
-    char text[NAME_BYTES_MAX + sizeof "database:/"];
+    char text[NAME_BYTES_MAX + sizeof "database:/" + 64]; /* An id can follow (sql_id.h). */
 };
 struct sql_key sql_key_of(const char *participant);
 /* Returns the same key, or "service:NAME/" for SQL_SERVICE. */

@@ -1,5 +1,6 @@
 #include "lib/wire/hash.h"
 
+#include <sodium/crypto_hash_sha256.h>
 #include <sodium/crypto_generichash.h>
 #include <sodium/crypto_shorthash.h>
 
@@ -52,4 +53,11 @@ uint64_t hash_u64(const struct hash *hash)
     for (int i = 7; i >= 0; i--)
         v = v << 8 | hash->b[i];
     return v;
+}
+
+struct hash hash_sha256(struct bytes data)
+{
+    struct hash hash;
+    crypto_hash_sha256(hash.b, data.data, data.len);
+    return hash;
 }

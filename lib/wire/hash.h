@@ -15,6 +15,8 @@ struct hash {
 
 /* The hash of the parts, one after the other, without separators. */
 struct hash hash_of(const struct bytes *part, int n);
+/* Returns SHA-256, which database servers can compute too. */
+struct hash hash_sha256(struct bytes data);
 /* The first 8 bytes, little-endian. */
 uint64_t hash_u64(const struct hash *hash);
 

@@ -27,13 +27,29 @@ static void greet(struct errand *e, struct job *job)
         inspect(e, job);
 }
 
+static void ask(struct errand *e, const struct adoptions *all,
+                void (*call)(struct connection *, const struct adoptions *, struct job *))
+{
+    struct job query = {0};
+    if (all->n > 0)
+        call(e->connection, all, &query);
+    for (uint32_t i = 0; i < all->n && query.status != ASSENT_OK; i++)
+        job_fail(all->job[i], query.status, "%s", query.detail);
+}
+
 static void adopt(struct errand *e)
 {
-    struct job *query = job_new(JOB_ADOPT, e->setup->participant);
-    e->server->adopt(e->connection, &e->adoptions, query);
-    for (uint32_t i = 0; i < e->adoptions.n && query->status != ASSENT_OK; i++)
-        job_fail(e->adoptions.job[i], query->status, "%s", query->detail);
-    job_free(query);
+    struct adoptions branches = {0}, ids = {0};
+    struct job **job = e->adoptions.job;
+    for (uint32_t i = 0; i < e->adoptions.n; i++)
+        if (job[i]->branch)
+            branches.job[branches.n++] = job[i];
+    ask(e, &branches, e->server->adopt);
+    for (uint32_t i = 0; i < e->adoptions.n; i++)
+        if (*job[i]->id.hash != '\0' && job[i]->journaled && job[i]->status == ASSENT_OK &&
+            !job[i]->recalled)
+            ids.job[ids.n++] = job[i];
+    ask(e, &ids, e->server->recall);
 }
 
 static void survey(struct errand *e, struct job *job)

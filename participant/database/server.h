@@ -96,6 +96,9 @@ struct server {
     void (*settle)(struct connection *c, struct job *job);
     /* Reports the failure of a query through `query`, and all else through the adoptions. */
     void (*adopt)(struct connection *c, const struct adoptions *all, struct job *query);
+    /* Looks up the ids of the adoptions in the journal. Failures are reported in the same way. */
+    void (*recall)(struct connection *c, const struct adoptions *all, struct job *query);
+    /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
 };
 

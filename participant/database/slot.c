@@ -129,6 +129,7 @@ static void greeted(struct slot *s)
         s->pool->refused_until_us = 0; /* The server was away, not full. */
     s->pool->alone = true;
     s->lost = false;
+    s->number = ++s->pool->opened;
     rest(s);
 }
 
@@ -202,6 +203,14 @@ static void exchanged(struct slot *s, enum exchange progress)
         jobs_end(s);
 }
 
+static void assign(const struct slot *s, struct job *job)
+{
+    if (job == NULL)
+        return;
+    job->connection = s->number;
+    job->journaled = !s->pool->facts.without_journal;
+}
+
 void slot_begin(struct slot *s, struct job *finish, struct job *job)
 {
     struct pool *p = s->pool;
@@ -209,6 +218,8 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
     move(s, SLOT_BUSY);
     c->finish = finish;
     c->job = job;
+    assign(s, finish);
+    assign(s, job);
     s->runs = job != NULL && job->kind == JOB_RUN;
     p->running += s->runs;
     if (job != NULL && p->facts.without_journal)
@@ -224,6 +235,8 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
 void slot_adopt(struct slot *s)
 {
     move(s, SLOT_BUSY);
+    for (uint32_t i = 0; i < s->errand.adoptions.n; i++)
+        assign(s, s->errand.adoptions.job[i]);
     s->pool->adopting++;
     s->pool->adopted_us = s->pool->now_us;
     send_away(s, ERRAND_ADOPT, false);

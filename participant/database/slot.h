@@ -22,6 +22,7 @@ struct slot {
     int socket;             /* A duplicate, because the libraries close theirs at will; or -1. */
     uint32_t events;        /* What the socket is watched for; 0 if it is not. */
     uint64_t since_us;      /* When it entered its state. */
+    uint64_t number;        /* Each connection of the pool has a higher one than those before. */
     bool runs;              /* It counts in pool->running. */
     bool cut;               /* A job has taken too long. */
     uint32_t overdue;       /* It has a bit for each adoption that has taken too long. */
@@ -35,6 +36,7 @@ struct pool {
     uint32_t connections, running; /* For statements: the limit, and how many are in use. */
     uint32_t in_state[SLOT_STATES];
     uint64_t now_us;
+    uint64_t opened; /* The number of the newest connection. */
 
     struct jobs statements, finishes, adoptions, surveys; /* These wait for a connection. */
     struct jobs gathered, done;

@@ -5,6 +5,7 @@
 
 #include <assent/uv.h>
 
+#include "lib/cluster/loss.h"
 #include "tools/gateway/options.h"
 
 #define GATEWAY_CODES 600
@@ -26,6 +27,8 @@ struct gateway {
     uint32_t tokens_loaded; /* how often the token file has been read */
     struct monitor *monitor;
     bool probing; /* A readiness probe is asking the nodes. */
+    struct losses_recorded losses;
+    uint32_t losses_map; /* The map whose history they come from, or 0. */
     struct server *server;
     struct sweeper *sweeper;
     struct watchers *watchers;

@@ -145,6 +145,7 @@ int main(int argc, char **argv)
     uv_run(g.loop, UV_RUN_DEFAULT);
     uv_loop_close(g.loop);
     free(g.access);
+    free(g.losses.loss);
     tls_free();
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "tools/gateway/api/branches.h"
 #include "tools/gateway/monitor/health.h"
 #include "tools/gateway/api/keys.h"
+#include "tools/gateway/api/losses.h"
 #include "tools/gateway/http/access.h"
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/api/once.h"
@@ -38,6 +39,7 @@ static const struct route routes[] = {
      keys_get, 0},
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP},
     {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0},
+    {"GET", "/v1/losses", "key timeout", losses_get, 0},
     {"GET", "/v1/openapi.json", "", openapi_get, 0},
     {"GET", "/v1/version", "", version_get, 0},
     {"GET", "/metrics", "", monitor_metrics_get, ROUTE_WHEN_FULL},

@@ -38,12 +38,17 @@ static struct bytes next_line(struct bytes *text)
     return line;
 }
 
+static const char *unless_restore(const struct map_change *c, const char *cause)
+{
+    return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup was restored" : cause;
+}
+
 static void print_change(const struct map_change *c)
 {
     char time[COMMAND_TIME_TEXT];
     struct bytes text = c->text;
     printf("map %u, %s, by %s: %s\n", c->number, command_time_text(hlc_from_ms(c->made_ms), time),
-           c->by.text, map_cause_explanation(c->cause));
+           c->by.text, unless_restore(c, map_cause_explanation(c->cause)));
     while (text.len > 0) {
         printf("  ");
         command_print_bytes(stdout, next_line(&text));
@@ -58,11 +63,11 @@ static json_t *json_change(const struct map_change *c)
     json_t *changes = json_array();
     while (text.len > 0)
         json_array_append_new(changes, command_json_bytes(next_line(&text)));
-    return json_pack("{s:i, s:s, s:s, s:s, s:o}", "number", (int)c->number, "since",
-                     command_time_text(hlc_from_ms(c->made_ms), time),
-                     c->cause == MAP_ORDERED || c->cause == MAP_FAILOVER ? "ordered_by"
-                                                                         : "coordinator",
-                     c->by.text, "cause", map_cause_text(c->cause), "changes", changes);
+    return json_pack(
+        "{s:i, s:s, s:s, s:s, s:o}", "number", (int)c->number, "since",
+        command_time_text(hlc_from_ms(c->made_ms), time),
+        c->cause == MAP_ORDERED || c->cause == MAP_FAILOVER ? "ordered_by" : "coordinator",
+        c->by.text, "cause", unless_restore(c, map_cause_text(c->cause)), "changes", changes);
 }
 
 int map_history(const struct command_call *call, assent *db, uint32_t timeout_ms)

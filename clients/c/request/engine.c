@@ -740,9 +740,13 @@ static void engine_turn(uv_idle_t *turn)
     TAILQ_CONCAT(&finished, &e->finished, link);
     while ((call = TAILQ_FIRST(&finished)) != NULL) {
         TAILQ_REMOVE(&finished, call, link);
-        if (call->kind == CALL_PURSUIT && call->status == ASSENT_OK && !e->closing &&
-            ((struct pursuit_call *)call)->unfinished != 0)
-            finishing_start(e, (struct pursuit_call *)call);
+        struct pursuit_call *c =
+            call->kind == CALL_PURSUIT && !e->closing ? (struct pursuit_call *)call : NULL;
+        if (c != NULL && call->status == ASSENT_OK && c->unfinished != 0)
+            finishing_start(e, c);
+        else if (c != NULL && call->status == ASSENT_RECOVERED && c->pursuit.config.question &&
+                 cluster_of(e)->lease_ms != 0)
+            finishing_check_abort(e, c);
         else
             call->finished(call);
     }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/cluster/loss.h"
 #include "lib/protocol/sql.h"
 #include "lib/wire/ops_codec.h"
 
@@ -55,4 +56,39 @@ void finishing_start(struct engine *e, struct pursuit_call *c)
     for (int i = 0; i < PARTICIPANTS_MAX; i++)
         if ((c->unfinished >> i & 1) != 0)
             ask(e, c, i);
+}
+
+static void on_history(struct call *call)
+{
+    struct order_call *asked = (struct order_call *)call;
+    struct pursuit_call *c = call->arg;
+    const struct losses_recorded all = loss_read_all(blob_bytes(asked->order.history));
+    if (call->status != ASSENT_OK) {
+        c->call.status = ASSENT_UNKNOWN;
+        snprintf(c->call.why, sizeof c->call.why, "%s", assent_status_text(ASSENT_UNKNOWN));
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        if (all.loss[i].cause != LOSS_RESTORE ||
+            all.loss[i].to_ms < txid_ms(&c->pursuit.config.head.txid))
+            continue;
+        c->call.status = ASSENT_EXPIRED;
+        snprintf(c->call.why, sizeof c->call.why,
+                 "the transaction may have committed before the cluster was restored, so inspect "
+                 "the data: %s",
+                 loss_describe(&all.loss[i]).text);
+    }
+    c->pursuit.never_seen &= c->call.status == ASSENT_RECOVERED;
+    free(all.loss);
+    blob_unref(asked->order.history);
+    free(asked);
+    c->call.finished(&c->call);
+}
+
+void finishing_check_abort(struct engine *e, struct pursuit_call *c)
+{
+    struct order_call *asked = xcalloc(1, sizeof *asked);
+    asked->call.finished = on_history;
+    asked->call.arg = c;
+    engine_start_order(e, asked,
+                       &(struct order_config){.deadline_us = c->pursuit.config.deadline_us});
 }

@@ -4,7 +4,7 @@
 #include "clients/c/error.h"
 #include "clients/c/list.h"
 #include "clients/c/txn/txn.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql_id.h"
 
 static const struct cluster_node *service_named(const assent_txn *t, const char *name)
 {
@@ -33,7 +33,7 @@ assent_status assent_call(assent_txn *t, const char *service, const void *payloa
             return error_set(ASSENT_INVALID,
                              "the transaction already calls %s: put both requests into one payload",
                              node->name);
-    const struct sql_key key = sql_key_for(SQL_SERVICE, node->name);
+    const struct sql_key key = sql_id_attach(sql_key_for(SQL_SERVICE, node->name), t->caller_id);
     const struct op op = {
         .kind = OP_CALL, .key = bytes_of_text(key.text), .value = bytes_of(payload, payload_len)};
     return txn_add_database(t, node->id, &op);
@@ -45,7 +45,7 @@ static int part_of(const assent_txn *t, const char *service)
 {
     const struct sql_key key = sql_key_for(SQL_SERVICE, service);
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
-        if (op->op.kind == OP_CALL && bytes_equal(op->op.key, bytes_of_text(key.text)))
+        if (op->op.kind == OP_CALL && bytes_has_prefix(op->op.key, bytes_of_text(key.text)))
             return participants_index(&t->participants, op->database);
     return -1;
 }

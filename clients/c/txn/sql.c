@@ -4,6 +4,7 @@
 #include "clients/c/error.h"
 #include "clients/c/list.h"
 #include "lib/base/text.h"
+#include "lib/protocol/sql_id.h"
 #include "lib/protocol/sql_text.h"
 #include "lib/wire/random.h"
 
@@ -32,8 +33,9 @@ static const struct txn_part *part_of(const assent_txn *t, const struct cluster_
 static assent_status add(assent_txn *t, const struct cluster_node *node, enum op_kind kind,
                          struct bytes value)
 {
-    const struct sql_key key = sql_key_of(node->name);
     const struct txn_part *part = part_of(t, node);
+    const struct sql_key key =
+        sql_id_attach(sql_key_of(node->name), part == NULL ? t->caller_id : NULL);
     if (part != NULL && t->op[part->op[0]].op.kind != kind)
         return error_set(ASSENT_INVALID,
                          "branches in %s must be all that the transaction does in that database: "

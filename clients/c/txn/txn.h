@@ -63,6 +63,7 @@ struct assent_txn {
     _Atomic uint64_t *away_us; /* The handle's times for unreachable masters, by node. */
     uint64_t priority_ms;      /* 0: this is the first attempt, and its age counts from the seal */
     uint32_t tag;              /* if not 0, the last four bytes of the id */
+    const struct sql_id *caller_id; /* See admin_txn_set_id(). It can be NULL. */
     bool sealed;
     bool told;          /* the program knows the id */
     bool try_elsewhere; /* the last attempt was refused, and another coordinator can lead it */

@@ -204,7 +204,7 @@ static bool awaits_another_loss(const struct coordinator *c)
 static bool is_due(const struct coordinator *c, const struct map *want, bool evicts)
 {
     const struct maps *s = &c->maps;
-    if (want->cause == MAP_ORDERED || want->cause == MAP_FAILOVER)
+    if (want->cause == MAP_ORDERED || want->cause == MAP_FAILOVER || order_restore(c, want).len > 0)
         return true; /* nobody else was asked for it */
     if (want->cause == MAP_LOST && !evicts && awaits_another_loss(c))
         return false;
@@ -492,7 +492,8 @@ static void note_history(const struct coordinator *c, struct map *m)
 {
     const struct coordinator_files *files = c->config.files;
     blob_unref(m->history);
-    m->history = files == NULL ? NULL : files->history(files->arg, c->maps.map, m);
+    m->history =
+        files == NULL ? NULL : files->history(files->arg, c->maps.map, m, order_restore(c, m));
 }
 
 /* What the coordinators before the last ones have decided counts for as long as it is kept. The

@@ -216,6 +216,9 @@ bool maps_over(const struct coordinator *c, const struct txn *t);
 /* False: one of the two is behind, and gets the maps that it lacks. */
 bool maps_is_next(struct coordinator *c, uint32_t number, node_id from);
 
+/* map/order.c: returns the lines of a restore that the proposed map records, or no bytes. */
+struct bytes order_restore(const struct coordinator *c, const struct map *m);
+
 /* map/acceptor.c */
 void maps_loaded(struct coordinator *c, const struct txid *txid);
 void maps_try_promise(struct coordinator *c);

@@ -3,11 +3,15 @@
  * states of replicas then follow by themselves, as after a loss.
  *
  * One order at a time. It is made a map anew whenever another map comes first, and is given up when
- * that one brought a cluster file, too: who ordered compared with the file before. */
+ * that one brought a cluster file, too: who ordered compared with the file before.
+ *
+ * A restore orders a map that changes nothing, and whose history records what it discards. */
 #include "coordinator/core/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#include "lib/protocol/map_history.h"
 
 /* Nodes that one sentence names: with the longest names they fit a detail. */
 #define OUTDATED_NAMED 8
@@ -51,6 +55,23 @@ void order_forget(struct coordinator *c)
 static bool in_force(const struct map *m, const struct blob *text)
 {
     return m->text != NULL && bytes_equal(blob_bytes(m->text), blob_bytes(text));
+}
+
+struct bytes order_restore(const struct coordinator *c, const struct map *m)
+{
+    const struct bytes text = blob_bytes(c->maps.order.text);
+    return m->cause == MAP_AGAIN && map_text_is_loss(text) ? text : bytes_of(NULL, 0);
+}
+
+static bool records_restore(const struct coordinator *c)
+{
+    const struct bytes lines = order_restore(c, c->maps.map);
+    struct reader r = reader_of(blob_bytes(c->maps.map->history));
+    struct map_change last = {0};
+    while (lines.len > 0 && map_history_next(&r, &last))
+        ;
+    return last.text.len > 0 &&
+           memmem(last.text.data, last.text.len, lines.data, lines.len) != NULL;
 }
 
 static void refuse_other(struct coordinator *c, struct addr to, uint64_t request)
@@ -199,6 +220,12 @@ struct map *order_plan(struct coordinator *c)
                "'assent map'");
         return NULL;
     }
+    /* The planner refuses any other client. */
+    if (map_text_is_loss(blob_bytes(o->text)) && files->admin(files->arg, &o->by)) {
+        struct map *same = map_copy(now);
+        same->cause = MAP_AGAIN;
+        return same;
+    }
     struct map *m =
         files->plan(files->arg, &o->by, now, blob_bytes(o->text), &status, why, sizeof why);
     if (m != NULL && outdates(c, m, why, sizeof why)) {
@@ -236,7 +263,7 @@ void order_map_came(struct coordinator *c)
     struct order *o = &c->maps.order;
     if (o->text == NULL)
         return;
-    if (in_force(c->maps.map, o->text)) {
+    if (in_force(c->maps.map, o->text) || records_restore(c)) {
         finish(c, ASSENT_OK, NULL);
     } else if (c->maps.map->described == c->maps.map->number) {
         refuse_other(c, o->from, o->request);

@@ -387,6 +387,8 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     if (m == NULL)
         return calm ? NULL : change_of(c, false, close);
     *close = (struct node_set){0};
+    if (m->cause == MAP_AGAIN) /* It only records a restore. */
+        return m;
     /* Nobody counts votes of coordinators that are not all there any more. */
     bool others = m->set.at == m->described;
     for (int i = 0; i < m->borns; i++)

@@ -105,11 +105,12 @@ void diverged_add(struct liaison *l, const struct part *p, enum fate fate)
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker)
 {
     struct diverged *d = diverged_find(l, txid);
-    if (d == NULL) {
+    if (!witnesses_mended(l, txid) && d == NULL) {
         liaison_answer(l, asker, ASSENT_NOT_FOUND, "there is no warning about this transaction");
         return;
     }
-    drop(l, d);
+    if (d != NULL)
+        drop(l, d);
     note(l);
     liaison_answer(l, asker, ASSENT_OK, NULL);
 }

@@ -47,6 +47,9 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
         p->outcome = (struct outcome){OUTCOME_ABORTED, 0,
                                       aborted_record_decode(blob_bytes(record->record.body))};
     TAILQ_INSERT_HEAD(&l->decided, p, decided_link);
+    if (p->outcome.kind == OUTCOME_ABORTED)
+        ids_release(l, p);
+    p->sent = l->witnesses.confirmations;
     p->at = 0;
     if (l->hears_decision)
         finish_tell(l, p);
@@ -117,6 +120,10 @@ void finish_tell(struct liaison *l, struct part *p)
     p->job = job_new(p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK, piece->name);
     p->job->branch = sql_is_branch(&piece->id);
     p->job->proof = piece->proof;
+    if (p->job->kind == JOB_COMMIT && p->job->branch && *p->id.hash != '\0' && !p->has_id_row)
+        p->job->row = sql_id_row(&p->id, l->config.self, &p->head.txid);
+    if (MUTANT(SQL_BRANCH_WITHOUT_ID_ROW))
+        *p->job->row.entry = '\0';
     p->job->txid = p->head.txid;
     p->job->payload = blob_ref(p->payload);
     p->job->retried = p->failures > 0 || p->restored;
@@ -141,6 +148,7 @@ static bool tells_next(struct liaison *l, struct part *p)
 
 void finish_unvoted(struct liaison *l, struct part *p)
 {
+    ids_release(l, p);
     p->at = 0;
     if (tells_next(l, p))
         return;
@@ -168,19 +176,24 @@ static void tell_later(struct liaison *l, struct part *p, const char *why)
         note_first(l, p);
 }
 
+void finish_remember(struct liaison *l, const struct part *p, const struct txid *id)
+{
+    struct blob *nothing = ops_encode(NULL, 0);
+    struct prepared_record r = {
+        .head = p->head, .participants = p->participants, .ops = blob_bytes(nothing)};
+    effect_persist(&l->lingering, RECORD_APPLIED, id, p->outcome.commit_ts,
+                   prepared_record_encode(&r));
+    blob_unref(nothing);
+}
+
 /* A branch's id is no txid, so the log would not know of its commit (D5). It gets an outcome of its
  * own: that of a transaction without operations, kept and forgotten as all others. */
 static void remember_branch(struct liaison *l, const struct part *p)
 {
     if (MUTANT(SQL_BRANCH_NOT_REMEMBERED))
         return;
-    struct blob *nothing = ops_encode(NULL, 0);
-    struct prepared_record r = {
-        .head = p->head, .participants = p->participants, .ops = blob_bytes(nothing)};
     for (uint32_t i = 0; i < p->pieces; i++)
-        effect_persist(&l->lingering, RECORD_APPLIED, &p->piece[i].id, p->outcome.commit_ts,
-                       prepared_record_encode(&r));
-    blob_unref(nothing);
+        finish_remember(l, p, &p->piece[i].id);
 }
 
 void finish_release(struct liaison *l)
@@ -238,12 +251,13 @@ static void finished(struct liaison *l, struct part *p, enum fate fate)
     part_move(p, PART_FINISHED);
     if (p->outcome.kind == OUTCOME_COMMITTED && sql_is_branch(&p->piece[0].id))
         remember_branch(l, p);
+    if (p->outcome.kind == OUTCOME_COMMITTED)
+        ids_committed(l, p);
+    linger(l, p);
     if (p->guarded)
-        part_release(l, p);
-    else
-        linger(l, p);
+        finish_release(l);
     for (uint32_t i = 0; i < p->askers && i < PART_ASKERS_MAX; i++)
-        finish_asked(l, &p->head.txid, p->asker[i]);
+        finish_asked(l, &p->head.txid, &p->id, p->asker[i]);
 }
 
 void finish_abandon(struct liaison *l, struct part *p)
@@ -257,6 +271,11 @@ void finish_told(struct liaison *l, struct part *p)
     p->job = NULL;
     if (MUTANT(SERVICE_NOT_REPEATED))
         p->abandoned = true;
+    if (job->status == ASSENT_OK && job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED) {
+        witnesses_add(l, p, job);
+        p->has_id_row |= *p->id.hash != '\0' &&
+                         (job->branch ? job->journaled : proof_is_in_journal(&job->proof));
+    }
     if (job->status == ASSENT_OK)
         finished(l, p, job->fate);
     else if (p->abandoned)
@@ -268,16 +287,27 @@ void finish_told(struct liaison *l, struct part *p)
 
 /* Clients ask only about transactions that have committed here, so one that is no part has
  * ended. */
-void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker)
+void finish_asked(struct liaison *l, const struct txid *txid, const struct sql_id *id,
+                  struct asker asker)
 {
+    const struct diverged *diverged = diverged_find(l, txid);
     struct part *p = part_find(l, txid);
     if (MUTANT(SQL_CLIENT_HURRIES))
         p = NULL;
     if (p != NULL && p->state != PART_FINISHED)
         p->asker[p->askers++ % PART_ASKERS_MAX] = asker;
-    else
-        liaison_answer(l, asker, diverged_find(l, txid) == NULL ? ASSENT_OK : ASSENT_SQL_FAILED,
+    else if (diverged != NULL)
+        liaison_answer(l, asker,
+                       diverged->fate == FATE_UNKNOWN && asker.takes_unknown && !is_service(l)
+                           ? ASSENT_UNKNOWN
+                           : ASSENT_SQL_FAILED,
                        NULL);
+    else if (p != NULL || !witnesses_may_have_lost(l, txid))
+        liaison_answer(l, asker, ASSENT_OK, NULL);
+    else if (*id->hash != '\0')
+        ids_asked(l, id, txid, asker);
+    else
+        liaison_answer(l, asker, ASSENT_UNKNOWN, NULL);
 }
 
 void finish_status(const struct liaison *l, struct writer *text, int *warnings)

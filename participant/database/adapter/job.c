@@ -25,6 +25,7 @@ void job_free(struct job *job)
     for (uint32_t i = 0; i < job->statements; i++)
         free(job->statement[i].parameter);
     free(job->statement);
+    free(job->witness);
     ops_free(&job->ops);
     blob_unref(job->payload);
     writer_free(&job->found);
@@ -41,6 +42,7 @@ void job_rewind(struct job *job)
     job->done = job->columns = 0;
     job->found.len = job->values.len = job->types.len = 0;
     job->answered = job->unsettled = job->again = job->prepared = job->absent = false;
+    job->recalled = false;
 }
 
 const char *job_name(enum job_kind kind)
@@ -170,4 +172,10 @@ struct blob *job_results(const struct job *job)
     struct blob *results = results_encode(result, n);
     free(result);
     return results;
+}
+
+void witness_found(struct witness *w, const char *key)
+{
+    snprintf(w->survivor.text, sizeof w->survivor.text, "%s", key);
+    w->fate = strcmp(key, w->proof.text) == 0 ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }

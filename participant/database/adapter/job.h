@@ -6,11 +6,12 @@
 #include <bsd/sys/queue.h>
 
 #include "lib/protocol/ops.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql_id.h"
 
 enum job_kind {
-    JOB_RUN,   /* the statements and a row of the journal, prepared under `name` */
-    JOB_ADOPT, /* whether a program has prepared `name`, and this participant can finish it */
+    JOB_RUN, /* the statements and a row of the journal, prepared under `name` */
+    /* Whether a program has prepared `name`, if it is a branch, and whether `id` has committed. */
+    JOB_ADOPT,
     JOB_COMMIT,
     JOB_ROLLBACK,
     JOB_SURVEY, /* what is prepared there, and what the server lacks */
@@ -30,6 +31,28 @@ static inline bool proof_is_in_journal(const struct proof *proof)
     return proof->text[0] == 'a'; /* Keys of the journal begin with "assent-". */
 }
 
+/* A commit that the server has confirmed, and that it must therefore still have. */
+struct witness {
+    struct proof proof;
+    struct txid txid;
+    uint64_t key_ms;          /* The time by which its row sorts in the journal. */
+    uint64_t connection;      /* It is 0 if the commit dates from before this start. */
+    uint64_t sent, confirmed; /* These count the confirmations, and so order the commits. */
+    enum fate fate;           /* SURVEY sets it. FATE_UNKNOWN means that there is no journal. */
+    struct proof survivor;    /* SURVEY: the last key of the journal up to `proof`, or "". */
+};
+
+/* Takes the last key of the journal up to the witness's own, or "" if there is none. */
+void witness_found(struct witness *w, const char *key);
+
+/* One page of the rows of ids, from which a SURVEY deletes those that have expired. */
+struct id_page {
+    struct proof after; /* The SURVEY advances it to the page's last key. */
+    char now[17];       /* A row has expired if its name sorts before this. */
+    uint32_t limit;     /* With 0, nothing is deleted. */
+    uint32_t seen, expired;
+};
+
 /* Each connection may have kept a statement that is out of date. */
 #define JOB_REPEATS_MAX (SQL_CONNECTIONS_MAX + 8)
 
@@ -47,6 +70,18 @@ struct job {
     struct txid txid;
     struct blob *payload;
     bool retried; /* This commit or abort has failed before, or dates from before a restart. */
+
+    struct sql_id id; /* ADOPT looks it up, unless its hash is empty. */
+    uint64_t now_ms;  /* ADOPT ignores rows of the id that have expired by this Unix time. */
+    /* RUN and COMMIT write this row, unless it is empty. ADOPT empties it if the branch has it. */
+    struct sql_id_row row;
+    struct sql_evidence evidence; /* ADOPT */
+    bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */
+    bool journaled;      /* The pool sets it. A driver clears it if it cannot use the journal. */
+    uint64_t connection; /* The pool numbers its connections from 1. */
+    uint32_t witnesses;  /* SURVEY */
+    struct witness *witness;
+    struct id_page page;
 
     /* These four pass between the pool and a server's driver. */
     bool answered;    /* The server has sent all its answers for this job. */

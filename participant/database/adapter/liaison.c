@@ -20,6 +20,8 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     effects_init(&l->lingering);
     timers_init(&l->timers);
     TAILQ_INIT(&l->decided);
+    TAILQ_INIT(&l->ids.recalls);
+    l->witnesses.stored_ms = l->witnesses.storing_ms = UINT64_MAX;
     if (is_service(l))
         l->intent = xcalloc(SQL_PARTS_MAX, sizeof *l->intent);
     return l;
@@ -34,6 +36,8 @@ void liaison_free(struct liaison *l)
     while (l->parts != NULL)
         part_remove(l, l->parts);
     survey_free(l);
+    ids_free(l);
+    free(l->witnesses.witness);
     effects_free(&l->lingering);
     blob_unref(l->noted);
     free(l->diverged);
@@ -49,6 +53,13 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return true;
     if (record_id_number(&record->txid) == NOTE_DIVERGED)
         return diverged_restore(l, blob_bytes(record->body));
+    if (record_id_number(&record->txid) == NOTE_WITNESSES)
+        return witnesses_restore(l, blob_bytes(record->body));
+    if (record_id_number(&record->txid) == NOTE_BLIND) {
+        struct reader r = reader_of(blob_bytes(record->body));
+        l->ids.blind_noted_ms = reader_u64(&r);
+        return reader_done(&r);
+    }
     if (record_id_number(&record->txid) >= NOTE_INTENTS)
         return is_service(l) && intent_restore(l, record);
     l->noted = blob_ref(record->body);
@@ -71,6 +82,14 @@ void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
     effect_send(l->effects, asker.from, m);
 }
 
+void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *results)
+{
+    struct msg *m = msg_new(MSG_READ_RESULT, NULL);
+    m->read_result.request = asker.request;
+    m->read_result.results = results;
+    effect_send(l->effects, asker.from, m);
+}
+
 /* ---- events: each function says whether the event was the liaison's alone ---- */
 
 static bool is_own_read(const struct liaison *l, const struct op *op)
@@ -85,6 +104,8 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
                         struct asker asker)
 {
     struct txid txid = {0};
+    const struct sql_id id = sql_id_of(op->key);
+    asker.takes_unknown = *id.hash != '\0';
     const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
     if (op->kind != OP_UNCONFIRMED)
         memcpy(txid.b, op->value.data, TXID_BYTES);
@@ -97,8 +118,10 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
         service_abandon(l, &txid, asker);
     else if (op->kind == OP_UNCONFIRMED)
         service_list(l, asker);
+    else if (*id.hash != '\0' && !txid_valid(&txid))
+        ids_asked(l, &id, &txid, asker);
     else
-        finish_asked(l, &txid, asker);
+        finish_asked(l, &txid, &id, asker);
 }
 
 static bool on_read(struct liaison *l, const struct event *e)
@@ -108,7 +131,8 @@ static bool on_read(struct liaison *l, const struct event *e)
     const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
                      ops.n == 1 && is_own_read(l, ops.op);
     if (own)
-        answer_read(l, ops.op, e->client->text, (struct asker){e->from, e->msg->read.request});
+        answer_read(l, ops.op, e->client->text,
+                    (struct asker){.from = e->from, .request = e->msg->read.request});
     ops_free(&ops);
     return own;
 }
@@ -126,6 +150,8 @@ static bool on_stored(struct liaison *l, const struct event *e)
     if (e->stored.kind == RECORD_DATABASE) {
         if (record_id_number(&e->stored.txid) == NOTE_DECISIONS)
             finish_noted(l);
+        else if (record_id_number(&e->stored.txid) == NOTE_WITNESSES)
+            witnesses_noted(l);
         else if (record_id_number(&e->stored.txid) >= NOTE_INTENTS)
             intent_stored(l, record_id_number(&e->stored.txid), e->stored.status);
         return true;
@@ -159,8 +185,12 @@ static void on_job(struct liaison *l, const struct job *job)
     struct part *p = piece == NULL ? NULL : piece->part;
     if (is_service(l))
         service_called(l, job);
+    if (job->connection > l->witnesses.connection)
+        l->witnesses.connection = job->connection;
     if (job->kind == JOB_SURVEY)
         survey_done(l);
+    else if (job->kind == JOB_ADOPT && !job->branch)
+        ids_job_done(l, job);
     else if (p == NULL)
         stray_told(l, job);
     else if (p->state == PART_RUNNING)
@@ -172,8 +202,12 @@ static void on_job(struct liaison *l, const struct job *job)
 static void on_timer(struct liaison *l, const struct timer *timer)
 {
     struct part *p = timer->owner;
+    if (timer->kind == TIMER_LINGERING)
+        witnesses_note(l);
     if (timer->kind == TIMER_SURVEY)
         survey_timer(l);
+    else if (timer->kind == TIMER_RECALL)
+        ids_timer(l, timer->owner);
     else if (timer->kind == TIMER_LINGERING)
         finish_release(l);
     else if (timer->kind == TIMER_STRAY)
@@ -198,7 +232,10 @@ static bool on_event(struct liaison *l, const struct event *e)
     case EVENT_STORED:
         return on_stored(l, e);
     case EVENT_LOADED:
-        return on_loaded(l, &e->loaded);
+        return ids_loaded(l, &e->loaded) || on_loaded(l, &e->loaded);
+    case EVENT_PEER_CLOCK:
+        l->ids.clock_ahead_ms = e->peer.clock_ahead_ms;
+        return false;
     case EVENT_TICK:
         while ((job = l->host.done(l->host.arg)) != NULL)
             on_job(l, job);
@@ -251,6 +288,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     l->wall_ms = wall_ms;
     l->effects = effects;
     TAILQ_CONCAT(&l->asked, effects, link);
+    ids_start(l);
     take_effects(l);
     finish_restored(l);
     if (is_service(l))
@@ -300,6 +338,7 @@ void liaison_status(const struct liaison *l, struct writer *text)
         service_status(l, text);
         return;
     }
+    witnesses_status(l, text, &warnings);
     diverged_status(l, text, &warnings);
     finish_status(l, text, &warnings);
     survey_status(l, text, &warnings);
@@ -307,6 +346,6 @@ void liaison_status(const struct liaison *l, struct writer *text)
         snprintf(line, sizeof line,
                  "database_up %d\ndatabase_parts %u\ndatabase_diverged %u\ndatabase_warnings %d\n",
                  l->surveyed != NULL && l->surveyed->status == ASSENT_OK, HASH_COUNT(l->parts),
-                 l->divergences, warnings);
+                 l->divergences + (l->witnesses.lost_to_ms != 0), warnings);
     writer_raw(text, line, (size_t)n);
 }

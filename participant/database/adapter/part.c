@@ -16,9 +16,11 @@ static const struct sm_state part_states[] = {
     [PART_INTENDING] = {"INTENDING", SM_TO(PART_RUNNING)},
     [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
     [PART_LOOKING] = {"LOOKING", SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) | SM_TO(PART_FINISHING)},
-    [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_AWAITING) | SM_TO(PART_STORING) |
+    [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_AWAITING) |
+                                     SM_TO(PART_RECALLING) | SM_TO(PART_STORING) |
                                      SM_TO(PART_FINISHING)},
     [PART_AWAITING] = {"AWAITING", SM_TO(PART_RUNNING)},
+    [PART_RECALLING] = {"RECALLING", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
     [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING)},
     [PART_DECIDED] = {"DECIDED", SM_TO(PART_NOTING)},
@@ -27,7 +29,7 @@ static const struct sm_state part_states[] = {
                         SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING) | SM_TO(PART_FINISHED)},
     [PART_FINISHED] = {"FINISHED", 0},
 };
-static const struct sm_table part_table = {"part in a database", 12, part_states};
+static const struct sm_table part_table = {"part in a database", PART_FINISHED + 1, part_states};
 
 void part_move(struct part *p, enum part_state to)
 {
@@ -53,6 +55,7 @@ static void part_add(struct liaison *l, struct part *p)
     HASH_ADD(hh, l->parts, head.txid, sizeof p->head.txid, p);
     for (struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++)
         HASH_ADD(hh, l->pieces, name.text[0], (unsigned)strlen(piece->name.text), piece);
+    ids_hold(l, p);
     l->newest = p->prepare_ts > l->newest ? p->prepare_ts : l->newest;
 }
 
@@ -71,6 +74,7 @@ static void part_free(struct part *p)
 void part_remove(struct liaison *l, struct part *p)
 {
     turns_leave(l, p);
+    ids_release(l, p);
     timer_clear(&l->timers, &p->timer);
     HASH_DELETE(hh, l->parts, p);
     for (uint32_t i = 0; i < p->pieces && l->pieces != NULL; i++)
@@ -133,7 +137,12 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     p->timer = (struct timer){.kind = TIMER_PART, .owner = p};
     p->pieces = pieces;
     for (uint32_t i = 0; i < job->ops.n; i++)
-        p->guarded |= job->ops.op[i].kind == OP_GUARD;
+        if (job->ops.op[i].kind == OP_GUARD)
+            p->guarded = true;
+        else if (*p->id.hash == '\0')
+            p->id = sql_id_of(job->ops.op[i].key);
+    if (*p->id.hash != '\0' && branches == 0)
+        job->row = sql_id_row(&p->id, l->config.self, &p->head.txid);
     for (uint32_t i = 0; i < pieces; i++) {
         struct piece *piece = &p->piece[i];
         piece->part = p;
@@ -203,6 +212,9 @@ static bool admit(struct liaison *l, struct part *p)
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
         return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
                         SQL_PARTS_MAX, is_service(l) ? "service" : "database");
+    p->has_rival = ids_is_held(l, p);
+    if (p->has_rival && !job->branch) /* A branch is adopted first, so that it is rolled back. */
+        return ids_fail_rival(job);
     if (is_service(l))
         admit_call(l, job);
     else if (!job->branch)
@@ -316,6 +328,11 @@ static void look_up(struct liaison *l, struct part *p)
     job_free(p->job);
     p->job = job_new(JOB_ADOPT, p->piece[p->at].name);
     p->job->branch = true;
+    if (*p->id.hash != '\0' && p->at + 1 == p->pieces) {
+        p->job->id = p->id;
+        p->job->now_ms = txid_ms(&p->head.txid);
+        p->job->row = sql_id_row(&p->id, l->config.self, &p->piece[p->at].id);
+    }
     part_move(p, PART_LOOKING);
     effect_lookup(l->effects, &p->piece[p->at].id);
 }
@@ -431,13 +448,18 @@ void part_ran(struct liaison *l, struct part *p)
         return;
     if (!branch && p->job->status == ASSENT_CONFLICT)
         turns_learn(l, p->job);
+    ids_check(l, p);
+}
+
+void part_vote(struct liaison *l, struct part *p)
+{
     if (p->job->status != ASSENT_OK) {
         refuse(l, p);
         finish_unvoted(l, p);
         return;
     }
     p->ran_us = l->now_us;
-    p->results = branch ? results_of_branches(p) : job_results(p->job);
+    p->results = p->job->branch ? results_of_branches(p) : job_results(p->job);
     job_free(p->job);
     p->job = NULL;
     prepared_record_add_results(&p->held->record, p->results);

@@ -6,6 +6,8 @@
  *   finish.c    from the decision to the database's commit; clients that wait for that
  *   diverged.c  parts that somebody else has finished otherwise
  *   survey.c    what is prepared in the database and is no part
+ *   ids.c       the evidence that a caller's id has committed
+ *   witnesses.c commits that the server has confirmed and then lost
  *   intent.c    for a service: the record that precedes its prepare call
  *   service.c   for a service: calls that it does not confirm
  *
@@ -16,7 +18,8 @@
  *
  * A part with several branches passes through LOOKING and RUNNING, and later through FINISHING,
  * once for each of them. It alternates between RUNNING and AWAITING while a branch has not
- * appeared. DECIDED leads to NOTING. A service's part begins with INTENDING.
+ * appeared. DECIDED leads to NOTING. A service's part begins with INTENDING. A part with an id
+ * can be RECALLING between RUNNING and STORING.
  *
  *   D1  PREPARED is written only when the database has prepared
  *   D2  the coordinators keep a decision until COMMITTED or ABORTED is durable, so the database is
@@ -31,7 +34,9 @@
  *   D6  a row of the journal stays until its part's COMMITTED is durable
  *   D7  a service cannot list its reservations, so an intent is durable before its prepare call.
  *       The intent is erased after the service has confirmed a commit or an abort, and before
- *       COMMITTED is written. An intent without a PREPARED record is aborted at the start */
+ *       COMMITTED is written. An intent without a PREPARED record is aborted at the start
+ *   D8  a part with an id gets a PREPARED record only if no other part with that id can commit or
+ *       has committed. Evidence of the id is durable no later than the part's rows */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_PART_H
 #define PARTICIPANT_DATABASE_ADAPTER_PART_H
 
@@ -43,7 +48,13 @@
 #include "participant/core/record.h"
 
 /* Ids of the DATABASE records; the newest of each counts. Intents have SQL_PARTS_MAX ids. */
-enum { NOTE_DECISIONS = 1, NOTE_DIVERGED = 2, NOTE_INTENTS = 16 };
+enum {
+    NOTE_DECISIONS = 1,
+    NOTE_DIVERGED = 2,
+    NOTE_WITNESSES = 3,
+    NOTE_BLIND = 4,
+    NOTE_INTENTS = 16
+};
 
 /* For a job that is no transaction's to time: a server that is silent for so long is given up. */
 #define JOB_PATIENCE_US 20000000u
@@ -54,7 +65,8 @@ enum part_state {
     PART_INTENDING, /* Its intent is on its way to the disk. */
     PART_LOOKING,   /* whether a branch of this name was committed before */
     PART_RUNNING,
-    PART_AWAITING, /* The application may still be preparing the current branch. */
+    PART_AWAITING,  /* The application may still be preparing the current branch. */
+    PART_RECALLING, /* It is prepared, and its id is being looked up. */
     PART_STORING,
     PART_PREPARED,
     PART_DECIDED,
@@ -63,12 +75,13 @@ enum part_state {
     PART_FINISHED, /* until the core's record is durable */
 };
 
-enum liaison_timer { TIMER_PART, TIMER_STRAY, TIMER_SURVEY, TIMER_LINGERING };
+enum liaison_timer { TIMER_PART, TIMER_STRAY, TIMER_SURVEY, TIMER_LINGERING, TIMER_RECALL };
 
 /* A client's READ. */
 struct asker {
     struct addr from;
     uint64_t request;
+    bool takes_unknown; /* A released client would report ASSENT_UNKNOWN as a plain commit. */
 };
 
 /* One prepared transaction in the database: a part's statements, or one of its branches. */
@@ -104,7 +117,14 @@ struct part {
     bool guarded;          /* It has a guard. */
     bool restored;         /* It is from before this start. */
     bool noted;            /* Its decision has been listed in a DATABASE record. */
-    uint32_t askers;       /* They wait for the commit. Only the newest are kept. */
+    struct sql_id id;
+    UT_hash_handle by_id;
+    bool holds_id;   /* It may commit or has committed, and is in liaison.holders. */
+    bool has_rival;  /* Another part held the id when this one arrived. */
+    bool has_id_row; /* The journal has a row for the id, or gets it with the commit. */
+    bool id_in_log;  /* There is no journal, so the log takes the evidence. */
+    uint64_t sent;   /* The number of confirmations when it was decided. */
+    uint32_t askers; /* They wait for the commit. Only the newest are kept. */
     struct asker asker[PART_ASKERS_MAX];
     uint32_t turns;
     struct turn *turn;
@@ -146,6 +166,27 @@ struct service_calls {
     char why[DETAIL_BYTES_MAX + 1];
 };
 
+struct ids {
+    struct part *holders;
+    TAILQ_HEAD(, recall) recalls;
+    /* Transactions up to this Unix time may have committed without evidence of their ids. */
+    uint64_t blind_ms, blind_noted_ms;
+    int64_t clock_ahead_ms; /* That of the coordinator which was heard last. */
+    struct id_page page;
+};
+
+struct witnesses {
+    uint32_t n;
+    struct witness *witness;
+    uint64_t confirmations;
+    /* The newest connection: now, when this survey began, and when the last good one did. */
+    uint64_t connection, checking, checked;
+    bool changed, storing;
+    uint64_t stored_ms, storing_ms; /* The least key_ms in the durable record, and in the next. */
+    struct txid lost;               /* A commit that the server has lost. */
+    uint64_t lost_from_ms, lost_to_ms; /* The second is 0 unless the operator is being warned. */
+};
+
 struct liaison {
     struct liaison_config config;
     struct liaison_host host;
@@ -159,6 +200,8 @@ struct liaison {
     struct part *parts;
     struct piece *pieces;
     struct turns turns;
+    struct ids ids;
+    struct witnesses witnesses;
     bool hears_decision; /* The event of this step is a coordinator's DECIDE. */
 
     TAILQ_HEAD(, part) decided; /* DECIDED to FINISHING, the newest first */
@@ -196,6 +239,8 @@ static inline bool is_service(const struct liaison *l)
 void liaison_tell_core(struct liaison *l, struct event e);
 void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
                     const char *detail);
+/* Takes over the reference. */
+void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *results);
 /* Appends "database_warning.N SENTENCE", if there is room; *n counts them. */
 __attribute__((format(printf, 3, 4))) void liaison_warning(struct writer *text, int *n,
                                                            const char *format, ...);
@@ -218,6 +263,8 @@ void part_run(struct liaison *l, struct part *p);
 void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why);
 void part_loaded(struct liaison *l, struct part *p, const struct record *outcome);
 void part_ran(struct liaison *l, struct part *p);
+/* Votes as the status of p->job says. */
+void part_vote(struct liaison *l, struct part *p);
 void part_stored(struct liaison *l, struct part *p, const struct event *e);
 void part_not_needed(struct liaison *l, struct part *p);
 
@@ -251,7 +298,10 @@ void finish_tell(struct liaison *l, struct part *p);
 void finish_told(struct liaison *l, struct part *p);
 /* Ends a FINISHING part that has no job under way, without the service's confirmation. */
 void finish_abandon(struct liaison *l, struct part *p);
-void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker);
+void finish_asked(struct liaison *l, const struct txid *txid, const struct sql_id *id,
+                  struct asker asker);
+/* Makes the log keep the part's commit under another id too. */
+void finish_remember(struct liaison *l, const struct part *p, const struct txid *id);
 void finish_status(const struct liaison *l, struct writer *text, int *warnings);
 
 /* diverged.c */
@@ -260,6 +310,48 @@ void diverged_add(struct liaison *l, const struct part *p, enum fate fate);
 struct diverged *diverged_find(struct liaison *l, const struct txid *txid);
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker);
 void diverged_status(const struct liaison *l, struct writer *text, int *warnings);
+
+/* ids.c */
+void ids_start(struct liaison *l);
+void ids_hold(struct liaison *l, struct part *p);
+void ids_release(struct liaison *l, struct part *p);
+/* Returns whether another part holds the id of this new one. */
+bool ids_is_held(struct liaison *l, const struct part *p);
+bool ids_fail_rival(struct job *job);
+/* Looks up the id of a part that is prepared, and then calls part_vote(). */
+void ids_check(struct liaison *l, struct part *p);
+/* Is called when the database has committed the part. */
+void ids_committed(struct liaison *l, const struct part *p);
+/* From now on, absence proves nothing for ids that were used up to this Unix time. */
+void ids_blind(struct liaison *l, uint64_t ms);
+/* Answers with the evidence of an id. With a `txid`, answers whether that commit has survived. */
+void ids_asked(struct liaison *l, const struct sql_id *id, const struct txid *txid,
+               struct asker asker);
+void ids_job_done(struct liaison *l, const struct job *job);
+/* Returns false if no look-up of an id was waiting for this answer. */
+bool ids_loaded(struct liaison *l, const struct event_loaded *loaded);
+void ids_timer(struct liaison *l, struct recall *r);
+struct id_page ids_next_page(const struct liaison *l);
+void ids_swept(struct liaison *l, const struct id_page *page);
+void ids_free(struct liaison *l);
+
+/* witnesses.c */
+bool witnesses_restore(struct liaison *l, struct bytes body);
+/* Is called when the job has committed the part's current piece. */
+void witnesses_add(struct liaison *l, const struct part *p, const struct job *job);
+/* Adds their record to the lingering ones, if it has changed. Returns whether it did. */
+bool witnesses_note(struct liaison *l);
+void witnesses_noted(struct liaison *l);
+/* Returns the Unix time in milliseconds from which they need the journal's rows. */
+uint64_t witnesses_needed_ms(const struct liaison *l);
+/* Returns whether a connection may lead to a server that has not been checked. */
+bool witnesses_are_due(const struct liaison *l);
+void witnesses_ask(struct liaison *l, struct job *survey);
+void witnesses_checked(struct liaison *l, const struct job *survey);
+bool witnesses_may_have_lost(const struct liaison *l, const struct txid *txid);
+/* Returns false unless this ends a warning. */
+bool witnesses_mended(struct liaison *l, const struct txid *txid);
+void witnesses_status(const struct liaison *l, struct writer *text, int *warnings);
 
 /* intent.c */
 /* Writes the intent of a new part, and runs the part when that is durable. */

@@ -74,10 +74,7 @@ void service_list(struct liaison *l, struct asker asker)
                                     .value = writer_view(&text[n])};
         n++;
     }
-    struct msg *m = msg_new(MSG_READ_RESULT, NULL);
-    m->read_result.request = asker.request;
-    m->read_result.results = results_encode(result, n);
-    effect_send(l->effects, asker.from, m);
+    liaison_answer_results(l, asker, results_encode(result, n));
     while (n > 0)
         writer_free(&text[--n]);
     free(text);

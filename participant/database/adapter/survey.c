@@ -193,7 +193,7 @@ static hlc_ts journal_needed_from(const struct liaison *l)
             sql_is_branch(&piece->id) ? hlc_from_ms(txid_ms(&piece->id)) : piece->part->prepare_ts;
         from = ts < from ? ts : from;
     }
-    return from;
+    return witnesses_needed_ms(l) <= hlc_to_ms(from) ? hlc_from_ms(witnesses_needed_ms(l)) : from;
 }
 
 void survey_timer(struct liaison *l)
@@ -206,6 +206,8 @@ void survey_timer(struct liaison *l)
     hlc_ts from = journal_needed_from(l);
     if (from > l->swept)
         l->survey->proof = liaison_journal_key(l, l->swept = from);
+    l->survey->page = ids_next_page(l);
+    witnesses_ask(l, l->survey);
     timer_set(&l->timers, &l->survey_timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, l->survey);
 }
@@ -241,9 +243,14 @@ void survey_done(struct liaison *l)
     l->surveyed = l->survey;
     l->survey = NULL;
     timer_set(&l->timers, &l->survey_timer, l->now_us + SURVEY_US);
+    if (l->surveyed->status == ASSENT_OK)
+        witnesses_checked(l, l->surveyed);
+    if (witnesses_note(l))
+        finish_linger(l);
     if (l->surveyed->status != ASSENT_OK)
         return;
     l->surveys++;
+    ids_swept(l, &l->surveyed->page);
     for (struct piece *piece = l->pieces; piece != NULL; piece = piece->hh.next)
         piece->missed += piece->part->state == PART_PREPARED;
     for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {

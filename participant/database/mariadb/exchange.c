@@ -5,7 +5,15 @@
 #include "lib/protocol/sql_text.h"
 #include "participant/database/mariadb/session.h"
 
-enum step { STEP_FINISH, STEP_PROOF, STEP_ISOLATION, STEP_OWN, STEP_STATEMENT, STEP_PREPARE };
+enum step {
+    STEP_ID_ROW,
+    STEP_FINISH,
+    STEP_PROOF,
+    STEP_ISOLATION,
+    STEP_OWN,
+    STEP_STATEMENT,
+    STEP_PREPARE
+};
 
 bool maria_knows(struct connection *c, const struct job *run)
 {
@@ -31,6 +39,9 @@ static struct writer *begin_step(struct mariadb *m, enum step step)
  * over by disconnecting. */
 static void append_finish(struct mariadb *m, const struct job *job)
 {
+    if (*job->row.entry != '\0') /* The application has not written it. */
+        writer_format(begin_step(m, STEP_ID_ROW), "INSERT IGNORE INTO %s VALUES ('%s','%s')",
+                      m->c.setup->journal.text, job->row.entry, job->row.name);
     writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(job->kind), job->name.text);
     if (job->kind == JOB_COMMIT && job->branch && proof_is_in_journal(&job->proof))
         writer_format(begin_step(m, STEP_PROOF),
@@ -64,6 +75,8 @@ static void append_run(struct mariadb *m, struct job *run)
     }
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
+    if (*run->row.entry != '\0')
+        writer_format(&m->message, ",('%s','%s')", run->row.entry, run->row.name);
     writer_format(begin_step(m, STEP_OWN), "XA END '%s'", name);
     writer_format(begin_step(m, STEP_PREPARE), "XA PREPARE '%s'", name);
     if (m->message.len + 1 >= m->message_max) /* The server would hang up. */
@@ -230,7 +243,11 @@ static void take_answer(struct mariadb *m, bool good)
 {
     const enum step step = m->steps.data[m->answered];
     struct job *run = m->c.job;
-    if (step == STEP_FINISH) {
+    if (step == STEP_ID_ROW && good) {
+        step_ends(m);
+        return;
+    }
+    if (step == STEP_FINISH || step == STEP_ID_ROW) {
         take_finish(m, m->c.finish, good);
         return;
     }

@@ -21,6 +21,7 @@ int main(int argc, char **argv)
         .learn = maria_learn,
         .settle = maria_settle,
         .adopt = maria_adopt,
+        .recall = maria_recall,
         .survey = maria_survey,
     };
     mysql_library_init(0, NULL, NULL);

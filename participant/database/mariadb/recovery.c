@@ -45,6 +45,11 @@ static void take_entry(const struct adoptions *listed, MYSQL_ROW row)
 {
     for (uint32_t i = 0; i < listed->n; i++) {
         struct job *job = listed->job[i];
+        /* Another row of the id may be uncommitted, so maria_recall() has to look again. */
+        if (strcmp(row[0], job->row.entry) == 0)
+            *job->row.entry = '\0';
+        else if (strstr(row[0], job->id.hash) != NULL)
+            job->recalled = false;
         if (strcmp(row[0], job->name.text) != 0)
             continue;
         if (row[1] != NULL && *row[1] == '0')
@@ -59,11 +64,15 @@ static void find_proofs(struct mariadb *m, const struct adoptions *listed, struc
 {
     struct writer names = {0};
     MYSQL_RES *rows = NULL;
-    for (uint32_t i = 0; i < listed->n; i++)
-        writer_format(&names, "%s'%s'", i == 0 ? "" : ",", listed->job[i]->name.text);
+    for (uint32_t i = 0; i < listed->n; i++) {
+        writer_format(&names, "%c'%s'", i == 0 ? '(' : ',', listed->job[i]->name.text);
+        listed->job[i]->recalled = true;
+    }
+    writer_u8(&names, ')');
+    maria_match_ids(&names, listed);
     if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"))
         rows =
-            maria_query(m, query, "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN (%.*s)",
+            maria_query(m, query, "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN %.*s",
                         m->c.setup->journal.text, (int)names.len, (const char *)names.data);
     else
         maria_fail(m, query, false);
@@ -107,24 +116,12 @@ void maria_find_fate(struct mariadb *m, struct job *job)
     job->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
-/* With a limit, or it would wait for the row behind the range, which may be prepared. What fails is
- * left to the next survey. */
-static void sweep(struct mariadb *m, const struct job *job)
-{
-    char range[QUERY_BYTES];
-    struct job aside = {0};
-    snprintf(range, sizeof range, "FROM %s WHERE entry > '%s' AND entry < '%s'",
-             m->c.setup->journal.text, job->name.text, job->proof.text);
-    const unsigned long long rows =
-        maria_number(maria_query(m, &aside, "SELECT count(*) %s", range));
-    if (rows > 0)
-        maria_command(m, "DELETE %s ORDER BY entry LIMIT %llu", range, rows);
-}
-
 void maria_survey(struct connection *c, struct job *job)
 {
     if (maria_is_primary(maria_of(c), job))
         list_prepared(maria_of(c), job);
-    if (job->status == ASSENT_OK && *job->proof.text != '\0')
-        sweep(maria_of(c), job);
+    for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
+        maria_check_witness(maria_of(c), job, &job->witness[i]);
+    if (job->status == ASSENT_OK)
+        maria_sweep(maria_of(c), job);
 }

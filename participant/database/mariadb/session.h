@@ -6,6 +6,7 @@
  *   values.c    statements with their parameters, and the types of results
  *   exchange.c  the message with a decision and a transaction, and its answers
  *   recovery.c  questions about prepared transactions
+ *   journal.c   evidence in the journal
  *
  * XA PREPARE has to hand the transaction over to the server before it answers. Otherwise that
  * happens while the session ends, and an XA COMMIT of another one in that moment succeeds, commits
@@ -92,5 +93,12 @@ void maria_settle(struct connection *c, struct job *job);
 void maria_find_fate(struct mariadb *m, struct job *job);
 void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_survey(struct connection *c, struct job *job);
+
+/* journal.c */
+/* Appends a condition that begins with OR for each adoption that has an id. */
+void maria_match_ids(struct writer *condition, const struct adoptions *all);
+void maria_recall(struct connection *c, const struct adoptions *all, struct job *query);
+void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w);
+void maria_sweep(struct mariadb *m, struct job *survey);
 
 #endif

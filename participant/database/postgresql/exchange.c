@@ -24,6 +24,11 @@ enum step {
     STEP_OWN,
     STEP_FINISH = STEP_OWN,
     STEP_FINISH_SYNC,
+    /* These three precede the commit of a branch. */
+    STEP_RECORD_PARSE,
+    STEP_RECORD,
+    STEP_RECORD_SYNC,
+    STEP_ID_ROW, /* It uses the statement of STEP_JOURNAL. */
     STEP_STATEMENT,
     STEP_PREPARE,
     STEP_SYNC,
@@ -94,6 +99,8 @@ static void plan_run(struct writer *steps, const struct job *run)
     if (run->isolation != NULL) /* It has to come before any other statement. */
         writer_u8(steps, STEP_STATEMENT);
     writer_u8(steps, proof_is_in_journal(&run->proof) ? STEP_JOURNAL : STEP_NUMBER);
+    if (proof_is_in_journal(&run->proof) && *run->row.entry != '\0')
+        writer_u8(steps, STEP_ID_ROW);
     for (uint32_t i = run->isolation != NULL; i < run->statements; i++) {
         writer_u8(steps, STEP_STATEMENT);
         calls = calls || sql_text_may_call(SQL_POSTGRESQL, run->statement[i].text);
@@ -112,12 +119,23 @@ static bool send_named(struct postgresql *pg, const char *verb, const char *more
     return PQsendQueryParams(pg->conn, text, 0, NULL, NULL, NULL, NULL, 0) != 0;
 }
 
+static bool is_sync(enum step step)
+{
+    return step == STEP_RECORD_SYNC || step == STEP_FINISH_SYNC || step == STEP_SYNC;
+}
+
 static bool send_step(struct postgresql *pg, enum step step)
 {
     const struct job *run = pg->c.job;
     if (step == STEP_FINISH)
         return send_named(pg, job_name(pg->c.finish->kind), "PREPARED", pg->c.finish);
-    if (step == STEP_FINISH_SYNC || step == STEP_SYNC)
+    if (step == STEP_RECORD_PARSE || step == STEP_RECORD)
+        return pg_send_record(pg, pg->c.finish, step == STEP_RECORD_PARSE);
+    if (step == STEP_ID_ROW)
+        return PQsendQueryPrepared(pg->conn, own_names[STEP_JOURNAL], 2,
+                                   (const char *[]){run->row.entry, run->row.name}, NULL, NULL,
+                                   0) != 0;
+    if (is_sync(step))
         return PQpipelineSync(pg->conn) != 0;
     if (step == STEP_PREPARE)
         return send_named(pg, "PREPARE", "TRANSACTION", run);
@@ -166,6 +184,8 @@ static void take_finish(struct postgresql *pg, struct job *job, const PGresult *
         job->unsettled = true;
     else
         pg_fail(pg, job, result, false);
+    if (job->fate == FATE_COMMITTED)
+        pg_recorded(job);
 }
 
 static void take_result(struct postgresql *pg, enum step step, PGresult *result)
@@ -174,6 +194,11 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
     const ExecStatusType status = PQresultStatus(result);
     if (step == STEP_FINISH) {
         take_finish(pg, pg->c.finish, result);
+    } else if (step == STEP_RECORD_PARSE) {
+        pg->record_parsed = pg_is_good(result);
+    } else if (step == STEP_RECORD) { /* The branch commits even if the journal cannot be used. */
+        pg->c.finish->journaled = pg_is_good(result);
+        pg->record_parsed &= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") != 0;
     } else if (status != PGRES_SINGLE_TUPLE && !pg_is_good(result)) {
         if (status != PGRES_PIPELINE_ABORTED)
             pg_fail(pg, run, result, step == STEP_STATEMENT);
@@ -195,13 +220,13 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
  * an orphan that the log knows. */
 static void take_sync(struct postgresql *pg, enum step step, const PGresult *result)
 {
-    struct job *job = step == STEP_FINISH_SYNC ? pg->c.finish : pg->c.job;
+    struct job *job = step == STEP_SYNC ? pg->c.job : pg->c.finish;
     if (PQresultStatus(result) != PGRES_PIPELINE_SYNC) {
         pg_fail(pg, job, result, false);
         pg->c.broken = true;
         return;
     }
-    job->answered = true;
+    job->answered = step != STEP_RECORD_SYNC;
     if (step == STEP_FINISH_SYNC)
         pg->unreplicated = false;
 }
@@ -213,7 +238,7 @@ static bool take_answers(struct postgresql *pg)
     bool any = false;
     while (!pg->c.broken && pg->received < pg->sent) {
         const enum step step = pg->steps.data[pg->received];
-        const bool syncs = step == STEP_FINISH_SYNC || step == STEP_SYNC;
+        const bool syncs = is_sync(step);
         if (!pg->reading && step == STEP_STATEMENT)
             PQsetSingleRowMode(pg->conn);
         pg->reading = true;
@@ -275,6 +300,11 @@ enum exchange pg_send(struct connection *c)
     struct postgresql *pg = pg_of(c);
     pg->steps.len = pg->sent = pg->received = pg->statements_sent = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
+    if (c->finish != NULL && c->finish->kind == JOB_COMMIT && c->finish->branch &&
+        c->finish->journaled)
+        for (uint8_t step = pg->record_parsed ? STEP_RECORD : STEP_RECORD_PARSE;
+             step <= STEP_RECORD_SYNC; step++)
+            writer_u8(&pg->steps, step);
     if (c->finish != NULL)
         writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
     if (c->job != NULL)
@@ -309,6 +339,8 @@ void pg_settle(struct connection *c, struct job *job)
             pg_finish_as_owner(pg, job);
         else
             job->fate = pg_find_fate(pg, job);
+        if (job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED && job->branch && job->journaled)
+            pg_record_late(pg, job);
         return;
     }
     if (pg_rows(pg, job, "ROLLBACK", NULL) < 0) {

@@ -21,6 +21,7 @@ int main(int argc, char **argv)
         .learn = pg_learn,
         .settle = pg_settle,
         .adopt = pg_adopt,
+        .recall = pg_recall,
         .survey = pg_survey,
     };
     return server_main(&server, argc, argv);

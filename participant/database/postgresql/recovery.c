@@ -96,6 +96,16 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
     snprintf(by_journal, sizeof by_journal,
              "SELECT coalesce(min('committed'), 'aborted') FROM %s WHERE entry = $1", journal);
     PGresult *found = pg_query(pg, job, in_journal ? by_journal : by_number, job->proof.text);
+    if (found != NULL && PQgetisnull(found, 0, 0) && job->branch && job->journaled) {
+        /* The branch's row shows that its number is valid on this timeline too. Without the row,
+         * this participant has not committed it. */
+        snprintf(by_journal, sizeof by_journal,
+                 "SELECT CASE WHEN EXISTS (SELECT FROM %s WHERE entry = '%s') THEN "
+                 "pg_xact_status(split_part($1, '/', 1)::xid8) ELSE '%s' END",
+                 journal, job->name.text, job->kind == JOB_ROLLBACK ? "aborted" : "");
+        PQclear(found);
+        found = pg_query_journal(pg, job, by_journal, job->proof.text);
+    }
     const char *word = found == NULL ? "" : PQgetvalue(found, 0, 0);
     enum fate fate = strcmp(word, "committed") == 0 ? FATE_COMMITTED
                      : strcmp(word, "aborted") == 0 ? FATE_ROLLED_BACK
@@ -106,19 +116,12 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
 
 void pg_survey(struct connection *c, struct job *job)
 {
-    char sweep[QUERY_BYTES];
     PGresult *found = pg_query(
         pg_of(c), job, "SELECT gid, database = current_database() FROM pg_prepared_xacts", NULL);
     for (int i = 0; i < PQntuples(found); i++)
         job_found(job, bytes_of_text(PQgetvalue(found, i, 0)), *PQgetvalue(found, i, 1) == 't');
     PQclear(found);
-    if (*job->proof.text == '\0')
-        return;
-    /* What fails is left to the next survey. It waits for no standby. */
-    snprintf(sweep, sizeof sweep,
-             "WITH gone AS (DELETE FROM %s WHERE entry > $1 AND entry < $2) "
-             "SELECT set_config('synchronous_commit', 'off', true)",
-             c->setup->journal.text);
-    const char *const range[] = {job->name.text, job->proof.text};
-    PQclear(PQexecParams(pg_of(c)->conn, sweep, 2, NULL, range, NULL, NULL, 0));
+    for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
+        pg_check_witness(pg_of(c), job, &job->witness[i]);
+    pg_sweep(pg_of(c), job);
 }

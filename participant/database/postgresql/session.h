@@ -5,6 +5,7 @@
  *   values.c    parameters, results, and the statements that a session keeps
  *   exchange.c  the pipeline of a decision and a transaction
  *   recovery.c  questions about prepared transactions
+ *   journal.c   evidence in the journal
  *
  * Names are letters, digits and dashes. They and the journal's name are the only text that is put
  * into a statement. The functions that struct server lists are described there. */
@@ -26,7 +27,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed;
+    bool adoption_parsed, recall_parsed, record_parsed;
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -91,5 +92,19 @@ void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
+
+/* journal.c */
+/* Queues the statement that records the commit of a branch, or with `parse` its definition. */
+bool pg_send_record(struct postgresql *pg, const struct job *commit, bool parse);
+/* Records a branch that has turned out to be committed. */
+void pg_record_late(struct postgresql *pg, struct job *commit);
+/* Makes the branch's row the job's proof, if that was written. */
+void pg_recorded(struct job *commit);
+/* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */
+PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
+                           const char *parameter);
+void pg_recall(struct connection *c, const struct adoptions *all, struct job *query);
+void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness *w);
+void pg_sweep(struct postgresql *pg, struct job *survey);
 
 #endif

@@ -20,7 +20,10 @@ static void check_turn(struct world *w, const struct txn *t)
 void server_submit(void *world, struct job *job)
 {
     struct world *w = world;
-    struct work work = {.job = job, .kind = job->kind, .proof = job->proof};
+    struct work work = {.job = job, .kind = job->kind, .proof = job->proof, .row = job->row};
+    job->journaled = !w->service;
+    if (job->kind == JOB_SURVEY && strcmp(job->proof.text, w->swept.text) > 0)
+        w->swept = job->proof;
     for (int i = 0; i < w->txns; i++)
         if (strcmp(w->txn[i].name.text, job->name.text) == 0)
             work.txn = &w->txn[i];
@@ -45,6 +48,10 @@ struct job *server_done(void *world)
     struct job *job = TAILQ_FIRST(&w->back);
     if (job != NULL)
         TAILQ_REMOVE(&w->back, job, link);
+    for (struct txn *t = w->txn; job != NULL && t < w->txn + w->txns; t++)
+        t->witnessed |= job->kind == JOB_COMMIT && job->status == ASSENT_OK &&
+                        job->fate == FATE_COMMITTED && strcmp(t->name.text, job->name.text) == 0 &&
+                        strcmp(job->proof.text, w->swept.text) >= 0;
     return job;
 }
 
@@ -93,6 +100,7 @@ static void run(struct world *w, const struct work *work, struct job *job)
     }
     t->state = PREPARED;
     t->row = work->proof;
+    t->id_row = work->row;
     job->prepared = true;
     if (work->job != NULL)
         job_statement_done(job, one_in(w, 10) ? 0 : 1);
@@ -132,18 +140,25 @@ static void do_work(struct world *w, struct work *work)
 {
     struct job *job = work->job != NULL ? work->job : job_new(work->kind, (struct sql_name){""});
     work->done = true;
+    job->connection = 1 + 2 * w->failovers + prng_below(&w->prng, 2);
     if (w->service) {
         service_work(w, work, job);
     } else if (work->kind == JOB_SURVEY) {
+        ids_survey(w, work, job);
         survey(w, work, job);
     } else if (work->kind == JOB_RUN) {
         run(w, work, job);
+    } else if (work->txn == NULL) {
+        ids_recall(w, job);
     } else if (work->kind == JOB_ADOPT) {
+        ids_recall(w, job);
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
         job->proof = work->txn->row = (struct proof){"its number"};
     } else {
         finish(w, work, job);
+        if (work->kind == JOB_COMMIT && job->fate == FATE_COMMITTED)
+            ids_commit(w, work, job);
     }
     if (work->job == NULL)
         job_free(job);
@@ -168,7 +183,13 @@ void server_step(struct world *w, bool faults)
 
 void server_meddle(struct world *w, struct txn *t)
 {
-    if (t->state == PREPARED && first_of(t)->vote.kind == VOTE_PREPARED && !t->restored) {
+    if (w->fails_over) {
+        for (int i = 0; i < w->works; i++) {
+            lose(w, &w->work[i]);
+            w->work[i].done = true;
+        }
+        ids_fail_over(w);
+    } else if (t->state == PREPARED && first_of(t)->vote.kind == VOTE_PREPARED && !t->restored) {
         t->by_hand = true;
         t->state = one_in(w, 2) ? COMMITTED : ROLLED_BACK;
     } else if (t->state == COMMITTED && first_of(t)->settled && !t->by_hand) {

@@ -8,7 +8,6 @@
 #include "lib/wire/ops_codec.h"
 
 #define HOME         1
-#define WALL_MS      UINT64_C(1800000000000)
 #define RETENTION_MS 120000u
 #define BRANCH_MS    3000u
 #define STEPS        2500
@@ -50,11 +49,17 @@ static bool all_are(const struct txn *t, enum in_server state)
     return t->state == state && (t->twin == NULL || t->twin->state == state);
 }
 
+static bool any_lost(const struct txn *t)
+{
+    return t->lost || (t->twin != NULL && t->twin->lost);
+}
+
 static void heard(struct run *r, const struct msg *m)
 {
     if (m->type == MSG_VOTE && txn_of(r, &m->head.txid)->vote.kind == VOTE_NONE) {
         struct txn *t = txn_of(r, &m->head.txid);
         t->vote = m->vote.vote;
+        ids_check_vote(&r->w, t);
         require(&r->w, t->vote.kind != VOTE_PREPARED || all_are(t, PREPARED),
                 "a vote for what is not prepared");
         require(&r->w,
@@ -64,11 +69,14 @@ static void heard(struct run *r, const struct msg *m)
                 "a branch is refused before its application had time to prepare it");
     } else if (m->type == MSG_DECIDED) {
         txn_of(r, &m->head.txid)->settled = true;
+    } else if (m->type == MSG_READ_RESULT && m->read_result.request >= QUESTIONS) {
+        ids_check_answer(&r->w, m);
     } else if (m->type == MSG_READ_RESULT && m->read_result.request <= TXNS) {
         const struct txn *t = &r->w.txn[m->read_result.request - 1];
         require(&r->w,
-                t->restored || (r->w.service && t->diverged) ||
-                    (t->twin != NULL && t->twin->restored) ||
+                t->restored || any_lost(t) ||
+                    (m->read_result.status == ASSENT_UNKNOWN && r->w.loss_reported) ||
+                    (r->w.service && t->diverged) || (t->twin != NULL && t->twin->restored) ||
                     (m->read_result.status == ASSENT_OK) == all_are(t, COMMITTED),
                 "a client is told what its database has not done");
     }
@@ -139,6 +147,7 @@ static void warn(void *arg, const char *event, const char *sentence)
 {
     struct world *w = arg;
     char txid[TXID_TEXT_BYTES];
+    w->loss_reported |= strcmp(event, "database.lost_commits") == 0;
     for (struct txn *t = w->txn; t < w->txn + w->txns; t++) {
         t->diverged |= strcmp(event, w->service ? "service.abandoned" : "database.diverged") == 0 &&
                        strstr(sentence, txid_text(&t->head.txid, txid)) != NULL;
@@ -194,8 +203,10 @@ static void die(struct run *r)
     r->w.works = r->w.service ? r->w.works : 0;
     for (int i = 0; i < r->w.works; i++)
         r->w.work[i].job = NULL;
-    for (int i = 0; i < r->w.txns; i++)
+    for (int i = 0; i < r->w.txns; i++) {
         r->w.txn[i].commit_lost = false;
+        r->w.txn[i].witnessed &= r->w.txn[i].noted;
+    }
     effects_free(&r->storage);
     liaison_free(r->liaison);
     participant_free(r->core);
@@ -219,6 +230,13 @@ static void make_durable(struct run *r, const struct record *record)
         r->floor = record->ts;
     } else if (record->kind == RECORD_DATABASE) {
         keep(&r->w.note[record_id_number(&record->txid)], *record);
+        for (struct txn *t = r->w.txn; t < r->w.txn + r->w.txns; t++)
+            t->noted |= *t->witness_row.text != '\0' &&
+                        memmem(record->body->data, record->body->len, t->witness_row.text,
+                               strlen(t->witness_row.text)) != NULL;
+    } else if (record->kind == RECORD_APPLIED && !sql_is_branch(&record->txid)) {
+        r->w.log_evidence[r->w.logged++] =
+            (struct record){.kind = RECORD_COMMITTED, .txid = record->txid, .ts = record->ts};
     } else if (record->kind == RECORD_APPLIED) {
         txn_of(r, &record->txid)->branch_committed = true;
     } else if (record->kind == RECORD_PREPARED) {
@@ -237,9 +255,14 @@ static void make_durable(struct run *r, const struct record *record)
 static const struct record *look_up(struct run *r, const struct txid *id)
 {
     static const struct record committed = {.kind = RECORD_COMMITTED};
-    const struct txn *t = txn_of(r, id);
     if (txid_ms(id) < hlc_to_ms(r->floor))
         return NULL;
+    for (int i = r->w.logged; i-- > 0;)
+        if (txid_equal(&r->w.log_evidence[i].txid, id))
+            return &r->w.log_evidence[i];
+    if (txid_route(id) != 0 && !sql_is_branch(id))
+        return NULL;
+    const struct txn *t = txn_of(r, id);
     if (sql_is_branch(id))
         return t->branch_committed ? &committed : NULL;
     return t->ended.kind == 0 ? NULL : &t->ended;
@@ -277,6 +300,8 @@ static void begin(struct run *r)
     struct txn *t = &w->txn[w->txns++];
     t->head = (struct tx_head){txid_make(wall_ms(r), 0, prng_u64(&w->prng)), {HOME, 1}, 1, 0};
     t->id = t->head.txid;
+    t->caller = (int)prng_below(&w->prng, IDS);
+    t->untagged = one_in(w, 4);
     if (w->service) {
         t->guard = (char)('0' + w->txns); /* It serves as the payload. */
     } else if (one_in(w, 2)) {
@@ -303,14 +328,16 @@ static void send_prepare(struct run *r, struct txn *t)
     sql_statement_write(
         &statement, bytes_of_text(t->guard == ROW ? "UPDATE t SET n = 1 WHERE id = 7" : "SELECT 1"),
         1, NULL, 0);
+    const struct sql_id id = id_of(t->caller);
+    const struct sql_key key = sql_id_attach(sql_key_of("db"), t->untagged ? NULL : &id);
     const struct op op[] = {
-        {.kind = OP_BRANCH, .key = bytes_of_text("db"), .value = bytes_of(t->id.b, TXID_BYTES)},
+        {.kind = OP_BRANCH, .key = bytes_of_text(key.text), .value = bytes_of(t->id.b, TXID_BYTES)},
         {.kind = OP_BRANCH,
          .key = bytes_of_text("db"),
          .value = bytes_of((t->twin == NULL ? t : t->twin)->id.b, TXID_BYTES)},
-        {.kind = OP_SQL, .key = bytes_of_text("db"), .value = writer_view(&statement)},
+        {.kind = OP_SQL, .key = bytes_of_text(key.text), .value = writer_view(&statement)},
         {.kind = OP_GUARD, .key = bytes_of(&t->guard, 1)},
-        {.kind = OP_CALL, .key = bytes_of_text("db"), .value = bytes_of(&t->guard, 1)}};
+        {.kind = OP_CALL, .key = bytes_of_text(key.text), .value = bytes_of(&t->guard, 1)}};
     struct msg *m = msg_new(MSG_PREPARE, &t->head);
     t->sent_us = t->pin == 0 ? r->w.now_us : t->sent_us;
     t->pin = t->pin == 0 ? r->incarnation : t->pin;
@@ -330,9 +357,11 @@ static void send_prepare(struct run *r, struct txn *t)
 static void send_read(struct run *r, const struct txn *t, enum op_kind kind, uint64_t request)
 {
     struct msg *m = msg_new(MSG_READ, NULL);
+    const struct sql_id id = id_of(t->caller);
+    const struct sql_key key = sql_id_attach(sql_key_of("db"), request >= QUESTIONS ? &id : NULL);
     m->read.request = request;
     m->read.ops = ops_encode(&(struct op){.kind = kind,
-                                          .key = bytes_of_text("db"),
+                                          .key = bytes_of_text(key.text),
                                           .value = bytes_of(t->head.txid.b, TXID_BYTES)},
                              1);
     deliver(r, 0, m);
@@ -367,6 +396,10 @@ static void any_step(struct run *r, bool faults)
     struct txn *t = &w->txn[prng_below(&w->prng, (uint64_t)w->txns)];
     if (faults && sql_is_branch(&t->id) && t->state == ABSENT && one_in(w, 30)) {
         t->state = PREPARED; /* The application's prepare was slower than its commit request. */
+    } else if (what < 2) {
+        const uint64_t question = w->questions++;
+        send_read(r, &(struct txn){.caller = (int)(question % IDS)}, OP_FINISHED,
+                  QUESTIONS + question);
     } else if (what < 25) {
         storage_step(r, false);
     } else if (what < 55) {
@@ -407,7 +440,7 @@ static void judge(struct run *r, struct txn *t)
     require(w, t->settled || t->pin == 0, "a transaction does not settle");
     if (t->state == PREPARED)
         require(w, t->listed && unknown, "something stays prepared");
-    else
+    else if (!any_lost(t))
         require(w, agrees ? t->diverged != twin_agrees : t->by_hand && t->diverged,
                 "the operator is not told the truth");
 }
@@ -420,10 +453,12 @@ static const char *run_seed(uint64_t seed, bool service)
     static struct run r;
     r = (struct run){.w.now_us = 1, .w.service = service};
     prng_seed(&r.w.prng, seed);
+    r.w.fails_over = one_in(&r.w, 3);
     start(&r);
     begin(&r);
     for (int i = 0; i < 2 * STEPS && r.w.violation == NULL; i++)
         any_step(&r, i < STEPS);
+    ids_judge(&r.w);
     die(&r);
     for (struct txn *t = r.w.txn; t < r.w.txn + r.w.txns; t++) {
         if (service)

@@ -7,11 +7,15 @@
 #include "lib/base/prng.h"
 #include "participant/database/adapter/liaison.h"
 
-#define SELF     2
-#define TXNS     12
-#define WORK_MAX 256
-#define NOTES    (16 + TXNS) /* The ids of intents begin at 16. */
-#define ROW      'r'
+#define SELF      2
+#define TXNS      12
+#define WORK_MAX  256
+#define NOTES     (16 + TXNS) /* The ids of intents begin at 16. */
+#define IDS       4
+#define KEEP_MS   100000u
+#define WALL_MS   UINT64_C(1800000000000)
+#define QUESTIONS 1000 /* The numbers of requests for evidence begin here. */
+#define ROW       'r'
 
 enum in_server { ABSENT, PREPARED, COMMITTED, ROLLED_BACK };
 
@@ -26,6 +30,9 @@ struct txn {
     bool commit_lost; /* A commit has failed since the participant's start. */
     bool unconfirmed; /* A commit or abort call to the service has failed. */
     uint32_t pin;     /* 0: not handed in yet */
+    int caller;       /* Its id. Every receipt is lost, so transactions share their ids freely. */
+    bool untagged;    /* A released gateway has sent it, without the id. */
+    uint64_t voted;   /* The number of requests for evidence when it voted. */
     /* at the coordinators */
     struct vote vote;
     struct outcome outcome;
@@ -36,7 +43,11 @@ struct txn {
     /* in the server */
     enum in_server state;
     struct proof row; /* of the journal; "": none */
-    bool by_hand, restored;
+    struct sql_id_row id_row;
+    struct proof witness_row; /* The row by which its commit can be checked later. */
+    int position;             /* Its place among the server's commits, from 1. */
+    bool by_hand, restored, lost;
+    bool witnessed, noted; /* The participant knows of its commit; so does the log. */
     /* told to the operator */
     bool diverged, listed;
 };
@@ -47,6 +58,7 @@ struct work {
     enum job_kind kind;
     struct txn *txn;
     struct proof proof;
+    struct sql_id_row row;
     bool done;
 };
 
@@ -59,6 +71,13 @@ struct world {
     bool service;
     struct record note[NOTES]; /* DATABASE, by id */
     bool server_down;
+    bool fails_over; /* In such a run, nobody finishes transactions by hand. */
+    bool loss_reported;
+    int commits;
+    uint64_t failovers, questions;
+    struct proof swept;
+    int logged;
+    struct record log_evidence[WORK_MAX];
     int works;
     struct work work[WORK_MAX];
     TAILQ_HEAD(, job) back;
@@ -87,6 +106,16 @@ struct job *server_done(void *world);
 void server_cut(void *world, struct job *job);
 void server_step(struct world *w, bool faults);
 void server_meddle(struct world *w, struct txn *t);
+
+/* ids.c: the ids of callers, and a server that loses commits. */
+struct sql_id id_of(int caller);
+void ids_check_vote(struct world *w, struct txn *t);
+void ids_check_answer(struct world *w, const struct msg *m);
+void ids_recall(const struct world *w, struct job *job);
+void ids_commit(struct world *w, const struct work *work, struct job *job);
+void ids_survey(struct world *w, const struct work *work, struct job *job);
+void ids_fail_over(struct world *w);
+void ids_judge(struct world *w);
 
 /* service.c: what differs if the server is a service. */
 void service_submitted(struct world *w, const struct work *work);

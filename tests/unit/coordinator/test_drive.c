@@ -86,10 +86,14 @@ static const char *fake_name(void *arg, node_id node)
     return node == P1 ? "p1" : node == P2 ? "p2" : NULL;
 }
 
-static struct blob *fake_history(void *arg, const struct map *now, const struct map *next)
+static struct blob *fake_history(void *arg, const struct map *now, const struct map *next,
+                                 struct bytes restore)
 {
-    const struct map_change change = {
-        .number = next->number, .made_ms = next->made_ms, .cause = next->cause, .by = next->by};
+    const struct map_change change = {.number = next->number,
+                                      .made_ms = next->made_ms,
+                                      .cause = next->cause,
+                                      .by = next->by,
+                                      .text = restore};
     (void)arg;
     return map_history_add(now->history, &change);
 }

@@ -4,7 +4,7 @@
  *      written
  *   2. the backup is compared with what the cluster has. Where other data is, it is left alone
  *      unless somebody says otherwise
- *   3. what differs is written. So an interrupted command is simply run again
+ *   3. the loss is recorded, and what differs is written. So an interrupted command is simply run again
  *   4. it is compared again: only when nothing differs all is there */
 #include "tools/backup/compare.h"
 
@@ -12,10 +12,12 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "clients/c/admin.h"
 #include "lib/base/text.h"
+#include "lib/cluster/loss.h"
 #include "lib/system/clock.h"
 #include "tools/cli/bulk/backup.h"
 #include "tools/cli/subcommands.h"
@@ -28,8 +30,9 @@
 
 enum { OPTION_PREFIX = 256, OPTION_AS, OPTION_REPLACE };
 
-#define PER_TXN 100
-#define CLIENTS 8
+#define PER_TXN   100
+#define CLIENTS   8
+#define RECORD_MS 10000u
 /* Keys between two looks at the clock. */
 #define LOOK_ROWS 4096u
 /* So much data that would be changed is counted before anybody is asked. */
@@ -54,7 +57,8 @@ struct restore_call {
     assent *db;
     struct compare *compare; /* what is written */
     uint64_t began_us, expected, looked, deleted, checked, to_check;
-    char example[256]; /* a key that would be changed */
+    const char *recording; /* Whether the loss is "recorded"; NULL if nothing is lost. */
+    char example[256];     /* a key that would be changed */
 };
 
 static const struct argp_option options[] = {
@@ -227,6 +231,22 @@ static struct compare *compare_begin(struct restore_call *own)
                         0);
 }
 
+/* A restore takes back no rows and no calls of services, so it leaves the receipts of transactions
+ * that had any (tools/gateway/api/receipt.h). */
+static enum compare_result next_row(struct compare *c, struct compared *row, char *why,
+                                    size_t why_size, assent_status *status)
+{
+    for (;;) {
+        const enum compare_result got = compare_next(c, row, why, why_size, status);
+        char text[96] = "", node;
+        if ((got != COMPARE_MORE && got != COMPARE_OTHER) || row->cluster.len == 0)
+            return got;
+        memcpy(text, row->cluster.data, MIN(row->cluster.len, sizeof text - 1));
+        if (sscanf(text, "receipt %*32[0-9a-f] %*10[0-9] OK %*8[0-9a-f] SQL %c", &node) != 1)
+            return got;
+    }
+}
+
 static int compare_failed(const struct restore_call *own, assent_status status, const char *why)
 {
     load_clear_progress(&own->load);
@@ -255,7 +275,7 @@ static int count(struct restore_call *own, const char *what, struct counts *out)
     struct compare *c = compare_begin(own);
     *out = (struct counts){0};
     *own->example = '\0';
-    for (uint64_t n = 0; (got = compare_next(c, &row, why, sizeof why, &status)) < COMPARE_END;) {
+    for (uint64_t n = 0; (got = next_row(c, &row, why, sizeof why, &status)) < COMPARE_END;) {
         out->same += got == COMPARE_SAME;
         out->missing += got == COMPARE_MISSING;
         out->other += got == COMPARE_OTHER;
@@ -307,7 +327,7 @@ static enum rows_result next_difference(struct load *l, struct row *row, char *w
     assent_status status;
     enum compare_result got;
     do
-        got = compare_next(own->compare, &next, why, why_size, &status);
+        got = next_row(own->compare, &next, why, why_size, &status);
     while (got == COMPARE_SAME);
     if (got >= COMPARE_END)
         return got == COMPARE_END ? ROWS_END : ROWS_ERROR;
@@ -323,6 +343,29 @@ static double done(const struct load *l)
 {
     const struct restore_call *own = l->arg;
     return own->expected == 0 ? 1 : (double)own->looked / (double)own->expected;
+}
+
+/* Returns 0 or an exit status. A cluster that can never record the loss is still restored. */
+static int record_loss(struct restore_call *own)
+{
+    struct bytes *prefix = xcalloc((size_t)own->ranges, sizeof *prefix);
+    struct writer lines = {0};
+    for (int i = 0; i < own->ranges; i++)
+        prefix[i] = own->range[i].as;
+    loss_write(&lines, prefix, own->ranges,
+               own->as != NULL ? 0 : hlc_to_ms(chain_backup(own->chain, 0)->ts));
+    const assent_status status = admin_order(own->db, writer_view(&lines),
+                                             admin_view(own->db)->map->described, RECORD_MS, NULL);
+    writer_free(&lines);
+    free(prefix);
+    own->recording = status == ASSENT_OK ? "recorded" : "not recorded";
+    if (status == ASSENT_OK || status == ASSENT_CONFIG || status == ASSENT_DENIED ||
+        status == ASSENT_INVALID)
+        return 0;
+    return command_fail(EX_UNAVAILABLE,
+                        "restore: nothing is changed, because the coordinators have not recorded "
+                        "the restore; run the command again: %s",
+                        assent_error());
 }
 
 static int write_differences(struct restore_call *own, const struct counts *there)
@@ -361,10 +404,10 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                             now->same, differ);
     uint64_t written = own->load.loaded - own->deleted;
     if (own->load.call->output == OUTPUT_JSON) {
-        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f}", "backup", own->name, "time",
-                                     time, "keys", (json_int_t)now->same, "written",
+        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f, s:s*}", "backup", own->name,
+                                     "time", time, "keys", (json_int_t)now->same, "written",
                                      (json_int_t)written, "deleted", (json_int_t)own->deleted,
-                                     "seconds", seconds));
+                                     "seconds", seconds, "loss", own->recording));
         return 0;
     }
     printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64 " were written",
@@ -372,6 +415,14 @@ static int say_done(const struct restore_call *own, const struct counts *now)
     if (own->deleted > 0)
         printf(" and %" PRIu64 " deleted", own->deleted);
     printf(", in %.1f s\n", seconds);
+    if (own->recording != NULL)
+        printf("Commits to these keys after that time are discarded, but their rows in databases "
+               "and their calls of services are not. %s\n",
+               strcmp(own->recording, "recorded") == 0
+                   ? "The cluster has recorded this, and reports their outcomes as unknown unless "
+                     "it has proof."
+                   : "The cluster could not record this, which needs an admin client, leases and "
+                     "upgraded nodes. Do not rely on an abort that it reports for an older id.");
     return 0;
 }
 
@@ -403,6 +454,8 @@ static int restore(struct restore_call *own)
     rc = count(own, "comparing", &there);
     if (rc == 0)
         rc = ask(own, &there);
+    if (rc == 0 && (own->as == NULL || there.other + there.more > 0))
+        rc = record_loss(own);
     if (rc == 0)
         rc = write_differences(own, &there);
     /* what the other handle has committed is seen by this one */

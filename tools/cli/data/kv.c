@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clients/c/admin.h"
+#include "lib/cluster/loss.h"
 #include "lib/base/text.h"
 #include "tools/cli/data/level.h"
 #include "tools/cli/data/value.h"
@@ -245,6 +246,43 @@ static int run_get(struct command_call *call)
 
 /* ---- outcome ---- */
 
+#define OUTCOME_ASK_MS 500u
+
+/* Warns if something has interfered with a decided transaction. Returns whether it is mixed. */
+static bool is_mixed(assent *db, const assent_txid *id, assent_status status, assent_ts ts)
+{
+    struct doubts_query query = {.topic = DOUBT_NAMED, .timeout_ms = OUTCOME_ASK_MS};
+    struct doubts doubts = {0};
+    struct blob *history = NULL;
+    memcpy(query.txid.b, id->bytes, TXID_BYTES);
+    bool mixed = admin_doubts(db, &query, &doubts) == ASSENT_OK && doubts.n == 1 &&
+                 evidence_is_mixed(doubts.txn);
+    if (mixed)
+        command_fail(0,
+                     "outcome: it was forced the other way somewhere: see 'assent indoubt TXID'");
+    for (int i = 0; doubts.n == 1 && i < doubts.txn->parts; i++) {
+        const struct cluster_node *node = cluster_node(doubts.cluster, doubts.txn->part[i].node);
+        if (node == NULL || node->database.dialect == SQL_NONE)
+            continue;
+        const assent_status applied = admin_finished(db, node->name, id, OUTCOME_ASK_MS);
+        mixed |= applied == ASSENT_SQL_FAILED;
+        if (applied == ASSENT_SQL_FAILED || applied == ASSENT_UNKNOWN)
+            command_fail(0, "outcome: %s may not have this outcome: see 'assent status'",
+                         node->name);
+    }
+    admin_doubts_free(&doubts);
+    if (status == ASSENT_OK && admin_view(db)->map->number > 1)
+        admin_history(db, OUTCOME_ASK_MS, &history);
+    const struct losses_recorded all = loss_read_all(blob_bytes(history));
+    for (size_t i = 0; i < all.n; i++)
+        if (all.loss[i].exact && hlc_to_ms(ts) >= all.loss[i].from_ms &&
+            hlc_to_ms(ts) <= all.loss[i].to_ms)
+            command_fail(0, "outcome: %s, so check its keys", loss_describe(&all.loss[i]).text);
+    free(all.loss);
+    blob_unref(history);
+    return mixed;
+}
+
 static void show_outcome(const struct command_call *call, assent_status status, assent_ts ts)
 {
     char text[COMMAND_TIME_TEXT];
@@ -261,7 +299,7 @@ static void show_outcome(const struct command_call *call, assent_status status, 
         printf("committed at %s (%llu)\n", command_time_text(ts, text), (unsigned long long)ts);
     else
         printf("%s: %s: %s\n", command_outcome_word(status), assent_status_name(status),
-               assent_status_text(status));
+               status == ASSENT_EXPIRED ? assent_error() : assent_status_text(status));
 }
 
 static int run_outcome(struct command_call *call)
@@ -284,6 +322,8 @@ static int run_outcome(struct command_call *call)
                                               : EXIT_ABORTED;
     if (!failed)
         show_outcome(call, status, ts);
+    if (!failed && !assent_maybe_committed(status) && is_mixed(db, &id, status, ts))
+        rc = EXIT_MIXED;
     assent_close(db);
     return rc;
 }
@@ -363,7 +403,9 @@ const struct command command_outcome = {
     .detail =
         "If no coordinator knows the transaction, this query aborts it permanently, and the answer "
         "begins with \"never seen\" (with -o json: \"seen\":false). After the retention time, the "
-        "outcome is no longer stored, and the answer is \"expired\" (exit status 2).",
+        "outcome is no longer stored, and the answer is \"expired\" (exit status 2). The same "
+        "holds for a transaction from before a restore that the cluster does not know. If a "
+        "participant or a database has the opposite outcome, the exit status is 4.",
     .connects = true,
     .tells_waiting = true,
     .run = run_outcome,

@@ -1,6 +1,6 @@
 #include "tools/gateway/api/branches.h"
 
-#include "lib/base/limits.h"
+#include "clients/c/admin.h"
 #include "tools/common/branch.h"
 
 #define NAMES_MAX 256
@@ -30,6 +30,27 @@ static bool add_more(const struct request *r, json_t *answer, uint64_t count, st
     return json_array_size(more) == count;
 }
 
+/* In MariaDB and MySQL, the participant would need another sync to write the row of the id. */
+static void add_prepare_with_id(const struct request *r, json_t *answer, const char *name)
+{
+    const struct cluster *c = admin_view(r->gateway->db)->cluster;
+    const struct cluster_node *node = cluster_node_named(c, (const char *)r->rest.data);
+    const struct options *options = &r->gateway->options;
+    struct writer insert = {0};
+    struct txid id;
+    node_id at;
+    if (node == NULL || node->database.dialect != SQL_MARIADB ||
+        !sql_name_read(c->id, bytes_of_text(name), &at, &id))
+        return;
+    json_t *prepare = json_copy(json_object_get(answer, "prepare"));
+    writer_format(&insert, "%s, ", json_string_value(json_array_get(prepare, 0)));
+    sql_id_row_template(&insert, bytes_of_text(options->receipts), options->keep_ids_ms, at, &id,
+                        name);
+    json_array_set_new(prepare, 0, json_stringn((const char *)insert.data, insert.len));
+    json_object_set_new(answer, "prepare_with_id", prepare);
+    writer_free(&insert);
+}
+
 void branches_name(struct request *r)
 {
     char name[ASSENT_BRANCH_TEXT];
@@ -40,6 +61,7 @@ void branches_name(struct request *r)
         return;
     }
     json_t *answer = command_json_branch(r->gateway->db, (const char *)r->rest.data, name);
+    add_prepare_with_id(r, answer, name);
     if (count == 1 || add_more(r, answer, count - 1, &no)) {
         request_answer_json(r, 200, answer);
         return;

@@ -6,19 +6,25 @@
  *    so at most one commits, whichever gateways send them, and whenever.
  * 2. An outcome is told only if the receipt has it. For an abort it is written by a transaction
  *    of its own, under rule 1; else a copy of the request that is still on its way could commit.
+ * 3. A failover or a restore can lose a receipt, so an inquiry follows if there is none.
  *
  *     attempt --committed--> tell
  *      ^   | failed           ^
  *      |   v                  |
  *      |  look_up --a receipt-+
- *      |   | none
+ *      |   | none             |
+ *      |  inquiry --evidence--+
+ *      |   | unused
  *      +-- go_on: from now on attempts write the abort; or the same after a pause; or give up */
 #include "tools/gateway/api/once.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
+#include "tools/gateway/api/inquiry.h"
+#include "tools/gateway/api/losses.h"
 #include "tools/gateway/api/render.h"
 #include "tools/gateway/api/results.h"
 #include "lib/wire/random.h"
@@ -34,13 +40,15 @@ struct once {
     struct writer key;
     struct plan plan;       /* without steps if the request has no body */
     struct receipt receipt; /* what attempts write, or what was found */
-    assent_ts commit_ts;
-    const char *databases; /* whether they show the commit; NULL: it has none */
-    node_id undone;        /* A database that will never apply its part, or 0. */
-    struct {
-        assent_version version; /* of the receipt */
-        int next;               /* The index of the database that is being asked. */
-    } repeat;
+    struct inquiry inquiry;
+    json_t *results;        /* Those that this request's own commit has returned, or NULL. */
+    const char *databases;  /* whether they show the commit; NULL: it has none */
+    node_id undone;         /* A database that will never apply its part, or 0. */
+    node_id unsure;         /* A database that cannot tell whether it has its part, or 0. */
+    struct loss loss;       /* One that may have discarded its writes, unless to_ms is 0. */
+    assent_version version; /* That of the commit. */
+    enum receipt_origin origin;
+    int asked; /* The index of the database that is being asked. */
 
     struct retry retry;
     uv_timer_t pause;
@@ -53,10 +61,16 @@ struct once {
 };
 
 static void attempt(struct once *o);
+static void look_up(struct once *o);
 
 static uint32_t left_ms(const struct once *o)
 {
     return retry_left_ms(&o->retry, clock_now_us());
+}
+
+static uint32_t ask_ms(const struct once *o)
+{
+    return left_ms(o) / 4 < ASK_MS_MAX ? left_ms(o) / 4 + 1 : ASK_MS_MAX;
 }
 
 /* ---- answers; each ends the request ---- */
@@ -65,6 +79,7 @@ static void on_closed(uv_handle_t *pause)
 {
     struct once *o = pause->data;
     plan_free(&o->plan);
+    json_decref(o->results);
     writer_free(&o->key);
     free(o);
 }
@@ -122,29 +137,41 @@ static void refuse_receipts(struct once *o, assent_status status, const char *wh
     answer_refusal(o, &no);
 }
 
+static const char *database_name(const struct once *o, node_id id)
+{
+    const char *name = view_node_name(admin_view(o->db), id);
+    return name == NULL ? "a database" : name;
+}
+
+/* Returns why the commit is not whole, or NULL. */
+static json_t *mixed_message(const struct once *o)
+{
+    if (o->undone != 0)
+        return json_sprintf("the transaction has committed, but its part in %s was ended by "
+                            "somebody else or was lost; do not repeat it, and see 'assent status'",
+                            database_name(o, o->undone));
+    if (o->loss.to_ms != 0 && o->plan.steps > 0)
+        return json_sprintf("the transaction has committed, but %s; do not repeat it, and check "
+                            "its keys",
+                            loss_describe(&o->loss).text);
+    return NULL;
+}
+
 /* Released clients treat status 500 as an unknown outcome, so they neither report success nor
  * repeat the transaction under another id. */
 static void tell_committed(struct once *o, json_t *results)
 {
-    const struct cluster_node *undone = cluster_node(admin_view(o->db)->cluster, o->undone);
-    json_t *json = json_object();
-    json_object_set_new(json, "status", json_string(o->undone != 0 ? "mixed" : "committed"));
-    if (o->undone != 0) {
-        json_object_set_new(json, "reason", json_string(assent_status_name(ASSENT_MIXED)));
-        json_object_set_new(json, "message",
-                            json_sprintf("the transaction has committed, but its part in %s was "
-                                         "ended by somebody else or was lost; do not repeat it, "
-                                         "and see 'assent status'",
-                                         undone == NULL ? "a database" : undone->name));
-    }
-    json_object_set_new(json, "txid", json_string(o->receipt.txid));
-    json_object_set_new(json, "timestamp", render_timestamp(o->commit_ts));
-    json_object_set_new(json, "session", render_session(o->db, o->commit_ts));
-    if (o->databases != NULL)
-        json_object_set_new(json, "databases", json_string(o->databases));
-    if (results != NULL)
-        json_object_set_new(json, "results", results);
-    answer(o, o->undone != 0 ? 500 : 200, json);
+    json_t *mixed = mixed_message(o);
+    json_t *json =
+        json_pack("{s:s, s:s*, s:o*, s:o, s:o, s:o, s:s*, s:o*}", "status",
+                  mixed != NULL ? "mixed" : "committed", "reason",
+                  mixed != NULL ? assent_status_name(ASSENT_MIXED) : NULL, "message", mixed, "txid",
+                  render_txid(&o->version.txid), "timestamp", render_timestamp(o->version.ts),
+                  "session", render_session(o->db, o->version.ts), "databases",
+                  o->undone != 0 ? "mixed" : o->databases, "results", results);
+    if (mixed == NULL && o->loss.to_ms != 0)
+        json_object_set_new(json, "warning", refusal_sentence(loss_describe(&o->loss).text));
+    answer(o, mixed != NULL ? 500 : 200, json);
 }
 
 static void on_recovered(json_t *results, const struct refusal *no, void *arg)
@@ -160,41 +187,34 @@ static const char *unless_none(const char *field)
     return strcmp(field, RECEIPT_NONE) == 0 ? NULL : field;
 }
 
-static const char *databases_of(const assent_txn *t)
+/* Tells the outcome in o->receipt. */
+static void tell(struct once *o)
 {
-    return t != NULL && assent_txn_finished(t) == ASSENT_OK ? "committed" : "unconfirmed";
-}
-
-/* Tells the receipt, which this version of its key has. `t` wrote it; NULL: another request did. */
-static void tell(struct once *o, const assent_version *version, const assent_txn *t)
-{
-    struct receipt *r = &o->receipt;
+    const struct receipt *r = &o->receipt;
+    struct refusal no;
     if (!receipt_committed(r)) {
         answer(o, 409,
                json_pack("{s:s, s:s, s:o, s:s*, s:s*}", "status", "aborted", "reason", r->reason,
                          "message", refusal_sentence(r->sentence), "txid", unless_none(r->txid),
                          "sqlstate", unless_none(r->sqlstate)));
-        return;
+    } else if (o->unsure != 0 && o->undone == 0) {
+        refuse(&no, 504, "FORGOTTEN",
+               "the transaction has committed, but %s has failed over or was restored, and cannot "
+               "show its part; do not repeat it, and see 'assent status'",
+               database_name(o, o->unsure));
+        answer_refusal(o, &no);
+    } else if (!results_wanted(&o->plan) || o->results != NULL) {
+        tell_committed(o, json_incref(o->results));
+    } else {
+        results_recover(&(struct results_recovery){.request = o->request,
+                                                   .plan = &o->plan,
+                                                   .receipt_key = writer_view(&o->key),
+                                                   .version = o->version,
+                                                   .origin = o->origin,
+                                                   .timeout_ms = left_ms(o),
+                                                   .done = on_recovered,
+                                                   .arg = o});
     }
-    o->commit_ts = version->ts;
-    o->undone = t != NULL ? admin_txn_state(t).undone : o->undone;
-    o->databases = o->undone != 0 ? "mixed" : o->plan.has_sql ? databases_of(t) : NULL;
-    assent_txid_text(&version->txid, r->txid);
-    bool wanted = results_wanted(&o->plan);
-    json_t *results = wanted && t != NULL ? results_of(&o->plan, t) : NULL;
-    if (!wanted || results != NULL) {
-        tell_committed(o, results);
-        return;
-    }
-    results_recover(&(struct results_recovery){
-        .request = o->request,
-        .plan = &o->plan,
-        .receipt_key = writer_view(&o->key),
-        .version = *version,
-        .origin = t != NULL ? RECEIPT_ORIGINAL : receipt_origin(r, &version->txid),
-        .timeout_ms = left_ms(o),
-        .done = on_recovered,
-        .arg = o});
 }
 
 static void ask_databases(struct once *o);
@@ -203,55 +223,95 @@ static void on_database_answered(assent_status status, assent_list *list, const 
                                  void *arg)
 {
     struct once *o = arg;
+    const node_id node = o->receipt.databases.id[o->asked++];
     (void)why;
     assent_list_free(list);
     if (status == ASSENT_SQL_FAILED)
-        o->undone = o->receipt.databases.id[o->repeat.next];
-    o->repeat.next++;
+        o->undone = node;
+    if (status == ASSENT_UNKNOWN)
+        o->unsure = node;
+    if (o->undone == o->unsure)
+        o->undone = 0;
     ask_databases(o);
 }
 
 /* The receipt was written before the databases committed, so only they know of a mixed outcome. */
 static void ask_databases(struct once *o)
 {
-    const struct participants *databases = &o->receipt.databases;
-    const uint32_t timeout_ms = left_ms(o) / 4 < ASK_MS_MAX ? left_ms(o) / 4 + 1 : ASK_MS_MAX;
-    for (; o->undone == 0 && o->repeat.next < databases->n; o->repeat.next++) {
+    for (; o->asked < o->receipt.databases.n; o->asked++) {
         const struct cluster_node *node =
-            cluster_node(admin_view(o->db)->cluster, databases->id[o->repeat.next]);
-        if (node != NULL && admin_finished_uv(o->db, node->name, &o->repeat.version.txid,
-                                              timeout_ms, on_database_answered, o) == ASSENT_OK)
+            cluster_node(admin_view(o->db)->cluster, o->receipt.databases.id[o->asked]);
+        if (node != NULL && admin_finished_uv(o->db, node->name, &o->version.txid, &o->inquiry.id,
+                                              ask_ms(o), on_database_answered, o) == ASSENT_OK)
             return;
     }
-    tell(o, &o->repeat.version, NULL);
+    tell(o);
 }
 
-static void replay(struct once *o, const assent_entry *entry)
+static void on_losses(bool known, void *arg)
 {
-    const char *first = o->receipt.fingerprint;
+    struct once *o = arg;
+    const struct loss *loss = inquiry_discarded(&o->inquiry, hlc_to_ms(o->version.ts));
+    if (loss != NULL)
+        o->loss = *loss;
+    if (known)
+        ask_databases(o);
+    else
+        give_up(o, ASSENT_UNREACHABLE, LOSSES_UNKNOWN);
+}
+
+/* Tells the outcome of an earlier request. `dated` is false if o->version is that of a restore. */
+static void replay(struct once *o, bool same_body, bool dated)
+{
     struct refusal no;
-    if (!receipt_parse(bytes_of(entry->value, entry->value_len), admin_opened(o->db).data_key,
-                       &o->receipt)) {
-        refuse_receipts(
-            o, ASSENT_MALFORMED,
-            "another program has written the receipt key of this id; use a different id");
-    } else if (o->plan.steps > 0 && strcmp(first, RECEIPT_NONE) != 0 &&
-               strcmp(first, o->plan.fingerprint) != 0) {
+    o->databases = o->plan.has_sql ? "unconfirmed" : NULL;
+    if (o->plan.steps > 0 && !same_body) {
         refuse(&no, 422, "ID_REUSED",
                "a transaction with a different body has %s under this id; use a new id only if you "
                "intend a second transaction",
                receipt_committed(&o->receipt) ? "committed" : "aborted");
         answer_refusal(o, &no);
-    } else if (!head_is_read(&o->request->head) && request_only_if_absent(o->request) &&
-               receipt_committed(&o->receipt)) {
+        return;
+    }
+    if (!head_is_read(&o->request->head) && request_only_if_absent(o->request) &&
+        receipt_committed(&o->receipt)) {
         refuse(&no, 412, "PRECONDITION",
                "If-None-Match is false because this id has committed; use GET to see the outcome");
         answer_refusal(o, &no);
-    } else {
-        request_set_header(o->request, "Assent-Replayed", "true");
-        o->repeat.version = entry->version;
-        ask_databases(o);
+        return;
     }
+    request_set_header(o->request, "Assent-Replayed", "true");
+    if (dated && receipt_committed(&o->receipt))
+        losses_update(o->request->gateway, true, ask_ms(o), on_losses, o);
+    else
+        ask_databases(o);
+}
+
+static void replay_receipt(struct once *o, const assent_entry *entry)
+{
+    const char *first = o->receipt.fingerprint;
+    if (!receipt_parse(bytes_of(entry->value, entry->value_len), admin_opened(o->db).data_key,
+                       &o->receipt)) {
+        refuse_receipts(
+            o, ASSENT_MALFORMED,
+            "another program has written the receipt key of this id; use a different id");
+        return;
+    }
+    o->version = entry->version;
+    o->origin = receipt_origin(&o->receipt, &entry->version.txid);
+    replay(o, strcmp(first, RECEIPT_NONE) == 0 || strcmp(first, o->plan.fingerprint) == 0,
+           o->origin == RECEIPT_ORIGINAL);
+}
+
+/* The commit has lost its receipt, so it is later than the beginning of that loss. */
+static void replay_evidence(struct once *o)
+{
+    const struct inquiry *q = &o->inquiry;
+    o->receipt = (struct receipt){.reason = "OK", .databases = q->databases};
+    o->version.ts = hlc_from_ms(MAX(txid_ms(&q->evidence.writer), q->loss.from_ms + 1));
+    memcpy(o->version.txid.bytes, q->evidence.writer.b, TXID_BYTES);
+    o->origin = RECEIPT_COPY;
+    replay(o, q->evidence.same_body, true);
 }
 
 /* ---- attempts ---- */
@@ -292,11 +352,25 @@ static void on_pause_over(uv_timer_t *pause)
     attempt(pause->data);
 }
 
+static void look_again(uv_timer_t *pause)
+{
+    look_up(pause->data);
+}
+
+static void retry_or_give_up(struct once *o, assent_status status, const char *why,
+                             uv_timer_cb next)
+{
+    uint64_t wait_us;
+    if (!o->request->gateway->stopping && retry_next(&o->retry, status, clock_now_us(), &wait_us))
+        uv_timer_start(&o->pause, next, wait_us / 1000, 0);
+    else
+        give_up(o, status, why);
+}
+
 static void go_on(struct once *o)
 {
     const assent_status status = o->failed.status;
-    uint64_t wait_us;
-    if (status == ASSENT_OK && o->plan.steps == 0) {
+    if (o->inquiry.purpose == INQUIRY_TO_LOOK) {
         answer_no_outcome(o);
     } else if (status == ASSENT_OK) {
         attempt(o);
@@ -306,21 +380,47 @@ static void go_on(struct once *o)
         if (o->failed.sqlstate[0] != '\0')
             memcpy(o->receipt.sqlstate, o->failed.sqlstate, sizeof o->receipt.sqlstate);
         attempt(o);
-    } else if (!o->request->gateway->stopping &&
-               retry_next(&o->retry, status, clock_now_us(), &wait_us)) {
-        uv_timer_start(&o->pause, on_pause_over, wait_us / 1000, 0);
     } else {
-        give_up(o, status, o->failed.why);
+        retry_or_give_up(o, status, o->failed.why, on_pause_over);
     }
+}
+
+static void on_inquired(enum inquiry_finding finding, void *arg)
+{
+    struct once *o = arg;
+    struct refusal no;
+    if (finding == INQUIRY_UNUSED) {
+        go_on(o);
+    } else if (finding == INQUIRY_COMMITTED) { /* It may have committed since the last look. */
+        look_up(o);
+    } else if (finding == INQUIRY_LATER) {
+        retry_or_give_up(o, ASSENT_UNREACHABLE, o->inquiry.why, look_again);
+    } else {
+        refuse(&no, 504, "FORGOTTEN", "%s%s%s", o->inquiry.why,
+               is_verdict(o) ? ". It has failed because: " : "",
+               is_verdict(o) ? o->failed.why : "");
+        answer_refusal(o, &no);
+    }
+}
+
+static enum inquiry_purpose purpose_of(const struct once *o)
+{
+    const bool aborts = !receipt_committed(&o->receipt);
+    if (o->plan.steps == 0)
+        return aborts ? INQUIRY_TO_CANCEL : INQUIRY_TO_LOOK;
+    return aborts || is_verdict(o) || o->failed.status == SQL_ID_USED ? INQUIRY_TO_ABORT
+                                                                      : INQUIRY_TO_COMMIT;
 }
 
 static void on_looked_up(assent_status status, assent_list *list, const char *why, void *arg)
 {
     struct once *o = arg;
     if (status == ASSENT_OK)
-        replay(o, assent_list_entry(list, 0));
+        replay_receipt(o, assent_list_entry(list, 0));
+    else if (status == ASSENT_NOT_FOUND && o->inquiry.evidence.state == SQL_ID_COMMITTED)
+        replay_evidence(o);
     else if (status == ASSENT_NOT_FOUND)
-        go_on(o);
+        inquiry_start(&o->inquiry, purpose_of(o), ask_ms(o), on_inquired, o);
     else if (status == ASSENT_DENIED)
         refuse_receipts(o, status, why);
     else if (assent_retryable(o->failed.status) && !is_verdict(o))
@@ -344,7 +444,15 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
 {
     struct once *o = arg;
     if (status == ASSENT_OK) {
-        tell(o, &(assent_version){.ts = info->commit_ts, .txid = info->txid}, t);
+        o->version = (assent_version){.ts = info->commit_ts, .txid = info->txid};
+        o->undone = admin_txn_state(t).undone;
+        if (o->undone != 0) /* It is asked again, because it may only be unsure. */
+            o->receipt.databases = admin_txn_databases(t);
+        if (o->plan.has_sql)
+            o->databases = assent_txn_finished(t) == ASSENT_OK ? "committed" : "unconfirmed";
+        if (receipt_committed(&o->receipt) && results_wanted(&o->plan))
+            o->results = results_of(&o->plan, t);
+        ask_databases(o);
     } else {
         o->failed.status = status;
         o->failed.txid = info->txid;
@@ -367,6 +475,7 @@ static void attempt(struct once *o)
         give_up(o, ASSENT_NO_MEMORY, "");
         return;
     }
+    admin_txn_set_id(t, &o->inquiry.id);
     if (receipt_committed(&o->receipt) && !plan_build(&o->plan, t, &no))
         answer_refusal(o, &no);
     else if ((status = receipt_claim(t, writer_view(&o->key), &o->receipt,
@@ -428,7 +537,9 @@ void once_commit(struct request *r)
         return;
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
-    if (o->plan.has_sql) /* so that a repeat does not run its statements only to roll them back */
+    inquiry_init(&o->inquiry, r, &o->plan, writer_view(&o->key));
+    /* A repeat must not run its statements only to roll them back. */
+    if (o->plan.has_sql || o->inquiry.may_be_repeat)
         look_up(o);
     else
         attempt(o);
@@ -437,8 +548,10 @@ void once_commit(struct request *r)
 void once_outcome(struct request *r)
 {
     struct once *o = once_new(r);
-    if (o != NULL)
-        look_up(o);
+    if (o == NULL)
+        return;
+    inquiry_init(&o->inquiry, r, &o->plan, writer_view(&o->key));
+    look_up(o);
 }
 
 void once_cancel(struct request *r)
@@ -449,7 +562,8 @@ void once_cancel(struct request *r)
     char why[256];
     snprintf(why, sizeof why, "the id was cancelled before it had an outcome%s", txid_warning(o));
     set_abort(&o->receipt, ASSENT_ROLLED_BACK, why);
-    attempt(o);
+    inquiry_init(&o->inquiry, r, &o->plan, writer_view(&o->key));
+    look_up(o);
 }
 
 /* A proxy that serves the gateway under a sub-path names it in X-Forwarded-Prefix. Anything but a

@@ -179,7 +179,8 @@ static const char *ask(struct recovery *r, const struct step *s)
     if (s->kind == STEP_CALL)
         return "a service's result is returned only in the first response to a commit";
     if (r->how.origin == RECEIPT_COPY)
-        return "the receipt was restored from a backup or copied, and the cluster does not have "
+        return "the receipt was lost, restored from a backup or copied, and the cluster does not "
+               "have "
                "the versions that the transaction read";
     if (r->bytes > RECOVERED_BYTES_MAX)
         return "the results are too large to read again within one request";

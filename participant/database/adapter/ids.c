@@ -1,0 +1,321 @@
+/* The evidence that a caller's id has committed (rule D8 in part.h). It is a row of the journal. A
+ * service, or a database without a journal, has it in the participant's log instead. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/wire/ops_codec.h"
+#include "participant/database/adapter/part.h"
+
+#define BLIND_AHEAD_MS 60000u /* One record covers this much time. */
+#define PAGE_ROWS_MIN  256u
+#define PAGE_ROWS_MAX  65536u
+#define LOG_ROUTE      0xffd /* No node and no branch has it. */
+#define LOG_KEYS       4u
+
+/* One look-up, for a part or for a client. */
+struct recall {
+    TAILQ_ENTRY(recall) link;
+    struct sql_id id;
+    uint64_t now_ms;
+    struct part *part; /* It is NULL if a client has asked. */
+    struct asker asker;
+    struct txid txid; /* The commit about which the client has asked, or zeros. */
+    struct job *job;
+    struct timer timer;
+    uint32_t awaited; /* It has a bit for each key that is being read from the log. */
+};
+
+static struct part *holder_of(struct liaison *l, const struct sql_id *id)
+{
+    struct part *p;
+    HASH_FIND(by_id, l->ids.holders, id->hash, SQL_ID_HASH_DIGITS, p);
+    return p;
+}
+
+bool ids_is_held(struct liaison *l, const struct part *p)
+{
+    if (MUTANT(SQL_ID_NOT_HELD))
+        return false;
+    return holder_of(l, &p->id) != NULL;
+}
+
+bool ids_fail_rival(struct job *job)
+{
+    return job_fail(job, ASSENT_CONFLICT, "another transaction with this id is in progress");
+}
+
+void ids_hold(struct liaison *l, struct part *p)
+{
+    p->holds_id = *p->id.hash != '\0' && !p->has_rival;
+    if (p->holds_id)
+        HASH_ADD(by_id, l->ids.holders, id.hash, SQL_ID_HASH_DIGITS, p);
+}
+
+void ids_release(struct liaison *l, struct part *p)
+{
+    if (p->holds_id && l->ids.holders != NULL)
+        HASH_DELETE(by_id, l->ids.holders, p);
+    p->holds_id = false;
+}
+
+/* A clock that is ahead must not expire any evidence. */
+static uint64_t now_ms(const struct liaison *l)
+{
+    return l->wall_ms + (uint64_t)MIN(l->ids.clock_ahead_ms, 0);
+}
+
+/* ---- commits without evidence ---- */
+
+void ids_blind(struct liaison *l, uint64_t ms)
+{
+    const struct txid id = record_id(NOTE_BLIND);
+    struct writer w = {0};
+    l->ids.blind_ms = MAX(l->ids.blind_ms, ms);
+    if (ms <= l->ids.blind_noted_ms)
+        return;
+    writer_u64(&w, l->ids.blind_noted_ms = ms + BLIND_AHEAD_MS);
+    effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
+}
+
+void ids_start(struct liaison *l)
+{
+    const uint64_t noted_ms = l->ids.blind_noted_ms;
+    ids_blind(l, noted_ms == 0 ? l->wall_ms : MIN(noted_ms, l->wall_ms));
+    if (MUTANT(SQL_BLINDNESS_FORGOTTEN))
+        l->ids.blind_ms = 0;
+    /* A participant that restarts often must not always sweep the same rows. */
+    snprintf(l->ids.page.after.text, sizeof l->ids.page.after.text, SQL_ID_ROWS "%02x",
+             (uint8_t)l->wall_ms);
+    l->ids.page.limit = PAGE_ROWS_MIN;
+}
+
+static uint64_t blind_ms(const struct liaison *l)
+{
+    uint64_t ms = l->ids.blind_ms;
+    for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
+        if (*p->id.hash == '\0')
+            ms = MAX(ms, txid_ms(&p->head.txid));
+    return ms;
+}
+
+/* ---- evidence in the log ---- */
+
+/* The log keeps an outcome until the time in its txid has passed, so the key has the end of the
+ * next period. Keys 0 and 1 stand for the id without and with its body. Keys 2 and 3 are those of
+ * the period before. */
+static struct txid log_key(const struct sql_id *id, uint64_t ms, uint32_t which)
+{
+    uint64_t period_ms = 1;
+    while (period_ms < id->keep_ms)
+        period_ms *= 2;
+    const uint64_t body = which % 2 == 0 ? 0 : strtoull(id->body, NULL, 16) | 1;
+    return txid_make((ms / period_ms + 2 - which / 2) * period_ms, LOG_ROUTE,
+                     strtoull(id->hash + SQL_ID_HASH_DIGITS / 2, NULL, 16) ^ body);
+}
+
+void ids_committed(struct liaison *l, const struct part *p)
+{
+    const uint64_t ms = txid_ms(&p->head.txid);
+    if (p->has_id_row)
+        return;
+    if (*p->id.hash == '\0' || !(p->id_in_log || is_service(l)))
+        ids_blind(l, ms);
+    if (MUTANT(SERVICE_ID_NOT_LOGGED))
+        return;
+    for (uint32_t i = 0; i < 2 && *p->id.hash != '\0'; i++) {
+        const struct txid key = log_key(&p->id, ms, i);
+        finish_remember(l, p, &key);
+    }
+}
+
+/* ---- look-ups ---- */
+
+static void vote(struct liaison *l, struct part *p, const struct job *found)
+{
+    if (found->status != ASSENT_OK)
+        job_fail(p->job, found->status, "%s", found->detail);
+    else if (found->evidence.state == SQL_ID_COMMITTED && !MUTANT(SQL_ID_REPEATED))
+        job_fail(p->job, SQL_ID_USED, "an earlier transaction with this id has committed");
+    p->id_in_log = !found->journaled;
+    part_vote(l, p);
+}
+
+static void answer_evidence(struct liaison *l, struct asker asker, struct sql_evidence evidence)
+{
+    struct writer w = {0};
+    sql_evidence_write(&w, &evidence);
+    const struct result result = {
+        .found = true, .key = bytes_of_text("-"), .value = writer_view(&w)};
+    liaison_answer_results(l, asker, results_encode(&result, 1));
+    writer_free(&w);
+}
+
+static void answer(struct liaison *l, const struct recall *r)
+{
+    struct sql_evidence evidence = r->job->evidence;
+    const bool absent = evidence.state == SQL_ID_ABSENT;
+    evidence.since_ms = blind_ms(l);
+    if (r->job->status != ASSENT_OK)
+        liaison_answer(l, r->asker, txid_valid(&r->txid) ? ASSENT_UNKNOWN : ASSENT_PENDING,
+                       r->job->detail);
+    else if (txid_valid(&r->txid))
+        liaison_answer(l, r->asker, r->job->journaled && !absent ? ASSENT_OK : ASSENT_UNKNOWN,
+                       NULL);
+    else if (absent && r->job->journaled && witnesses_are_due(l))
+        answer_evidence(l, r->asker, (struct sql_evidence){.state = SQL_ID_PENDING});
+    else
+        answer_evidence(l, r->asker, evidence);
+}
+
+static void recall_free(struct liaison *l, struct recall *r)
+{
+    TAILQ_REMOVE(&l->ids.recalls, r, link);
+    timer_clear(&l->timers, &r->timer);
+    job_free(r->job);
+    free(r);
+}
+
+static void recall_ends(struct liaison *l, struct recall *r)
+{
+    if (r->part != NULL)
+        vote(l, r->part, r->job);
+    else
+        answer(l, r);
+    recall_free(l, r);
+}
+
+static void read_log(struct liaison *l, struct recall *r)
+{
+    for (uint32_t i = 0; i < LOG_KEYS; i += r->part != NULL ? 2 : 1) {
+        const struct txid key = log_key(&r->id, r->now_ms, i);
+        r->awaited |= 1U << i;
+        effect_lookup(l->effects, &key);
+    }
+}
+
+static void recall_begin(struct liaison *l, struct recall how, bool journaled, uint64_t deadline_us)
+{
+    struct recall *r = xmalloc(sizeof *r);
+    *r = how;
+    r->timer = (struct timer){.kind = TIMER_RECALL, .owner = r};
+    r->job = job_new(JOB_ADOPT, (struct sql_name){""});
+    r->job->id = r->id;
+    r->job->now_ms = r->now_ms;
+    TAILQ_INSERT_TAIL(&l->ids.recalls, r, link);
+    if (!journaled) {
+        read_log(l, r);
+        return;
+    }
+    timer_set(&l->timers, &r->timer, deadline_us);
+    l->host.submit(l->host.arg, r->job);
+}
+
+void ids_timer(struct liaison *l, struct recall *r)
+{
+    l->host.cut(l->host.arg, r->job);
+}
+
+void ids_job_done(struct liaison *l, const struct job *job)
+{
+    struct recall *r = TAILQ_FIRST(&l->ids.recalls);
+    while (r->job != job)
+        r = TAILQ_NEXT(r, link);
+    timer_clear(&l->timers, &r->timer);
+    if (job->status == ASSENT_OK && !job->journaled)
+        read_log(l, r);
+    else
+        recall_ends(l, r);
+}
+
+static bool take_loaded(struct recall *r, const struct event_loaded *loaded)
+{
+    for (uint32_t i = 0; i < LOG_KEYS; i++) {
+        const struct txid key = log_key(&r->id, r->now_ms, i);
+        if ((r->awaited >> i & 1) == 0 || !txid_equal(&key, &loaded->txid))
+            continue;
+        r->awaited &= ~(1U << i);
+        const uint64_t ms = loaded->record == NULL ? 0 : hlc_to_ms(loaded->record->ts);
+        if (ms + r->id.keep_ms >= r->now_ms) {
+            r->job->evidence.state = SQL_ID_COMMITTED;
+            r->job->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
+            r->job->evidence.same_body |= i % 2 == 1;
+        }
+        return true;
+    }
+    return false;
+}
+
+bool ids_loaded(struct liaison *l, const struct event_loaded *loaded)
+{
+    struct recall *r = txid_route(&loaded->txid) == LOG_ROUTE ? TAILQ_FIRST(&l->ids.recalls) : NULL;
+    while (r != NULL && !take_loaded(r, loaded))
+        r = TAILQ_NEXT(r, link);
+    if (r == NULL)
+        return false;
+    if (r->awaited == 0)
+        recall_ends(l, r);
+    return true;
+}
+
+void ids_check(struct liaison *l, struct part *p)
+{
+    if (p->has_rival)
+        ids_fail_rival(p->job);
+    if (*p->id.hash == '\0' || p->job->status != ASSENT_OK) {
+        part_vote(l, p);
+    } else if (p->job->branch && p->job->journaled) { /* The adoption has looked. */
+        p->has_id_row = *p->job->row.entry == '\0';
+        vote(l, p, p->job);
+    } else {
+        part_move(p, PART_RECALLING);
+        recall_begin(l, (struct recall){.id = p->id, .now_ms = now_ms(l), .part = p},
+                     p->job->journaled, p->held->deadline_us);
+    }
+}
+
+void ids_asked(struct liaison *l, const struct sql_id *id, const struct txid *txid,
+               struct asker asker)
+{
+    const struct part *p = txid_valid(txid) ? NULL : holder_of(l, id);
+    if (MUTANT(SQL_UNDECIDED_ID_IS_ABSENT))
+        p = NULL;
+    if (p == NULL)
+        recall_begin(l,
+                     (struct recall){.id = *id, .now_ms = now_ms(l), .asker = asker, .txid = *txid},
+                     !is_service(l), l->now_us + JOB_PATIENCE_US);
+    else
+        answer_evidence(l, asker,
+                        (struct sql_evidence){p->outcome.kind == OUTCOME_COMMITTED
+                                                  ? SQL_ID_COMMITTED
+                                                  : SQL_ID_PENDING,
+                                              p->head.txid, strcmp(p->id.body, id->body) == 0, 0});
+}
+
+void ids_free(struct liaison *l)
+{
+    struct recall *r, *next;
+    TAILQ_FOREACH_SAFE (r, &l->ids.recalls, link, next)
+        recall_free(l, r);
+}
+
+/* ---- deleting expired rows ---- */
+
+struct id_page ids_next_page(const struct liaison *l)
+{
+    struct id_page page = {.after = l->ids.page.after, .limit = l->ids.page.limit};
+    uint64_t ms = now_ms(l);
+    if (MUTANT(SQL_ID_SWEPT_EARLY))
+        ms += BLIND_AHEAD_MS;
+    snprintf(page.now, sizeof page.now, "%012" PRIx64, ms);
+    return page;
+}
+
+/* The keys are random, so a page is a sample. The pages grow while an eighth of the rows have
+ * expired, which bounds that share without an index. */
+void ids_swept(struct liaison *l, const struct id_page *page)
+{
+    l->ids.page.after = page->seen < page->limit ? (struct proof){SQL_ID_ROWS} : page->after;
+    l->ids.page.limit = page->expired > page->seen / 8 ? MIN(2 * page->limit, PAGE_ROWS_MAX)
+                                                       : MAX(page->limit / 2, PAGE_ROWS_MIN);
+}

@@ -1,0 +1,221 @@
+/* Detects a server that has lost commits after confirming them, as a promoted asynchronous standby
+ * or a restored server has. Such a server lacks the end of its history, so it is enough to look for
+ * the latest commits. Each connection may lead to another server, so each has its own witness. */
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/system/utc.h"
+#include "participant/database/adapter/part.h"
+
+#define CHECK_EVERY 10u /* So many surveys lie between two checks that only drop witnesses. */
+/* A transaction can begin this long before the database prepares it. */
+#define PREPARE_MS_MAX 300000u
+
+struct sentence {
+    char text[DETAIL_BYTES_MAX];
+};
+
+static struct sentence sentence_of(const struct liaison *l)
+{
+    const struct witnesses *all = &l->witnesses;
+    const char *self = l->host.node_name(l->host.arg, l->config.self);
+    char from[UTC_TEXT], to[UTC_TEXT], txid[TXID_TEXT_BYTES];
+    struct sentence s;
+    snprintf(s.text, sizeof s.text,
+             "the server has failed over or was restored, and cannot show a commit that it had "
+             "confirmed. Commits %s%.24s%sup to %.24s may be lost here, and so be half applied. "
+             "Compare the tables, then run: assent mended %.64s %s",
+             all->lost_from_ms > 0 ? "from " : "",
+             all->lost_from_ms > 0 ? utc_text(all->lost_from_ms, from) : "",
+             all->lost_from_ms > 0 ? " " : "", utc_text(all->lost_to_ms, to),
+             self == NULL ? "DATABASE" : self, txid_text(&all->lost, txid));
+    return s;
+}
+
+static void append(struct witnesses *all, const struct witness *w)
+{
+    all->witness = xrealloc(all->witness, (all->n + 1) * sizeof *w);
+    all->witness[all->n++] = *w;
+}
+
+static uint64_t oldest_ms(const struct witnesses *all)
+{
+    uint64_t ms = UINT64_MAX;
+    for (uint32_t i = 0; i < all->n; i++)
+        ms = MIN(ms, all->witness[i].key_ms);
+    return ms;
+}
+
+uint64_t witnesses_needed_ms(const struct liaison *l)
+{
+    const struct witnesses *all = &l->witnesses;
+    if (MUTANT(SQL_WITNESS_SWEPT))
+        return UINT64_MAX;
+    return MIN(oldest_ms(all), MIN(all->stored_ms, all->storing_ms));
+}
+
+void witnesses_add(struct liaison *l, const struct part *p, const struct job *job)
+{
+    struct witnesses *all = &l->witnesses;
+    const struct piece *piece = &p->piece[p->at];
+    struct witness w = {.proof = job->proof,
+                        .txid = p->head.txid,
+                        .key_ms = job->branch ? txid_ms(&piece->id) : hlc_to_ms(p->prepare_ts),
+                        .connection = job->connection,
+                        .sent = p->restored ? 0 : p->sent,
+                        .confirmed = ++all->confirmations};
+    /* A sweep that is under way may delete the row. */
+    if (*w.proof.text == '\0' || hlc_from_ms(w.key_ms) < l->swept)
+        return;
+    for (uint32_t i = all->n; i-- > 0;)
+        if ((all->witness[i].connection == w.connection || MUTANT(SQL_ONE_WITNESS)) &&
+            all->witness[i].confirmed <= w.sent)
+            all->witness[i] = all->witness[--all->n];
+    append(all, &w);
+    all->changed = true;
+}
+
+/* ---- their record ---- */
+
+/* After a downgrade, the record is read as a list of decisions, so it must have no binary txid. */
+static void write_txid(struct writer *w, const struct txid *txid)
+{
+    char text[TXID_TEXT_BYTES];
+    writer_raw(w, txid_text(txid, text), TXID_TEXT_BYTES - 1);
+}
+
+static struct txid read_txid(struct reader *r)
+{
+    char text[TXID_TEXT_BYTES] = "";
+    struct txid txid;
+    reader_raw(r, text, TXID_TEXT_BYTES - 1);
+    return txid_parse(text, &txid) ? txid : (struct txid){0};
+}
+
+bool witnesses_note(struct liaison *l)
+{
+    struct witnesses *all = &l->witnesses;
+    const struct txid id = record_id(NOTE_WITNESSES);
+    struct writer w = {0};
+    if (!all->changed || all->storing)
+        return false;
+    writer_u64(&w, all->lost_from_ms);
+    writer_u64(&w, all->lost_to_ms);
+    write_txid(&w, &all->lost);
+    for (uint32_t i = 0; i < all->n; i++) {
+        writer_raw(&w, all->witness[i].proof.text, sizeof all->witness[i].proof.text - 1);
+        write_txid(&w, &all->witness[i].txid);
+        writer_u64(&w, all->witness[i].key_ms);
+    }
+    effect_persist(&l->lingering, RECORD_DATABASE, &id, 0, writer_blob(&w));
+    all->changed = false;
+    all->storing = true;
+    all->storing_ms = oldest_ms(all);
+    return true;
+}
+
+void witnesses_noted(struct liaison *l)
+{
+    l->witnesses.storing = false;
+    l->witnesses.stored_ms = l->witnesses.storing_ms;
+}
+
+bool witnesses_restore(struct liaison *l, struct bytes body)
+{
+    struct witnesses *all = &l->witnesses;
+    struct reader r = reader_of(body);
+    all->lost_from_ms = reader_u64(&r);
+    all->lost_to_ms = reader_u64(&r);
+    all->lost = read_txid(&r);
+    while (r.rest.len > 0 && !r.bad) {
+        struct witness w = {.confirmed = ++all->confirmations};
+        reader_raw(&r, w.proof.text, sizeof w.proof.text - 1);
+        w.txid = read_txid(&r);
+        w.key_ms = reader_u64(&r);
+        if (!MUTANT(SQL_WITNESS_FORGOTTEN))
+            append(all, &w);
+    }
+    all->stored_ms = all->storing_ms = oldest_ms(all);
+    return reader_done(&r);
+}
+
+/* ---- checks ---- */
+
+bool witnesses_are_due(const struct liaison *l)
+{
+    const struct witnesses *all = &l->witnesses;
+    return all->n > 0 && (all->checked == 0 || all->checked < all->connection);
+}
+
+void witnesses_ask(struct liaison *l, struct job *survey)
+{
+    struct witnesses *all = &l->witnesses;
+    all->checking = all->connection;
+    if (all->n == 0 || !(witnesses_are_due(l) || (all->n > 1 && l->surveys % CHECK_EVERY == 0)))
+        return;
+    survey->witnesses = all->n;
+    survey->witness = xcalloc(all->n, sizeof *all->witness);
+    memcpy(survey->witness, all->witness, all->n * sizeof *all->witness);
+}
+
+static void add_loss(struct liaison *l, const struct witness *w, size_t prefix_len)
+{
+    struct witnesses *all = &l->witnesses;
+    char digits[13] = "";
+    if (strlen(w->survivor.text) > prefix_len)
+        snprintf(digits, sizeof digits, "%.12s", w->survivor.text + prefix_len);
+    const uint64_t from_ms = strtoull(digits, NULL, 16);
+    all->lost_from_ms = all->lost_to_ms == 0 ? from_ms : MIN(from_ms, all->lost_from_ms);
+    all->lost_to_ms = l->wall_ms;
+    all->lost = w->txid;
+    if (!MUTANT(SQL_LOST_ID_IS_ABSENT))
+        ids_blind(l, l->wall_ms);
+}
+
+void witnesses_checked(struct liaison *l, const struct job *survey)
+{
+    struct witnesses *all = &l->witnesses;
+    uint64_t implied = 0; /* The commits that were confirmed up to this count have a later one. */
+    bool lost = false;
+    all->checked = all->checking;
+    for (uint32_t i = 0; i < survey->witnesses; i++)
+        if (survey->witness[i].fate == FATE_COMMITTED)
+            implied = MAX(implied, survey->witness[i].sent);
+    for (uint32_t i = 0; i < survey->witnesses; i++) {
+        const struct witness *w = &survey->witness[i];
+        if (w->fate == FATE_ROLLED_BACK) {
+            add_loss(l, w, strlen(survey->name.text));
+            lost = true;
+        }
+        if (w->fate == FATE_COMMITTED && w->confirmed > implied)
+            continue;
+        for (uint32_t k = all->n; k-- > 0;)
+            if (all->witness[k].confirmed == w->confirmed)
+                all->witness[k] = all->witness[--all->n];
+        all->changed = true;
+    }
+    if (lost)
+        l->host.warn(l->host.arg, "database.lost_commits", sentence_of(l).text);
+}
+
+bool witnesses_may_have_lost(const struct liaison *l, const struct txid *txid)
+{
+    return txid_ms(txid) <= l->witnesses.lost_to_ms &&
+           txid_ms(txid) + PREPARE_MS_MAX >= l->witnesses.lost_from_ms;
+}
+
+bool witnesses_mended(struct liaison *l, const struct txid *txid)
+{
+    if (l->witnesses.lost_to_ms == 0 || !txid_equal(txid, &l->witnesses.lost))
+        return false;
+    l->witnesses.lost_to_ms = 0;
+    l->witnesses.changed = true;
+    finish_linger(l);
+    return true;
+}
+
+void witnesses_status(const struct liaison *l, struct writer *text, int *warnings)
+{
+    if (l->witnesses.lost_to_ms != 0)
+        liaison_warning(text, warnings, "%s", sentence_of(l).text);
+}
