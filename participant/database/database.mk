@@ -43,6 +43,8 @@ test-databases: with-servers ## long: kill participant, coordinator and database
 	HANDOVERS=10000 bash tests/integration/database/test_sql_handover.sh $(BUILD)
 	POSTGRESQL=18 MYSQL=8.0.29 bash tests/integration/database/test_sql_kinds.sh $(BUILD)
 
-chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQL and keys under every fault; SEED=n
+chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQL and keys under every fault, and orders through failovers and a restore; SEED=n
 	@rm -rf chaos-runs/databases && mkdir -p chaos-runs
 	chaos/databases $(BUILD) --dir chaos-runs/databases $(if $(SEED),--seed $(SEED))
+	@$(call install-missing,git python3-psycopg2 python3-pymysql)
+	ORDERS=200 bash tests/integration/frameworks/test_disasters.sh $(BUILD)

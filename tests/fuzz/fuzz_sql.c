@@ -1,10 +1,34 @@
-/* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name and a
- * URL. A statement that is read gives the same bytes when it is written again. */
+/* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name, a URL,
+ * the evidence of an id and the record of a loss. A statement that is read gives the same bytes when it is written again. */
 #include "lib/cluster/database_url.h"
+#include "lib/cluster/loss.h"
+#include "lib/protocol/sql_id.h"
 #include "lib/protocol/sql_text.h"
 #include "participant/database/adapter/row_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_outcomes(struct bytes all, const char *text)
+{
+    const struct sql_id id = sql_id_of(all), known = {.hash = "0"};
+    struct writer lines = {0};
+    struct sql_evidence e = {0};
+    sql_evidence_read(all, &e);
+    sql_id_row_read(&id, text, text, 0, &e);
+    sql_id_row_read(&known, SQL_ID_ROWS "0", text, 0, &e);
+    /* The input continues a valid line from any point. */
+    loss_write(&lines, &all, 1, 1);
+    lines.len = all.len % (lines.len + 1);
+    writer_raw(&lines, all.data, all.len % 512);
+    struct blob *history = map_history_add(
+        NULL, &(struct map_change){.cause = MAP_FAILOVER, .text = writer_view(&lines)});
+    const struct losses_recorded found = loss_read_all(blob_bytes(history));
+    if (found.n == 0 || *loss_describe(found.loss).text == '\0')
+        abort();
+    free(found.loss);
+    blob_unref(history);
+    writer_free(&lines);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -31,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     writer_raw(&again, "mariadb://", strlen("mariadb://"));
     writer_raw(&again, data, size);
     writer_u8(&again, 0);
+    read_outcomes(all, (const char *)again.data + strlen("mariadb://"));
     database_url_refusal((const char *)again.data);
     free(postgresql_url_for_libpq((const char *)again.data));
     writer_free(&again);

@@ -42,7 +42,7 @@ server_answers() { "$1_root" 'SELECT 1' postgres >/dev/null 2>&1; }
 server_start() {
     local name=$1 dir=$WORK/$1
     shift
-    if [ "$name" = ledger ]; then
+    if [[ $name = ledger* ]]; then
         rm -f "$dir/data/postmaster.pid" "$dir/.s.PGSQL.5432.lock" # of one that was killed
         "${as_server[@]}" "$PG_BIN/postgres" -D "$dir/data" -k "$dir" -h '' -c shared_buffers=16MB \
             -c dynamic_shared_memory_type=mmap -c max_prepared_transactions=200 "$@" </dev/null >>"$dir.log" 2>&1 &

@@ -247,6 +247,8 @@ static void make_durable(struct run *r, const struct record *record)
                 t->prepared.kind == 0 || (r->w.service && t->diverged) ||
                     (t->state != PREPARED && (t->twin == NULL || t->twin->state != PREPARED)),
                 "the log forgets what is still prepared");
+        require(&r->w, t->prepared.kind != 0 || record->kind != RECORD_COMMITTED,
+                "the log gets a commit twice");
         keep(&t->prepared, (struct record){0});
         keep(&t->ended, *record);
     }

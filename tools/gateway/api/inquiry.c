@@ -171,6 +171,12 @@ static enum inquiry_finding finding_of(struct inquiry *q)
             loss_describe(&q->loss).text, view_node_name(admin_view(q->gateway->db), q->silent));
         return INQUIRY_LATER;
     }
+    if (q->purpose == INQUIRY_TO_COMMIT && q->disproved) {
+        snprintf(q->why, sizeof q->why,
+                 "the transaction had not committed when %s; repeat it under a new id",
+                 loss_describe(&q->loss).text);
+        return INQUIRY_OUTDATED;
+    }
     if (!is_forgotten(q))
         return INQUIRY_UNUSED;
     snprintf(q->why, sizeof q->why, "%s, so this id may have committed and lost its receipt. %s",

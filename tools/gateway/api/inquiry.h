@@ -13,6 +13,7 @@ enum inquiry_purpose { INQUIRY_TO_COMMIT, INQUIRY_TO_ABORT, INQUIRY_TO_CANCEL, I
 enum inquiry_finding {
     INQUIRY_UNUSED,
     INQUIRY_COMMITTED,
+    INQUIRY_OUTDATED, /* It has not committed, and must not, because its abort may be lost. */
     INQUIRY_LATER,     /* Another inquiry may find out more. */
     INQUIRY_FORGOTTEN, /* Nothing can tell whether the id has committed. */
 };
@@ -38,7 +39,7 @@ struct inquiry {
 
     struct sql_evidence evidence;  /* For INQUIRY_COMMITTED. */
     struct participants databases; /* Those that are known to have had a part in that commit. */
-    char why[768];                 /* For INQUIRY_LATER and INQUIRY_FORGOTTEN. */
+    char why[768];                 /* For the last three findings. */
 };
 
 /* Fills a zeroed *q. The plan, which can be empty, and the key must live as long as *q. */

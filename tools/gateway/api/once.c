@@ -344,7 +344,7 @@ static bool is_verdict(const struct once *o)
 static void set_abort(struct receipt *r, assent_status status, const char *why)
 {
     snprintf(r->reason, sizeof r->reason, "%s", assent_status_name(status));
-    snprintf(r->sentence, sizeof r->sentence, "%s", why);
+    snprintf(r->sentence, sizeof r->sentence, "%.511s", why);
 }
 
 static void on_pause_over(uv_timer_t *pause)
@@ -393,6 +393,9 @@ static void on_inquired(enum inquiry_finding finding, void *arg)
         go_on(o);
     } else if (finding == INQUIRY_COMMITTED) { /* It may have committed since the last look. */
         look_up(o);
+    } else if (finding == INQUIRY_OUTDATED) {
+        set_abort(&o->receipt, ASSENT_RECOVERED, o->inquiry.why);
+        attempt(o);
     } else if (finding == INQUIRY_LATER) {
         retry_or_give_up(o, ASSENT_UNREACHABLE, o->inquiry.why, look_again);
     } else {

@@ -1,0 +1,67 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # The files that are sourced before this one set the variables.
+# Failovers of the receipts and of the database servers. Sourced after lib.sh and databases.sh.
+
+# Call this before the cluster starts.
+receipts_get_follower() { echo '  - {prefix: "_txn/", participants: [dc1-p], followers: [dc2-p]}' >>"$ASSENT_CLUSTER"; }
+
+follower_has() { [ "$("$ASSENT" get _txn/probe --at dc2 --level eventual --timeout 1s 2>/dev/null)" = "$1" ]; }
+
+# The follower stops, so the next failover loses all receipts from now on.
+receipts_lag() {
+    local probe=$RANDOM
+    eventually "$ASSENT" put _txn/probe "$probe" >/dev/null
+    eventually follower_has "$probe"
+    stop dc2-p
+}
+
+receipts_fail_over() {
+    kill9 dc1-p
+    start dc2-p
+    ok 'the receipts fail over' eventually "$ASSENT" failover dc2 _txn/ --yes
+}
+
+ledger_standby_root() { "$PG_BIN/psql" -XqAt -h "$WORK/ledger_standby" -U root bank <<<"$1"; }
+shop_standby_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop_standby/socket" -u root -B <<<"$1"; }
+prints() { "${@:2}" | grep -q "$1"; }
+
+# Gives PostgreSQL a synchronous standby, and MariaDB a semisynchronous replica.
+standbys_make() {
+    local db port file position
+    port=$(free_ports 1)
+    for db in ledger shop; do server_copy $db "${db}_standby"; done
+    "${as_server[@]}" touch "$WORK/ledger_standby/data/standby.signal"
+    server_start ledger -c 'synchronous_standby_names=*' -c wal_keep_size=64MB
+    server_start ledger_standby -c "primary_conninfo=host=$WORK/ledger user=root"
+    server_start shop --skip-networking=0 --bind-address=127.0.0.1 --port="$port" --rpl-semi-sync-master-enabled \
+        --rpl-semi-sync-master-wait-point=AFTER_SYNC --rpl-semi-sync-master-timeout=3600000
+    server_start shop_standby --server-id=2 --read-only --log-slave-updates --rpl-semi-sync-slave-enabled
+    read -r file position _ < <(shop_root 'SHOW MASTER STATUS')
+    shop_standby_root "CHANGE MASTER TO master_host = '127.0.0.1', master_port = $port, master_user = 'root', master_ssl = 0,
+        master_use_gtid = no, master_log_file = '$file', master_log_pos = $position; START SLAVE"
+    eventually prints '^sync' ledger_root 'SELECT sync_state FROM pg_stat_replication'
+    eventually prints '1$' shop_root "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'"
+}
+
+# server_copy SERVER NAME: kills the server, and copies its files.
+server_copy() {
+    server_kill "$1"
+    cp -a "$WORK/$1" "$WORK/$2"
+}
+
+replica_has_applied() {
+    shop_standby_root 'SHOW SLAVE STATUS\G' | awk '/Slave_IO_Running: Yes/ { receives = 1 }
+        /Read_Master_Log_Pos/ { read = $2 } /Exec_Master_Log_Pos/ { applied = $2 } END { exit receives || read != applied }'
+}
+
+# standby_promote ledger|shop: the primary is killed, and its address then leads to the standby.
+standby_promote() {
+    server_kill "$1"
+    if [ "$1" = ledger ]; then
+        ledger_standby_root 'SELECT pg_promote()' >/dev/null
+    else
+        eventually replica_has_applied
+        shop_standby_root 'STOP SLAVE; SET GLOBAL read_only = 0'
+    fi
+    rm -r "${WORK:?}/$1"
+    ln -s "$1_standby" "$WORK/$1"
+}
