@@ -1,5 +1,5 @@
 # Benchmarks. docs/performance.md has their results.
-.PHONY: availability with-namespaces bench-majority bench-quick bench-peers bench-databases bench-managers bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
+.PHONY: availability with-namespaces bench-majority bench-quick bench-peers bench-databases bench-managers bench-journal bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
 
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
@@ -72,6 +72,9 @@ bench-managers: with-servers ## bench: Java transfers, compared with Narayana an
 	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \
 	  $(call pass,PORT,--base-port) $(PARTS)
+
+bench-journal: with-servers ## bench: commits with 100,000 and with 1,000,000 ids in the journal; SECONDS ROUNDS
+	bench/journal $(BUILD) "$(SECONDS)" "$(ROUNDS)"
 
 bench-levels: all $(BUILD)/bench-levels ## bench: strong reads, contended counters and long version chains; SECONDS PARTS
 	$(BUILD)/bench-levels $(call pass,SECONDS,--seconds) $(PARTS)

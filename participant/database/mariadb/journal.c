@@ -2,7 +2,7 @@
 
 #include "participant/database/mariadb/session.h"
 
-#define DELETED_AT_ONCE 500u /* MariaDB turns a longer list into a join. */
+#define DELETED_AT_ONCE 500u
 
 void maria_match_ids(struct writer *condition, const struct adoptions *all)
 {
@@ -68,20 +68,24 @@ static void sweep_commits(struct mariadb *m, const struct job *job)
         maria_command(m, "DELETE %s ORDER BY entry LIMIT %llu", range, rows);
 }
 
-/* A range or a scan would wait for the rows of prepared transactions. */
-static void delete_keys(struct mariadb *m, struct writer *keys)
+/* For a list of keys, the server may choose a scan, which would wait for the rows of prepared
+ * transactions. Each row therefore has a statement of its own. */
+static void run_deletes(struct mariadb *m, struct writer *deletes)
 {
-    const char *journal = m->c.setup->journal.text;
-    if (keys->len > 0)
-        maria_command(m, "DELETE %s FROM %s FORCE INDEX (PRIMARY) WHERE entry IN (%.*s)", journal,
-                      journal, (int)keys->len - 1, (const char *)keys->data);
-    writer_free(keys);
+    if (deletes->len == 0)
+        return;
+    bool good = maria_command(m, "START TRANSACTION;%.*sCOMMIT AND NO CHAIN NO RELEASE",
+                              (int)deletes->len, (const char *)deletes->data);
+    while (good && mysql_more_results(m->conn))
+        good = mysql_next_result(m->conn) == 0;
+    m->c.broken |= !good; /* Closing the connection ends the transaction. */
+    writer_free(deletes);
 }
 
 static void sweep_ids(struct mariadb *m, struct id_page *page)
 {
     struct job aside = {0};
-    struct writer keys = {0};
+    struct writer deletes = {0};
     MYSQL_RES *rows =
         maria_query(m, &aside,
                     "SELECT entry, name < '%s' IS TRUE FROM %s WHERE entry > '%s' AND "
@@ -94,11 +98,11 @@ static void sweep_ids(struct mariadb *m, struct id_page *page)
         snprintf(page->after.text, sizeof page->after.text, "%s", row[0]);
         if (*row[1] != '1')
             continue;
-        writer_format(&keys, "'%s',", row[0]);
+        writer_format(&deletes, "DELETE FROM %s WHERE entry = '%s';", m->c.setup->journal.text, row[0]);
         if (++page->expired % DELETED_AT_ONCE == 0)
-            delete_keys(m, &keys);
+            run_deletes(m, &deletes);
     }
-    delete_keys(m, &keys);
+    run_deletes(m, &deletes);
     mysql_free_result(rows);
 }
 
