@@ -12,7 +12,7 @@
 #include "lib/cluster/view.h"
 #include "lib/protocol/evidence.h"
 #include "lib/protocol/retry.h"
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 
 /* ---- errors ---- */
 

@@ -16,7 +16,7 @@ struct map_change {
 /* A line that records a loss (lib/cluster/loss.h) begins with this. */
 #define MAP_LOSS_WORD "discards "
 
-/* Returns whether the text of an order is such lines, which a restore sends, and no cluster file. */
+/* Returns whether an order's text is such lines, which a restore sends, and no cluster file. */
 bool map_text_is_loss(struct bytes text);
 /* Returns whether the change is a failover, a rescue or the record of a restore. */
 bool map_change_is_loss(const struct map_change *change);

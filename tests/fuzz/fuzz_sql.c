@@ -1,8 +1,9 @@
-/* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name, a URL,
- * the evidence of an id and the record of a loss. A statement that is read gives the same bytes when it is written again. */
+/* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name, a
+ * URL, the evidence of an id and the record of a loss. A statement that is read gives the same
+ * bytes when it is written again. */
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/loss.h"
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 #include "lib/protocol/sql_text.h"
 #include "participant/database/adapter/row_key.h"
 

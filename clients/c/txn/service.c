@@ -4,7 +4,7 @@
 #include "clients/c/error.h"
 #include "clients/c/list.h"
 #include "clients/c/txn/txn.h"
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 
 static const struct cluster_node *service_named(const assent_txn *t, const char *name)
 {

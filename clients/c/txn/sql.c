@@ -4,7 +4,7 @@
 #include "clients/c/error.h"
 #include "clients/c/list.h"
 #include "lib/base/text.h"
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 #include "lib/protocol/sql_text.h"
 #include "lib/wire/random.h"
 

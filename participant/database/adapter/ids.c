@@ -133,9 +133,12 @@ void ids_committed(struct liaison *l, const struct part *p)
 
 static void vote(struct liaison *l, struct part *p, const struct job *found)
 {
+    bool used = found->evidence.state == SQL_ID_COMMITTED;
+    if (MUTANT(SQL_ID_REPEATED))
+        used = false;
     if (found->status != ASSENT_OK)
         job_fail(p->job, found->status, "%s", found->detail);
-    else if (found->evidence.state == SQL_ID_COMMITTED && !MUTANT(SQL_ID_REPEATED))
+    else if (used)
         job_fail(p->job, SQL_ID_USED, "an earlier transaction with this id has committed");
     p->id_in_log = !found->journaled;
     part_vote(l, p);

@@ -6,7 +6,7 @@
 #include <bsd/sys/queue.h>
 
 #include "lib/protocol/ops.h"
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 
 enum job_kind {
     JOB_RUN, /* the statements and a row of the journal, prepared under `name` */

@@ -64,11 +64,13 @@ void witnesses_add(struct liaison *l, const struct part *p, const struct job *jo
                         .connection = job->connection,
                         .sent = p->restored ? 0 : p->sent,
                         .confirmed = ++all->confirmations};
+    if (MUTANT(SQL_ONE_WITNESS))
+        all->n = 0;
     /* A sweep that is under way may delete the row. */
     if (*w.proof.text == '\0' || hlc_from_ms(w.key_ms) < l->swept)
         return;
     for (uint32_t i = all->n; i-- > 0;)
-        if ((all->witness[i].connection == w.connection || MUTANT(SQL_ONE_WITNESS)) &&
+        if (all->witness[i].connection == w.connection &&
             all->witness[i].confirmed <= w.sent)
             all->witness[i] = all->witness[--all->n];
     append(all, &w);

@@ -98,7 +98,8 @@ static void sweep_ids(struct mariadb *m, struct id_page *page)
         snprintf(page->after.text, sizeof page->after.text, "%s", row[0]);
         if (*row[1] != '1')
             continue;
-        writer_format(&deletes, "DELETE FROM %s WHERE entry = '%s';", m->c.setup->journal.text, row[0]);
+        writer_format(&deletes, "DELETE FROM %s WHERE entry = '%s';", m->c.setup->journal.text,
+                      row[0]);
         if (++page->expired % DELETED_AT_ONCE == 0)
             run_deletes(m, &deletes);
     }

@@ -302,9 +302,9 @@ enum exchange pg_send(struct connection *c)
     pg->unreplicated = pg->stale = pg->mistyped = false;
     if (c->finish != NULL && c->finish->kind == JOB_COMMIT && c->finish->branch &&
         c->finish->journaled)
-        for (uint8_t step = pg->record_parsed ? STEP_RECORD : STEP_RECORD_PARSE;
+        for (int step = pg->record_parsed ? STEP_RECORD : STEP_RECORD_PARSE;
              step <= STEP_RECORD_SYNC; step++)
-            writer_u8(&pg->steps, step);
+            writer_u8(&pg->steps, (uint8_t)step);
     if (c->finish != NULL)
         writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
     if (c->job != NULL)

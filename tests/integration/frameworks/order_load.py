@@ -1,6 +1,6 @@
 """Places, repeats and cancels orders until the file $WORK/stop exists: order_load.py GATEWAY SEED
 
-Each order inserts its id into both databases. It runs in a process of its own, which is often killed at one of its steps.
+Each order inserts its id into both databases. It runs in its own process, which is often killed at one of its steps.
 Every answer is appended to $WORK/answers as "ID ANSWER".
 """
 

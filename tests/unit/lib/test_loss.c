@@ -80,7 +80,8 @@ static void a_rescue_and_a_released_failover_may_have_lost_anything(void **state
 static void other_changes_do_not_push_a_loss_out_of_the_history(void **state)
 {
     static const char text[MAP_CHANGE_TEXT_MAX] = "drops a replica";
-    struct map_change change = {.number = 3, .cause = MAP_LOST, .text = bytes_of(text, sizeof text)};
+    struct map_change change = {
+        .number = 3, .cause = MAP_LOST, .text = bytes_of(text, sizeof text)};
     struct blob *history = restore_of(&(struct bytes){0}, 1);
     (void)state;
     for (; change.number < 100; change.number++)

@@ -4,7 +4,7 @@
  *      written
  *   2. the backup is compared with what the cluster has. Where other data is, it is left alone
  *      unless somebody says otherwise
- *   3. the loss is recorded, and what differs is written. So an interrupted command is simply run again
+ *   3. the loss is recorded, and what differs is written. So an interrupted command is run again
  *   4. it is compared again: only when nothing differs all is there */
 #include "tools/backup/compare.h"
 

@@ -249,8 +249,8 @@ static void ask_participants(struct inquiry *q)
     }
 }
 
-/* Before an abort, the participants are asked even without a recorded loss, because a forced outcome
- * or a new cluster also leaves rows without a receipt. Before a commit, they check by themselves. */
+/* Before an abort, the participants are asked even without a recorded loss, because a forced
+ * outcome or a new cluster also leaves rows without a receipt. In a commit, they check anyway. */
 static void on_losses(bool known, void *arg)
 {
     struct inquiry *q = arg;

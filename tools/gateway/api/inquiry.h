@@ -3,7 +3,7 @@
 #ifndef TOOLS_GATEWAY_API_INQUIRY_H
 #define TOOLS_GATEWAY_API_INQUIRY_H
 
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 #include "tools/gateway/api/plan.h"
 #include "tools/gateway/http/request.h"
 
@@ -13,7 +13,7 @@ enum inquiry_purpose { INQUIRY_TO_COMMIT, INQUIRY_TO_ABORT, INQUIRY_TO_CANCEL, I
 enum inquiry_finding {
     INQUIRY_UNUSED,
     INQUIRY_COMMITTED,
-    INQUIRY_OUTDATED, /* It has not committed, and must not, because its abort may be lost. */
+    INQUIRY_OUTDATED,  /* It has not committed, and must not, because its abort may be lost. */
     INQUIRY_LATER,     /* Another inquiry may find out more. */
     INQUIRY_FORGOTTEN, /* Nothing can tell whether the id has committed. */
 };

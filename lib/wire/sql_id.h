@@ -1,7 +1,7 @@
 /* The id that a caller of the gateway gives its transaction, as databases and services see it, and
  * the evidence that they keep of its commit (docs/internals/outcomes.md). */
-#ifndef LIB_PROTOCOL_SQL_ID_H
-#define LIB_PROTOCOL_SQL_ID_H
+#ifndef LIB_WIRE_SQL_ID_H
+#define LIB_WIRE_SQL_ID_H
 
 #include "lib/protocol/sql.h"
 

@@ -1,4 +1,4 @@
-#include "lib/protocol/sql_id.h"
+#include "lib/wire/sql_id.h"
 
 #include <inttypes.h>
 #include <stdio.h>
