@@ -118,6 +118,7 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		if branches[i], err = c.NewBranch(ctx, name, o.within); err != nil {
 			return nil, err
 		}
+		branches[i].Prepare = branches[i].PrepareFor(b.id)
 	}
 
 	mayRollBack := true

@@ -109,9 +109,6 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 	if err := c.call(ctx, r, &answer); err != nil {
 		return nil, err
 	}
-	if answer.Status != "committed" {
-		return nil, &Error{Kind: ErrUnknown, Reason: "HTTP", Message: "the response is not a gateway's", ID: r.id}
-	}
 	return answer.commit(), nil
 }
 

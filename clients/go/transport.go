@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -82,10 +84,13 @@ type request struct {
 	method, path string
 	body         []byte
 	id           string
-	untimed      bool // The gateway takes no timeout for this path.
-	sent         bool // A copy has been given to a connection.
-	inDoubt      bool // A copy may have had an effect, or may still have one.
+	untimed      bool      // The gateway takes no timeout for this path.
+	sent         bool      // A copy has been given to a connection.
+	inDoubt      bool      // A copy may have had an effect, or may still have one.
+	first        time.Time // The time of the first attempt.
 }
+
+func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }
 
 // send makes one attempt. The caller must close the body of the response.
 func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Duration) (*http.Response, *Error) {
@@ -103,6 +108,9 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 	}
 	if !r.untimed {
 		req.Header.Set("Assent-Timeout", milliseconds(limit))
+	}
+	if r.inDoubt && r.method == http.MethodPut {
+		req.Header.Set("Idempotency-Age", strconv.FormatInt(time.Since(r.first).Milliseconds()+1, 10))
 	}
 	response, err := g.client.Do(req)
 	if err == nil {
@@ -141,11 +149,12 @@ func isTLSFailure(err error) bool {
 	return false
 }
 
-// failureOf interprets a response other than 200, which may also come from a proxy.
+// failureOf interprets a response other than a success. One that is not a gateway's gets the reason HTTP.
 func failureOf(status int, body []byte) *Error {
 	var answer struct{ Status, Reason, Message, TxID, SQLState string }
-	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" {
-		answer.Reason, answer.Message = "HTTP", fmt.Sprintf("status %d: %.200q", status, body)
+	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" || status == http.StatusOK ||
+		!slices.Contains([]string{"aborted", "refused", "unknown", "mixed"}, answer.Status) {
+		answer.Status, answer.Reason, answer.Message = "", "HTTP", fmt.Sprintf("status %d: %.200q", status, body)
 	}
 	e := &Error{Kind: ErrRefused, Reason: answer.Reason, Message: answer.Message, TxID: answer.TxID,
 		SQLState: answer.SQLState}
@@ -154,6 +163,8 @@ func failureOf(status int, body []byte) *Error {
 		e.Kind = ErrAborted
 	case answer.Status == "mixed":
 		e.Kind = ErrMixed
+	case answer.Reason == "FORGOTTEN":
+		e.Kind = ErrUnknown
 	case status >= 500 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests:
 		e.Kind = ErrUnavailable
 	}
@@ -170,8 +181,11 @@ func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	if err == nil && response.StatusCode != http.StatusOK && !isAbsentKey(response.StatusCode, body) {
+	if err == nil && !r.isAnswer(response.StatusCode, body) {
 		failure = failureOf(response.StatusCode, body)
+		if failure.Reason == "HTTP" && (r.decides() || response.StatusCode == http.StatusOK) {
+			failure.Kind = ErrUnavailable // A proxy may have forwarded the request.
+		}
 		r.inDoubt = r.inDoubt || failure.Kind == ErrUnavailable
 		return failure
 	}
@@ -185,9 +199,18 @@ func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time
 	return nil
 }
 
-func isAbsentKey(status int, body []byte) bool {
-	var answer struct{ Found *bool }
-	return status == http.StatusNotFound && json.Unmarshal(body, &answer) == nil && answer.Found != nil
+// isAnswer reports whether a response is a success, or says that a key is absent.
+func (r *request) isAnswer(status int, body []byte) bool {
+	var answer struct {
+		Status, TxID string
+		Found        *bool
+	}
+	if r.id != "" {
+		return status == http.StatusOK && json.Unmarshal(body, &answer) == nil && answer.Status == "committed" &&
+			answer.TxID != ""
+	}
+	return status == http.StatusOK ||
+		status == http.StatusNotFound && json.Unmarshal(body, &answer) == nil && answer.Found != nil
 }
 
 // call repeats the request, from gateway to gateway, until it has an answer or the time is over.
@@ -212,7 +235,7 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	}
 	// Even if the last copy was refused, an earlier one may have committed.
 	final := failure.Kind == ErrAborted || failure.Kind == ErrMixed || failure.Reason == "ID_REUSED"
-	if r.inDoubt && !final && (r.method == http.MethodPut || r.method == http.MethodDelete) {
+	if r.inDoubt && !final && r.decides() {
 		failure.Kind = ErrUnknown
 	}
 	failure.ID = r.id
@@ -226,7 +249,7 @@ func (c *Client) passOver(index int32) {
 func txnRequest(method, id string) *request {
 	// Proxies would otherwise resolve the ids "." and "..".
 	path := "/v1/txn/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E")
-	return &request{method: method, path: path, id: id}
+	return &request{method: method, path: path, id: id, first: time.Now()}
 }
 
 func milliseconds(d time.Duration) string {

@@ -204,7 +204,8 @@ type Txn struct {
 	// NoWait makes the commit return as soon as it is decided, before the databases and services have applied it.
 	NoWait bool
 
-	inDoubt string // the id, if an earlier call of Commit may have had an effect
+	inDoubt string    // the id, if an earlier call of Commit may have had an effect
+	first   time.Time // when the first such call began
 }
 
 // Txn returns an empty transaction with a new id.
@@ -221,10 +222,12 @@ func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.inDoubt = t.inDoubt == t.ID
+	if t.inDoubt == t.ID {
+		r.inDoubt, r.first = true, t.first
+	}
 	commit, err := t.client.callTxn(ctx, r)
 	if err == nil || errors.Is(err, ErrUnknown) {
-		t.inDoubt = t.ID
+		t.inDoubt, t.first = t.ID, r.first
 	}
 	if err != nil {
 		return nil, err

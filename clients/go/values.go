@@ -114,6 +114,20 @@ type Branch struct {
 	Name    string   `json:"branch"`
 	Begin   []string `json:"begin"`
 	Prepare []string `json:"prepare"`
+	// PrepareWithID is the template for [Branch.PrepareFor], if the database needs one.
+	PrepareWithID []string `json:"prepare_with_id"`
+}
+
+// PrepareFor replaces Prepare for a branch that will commit under this id, so that the database has evidence of it.
+func (b Branch) PrepareFor(id string) []string {
+	if len(b.PrepareWithID) == 0 {
+		return b.Prepare
+	}
+	statements := make([]string, len(b.PrepareWithID))
+	for i, each := range b.PrepareWithID {
+		statements[i] = strings.ReplaceAll(each, "{id}", hex.EncodeToString([]byte(id)))
+	}
+	return statements
 }
 
 // data is a key or a value in JSON: a string if it is valid UTF-8, and otherwise an object with its bytes in hex.

@@ -3,6 +3,7 @@ import { driverOf } from "./drivers.js";
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
 import { Guard } from "./guard.js";
 import { Transaction } from "./transaction.js";
+import { hex } from "./values.js";
 
 /**
  * @typedef {object} AtomicOptions
@@ -99,11 +100,13 @@ class Part {
     return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
   }
 
-  async prepare() {
+  /** @param {string} id */
+  async prepare(id) {
+    const prepare = this.branch.prepare_with_id?.map((each) => each.replace(/\{id\}/g, hex(id))) ?? this.branch.prepare;
     try {
       await this.#verify();
       this.#state = "preparing";
-      await this.dialect.prepare(this.session.query, this.branch);
+      await this.dialect.prepare(this.session.query, { ...this.branch, prepare });
     } catch (/** @type {any} */ cause) {
       if (cause instanceof Mixed) throw cause;
       const message = `${this.database} could not prepare the transaction: ${cause.message}`;
@@ -206,7 +209,7 @@ export async function atomic(client, transport, idPrefix, sources, block, option
   };
   const txn = new Transaction(requests, idPrefix);
   txn.id = id ?? txn.id;
-  const commit = txn.commit.bind(txn, txn.id);
+  const commit = txn.commit.bind(txn);
   txn.commit = () => Promise.reject(guard.forbid("commit()"));
 
   /** @type {Part[]} */ const parts = [];
@@ -225,14 +228,16 @@ export async function atomic(client, transport, idPrefix, sources, block, option
     const result = await unlessAborted(signal, run).finally(() => (guard.open = false));
     if (guard.violation) throw guard.violation;
 
-    for (const prepared of await Promise.allSettled(parts.map((part) => part.prepare()))) {
+    const finalId = txn.id; // The block may have chosen it.
+    if (typeof finalId !== "string") throw new TypeError("the id must be a string");
+    for (const prepared of await Promise.allSettled(parts.map((part) => part.prepare(finalId)))) {
       if (prepared.status === "rejected") throw prepared.reason;
     }
     // A statement that the block did not await may have been refused in the meantime.
     if (guard.violation) throw guard.violation;
     signal?.throwIfAborted();
     for (const { branch } of parts) txn.branch(branch.branch);
-    const { results } = await commit().catch((error) =>
+    const { results } = await commit(finalId).catch((error) =>
       delivery.possible ? Promise.reject(error) : withoutEffect(error),
     );
     results.splice(-parts.length); // Only the block's own operations have results in txn.committed.

@@ -4,6 +4,7 @@ import { encode, hex } from "./values.js";
 
 const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
 const BODY_LENGTH_MAX = 64 << 20; // beyond it a gateway hangs up before its refusal can be read
+const FAILURES = ["aborted", "refused", "unknown", "mixed"];
 
 // These errors occur before a request is sent. Other TLS errors, such as a corrupt record, can occur after it.
 const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
@@ -37,12 +38,28 @@ export function withQuery(path, parameters) {
   return `${path}?${given.map(([name, value]) => `${name}=${escape(value)}`).join("&")}`;
 }
 
+/** @param {string} text */
+function parsed(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
 /**
- * Also of what a proxy says.
+ * Parses a response. One that is not a gateway's, such as a proxy's page, is a failure with the reason HTTP.
  * @param {Response} response
  */
-async function failureOf(response) {
-  return { reason: "HTTP", message: `status ${response.status}`, ...(await response.json().catch(() => ({}))) };
+async function answerOf(response, aboutId = false) {
+  const json = parsed(await response.text());
+  const ok = response.status === 200;
+  const message = `status ${response.status}`;
+  if (json instanceof Object) {
+    if (!ok && FAILURES.includes(json.status) && json.reason) return { message, ...json };
+    if (aboutId ? ok && json.status === "committed" && json.txid : ok || "found" in json) return json;
+  }
+  return { reason: "HTTP", message: `${message}, and the response is not a gateway's` };
 }
 
 /** @param {string} url @param {any} error */
@@ -102,9 +119,9 @@ export class Transport {
    */
   #exchange(url, path, init, ms) {
     const request = new AbortController();
-    const headers = { ...this.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
+    const headers = { ...this.headers, ...init.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
     const answer = fetch(url + path, { ...init, headers, signal: request.signal })
-      .then(async (r) => ({ status: r.status, json: await (r.ok ? r.json() : failureOf(r)), sent: true }))
+      .then(async (r) => ({ status: r.status, json: await answerOf(r, path.startsWith("/v1/txn/")), sent: true }))
       .catch((error) => ({ status: 503, json: brokenBy(url, error), sent: mayHaveArrived(error) }));
     return within(ms + 1000, request, answer); // the gateway's own time-out names the cause
   }
@@ -117,19 +134,25 @@ export class Transport {
   async call(method, path, body, id, delivery = { possible: false }) {
     let failure;
     const tried = new Set();
+    const decides = ["PUT", "DELETE"].includes(method);
+    const first = performance.now();
     for await (const left of attempts(this.timeoutMs)) {
       const url = this.url;
-      const repeated = delivery.possible && ["PUT", "DELETE"].includes(method);
+      const repeated = delivery.possible && decides;
       const ms = Math.min(left, this.timeoutMs / 3, 299_000);
-      const { status, json, sent } = await this.#exchange(url, path, { method, body }, ms);
+      // An error at the target of a redirect would hide that the request was sent.
+      /** @type {RequestInit} */ const init = { method, body, redirect: decides ? "manual" : "follow" };
+      if (repeated && method === "PUT") init.headers = { "Idempotency-Age": `${Math.ceil(performance.now() - first)}` };
+      const { status, json, sent } = await this.#exchange(url, path, init, ms);
       delivery.possible ||= sent;
       tried.add(url);
-      if (status === 200 || (method === "GET" && ("found" in json || json.reason === "NOT_FOUND"))) return json;
+      if (!json.reason || (method === "GET" && json.reason === "NOT_FOUND")) return json;
       if (json.status === "aborted") throw new Aborted(json);
       if (json.status === "mixed") throw new Mixed(json);
       if (json.reason === "TLS" && !repeated && tried.size === this.urls.length) throw new Refused({ ...json, id });
       failure = json;
-      if (isPassing(status)) this.#passOver(url);
+      if (json.reason === "FORGOTTEN") break;
+      if (isPassing(status) || (json.reason === "HTTP" && (decides || status === 200))) this.#passOver(url);
       else if (repeated && status !== 422) break; // an earlier copy may have committed
       else throw new Refused(json);
     }
@@ -162,7 +185,7 @@ export class Transport {
   async *#stream(url, request) {
     const response = await within(SILENCE_MS, request, fetch(url, { headers: this.headers, signal: request.signal }));
     if (!response.ok || response.body === null) {
-      throw new (isPassing(response.status) ? Unknown : Refused)(await failureOf(response));
+      throw new (isPassing(response.status) ? Unknown : Refused)(await answerOf(response));
     }
     const reader = response.body.getReader();
     const decoder = new TextDecoder();

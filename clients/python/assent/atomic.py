@@ -64,6 +64,8 @@ class Atomic(Block, Transaction):
         for open in self._branches:
             if not open.prepared:
                 raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
+            if open.id != self.id:
+                raise RuntimeError("the id has changed after the prepare; set it earlier")
         self._send(self._request if self._sent else self._seal(open.branch for open in self._branches))
 
     def _roll_back(self, *branches: OpenBranch) -> None:
@@ -104,7 +106,7 @@ def run_atomically(client: Client, connections: Mapping[str, Connection], id: st
             txn._branches[-1].begin()
         yield txn
         for open in txn._branches:
-            open.prepare()
+            open.prepare(txn.id)
         txn._decide()
     except BaseException:
         txn._roll_back(*txn._branches)

@@ -95,7 +95,7 @@ class Client:
         """
         query = "" if within is None else f"?within={round(within * 1000)}ms"
         answer = self._transport.call("POST", "/v1/branches/" + quote(database, safe="") + query)
-        return Branch(answer["branch"], answer["begin"], answer["prepare"])
+        return Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
 
     def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
             timestamp: int | None = None, at: str | None = None) -> Entry | None:

@@ -121,6 +121,7 @@ class OpenBranch(ABC):
         self.begun = False
         self.may_be_prepared = False
         self.prepared = False
+        self.id = ""  # The id of the transaction for which the branch is prepared.
 
     def execute(self, *statements: str) -> None:
         options = {"prepare": False} if hasattr(self.connection, "prepare_threshold") else {}
@@ -157,13 +158,13 @@ class OpenBranch(ABC):
             # DBUtils would answer many errors with a new connection, and it has no public way to suspend that.
             self.guard.replace(self.given.cursor()._con, _transaction=True, _failures=())
 
-    def prepare(self) -> None:
+    def prepare(self, id: str) -> None:
         if os.getpid() != self.process:
             raise RuntimeError("only the process that began an atomic block can commit it")
         self.note_reconnection()
         self.guard.finish()
         report_mixed([self.ended])
-        self.may_be_prepared = True
+        self.may_be_prepared, self.id = True, id
         self.detach()
         self.prepared = True
 
@@ -256,7 +257,7 @@ class XaBranch(OpenBranch):
         self.guard.replace(self.connection, ping=lambda *_, **__: self.execute("DO 0"))  # It must not reconnect.
 
     def detach(self) -> None:
-        self.execute(*self.branch.prepare)
+        self.execute(*self.branch.prepare_for(self.id))
         self.check_detached()
 
     def check_detached(self) -> None:

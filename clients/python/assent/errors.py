@@ -13,6 +13,7 @@ class Error(Exception):
         self.id: str | None = failure.get("id")
         self.txid: str | None = failure.get("txid")
         self.sqlstate: str | None = failure.get("sqlstate")
+        self._repeated = bool(failure.get("repeated"))  # An earlier copy of the request may have reached a gateway.
 
     def __str__(self) -> str:
         return f"{self.reason}: {self.message}" + (f" (id {self.id})" if self.id else "")

@@ -47,7 +47,7 @@ class SessionAtomic(Atomic):
                                "use one session with `binds` for all engines")
         thread.prepared, self._prepared = ref(self), True
         for open in branches:
-            open.prepare()
+            open.prepare(self.id)
 
     def _roll_back(self, *branches: OpenBranch) -> None:
         self._prepared = False

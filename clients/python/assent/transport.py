@@ -8,7 +8,7 @@ import socket
 import ssl
 import time
 from collections import defaultdict
-from contextlib import closing
+from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
@@ -70,12 +70,17 @@ def attempts(seconds: float) -> Iterator[float]:
         seconds = end - time.monotonic()
 
 
-def failure_of(status: int, body: bytes) -> Json:
-    """Also of what a proxy says."""
-    try:
-        return {"reason": "HTTP", "message": f"status {status}", **json.loads(body)}
-    except (ValueError, TypeError):
-        return {"reason": "HTTP", "message": f"status {status}: {body[:200]!r}"}
+def answer_of(status: int, body: bytes, about_id: bool = False) -> Json:
+    """Parses a response. One that is not a gateway's, such as a proxy's page, is a failure with the reason HTTP."""
+    with suppress(ValueError):
+        match answer := json.loads(body):
+            case {"status": "aborted" | "refused" | "unknown" | "mixed", "reason": str()} if status != 200:
+                return {"message": f"status {status}", **answer}
+            case {"status": "committed", "txid": str()} if status == 200:
+                return dict(answer)
+            case dict() if not about_id and (status == 200 or "found" in answer):
+                return answer
+    return {"reason": "HTTP", "message": f"status {status}: {body[:200]!r}"}
 
 
 def is_tls_refusal(error: BaseException) -> bool:
@@ -120,7 +125,8 @@ class Transport:
     def pass_over(self, url: str) -> None:
         self.url = self.urls[(self.urls.index(url) + 1) % len(self.urls)]
 
-    def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float) -> tuple[int, bytes]:
+    def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float,
+                 extra: dict[str, str]) -> tuple[int, bytes]:
         idle = self.idle[os.getpid(), url]
         try:
             connection = idle.pop()
@@ -132,7 +138,7 @@ class Transport:
                 connection.close()
             if connection.sock is not None:
                 connection.sock.settimeout(connection.timeout)
-            headers = {**self.headers, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"}
+            headers = {**self.headers, **extra, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"}
             connection.request(method, base_path(url) + path, body, headers)
             response = connection.getresponse()
             answer = response.status, response.read()
@@ -147,12 +153,12 @@ class Transport:
         failure: Json = {}
         tls_refused: set[str] = set()
         repeated = False  # Whether an earlier attempt may have reached a gateway.
+        decides, first = method in ("PUT", "DELETE"), time.monotonic()
         for left in attempts(self.timeout):
-            url = self.url
+            url, age_ms = self.url, int((time.monotonic() - first) * 1000) + 1
+            extra = {"Idempotency-Age": str(age_ms)} if repeated and method == "PUT" else {}
             try:
-                status, text = self.exchange(url, method, path, body, min(left, self.timeout / 3, 299))
-                if status == 200:
-                    return dict(json.loads(text))
+                status, text = self.exchange(url, method, path, body, min(left, self.timeout / 3, 299), extra)
             except (OSError, HTTPException) as error:
                 failure = {"reason": "CONNECTION", "message": f"{url}: {error}"}
                 self.pass_over(url)
@@ -163,20 +169,24 @@ class Transport:
                 tls_refused.add(url)
                 if len(tls_refused) < len(self.urls):
                     continue
-                if repeated and method in ("PUT", "DELETE"):
+                if repeated and decides:
                     break
                 raise Refused(failure) from error
-            failure = failure_of(status, text)
-            if "found" in failure or failure["reason"] == "NOT_FOUND":
+            failure = answer_of(status, text, id is not None)
+            reason = failure.get("reason")
+            if reason is None or (reason == "NOT_FOUND" and not decides):
                 return failure
+            failure["repeated"] = repeated
             if failure.get("status") == "aborted":
                 raise Aborted(failure)
             if failure.get("status") == "mixed":
                 raise Mixed(failure)
-            if is_passing(status):
+            if reason == "FORGOTTEN":
+                break
+            if is_passing(status) or (reason == "HTTP" and (decides or status == 200)):
                 self.pass_over(url)
                 repeated = True
-            elif repeated and method in ("PUT", "DELETE") and status != 422:
+            elif repeated and decides and status != 422:
                 break  # this copy did nothing, but an earlier one may have committed
             else:
                 raise Refused(failure)
@@ -204,7 +214,7 @@ class Transport:
             connection.request("GET", base_path(url) + path, headers=self.headers)
             with connection.getresponse() as response:
                 if response.status != 200:
-                    failure = failure_of(response.status, response.read())
+                    failure = answer_of(response.status, response.read())
                     raise Unknown(failure) if is_passing(response.status) else Refused(failure)
                 for line in response:
                     if line.startswith(b"data: ") and line.endswith(b"\n"):

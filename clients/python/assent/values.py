@@ -69,6 +69,11 @@ class Branch:
     name: str
     begin: list[str]
     prepare: list[str]
+    prepare_with_id: list[str] | None = None
+
+    def prepare_for(self, id: str) -> list[str]:
+        """Replaces `prepare` for a branch that will commit under this id, so that the database has evidence of it."""
+        return [each.replace("{id}", id.encode().hex()) for each in self.prepare_with_id or []] or self.prepare
 
 
 Result = Entry | Range | Rows | Reply | Lost | None

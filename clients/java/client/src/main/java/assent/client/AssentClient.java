@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
@@ -18,6 +18,7 @@ import javax.net.ssl.SSLContext;
 /** A client for assent-gateway. It is thread-safe. Failed calls throw an {@link AssentException}. */
 public final class AssentClient {
     private static final byte[] NO_BODY = {};
+    private static final SecureRandom RANDOM = new SecureRandom();
 
     private final Transport transport;
     private final String idPrefix;
@@ -34,7 +35,9 @@ public final class AssentClient {
 
     /** Returns a new idempotency key. It begins with the time, so that receipts are stored next to each other. */
     public String newId() {
-        return idPrefix + HexFormat.of().toHexDigits(System.currentTimeMillis(), 12) + "-" + UUID.randomUUID();
+        byte[] random = new byte[12];
+        RANDOM.nextBytes(random);
+        return idPrefix + HexFormat.of().toHexDigits(System.currentTimeMillis(), 12) + HexFormat.of().formatHex(random);
     }
 
     public Commit commit(Operations operations) {
@@ -101,7 +104,8 @@ public final class AssentClient {
         JsonNode answer = transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
                 + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null);
         Branch first = new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
-                Transport.list(answer.get("prepare"), JsonNode::asText));
+                Transport.list(answer.get("prepare"), JsonNode::asText),
+                Transport.list(answer.path("prepare_with_id"), JsonNode::asText));
         List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
         return Stream.concat(Stream.of(first), more.stream()).toList();
     }

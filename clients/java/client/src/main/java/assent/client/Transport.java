@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -32,6 +33,7 @@ final class Transport {
 
     /** A gateway closes the connection on a larger body before its refusal can be read. */
     private static final int MAX_BODY_BYTES = 64 << 20;
+    private static final Set<String> FAILURES = Set.of("aborted", "refused", "unknown", "mixed");
     private static final Pattern TLS_MISMATCH =
             Pattern.compile("(?i)unrecognized (ssl|record)|fatal alert: (handshake|protocol|.*certificate|unknown_ca)");
 
@@ -81,16 +83,20 @@ final class Transport {
         return StreamSupport.stream(array.spliterator(), false).map(convert).toList();
     }
 
-    static JsonNode failure(String reason, String message) {
+    static ObjectNode failure(String reason, String message) {
         return object().put("reason", reason).put("message", message);
     }
 
-    /** Parses a response. The body may come from a proxy, and then it is not necessarily JSON. */
-    static JsonNode parse(int status, String body) {
+    /** Parses a response. One that is not a gateway's, such as a proxy's page, is a failure with the reason HTTP. */
+    static ObjectNode parse(int status, String body, boolean aboutId) {
         try {
             JsonNode json = JSON.readTree(body);
-            if (json.isObject() && (status == 200 || json.has("reason") || json.has("found"))) {
-                return json;
+            String word = json.path("status").asText();
+            boolean isFailure = status != 200 && FAILURES.contains(word) && json.has("reason");
+            boolean isAnswer = aboutId ? status == 200 && word.equals("committed") && json.has("txid")
+                    : status == 200 || json.has("found");
+            if (json instanceof ObjectNode object && (isFailure || isAnswer)) {
+                return object;
             }
         } catch (JsonProcessingException e) {
             // The text is reported below.
@@ -143,23 +149,30 @@ final class Transport {
         boolean decides = method.equals("PUT") || method.equals("DELETE");
         boolean mayHaveDecided = false;
         Attempts attempts = new Attempts(timeout);
+        long firstNanos = System.nanoTime();
         JsonNode failure;
         do {
             String base = url;
+            Map<String, String> headers = authorization();
+            if (mayHaveDecided && method.equals("PUT")) {
+                headers.put("Idempotency-Age", Long.toString((System.nanoTime() - firstNanos) / 1_000_000 + 1));
+            }
             try {
-                Response response = exchange(base, method, path, body, attempts.millisLeft());
+                Response response = exchange(base, method, path, headers, body, attempts.millisLeft());
                 int status = response.status();
-                JsonNode answer = parse(status, response.body());
-                if (status == 200 && !answer.has("reason") || !decides && status == 404
-                        && (answer.has("found") || id != null && answer.path("reason").asText().equals("NOT_FOUND"))) {
+                ObjectNode answer = parse(status, response.body(), id != null);
+                String reason = answer.path("reason").asText();
+                if (!answer.has("reason") || !decides && id != null && reason.equals("NOT_FOUND")) {
                     return answer;
                 }
-                failure = answer;
+                failure = answer.put("repeated", mayHaveDecided);
                 if (answer.path("status").asText().equals("aborted")) {
                     throw new AbortedException(failure, id);
                 } else if (answer.path("status").asText().equals("mixed")) {
                     throw new MixedException(failure, id);
-                } else if (status != 200 && !isTemporary(status)) {
+                } else if (reason.equals("FORGOTTEN")) {
+                    break;
+                } else if (status != 200 && !isTemporary(status) && !(decides && reason.equals("HTTP"))) {
                     // Status 422 also rules out an earlier attempt, because the id belongs to a different body.
                     throw mayHaveDecided && status != 422 ? new UnknownException(failure, id)
                             : new RefusedException(failure, id);
@@ -186,12 +199,11 @@ final class Transport {
         throw new UnknownException(failure, id);
     }
 
-    private Response exchange(String base, String method, String path, byte[] body, long millisLeft)
-            throws ExecutionException, IOException, InterruptedException, TimeoutException {
+    private Response exchange(String base, String method, String path, Map<String, String> headers, byte[] body,
+            long millisLeft) throws ExecutionException, IOException, InterruptedException, TimeoutException {
         long millis = Math.max(1, Math.min(Math.min(millisLeft, timeout.toMillis() / 3), 299_000));
         // The extra second lets the gateway report its own timeout, which names the cause.
         Duration patience = Duration.ofMillis(millis + 1000);
-        Map<String, String> headers = authorization();
         headers.put("Content-Type", "application/json");
         headers.put("Assent-Timeout", millis + "ms");
         if (plain.containsKey(base)) {

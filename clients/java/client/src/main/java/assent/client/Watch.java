@@ -111,7 +111,8 @@ public final class Watch implements AutoCloseable {
             while (true) {
                 Object item = queue.poll(SILENCE_SECONDS, TimeUnit.SECONDS);
                 if (status != 0 && status != 200 && !Transport.isTemporary(status)) {
-                    throw new RefusedException(Transport.parse(status, item instanceof String text ? text : ""), null);
+                    String body = item instanceof String text ? text : "";
+                    throw new RefusedException(Transport.parse(status, body, false), null);
                 }
                 if (!(item instanceof String line)) {
                     throw item == null ? new IOException("the gateway is silent") : new IOException((Throwable) item);
@@ -120,7 +121,7 @@ public final class Watch implements AutoCloseable {
                 if (line.startsWith("data: ")) {
                     data = line.substring("data: ".length());
                 } else if (line.isEmpty() && data != null) {
-                    JsonNode event = Transport.parse(status, data);
+                    JsonNode event = Transport.parse(status, data, false);
                     if (event.has("reason")) {
                         throw new RefusedException(event, null);
                     }

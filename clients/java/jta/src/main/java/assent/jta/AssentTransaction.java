@@ -56,6 +56,7 @@ final class AssentTransaction implements Transaction {
     private volatile int status = STATUS_ACTIVE;
     private volatile Throwable rollbackCause;
     private volatile String chosenId;
+    private volatile String finalId;
     private boolean hasOperations;
     private Thread completingThread;
 
@@ -79,6 +80,11 @@ final class AssentTransaction implements Transaction {
     Operations operations() {
         requireOpen();
         return operations;
+    }
+
+    /** Returns the idempotency key, which is fixed when the prepare begins. */
+    String id() {
+        return finalId;
     }
 
     void setId(String id) {
@@ -214,6 +220,7 @@ final class AssentTransaction implements Transaction {
                 throw new IllegalStateException("an earlier transaction has committed under the id " + chosenId);
             }
             advance(STATUS_ACTIVE, STATUS_PREPARING);
+            finalId = chosenId == null ? manager.client.newId() : chosenId;
             hasOperations = !operations.isEmpty();
             if (status == STATUS_PREPARING) {
                 resources.prepare(operations);
@@ -262,7 +269,7 @@ final class AssentTransaction implements Transaction {
                 operations.noWait();
             }
             if (!operations.isEmpty()) {
-                manager.client.commit(chosenId == null ? manager.client.newId() : chosenId, operations);
+                manager.client.commit(finalId, operations);
             }
         } catch (AbortedException | RefusedException e) {
             reportAbort(e);

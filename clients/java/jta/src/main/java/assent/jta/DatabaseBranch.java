@@ -197,7 +197,7 @@ final class DatabaseBranch {
                 if (mariadb) {
                     prepareInMariadb(overlapped);
                 } else if (xa) {
-                    execute(branch.prepare());
+                    execute(branch.prepareFor(transaction.id()));
                 } else {
                     prepareInPostgresql();
                 }
@@ -214,7 +214,7 @@ final class DatabaseBranch {
      * another session can safely commit it, so a participant waits while a user lock has the branch's name.
      */
     private void prepareInMariadb(boolean overlapped) throws SQLException {
-        String body = String.join("; ", branch.prepare());
+        String body = String.join("; ", branch.prepareFor(transaction.id()));
         if (overlapped) {
             body = "DO GET_LOCK('" + name() + "', 0); " + body + "; DO RELEASE_LOCK('" + name() + "')";
         }
