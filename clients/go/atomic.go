@@ -127,7 +127,11 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		if mayRollBack {
 			err = b.rollBack(ctx, names, err)
 		}
-		for _, conn := range b.conns {
+		isUndone := err != nil && (mayRollBack || !errors.Is(err, ErrUnknown))
+		for name, conn := range b.conns {
+			if own, ok := conn.(*sqlConn); ok && own.keepsWrites && isUndone && !errors.Is(err, ErrMixed) {
+				err = b.mixed("NOT_TRANSACTIONAL", name, errKeptWrites, err)
+			}
 			conn.Release()
 		}
 	}()
@@ -155,7 +159,8 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 
 	mayRollBack = false
 	if commit, err = c.callTxn(ctx, r); err != nil {
-		mayRollBack = !r.sent
+		// If another call decided the id before the only copy of this request, the branches can never commit.
+		mayRollBack = !r.sent || !r.inDoubt && (hasReason(err, "ID_REUSED") || hasReason(err, "ROLLED_BACK"))
 		return nil, err
 	}
 	commit.Results = commit.Results[:min(len(commit.Results), own)]
@@ -205,6 +210,12 @@ func (b *Block) failure(kind error, reason, message string, cause error) *Error 
 		Cause: cause}
 }
 
+// mixed does not wrap the cause, so that the error cannot also match ErrAborted.
+func (b *Block) mixed(reason, database string, why, cause error) *Error {
+	message := fmt.Sprintf("in %s, %v; check its tables (the block failed with: %v)", database, why, cause)
+	return b.failure(ErrMixed, reason, message, nil)
+}
+
 func (b *Block) prepare(ctx context.Context, names []string) error {
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -234,9 +245,7 @@ func (b *Block) rollBack(ctx context.Context, names []string, cause error) error
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.client.timeout/3)
 		if err := conn.Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
-			// The cause is not wrapped, so that the error cannot also match ErrAborted.
-			message := fmt.Sprintf("in %s, %v; check its tables (the block failed with: %v)", name, err, cause)
-			result = b.failure(ErrMixed, "TRANSACTION_ENDED", message, nil)
+			result = b.mixed("TRANSACTION_ENDED", name, err, cause)
 		}
 		cancel()
 	}

@@ -11,6 +11,17 @@ import (
 	"assent.example/assent/internal/postgresql"
 )
 
+// A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
+// savepoint. Only MariaDB executes the comments, where the test shares a round trip with other statements.
+const (
+	incompleteRollback = "1196"
+	probe              = "/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; " +
+		"BEGIN */ SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; %s; " +
+		"SELECT @assent_kept; END */"
+)
+
+var errKeptWrites = errors.New("writes to non-transactional tables cannot be rolled back")
+
 // DB adapts a database/sql pool for PostgreSQL, MariaDB or MySQL. Each block takes one connection from it.
 func DB(pool *sql.DB) Database {
 	if pool == nil {
@@ -39,6 +50,8 @@ type sqlConn struct {
 	interrupt context.CancelFunc // cancels the context of tx, which also governs its Rollback method
 	bracket   postgresql.Bracket
 	clean     bool // The connection is known to be outside any transaction.
+	// The branch may have writes that a rollback does not undo.
+	keepsWrites bool
 }
 
 func (d sqlDatabase) Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
@@ -116,7 +129,7 @@ func (c *sqlConn) counting(ctx context.Context) postgresql.Exec {
 func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, c.interrupt)()
 	if c.xa {
-		err = c.exec(ctx, c.branch.Prepare...)
+		err = c.prepareXA(ctx)
 	} else {
 		err = c.bracket.Prepare(c.counting(ctx), c.branch.Prepare)
 	}
@@ -134,6 +147,32 @@ func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 	}
 	c.clean = true
 	return nil
+}
+
+func (c *sqlConn) prepareXA(ctx context.Context) error {
+	statements, last := c.branch.Prepare, len(c.branch.Prepare)-1
+	err := c.tx.QueryRowContext(ctx, fmt.Sprintf(probe, strings.Join(statements[:last], "; "))).Scan(&c.keepsWrites)
+	if !errors.Is(err, sql.ErrNoRows) {
+		statements = statements[last:]
+	} else if err = c.exec(ctx, "ROLLBACK TO assent_probe"); err == nil {
+		err = c.noteWarnings(c.tx.QueryContext(ctx, "SHOW WARNINGS"))
+	}
+	if err != nil {
+		return err
+	}
+	return c.exec(ctx, statements...)
+}
+
+func (c *sqlConn) noteWarnings(rows *sql.Rows, err error) error {
+	if err != nil {
+		return err
+	}
+	for err == nil && rows.Next() {
+		var level, code, message string
+		err = rows.Scan(&level, &code, &message)
+		c.keepsWrites = c.keepsWrites || code == incompleteRollback
+	}
+	return errors.Join(err, rows.Err(), rows.Close())
 }
 
 func (c *sqlConn) Rollback(ctx context.Context) error {
@@ -164,6 +203,10 @@ func (c *sqlConn) rollBackXA(ctx context.Context) error {
 		_, _ = c.conn.ExecContext(ctx, "XA END "+name)
 	}
 	_, err := c.conn.ExecContext(ctx, "XA ROLLBACK "+name)
+	if err == nil && !prepared {
+		// The error of the rejected ROLLBACK has replaced any older warnings.
+		err = c.noteWarnings(c.conn.QueryContext(ctx, "SHOW WARNINGS"))
+	}
 	c.clean = err == nil
 	if err != nil && prepared {
 		// A detached branch can be completed only in autocommit mode. The connection is discarded afterwards.

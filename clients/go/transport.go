@@ -183,7 +183,7 @@ func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time
 	body, err := io.ReadAll(response.Body)
 	if err == nil && !r.isAnswer(response.StatusCode, body) {
 		failure = failureOf(response.StatusCode, body)
-		if failure.Reason == "HTTP" && (r.decides() || response.StatusCode == http.StatusOK) {
+		if failure.Reason == "HTTP" && (r.decides() && !r.inDoubt || response.StatusCode == http.StatusOK) {
 			failure.Kind = ErrUnavailable // A proxy may have forwarded the request.
 		}
 		r.inDoubt = r.inDoubt || failure.Kind == ErrUnavailable

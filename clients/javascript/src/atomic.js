@@ -66,6 +66,14 @@ class Part {
   /** @type {"idle" | "begun" | "preparing"} */ #state = "idle";
   #usable = true;
   /** @type {Promise<void> | undefined} */ #verified;
+  /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed;
+
+  #noteKeptWrites = () => {
+    const message =
+      `${this.database}: the block was rolled back, except for any writes to non-transactional tables. ` +
+      "Check those tables, and convert them to InnoDB";
+    this.mixed = new Mixed({ reason: "NOT_TRANSACTIONAL", message });
+  };
 
   /**
    * @param {string} database @param {import("./dialects.js").Dialect} dialect
@@ -106,7 +114,7 @@ class Part {
     try {
       await this.#verify();
       this.#state = "preparing";
-      await this.dialect.prepare(this.session.query, { ...this.branch, prepare });
+      await this.dialect.prepare(this.session.query, { ...this.branch, prepare }, this.#noteKeptWrites);
     } catch (/** @type {any} */ cause) {
       if (cause instanceof Mixed) throw cause;
       const message = `${this.database} could not prepare the transaction: ${cause.message}`;
@@ -115,16 +123,14 @@ class Part {
     }
   }
 
-  /**
-   * If the rollback fails, the connection is closed, and the participant rolls a prepared branch back.
-   * @returns {Promise<Mixed | undefined>} An error if the block has ended the transaction itself.
-   */
+  /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
-    if (this.#state === "idle") return undefined;
-    const { query } = this.session;
+    if (this.#state === "idle") return;
     const ended = await this.#verify().catch((error) => error);
-    await this.dialect.rollBack(query, this.branch, this.#state === "preparing").catch(() => (this.#usable = false));
-    return ended instanceof Mixed ? ended : undefined;
+    if (ended instanceof Mixed) this.mixed = ended;
+    await this.dialect
+      .rollBack(this.session.query, this.branch, this.#state === "preparing", this.#noteKeptWrites)
+      .catch(() => (this.#usable = false));
   }
 
   /** @param {{error: unknown}} [failure] */
@@ -245,9 +251,10 @@ export async function atomic(client, transport, idPrefix, sources, block, option
   } catch (error) {
     failure = { error };
     // If a gateway may have received the commit request, only Assent may finish the branches.
-    if (!delivery.possible) {
-      const ended = (await Promise.all(parts.map((part) => part.rollBack()))).find(Boolean);
-      if (ended && !(error instanceof Mixed)) failure.error = Object.assign(ended, { cause: error });
+    if (!delivery.possible) await Promise.all(parts.map((part) => part.rollBack()));
+    const mixed = parts.find((part) => part.mixed)?.mixed;
+    if (mixed && !(error instanceof Mixed) && !(delivery.possible && error instanceof Unknown)) {
+      failure.error = Object.assign(mixed, { cause: error, id: txn.id });
     }
     throw failure.error;
   } finally {

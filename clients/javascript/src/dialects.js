@@ -9,12 +9,14 @@ import { Mixed, Refused } from "./errors.js";
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
  * @property {(query: Query, branch: Branch, isolationLevel?: string) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
- * @property {(query: Query, branch: Branch) => Promise<void>} prepare
- * @property {(query: Query, branch: Branch, maybePrepared: boolean) => Promise<void>} rollBack
+ * @property {(query: Query, branch: Branch, kept: () => void) => Promise<void>} prepare
+ * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void) => Promise<void>} rollBack
+ *   Both call `kept` if the branch may have writes that a rollback does not undo.
  */
 
 const PG_IN_FAILED_TRANSACTION = "25P02";
 const PG_UNDEFINED_OBJECT = "42704";
+const ER_WARNING_NOT_COMPLETE_ROLLBACK = 1196;
 const ER_XAER_NOTA = 1397;
 const ER_XAER_RMFAIL = 1399;
 const ER_XAER_OUTSIDE = 1400;
@@ -83,6 +85,25 @@ export const postgresql = {
   },
 };
 
+/**
+ * A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
+ * savepoint. Only MariaDB executes the comments, where the test shares a round trip with the given statements.
+ * @param {string[]} statements
+ */
+function probe(statements) {
+  return (
+    "/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; BEGIN */ " +
+    "SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; " +
+    `${statements.join("; ")}; SELECT 1 FROM DUAL WHERE @assent_kept; END */`
+  );
+}
+
+/** @param {Query} query @param {string} statement @param {() => void} kept */
+async function runRollback(query, statement, kept) {
+  const warnings = (await query(statement)).warningStatus ? await query("SHOW WARNINGS") : [];
+  if (warnings.flatMap(Object.values).map(Number).includes(ER_WARNING_NOT_COMPLETE_ROLLBACK)) kept();
+}
+
 /** @type {Dialect} */
 export const mysql = {
   server: "MariaDB or MySQL",
@@ -101,16 +122,20 @@ export const mysql = {
   // The server itself rejects every statement that would commit or roll back an XA transaction.
   async verify() {},
 
-  async prepare(query, { prepare }) {
-    let result;
-    for (const statement of prepare) result = await query(statement);
+  async prepare(query, { prepare }, kept) {
+    let result = await query(probe(prepare.slice(0, -1)));
+    const isMariadb = Array.isArray(result);
+    if (!isMariadb) await runRollback(query, "ROLLBACK TO assent_probe", kept);
+    else if (result[0].length > 0) kept();
+    for (const statement of isMariadb ? prepare.slice(-1) : prepare) result = await query(statement);
     if (result.serverStatus & SERVER_STATUS_IN_TRANS) {
       throw new Error("the server did not detach the branch from the connection; set xa_detach_on_prepare to ON");
     }
   },
 
-  async rollBack(query, { branch }) {
-    const rollBack = () => query(`XA ROLLBACK '${branch}'`).catch(ignoring(ER_XAER_NOTA, ER_XA_RBROLLBACK));
+  async rollBack(query, { branch }, _, kept) {
+    const rollBack = () =>
+      runRollback(query, `XA ROLLBACK '${branch}'`, kept).catch(ignoring(ER_XAER_NOTA, ER_XA_RBROLLBACK));
     // XA END fails if the branch has ended already, or after a deadlock. XA ROLLBACK works in both cases.
     await query(`XA END '${branch}'`).catch(() => {});
     try {

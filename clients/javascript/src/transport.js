@@ -129,7 +129,7 @@ export class Transport {
   /**
    * The answer, also that a key or an outcome was not found.
    * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-   * @param {{possible: boolean}} [delivery] Records whether a gateway may have received the request.
+   * @param {{possible: boolean}} [delivery] Records whether a gateway may act on the request.
    */
   async call(method, path, body, id, delivery = { possible: false }) {
     let failure;
@@ -147,13 +147,16 @@ export class Transport {
       delivery.possible ||= sent;
       tried.add(url);
       if (!json.reason || (method === "GET" && json.reason === "NOT_FOUND")) return json;
+      // If another call decided the id before the only copy of this request, the request can have no effect.
+      if (!repeated && ["ID_REUSED", "ROLLED_BACK"].includes(json.reason)) delivery.possible = false;
       if (json.status === "aborted") throw new Aborted(json);
       if (json.status === "mixed") throw new Mixed(json);
       if (json.reason === "TLS" && !repeated && tried.size === this.urls.length) throw new Refused({ ...json, id });
       failure = json;
       if (json.reason === "FORGOTTEN") break;
-      if (isPassing(status) || (json.reason === "HTTP" && (decides || status === 200))) this.#passOver(url);
-      else if (repeated && status !== 422) break; // an earlier copy may have committed
+      const mayBeForwarded = json.reason === "HTTP" && (status === 200 || (decides && !repeated));
+      if (isPassing(status) || mayBeForwarded) this.#passOver(url);
+      else if (repeated && json.reason !== "ID_REUSED") break; // an earlier copy may have committed
       else throw new Refused(json);
     }
     throw new Unknown({ ...failure, id });

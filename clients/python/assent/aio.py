@@ -13,10 +13,10 @@ from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar
 
 from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on
-from .atomic import WITHIN_SECONDS, Block, nothing_sent, refuse_reuse
+from .atomic import WITHIN_SECONDS, Block, lost_id, nothing_sent, refuse_reuse
 from .client import Client, Level
 from .drivers import report_mixed
-from .errors import Aborted
+from .errors import Aborted, Error
 from .transaction import Operations
 from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
@@ -112,15 +112,17 @@ class AsyncClient:
             for open in branches:
                 await uninterrupted(open.prepare())
             body = txn._seal(open.branch for open in branches)
-        except BaseException:
+            # The shield keeps a request that still waits for a thread from being dropped.
+            await asyncio.shield(asyncio.wrap_future(self._threads.submit(txn._send, body)))
+        except BaseException as error:
+            if txn._sent and not (isinstance(error, Error) and lost_id(error)):
+                raise
             rollbacks = asyncio.gather(*(open.roll_back() for open in branches))
             try:
                 await uninterrupted(rollbacks)
             finally:
                 report_mixed(rollbacks.result())
             raise
-        # The shield keeps a request that still waits for a thread from being dropped.
-        await asyncio.shield(asyncio.wrap_future(self._threads.submit(txn._send, body)))
 
     async def outcome(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.outcome, id))

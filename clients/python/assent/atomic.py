@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import inspect
+import logging
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Iterable, Iterator, Mapping, NoReturn, TypeVar
+from functools import wraps
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, NoReturn, ParamSpec, TypeVar
 
 from .drivers import Connection, OpenBranch, branch_on, report_mixed
-from .errors import Refused, Unknown
+from .errors import Aborted, Error, Refused, Unknown
 from .transaction import Operations, Transaction
 from .values import Branch, Commit
 
@@ -15,6 +18,8 @@ if TYPE_CHECKING:
 
 WITHIN_SECONDS = 10.0
 Self = TypeVar("Self", bound="Block")
+P = ParamSpec("P")
+T = TypeVar("T")
 
 
 class Block(Operations):
@@ -62,15 +67,70 @@ class Atomic(Block, Transaction):
         if self.committed is not None:
             return
         for open in self._branches:
-            if not open.prepared:
+            if not open.prepared and not self._sent:
                 raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
             if open.id != self.id:
                 raise RuntimeError("the id has changed after the prepare; set it earlier")
-        self._send(self._request if self._sent else self._seal(open.branch for open in self._branches))
+        is_first = not self._sent
+        try:
+            self._send(self._seal(open.branch for open in self._branches) if is_first else self._request)
+        except (Aborted, Refused) as error:
+            report_mixed(open.roll_back() if is_first and lost_id(error) else open.ended for open in self._branches)
+            raise
 
     def _roll_back(self, *branches: OpenBranch) -> None:
         if not self._sent:
             report_mixed(open.roll_back() for open in branches)
+
+
+def lost_id(error: Error) -> bool:
+    """Whether another call decided the id before the only copy of this request, whose branches can never commit."""
+    return error.reason in ("ID_REUSED", "ROLLED_BACK") and not error._repeated
+
+
+class BlockManager:
+    """A context manager that also decorates functions, unless their bodies would run after the commit."""
+
+    def __init__(self, steps: Callable[[], Iterator[Atomic]]) -> None:
+        self._new = contextmanager(steps)
+        self._own = self._new()
+
+    def __enter__(self) -> Atomic:
+        return self._own.__enter__()
+
+    def __exit__(self, *error: Any) -> None:
+        self._own.__exit__(*error)
+
+    def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+        refusal = ("atomic() cannot decorate an async function or a generator, whose body would run after the commit; "
+                   "move the work into an ordinary function")
+        if (inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+                or inspect.isgeneratorfunction(function)):
+            raise TypeError(refusal)
+
+        @wraps(function)
+        def call(*arguments: P.args, **named: P.kwargs) -> T:
+            with self._new():
+                result = function(*arguments, **named)
+                # Another decorator may have hidden the kind of the function.
+                if (inspect.iscoroutine(result) or inspect.isasyncgen(result)
+                        or inspect.isgenerator(result) and inspect.isgeneratorfunction(inspect.unwrap(function))):
+                    raise TypeError(refusal)
+                return result
+        return call
+
+
+def block_manager(steps: Callable[P, Iterator[Atomic]]) -> Callable[P, BlockManager]:
+    """Replaces contextlib.contextmanager for atomic blocks."""
+    @wraps(steps)
+    def create(*arguments: P.args, **named: P.kwargs) -> BlockManager:
+        return BlockManager(lambda: steps(*arguments, **named))
+    return create
+
+
+def log_hook_error(txn: Block) -> None:
+    """Logs the current exception, which would tell the application that nothing has committed if it were raised."""
+    logging.getLogger("assent").exception("the transaction %s has committed, but a hook then failed", txn.id)
 
 
 @contextmanager
@@ -93,7 +153,7 @@ def new_branch_on(client: Client, database: str, connection: Connection, within:
         return branch_on(database, connection, client.new_branch(database, within=within))
 
 
-@contextmanager
+@block_manager
 def run_atomically(client: Client, connections: Mapping[str, Connection], id: str | None,
                    within: float) -> Iterator[Atomic]:
     """Implements Client.atomic()."""

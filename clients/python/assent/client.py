@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import inspect
 import ssl
-from typing import Callable, ContextManager, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
+from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
 from urllib.parse import quote
 
-from .atomic import WITHIN_SECONDS, Atomic, run_atomically
+from .atomic import WITHIN_SECONDS, BlockManager, run_atomically
 from .drivers import Connection
 from .errors import Aborted
 from .transaction import Transaction
@@ -63,7 +63,7 @@ class Client:
         raise last
 
     def atomic(self, connections: Mapping[str, Connection] | None = None, /, *, id: str | None = None,
-               within: float = WITHIN_SECONDS, **named: Connection) -> ContextManager[Atomic]:
+               within: float = WITHIN_SECONDS, **named: Connection) -> BlockManager:
         """Runs a block on DB-API connections, which are given by participant name, and commits in all or in none.
 
         The end of the block raises Aborted, Refused, Unknown, Mixed or the driver's error. If the program stops

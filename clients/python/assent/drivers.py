@@ -25,6 +25,13 @@ FORBID_COMMIT = ("DECLARE assent_block CURSOR WITH HOLD FOR "
                  "SELECT current_setting('Assent commits this transaction, so COMMIT is not allowed')")
 SHOW_ISOLATION = "SHOW transaction_isolation"
 
+# A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
+# savepoint. Only MariaDB executes the comments, where the test shares a round trip with other statements.
+INCOMPLETE_ROLLBACK = 1196
+PROBE = ("/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; BEGIN */ "
+         "SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; {}; "
+         "SELECT 1 FROM DUAL WHERE @assent_kept; END */")
+
 
 def already_in_transaction(database: str) -> RuntimeError:
     return RuntimeError(f"the connection to {database} is already in a transaction; commit it or roll it back first")
@@ -117,7 +124,7 @@ class OpenBranch(ABC):
         self.session = self.current_session()
         self.process = os.getpid()
         self.guard = Guard(database)
-        self.ended: Mixed | None = None
+        self.ended: Mixed | None = None  # The outcome unless the transaction commits.
         self.begun = False
         self.may_be_prepared = False
         self.prepared = False
@@ -257,8 +264,30 @@ class XaBranch(OpenBranch):
         self.guard.replace(self.connection, ping=lambda *_, **__: self.execute("DO 0"))  # It must not reconnect.
 
     def detach(self) -> None:
-        self.execute(*self.branch.prepare_for(self.id))
+        *first, last = self.branch.prepare_for(self.id)
+        with closing(self.connection.cursor()) as cursor:
+            cursor.execute(PROBE.format("; ".join(first)))
+            is_mariadb = bool(cursor.description)
+            if is_mariadb and cursor.fetchall():
+                self.note_kept_writes()
+        if not is_mariadb:
+            self.execute_rollback("ROLLBACK TO assent_probe")
+            self.execute(*first)
+        self.execute(last)
         self.check_detached()
+
+    def note_kept_writes(self) -> None:
+        self.ended = Mixed({"reason": "NOT_TRANSACTIONAL",
+                            "message": f"{self.database}: the block was rolled back, except for any writes to "
+                                       "non-transactional tables. Check those tables, and convert them to InnoDB"})
+
+    def execute_rollback(self, statement: str) -> None:
+        self.execute(statement)
+        connection = self.connection
+        count = connection.warning_count() if hasattr(connection, "warning_count") else getattr(
+            getattr(connection, "_result", None), "warning_count", 0)
+        if count and any(int(code) == INCOMPLETE_ROLLBACK for _, code, _ in connection.show_warnings()):
+            self.note_kept_writes()
 
     def check_detached(self) -> None:
         """Raises Aborted if the connection still holds the prepared branch, which Assent could not commit then."""
@@ -277,7 +306,7 @@ class XaBranch(OpenBranch):
         with suppress(Exception):
             self.execute(f"XA END '{self.branch.name}'")
         try:
-            self.execute(roll_back)
+            self.execute_rollback(roll_back)
         except Exception as error:
             if error.args[:1] != XAER_OUTSIDE or not self.may_be_prepared:
                 raise

@@ -183,10 +183,10 @@ class Transport:
                 raise Mixed(failure)
             if reason == "FORGOTTEN":
                 break
-            if is_passing(status) or (reason == "HTTP" and (decides or status == 200)):
+            if is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):
                 self.pass_over(url)
                 repeated = True
-            elif repeated and decides and status != 422:
+            elif repeated and decides and reason != "ID_REUSED":
                 break  # this copy did nothing, but an earlier one may have committed
             else:
                 raise Refused(failure)

@@ -171,7 +171,7 @@ recoveries+=("$!")
 children+=("${recoveries[@]}")
 echo >&8
 DEADLINE=$((4 * DEADLINE)) eventually is_gone "$broker"
-report $? 'a recovery-only process and a Spring instance finish every branch in Artemis, and delete the decisions' \
+report $? 'a recovery-only process and a Spring instance finish every branch in Artemis, and delete their decisions' \
     "$(tail -n 20 "$WORK/broker.err" "$WORK/recovery.log" "$WORK/instance.log")"
 kill "${recoveries[@]}"
 all_agree

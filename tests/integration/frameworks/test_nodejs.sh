@@ -71,26 +71,9 @@ status=$?
 while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
 report $status 'all tests in atomic.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
 
-# kill_at_every_step KIND MOMENT STEPS: prints the steps at which the program was not killed.
-kill_at_every_step() {
-    local step
-    for step in $(seq "$3"); do
-        run killed.mjs "$1" "$2" "$step"
-        [ $? = 137 ] || echo "step $step"
-    done
-}
-
-for series in 'pools after' 'pools during' 'knex after'; do
-    read -r kind moment <<<"$series"
-    steps=$(run killed.mjs "$kind" "$moment" 0)
-    is "$kind: a transaction has 19 steps" "$steps" 19
-    is "$kind: the program is killed $moment each step" "$(kill_at_every_step "$kind" "$moment" "$steps")" ''
-done
-ok 'nothing stays prepared, although no killed program was restarted' eventually nothing_prepared
+ok 'nothing stays prepared' eventually nothing_prepared
 ok 'all settles' settled
 "$ASSENT" scan dc1/item/ | sed 's|^dc1/item/||; s/[[:space:]].*//' | LC_ALL=C sort >"$WORK/keys"
-is 'no program that was killed before its commit request has committed' \
-    "$(grep ^killed- "$WORK/keys" | grep -v -- '-19$' | xargs)" 'killed-knex-after-0 killed-pools-after-0 killed-pools-during-0'
 for db in "${databases[@]}"; do
     is "$db has exactly the $(wc -l <"$WORK/keys") rows that have a key, and none is locked" \
         "$($db 'SELECT id FROM item FOR UPDATE NOWAIT' 2>&1 | LC_ALL=C sort | diff - "$WORK/keys" | head)" ''

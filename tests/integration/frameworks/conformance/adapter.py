@@ -16,7 +16,7 @@ import psycopg2.extensions
 import pymysql
 from bank import DATABASES, LEDGER, WORK, db
 from dbutils.pooled_db import PooledDB
-from django.db import connections
+from django.db import connections, transaction
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
@@ -100,6 +100,9 @@ class Driver:
     def put(self, key):
         self.txn.put(key, "")
 
+    def id(self, id):
+        self.txn.id = id
+
     def check(self, key):
         self.txn.check(key, exists=True)
 
@@ -114,6 +117,9 @@ class Django(Driver):
 
     def raw(self, name):
         return self.c[name].connection
+
+    def after(self, _):
+        transaction.on_commit(lambda: 1 / 0, using="ledger")
 
 
 class Sqlalchemy(Driver):
@@ -138,6 +144,9 @@ class Sqlalchemy(Driver):
 
     def sql(self, name, statement):
         self.session.connection({"bind": self.c[name]}).exec_driver_sql(statement)
+
+    def after(self, _):
+        event.listen(self.session, "after_commit", lambda _: 1 / 0)
 
 
 class Asyncio(Driver):
@@ -172,6 +181,13 @@ class Asyncio(Driver):
 KINDS = {"django": Django, "sqlalchemy": Sqlalchemy, "psycopg-async": Asyncio, "asyncpg": Asyncio}
 driver = None
 while (fields := read()) != [""]:
+    if fields[0] == "spawn":
+        if child := os.fork():
+            os.waitpid(child, 0)
+        else:
+            PARENT, loop = os.getpid(), asyncio.new_event_loop()
+        say("ok", PARENT)
+        continue
     if fields[0] == "open":
         os.environ["PGOPTIONS"] = fields[2]
         with answering():

@@ -17,6 +17,8 @@ install_python_packages() {
 conformance_tables() {
     local db
     for db in "${databases[@]}"; do "$db" 'CREATE TABLE trial (id varchar(80) PRIMARY KEY)'; done
+    for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_myisam (n int) ENGINE=MyISAM'; done
+    shop 'CREATE TABLE trial_aria (n int) ENGINE=Aria'
     ledger 'CREATE TABLE trial_deferred (n int UNIQUE INITIALLY DEFERRED); GRANT ALL ON trial TO PUBLIC'
     ledger_root "CREATE ROLE \"trial's tenant\" ROLE app"
 }

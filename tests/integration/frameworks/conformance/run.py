@@ -5,15 +5,18 @@ import os
 import random
 import re
 import select
+import signal
 import subprocess
 import sys
 import time
 import uuid
+from contextlib import suppress
 from pathlib import Path
 
 import assent
 import psycopg
 import pymysql
+from relay import Relay
 
 WORK, DEADLINE = os.environ["WORK"], int(os.environ["DEADLINE"])
 DATABASES = os.environ["SERVERS"].split()
@@ -30,18 +33,21 @@ DRIVERS = {
         "psycopg+pymysql": f"{STRICT} bypass fork",
         "psycopg2+MySQLdb": "commit strings statements bypass fork",
         "dbutils": STRICT,
-        "sqlalchemy": f"{STRICT} bypass hook",
-        "django": f"{STRICT} bypass fork",
+        "sqlalchemy": f"{STRICT} bypass hook after",
+        "django": f"{STRICT} bypass fork after",
         "psycopg-async": f"{STRICT} cancel only-postgresql",
         "asyncpg": "cancel only-postgresql",
     },
     "nodejs": {"pools": f"{STRICT} cancel", "clients": f"{STRICT} bypass cancel", "knex": f"{STRICT} cancel"},
     "go": {"stdlib": "cancel", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
-    "java": {"jta": f"{STRICT} bypass hook"},
+    "java": {"jta": f"{STRICT} bypass hook after"},
 }
+# Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
+PACKAGES = {"python": "id probe", "nodejs": "id probe", "go": "probe", "java": "id"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
 
+relay = Relay()
 db = assent.Client(os.environ["GATEWAY"], timeout=DEADLINE)
 observers = {name: psycopg.connect(os.environ["LEDGER"], autocommit=True) if name == "ledger" else
              pymysql.connect(unix_socket=f"{WORK}/{name}/socket", user="app", password="sesame", database="bank",
@@ -65,7 +71,8 @@ def scenarios():
         name, body = paragraph.split("\n", 1)
         variants = []
         for choices in itertools.product(*(each.split("|") for each in CHOICE.findall(body))):
-            text = CHOICE.sub("{}", body.replace("{0}", "".join(choices[:1]))).format(*choices)
+            left = list(choices)
+            text = CHOICE.sub(lambda _, left=left: left.pop(0), body.replace("{0}", "".join(choices[:1])))
             variants.append([line.strip() for line in text.splitlines()])
         yield name, variants
     yield "random quotations and comments neither hide COMMIT nor pass for it", [random_steps(n) for n in range(8)]
@@ -88,16 +95,33 @@ def random_steps(seed):
             "return failed"]
 
 
+class Killed(Exception):
+    pass
+
+
 class Adapter:
-    def __init__(self, command):
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.opened = None
+    def __init__(self, command, **environment):
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                        env=dict(os.environ, GATEWAY=relay.url, ASSENT_URL=relay.url, **environment))
+        self.opened, self.killed, self.pid = None, False, self.process.pid
 
     def ask(self, *fields):
-        print(*fields, sep="\t", file=self.process.stdin, flush=True)
+        with suppress(BrokenPipeError):
+            os.write(self.process.stdin.fileno(), ("\t".join(fields) + "\n").encode())
         if not select.select([self.process.stdout], [], [], DEADLINE)[0]:
             self.process.kill()
-        return self.process.stdout.readline().strip() or sys.exit(f"the adapter did not answer {fields}")
+        answer = self.process.stdout.readline().strip()
+        if self.killed:
+            raise Killed
+        return answer or sys.exit(f"the adapter did not answer {fields}")
+
+    def kill(self):
+        self.killed = True
+        os.kill(self.pid, signal.SIGKILL)
+
+    def close(self):
+        self.process.stdin.close()
+        return self.process.wait(DEADLINE)
 
 
 class Trial:
@@ -106,6 +130,7 @@ class Trial:
     def __init__(self, adapter, driver, traits):
         self.adapter, self.driver, self.traits = adapter, driver, traits
         self.databases = ["ledger"] if "only-postgresql" in traits else DATABASES
+        self.chosen = None
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
 
@@ -116,7 +141,7 @@ class Trial:
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
 
     def expect(self, wanted, *fields):
-        answer = self.adapter.ask(*fields)
+        answer = self.answer = self.adapter.ask(*fields)
         if answer.split()[0] not in wanted:
             self.faults.append(f"{' '.join(fields)}: {answer}")
         return answer.split()[0]
@@ -128,6 +153,7 @@ class Trial:
             self.expect(["ok"], "open", self.driver, f"-c default_transaction_isolation={level}")
             self.adapter.opened = self.driver, level
         self.earlier = prepared()
+        relay.faults, relay.commits = [], []
         if self.expect(["ok"], "begin") == "ok":
             for step in steps:
                 self.step(*step.replace("ID", self.id).split(" ", 2))
@@ -137,7 +163,7 @@ class Trial:
 
     def step(self, verb, *rest):
         match verb:
-            case "needs" | "open":
+            case "needs" | "open" | "kill":
                 pass
             case "write":
                 for name in self.databases:
@@ -154,6 +180,11 @@ class Trial:
             case "lose":
                 self.step("try", *rest, LOSE.get(rest[0], "KILL connection_id()"))
                 self.adapter.opened = None
+            case "relay":
+                relay.faults.append(rest)
+            case "id":
+                self.chosen = rest[0]
+                self.expect(["ok"], verb, *rest)
             case "outside":
                 query(*rest)
             case "return" | "raise" | "cancel":
@@ -166,33 +197,112 @@ class Trial:
     def end(self, verb, wanted):
         usual, _, trait = wanted.partition(", or mixed without ")
         answer = self.expect(usual.split(" or ") + ["mixed"] * (trait not in ["", *self.traits]), verb)
+        if relay.hurried:
+            return  # Kills.check() follows for all trials, after a single wait.
+        self.await_branches()
+        committed = answer == "committed" or answer == "unknown" and db.cancel(relay.commits[0][0])
+        if answer != "mixed":
+            self.compare(self.written if committed else set())
+        if relay.commits:
+            self.check_requests(answer, committed)
+
+    def check_requests(self, answer, committed):
+        (id, age), *retries = relay.commits
+        if not re.fullmatch(self.chosen or "0[0-9a-f]{35}", id) or answer == "unknown" and id not in self.answer:
+            self.faults.append(f"the id was {id}, and the answer was {self.answer}")
+        if age is not None or not all(again == id and (age or "").isdigit() for again, age in retries):
+            self.faults.append(f"the ids and ages of the requests were {relay.commits}")
+        for name in {name for name, _ in self.written if committed} - {"ledger", "key"}:
+            if not query(name, f"SELECT id FROM trial WHERE BINARY id = '{id.encode().hex()}'"):
+                self.faults.append(f"{name} has no evidence of the id")
+
+    def await_branches(self):
         deadline = time.monotonic() + DEADLINE
         while (left := prepared() - self.earlier) and time.monotonic() < deadline:
             time.sleep(0.02)
         if left:
             self.faults.append(f"{left} stay prepared")
-        if answer != "mixed":
-            self.compare(self.written if answer == "committed" else set())
 
-    def compare(self, wanted):
+    def compare(self, wanted, locking=""):
         found = {(name, id) for name in self.databases
-                 for id in query(name, f"SELECT id FROM trial WHERE id LIKE '{self.id}%'")}
+                 for id in query(name, f"SELECT id FROM trial WHERE id LIKE '{self.id}%' {locking}")}
         found |= {("key", self.id)} if db.get(f"dc1/trial/{self.id}") else set()
         if found != wanted:
             self.faults.append(f"found {sorted(found)} instead of {sorted(wanted)}")
 
 
+class Kills:
+    """Repeats a scenario in new processes, and kills each one a step later than the one before."""
+
+    def __init__(self, language, command):
+        self.language, self.command, self.environment = language, command, relay.tap_databases(DATABASES)
+        self.adapter = None
+
+    def restart(self):
+        if self.adapter and self.language != "python":
+            self.adapter.close()
+            self.adapter = None
+        adapter = self.adapter = self.adapter or Adapter(self.command, **self.environment)
+        if self.language == "python":  # Its imports are slow.
+            adapter.opened, adapter.killed = None, False
+            adapter.pid = int(adapter.ask("spawn").split()[1])
+
+    def arm(self, number):
+        """A JVM starts slowly, so java/Crashes.java halts threads at the other steps and kills them together."""
+        steps = itertools.count()
+
+        def step(moment, request):
+            tests = moment == "request", re.search(b"PREPARE |^PUT$", request)
+            if (all if self.language == "java" else any)(tests) and next(steps) == number:
+                self.adapter.kill()
+        relay.step = step
+
+    def run(self, driver, traits, steps):
+        """Returns the trials. Their branches time out while other drivers are tested."""
+        trials, earlier, saw_prepared = [], prepared(), False
+        relay.hurried = True
+        for number in itertools.count():
+            self.arm(None)
+            if not self.adapter or self.adapter.killed:
+                self.restart()
+            trials.append(trial := Trial(self.adapter, driver, traits))
+            trial.run(["write", "raise failed"])  # Logging in is not a step.
+            self.arm(number)
+            with suppress(Killed):
+                trial.run(steps)
+            trial.earlier, trial.commits = set(), relay.commits
+            saw_prepared |= bool(prepared() - earlier)
+            if not self.adapter.killed:
+                break
+        self.arm(None)
+        if not saw_prepared or number <= len(trial.databases):
+            trial.faults.append(f"{number} kills have missed the prepared branches")
+        return trials
+
+    @staticmethod
+    def check(trial):
+        trial.await_branches()
+        trial.compare(trial.written if trial.commits and db.cancel(trial.commits[0][0]) else set(), "FOR UPDATE")
+        return trial.faults
+
+
+def report(driver, name, faults):
+    print("FAIL" if faults else "PASS", f"{driver}: {name}", *faults[:2], sep="\t", flush=True)
+
+
 def main(language, *command):
-    adapter = Adapter(command)
-    for driver, traits in DRIVERS[language].items():
+    adapter, kills, deadly = Adapter(command), Kills(language, command), []
+    for driver, own in DRIVERS[language].items():
+        traits = f"{own} {PACKAGES[language]}".split()
         for name, variants in (each for each in scenarios() if os.environ.get("SCENARIO", "") in each[0]):
-            trials = [(Trial(adapter, driver, traits.split()), steps) for steps in variants]
-            results = [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]
-            faults = [f"{faults} in {steps}" for steps, faults in results if faults]
-            if results:
-                print("FAIL" if faults else "PASS", f"{driver}: {name}", *faults[:2], sep="\t", flush=True)
-    adapter.process.stdin.close()
-    return adapter.process.wait(DEADLINE)
+            if driver != "clients":  # They send the same messages as pools.
+                deadly += [(driver, name, traits, steps) for steps in variants if "kill" in steps]
+            trials = [(Trial(adapter, driver, traits), steps) for steps in variants if "kill" not in steps]
+            if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
+                report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
+    for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in deadly]:
+        report(driver, name, next(filter(None, map(Kills.check, trials)), []))
+    return adapter.close() or kills.adapter and kills.adapter.close()
 
 
 sys.exit(main(*sys.argv[1:]))

@@ -262,8 +262,7 @@ func TestResponses_are_classified_by_what_may_have_committed(t *testing.T) {
 		{[]int{504, 401}, "", assent.ErrUnknown, "HTTP"},
 		{[]int{504, 422}, `{"status": "refused", "reason": "ID_REUSED"}`, assent.ErrRefused, "ID_REUSED"},
 		{[]int{502, 409}, `{"status": "aborted", "reason": "CONFLICT"}`, assent.ErrAborted, "CONFLICT"},
-		{[]int{200}, "{}", assent.ErrUnknown, "HTTP"},
-		{[]int{302}, "", assent.ErrRefused, "HTTP"},
+		{[]int{302, 200, 504}, `{"status": "unknown", "reason": "FORGOTTEN"}`, assent.ErrUnknown, "FORGOTTEN"},
 	} {
 		var calls atomic.Int64
 		proxy := newProxy(t, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {

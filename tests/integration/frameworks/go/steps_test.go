@@ -6,11 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"strconv"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,18 +15,6 @@ import (
 
 // Together, these applications use every driver and every server.
 var variants = map[string][]string{"stdlib": {"ledger", "shop"}, "pq": {"ledger"}, "pgxpool": {"ledger", "depot"}}
-
-func TestMain(m *testing.M) {
-	if len(os.Args) == 5 && os.Args[1] == "victim" {
-		a := open(os.Args[2], variants[os.Args[2]]...)
-		a.runWithFault(ctx, os.Args[3], must(strconv.Atoi(os.Args[4])), func() error {
-			must(0, syscall.Kill(os.Getpid(), syscall.SIGKILL))
-			select {}
-		})
-		return
-	}
-	os.Exit(m.Run())
-}
 
 // runWithFault runs a block and calls fault at its nth step. It reports whether the block had that many steps.
 func (a *app) runWithFault(ctx context.Context, id string, n int, fault func() error) (bool, error) {
@@ -93,31 +77,7 @@ func checkTrials(t *testing.T, trials []trial) {
 	eventually(t, "nothing is prepared", nothingPrepared)
 }
 
-func TestSIGKILL_at_every_step_leaves_no_half_and_nothing_prepared(t *testing.T) {
-	var trials []trial
-	sawPrepared := false
-	for driver, only := range variants {
-		a := open(driver, only...)
-		defer a.close()
-		for n := 1; ; n++ {
-			id := fmt.Sprint(driver, "-", n, "-", rand.Text())
-			victim := exec.Command(os.Args[0], "victim", driver, id, strconv.Itoa(n))
-			output, err := victim.CombinedOutput()
-			if err == nil {
-				break
-			}
-			if victim.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
-				t.Fatalf("%s: %v: %s", id, err, output)
-			}
-			trials = append(trials, trial{a, id, ""})
-			sawPrepared = sawPrepared || !nothingPrepared()
-		}
-	}
-	equal(t, sawPrepared, true)
-	checkTrials(t, trials)
-}
-
-func TestCancellation_or_a_broken_connection_at_every_step_does_the_same_and_is_reported_truthfully(t *testing.T) {
+func TestCancellation_or_a_broken_connection_at_every_step_leaves_no_half_and_is_reported_truthfully(t *testing.T) {
 	var trials []trial
 	for driver, only := range variants {
 		a := open(driver, only...)

@@ -8,7 +8,7 @@ import java.util.Scanner;
 import org.postgresql.PGConnection;
 
 /** The adapter for the conformance suite. ../conformance/README.md describes the protocol. */
-public final class Adapter implements Synchronization {
+public record Adapter(boolean isAfter) implements Synchronization {
     private static final Scanner LINES = new Scanner(System.in);
     private static final Bank BANK = new Bank(Bank.CLIENT, Duration.ofMinutes(10));
 
@@ -38,7 +38,7 @@ public final class Adapter implements Synchronization {
                 BANK.manager.rollback();
                 return "failed";
             } else if (end.equals("hook")) {
-                BANK.manager.getTransaction().registerSynchronization(new Adapter());
+                BANK.manager.getTransaction().registerSynchronization(new Adapter(false));
             }
             BANK.manager.commit();
             return "committed";
@@ -47,7 +47,7 @@ public final class Adapter implements Synchronization {
         } catch (SystemException e) {
             // JTA allows rollback no other exception.
             return (e.getMessage().contains("a part of the transaction may have committed") ? "mixed " : "unknown ") + e;
-        } catch (Exception e) {
+        } catch (Exception | AssertionError e) {
             return "failed " + e;
         }
     }
@@ -73,6 +73,8 @@ public final class Adapter implements Synchronization {
         switch (verb.equals("call") ? text : verb) {
             case "put" -> BANK.manager.operations().put(name, "");
             case "check" -> BANK.manager.operations().checkValue(name, "");
+            case "id" -> BANK.manager.setTransactionId(name);
+            case "after" -> BANK.manager.registerInterposedSynchronization(new Adapter(true));
             case "commit" -> BANK.sources.get(name).getConnection().commit();
             case "rollback" -> BANK.sources.get(name).getConnection().rollback();
             case "ping" -> BANK.sources.get(name).getConnection().isValid(0);
@@ -84,12 +86,15 @@ public final class Adapter implements Synchronization {
 
     @Override
     public void beforeCompletion() {
-        if (block().equals("raise")) {
+        if (!isAfter && block().equals("raise")) {
             throw new IllegalStateException("the application's own error");
         }
     }
 
     @Override
     public void afterCompletion(int status) {
+        if (isAfter) {
+            throw new AssertionError("the application's own error");
+        }
     }
 }

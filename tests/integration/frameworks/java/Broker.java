@@ -7,6 +7,7 @@ import jakarta.jms.Message;
 import jakarta.jms.XAJMSContext;
 import java.time.Duration;
 import java.util.Enumeration;
+import java.util.List;
 import java.util.function.Supplier;
 import org.apache.activemq.artemis.core.config.impl.ConfigurationImpl;
 import org.apache.activemq.artemis.core.server.ActiveMQServer;
@@ -38,8 +39,13 @@ public final class Broker implements Supplier<XaRecovery> {
         server.start();
         System.out.println("READY");
         System.in.read();
+        // A process that was halted after the broker's commit leaves a decision that only expires.
+        List<String> prepared = server.getResourceManager().getPreparedTransactions().stream()
+                .map(id -> new String(id.getGlobalTransactionId())).toList();
         Checks.eventually(() -> server.getResourceManager().getPreparedTransactions().isEmpty()
-                && Bank.CLIENT.scan(Range.prefix(PREFIX), Level.STRONG).findAny().isEmpty());
+                && Bank.CLIENT.scan(Range.prefix(PREFIX), Level.STRONG).allMatch(entry ->
+                        entry.value().toString().startsWith("committed")
+                        && prepared.stream().noneMatch(entry.key().toString()::endsWith)));
         try (JMSContext context = FACTORY.createContext()) {
             Enumeration<?> messages = context.createBrowser(context.createQueue("items")).getEnumeration();
             while (messages.hasMoreElements()) {

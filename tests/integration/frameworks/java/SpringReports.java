@@ -74,7 +74,8 @@ final class SpringReports {
                 this::timeout);
         Checks.check("a timeout during beforeCompletion commits nothing", this::timeoutInCallback);
         Checks.check("an interposed synchronization learns of a rollback", this::interposed);
-        Checks.check("a write in afterCommit is not lost", this::writeAfterCommit);
+        Checks.check("a write in afterCommit is not lost, and an exception there does not hide the commit",
+                this::writeAfterCommit);
         Checks.check("the pools recover after their connections were ended in a transaction", this::lostConnections);
         Checks.check("a stream of entities survives other statements in its transaction", this::stream);
         Checks.check("an entity manager that was opened before the transaction joins it", this::openInView);
@@ -178,6 +179,7 @@ final class SpringReports {
                     required.executeWithoutResult(inner -> write("in a new transaction"));
                     write("after the commit");
                     required.executeWithoutResult(inner -> write("in a later transaction"));
+                    throw new IllegalStateException("the application's own error");
                 }
             });
         });

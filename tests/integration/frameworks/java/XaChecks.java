@@ -1,5 +1,6 @@
 import assent.client.AssentClient;
 import assent.client.Level;
+import assent.client.Operations;
 import assent.client.Range;
 import assent.jta.AssentTransactionManager;
 import assent.jta.XaRecovery;
@@ -72,7 +73,66 @@ final class XaChecks {
             test.expectCalls("prepare commit commit", "prepare commit");
         });
         recoveryChecks(new Relay(Bank.GATEWAY));
+        proofChecks(new Relay(Bank.GATEWAY));
         System.exit(0);
+    }
+
+    /** Commits under an id, which may be null. The calls to the resources are lost. */
+    private static XaChecks unfinished(String id) throws Exception {
+        XaChecks test = new XaChecks(Bank.CLIENT);
+        test.a.errors.put("commit", "XAER_RMFAIL");
+        test.b.errors.put("commit", "XAER_RMFAIL");
+        if (id != null) {
+            test.manager.setTransactionId(id);
+        }
+        test.manager.commit();
+        Thread.sleep(2);
+        return test;
+    }
+
+    /** Replaces the decision, or deletes it if the value is empty. */
+    private void replaceDecision(String value) {
+        String key = Bank.CLIENT.scan(Range.prefix(prefix), Level.STRONG).findAny().orElseThrow().key().toString();
+        Bank.CLIENT.commit(value.isEmpty() ? new Operations().delete(key) : new Operations().put(key, value));
+    }
+
+    private void recoverAfterLoss(Relay relay, long toMillis) {
+        relay.hook = (step, path) -> path.startsWith("/v1/losses") ? 200 : 0;
+        relay.body = "{'losses': [{'cause': 'restore', 'prefix': '', 'from_ms': 1, 'to_ms': %d}]}".replace('\'', '"')
+                .formatted(toMillis);
+        recovery(AssentClient.builder(relay.url).build(), prefix, Map.of("a", a, "b", b)).recover();
+    }
+
+    private static void proofChecks(Relay relay) {
+        Checks.check("XA: a scan of another server in a cluster does not delete the decision", () -> {
+            XaChecks test = unfinished(null);
+            recovery(Bank.CLIENT, test.prefix, Map.of("a", test.a, "b", new FakeResource())).recover();
+            test.recover();
+            test.expectCalls("prepare commit commit", "prepare commit commit");
+        });
+        Checks.check("XA: a decision that cannot be confirmed expires", () -> {
+            XaChecks test = unfinished(null);
+            test.replaceDecision("committed 1 a:0,b:1,b:2");
+            test.recover();
+            test.expectCalls("prepare commit commit", "prepare commit commit");
+        });
+        for (String left : new String[] {"", "preparing 1 a:0,b:1"}) {
+            Checks.check("XA: only an earlier loss allows a rollback, if the key is '" + left + "'", () -> {
+                long before = System.currentTimeMillis() - 1;
+                XaChecks test = unfinished(Bank.newId());
+                test.replaceDecision(left);
+                test.recoverAfterLoss(relay, System.currentTimeMillis());
+                test.expectCalls("prepare commit", "prepare commit");
+                test.recoverAfterLoss(relay, before);
+                test.expectCalls("prepare commit rollback", "prepare commit rollback");
+            });
+        }
+        Checks.check("XA: the outcome of the id replaces a lost decision", () -> {
+            XaChecks test = unfinished(null);
+            test.replaceDecision("");
+            test.recoverAfterLoss(relay, System.currentTimeMillis());
+            test.expectCalls("prepare commit commit", "prepare commit commit");
+        });
     }
 
     private static void recoveryChecks(Relay relay) {
@@ -103,9 +163,10 @@ final class XaChecks {
             test.expectCalls("prepare commit commit", "prepare commit commit");
         });
         Checks.check("XA: after an unknown outcome, the decision stays until every resource has finished", () -> {
-            XaChecks test = new XaChecks(relayed);
+            Relay own = new Relay(Bank.GATEWAY); // Earlier managers may still be deleting their decisions.
+            XaChecks test = new XaChecks(AssentClient.builder(own.url).timeout(Bank.PATIENT).build());
             AtomicInteger steps = new AtomicInteger();
-            relay.hook = (step, path) -> steps.incrementAndGet() < 4 ? 0 : steps.get() == 4 ? 504 : 401;
+            own.hook = (step, path) -> steps.incrementAndGet() < 4 ? 0 : steps.get() == 4 ? 504 : 401;
             Checks.fails(SystemException.class, "unknown", test.manager::commit);
             // A recovery for another prefix must leave the branches alone.
             recovery(Bank.CLIENT, "dc1/fake/", Map.of("a", test.a, "b", test.b)).recover();

@@ -52,8 +52,10 @@ final class XaSuite {
         AssentTransactionManager manager = new AssentTransactionManager(Bank.CLIENT);
         manager.setRecovery(recovery(prefix, run, Duration.ofHours(1)));
         Map<String, String> seen = new LinkedHashMap<>(run.run(manager, manager, script));
-        // The second run deletes the decision if the first one has met an error that was still armed.
-        for (int i = 0; i < 2 && (run.a.recover(0).length + run.b.recover(0).length > 0 || hasDecision(prefix)); i++) {
+        // The manager updates the decision in the background, and a run may meet an error that is still armed.
+        long end = System.nanoTime() + Bank.PATIENT.toNanos();
+        while ((run.a.recover(0).length + run.b.recover(0).length > 0 || hasDecision(prefix))
+                && System.nanoTime() - end < 0) {
             Thread.sleep(2);
             recovery(prefix, run, Duration.ofMillis(1)).recover();
         }

@@ -5,7 +5,7 @@ import { close, db, open, sql } from "./harness.mjs";
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const read = async () => (await lines.next()).value?.replaceAll("\\n", "\n").split("\t");
-const say = (word, error = "") => console.log(word, JSON.stringify(String(error)));
+const say = (word, error = "") => console.log(word, JSON.stringify(String(error)), error.id);
 let sources = {};
 
 async function block(controller, connections, txn) {
@@ -16,6 +16,7 @@ async function block(controller, connections, txn) {
     call: (name, method) => (method in connections[name] ? connections[name][method]() : steps.sql(name, method)),
     put: (key) => txn.put(key, ""),
     check: (key) => txn.check(key, { exists: true }),
+    id: (id) => (txn.id = id),
     cancel: () => new Promise(() => controller.abort()),
   };
   for (say("ok"); ; ) {

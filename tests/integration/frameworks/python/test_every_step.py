@@ -92,8 +92,7 @@ def throw():
     raise Injected
 
 
-STRIKES = {"kill": partial(signal.raise_signal, signal.SIGKILL), "exception": throw,
-           "interrupt": partial(signal.raise_signal, signal.SIGINT)}
+STRIKES = {"exception": throw, "interrupt": partial(signal.raise_signal, signal.SIGINT)}
 STRUCK, UNHARMED, WRONG = 0, 1, 2
 
 

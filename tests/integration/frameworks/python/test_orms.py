@@ -190,3 +190,15 @@ class Django(Case):
         for _ in range(2):
             view()
             self.assertEqual(places(self.id_), ["shop"])
+
+    def test_a_decorator_refuses_a_function_whose_body_would_run_after_the_commit(self):
+        async def coroutine():
+            pass
+
+        async def stream():
+            yield
+
+        for block in self.atomic(), db.atomic():
+            for function in coroutine, stream, lambda: (yield):
+                self.assertRaisesRegex(TypeError, "after the commit", block, function)
+            self.assertRaisesRegex(TypeError, "after the commit", block(lambda: stream()))

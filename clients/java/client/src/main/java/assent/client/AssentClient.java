@@ -40,6 +40,11 @@ public final class AssentClient {
         return idPrefix + HexFormat.of().toHexDigits(System.currentTimeMillis(), 12) + HexFormat.of().formatHex(random);
     }
 
+    /** Returns the prefix of generated ids. */
+    public String idPrefix() {
+        return idPrefix;
+    }
+
     public Commit commit(Operations operations) {
         return commit(newId(), operations);
     }
@@ -91,6 +96,20 @@ public final class AssentClient {
             return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY)));
         } catch (AbortedException e) {
             return Optional.empty();
+        }
+    }
+
+    /** Returns the spans of time in which commits to a key may have been discarded. Older gateways know of none. */
+    public List<Loss> losses(String key) {
+        try {
+            return Transport.list(page("/v1/losses?key=" + Bytes.of(key).percentEncoded()).required("losses"),
+                    loss -> new Loss(loss.get("cause").asText(), Bytes.fromJson(loss.get("prefix")),
+                            loss.get("from_ms").asLong(), loss.get("to_ms").asLong()));
+        } catch (RefusedException e) {
+            if (!e.reason().equals("NO_ROUTE")) {
+                throw e;
+            }
+            return List.of();
         }
     }
 

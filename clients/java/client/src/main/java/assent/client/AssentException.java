@@ -12,6 +12,7 @@ public abstract sealed class AssentException extends RuntimeException
     private final String id;
     private final String txid;
     private final String sqlState;
+    private final boolean repeated;
 
     AssentException(JsonNode failure, String id) {
         super(failure.path("reason").asText() + ": " + failure.path("message").asText()
@@ -20,6 +21,12 @@ public abstract sealed class AssentException extends RuntimeException
         this.id = id;
         this.txid = failure.path("txid").textValue();
         this.sqlState = failure.path("sqlstate").textValue();
+        this.repeated = failure.path("repeated").asBoolean();
+    }
+
+    /** Returns whether this is the answer to a retry, after an attempt that may have reached a gateway. */
+    public boolean isRepeated() {
+        return repeated;
     }
 
     /** Returns the cause as a name for programs, such as {@code CHECK_FAILED}. */

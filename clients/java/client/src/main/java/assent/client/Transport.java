@@ -165,6 +165,7 @@ final class Transport {
                 if (!answer.has("reason") || !decides && id != null && reason.equals("NOT_FOUND")) {
                     return answer;
                 }
+                boolean mayBeForwarded = decides && !mayHaveDecided && reason.equals("HTTP");
                 failure = answer.put("repeated", mayHaveDecided);
                 if (answer.path("status").asText().equals("aborted")) {
                     throw new AbortedException(failure, id);
@@ -172,9 +173,9 @@ final class Transport {
                     throw new MixedException(failure, id);
                 } else if (reason.equals("FORGOTTEN")) {
                     break;
-                } else if (status != 200 && !isTemporary(status) && !(decides && reason.equals("HTTP"))) {
-                    // Status 422 also rules out an earlier attempt, because the id belongs to a different body.
-                    throw mayHaveDecided && status != 422 ? new UnknownException(failure, id)
+                } else if (status != 200 && !isTemporary(status) && !mayBeForwarded) {
+                    // ID_REUSED also rules out an earlier attempt, because the id belongs to a different body.
+                    throw mayHaveDecided && !reason.equals("ID_REUSED") ? new UnknownException(failure, id)
                             : new RefusedException(failure, id);
                 }
                 mayHaveDecided = decides;

@@ -10,6 +10,7 @@ import static jakarta.transaction.Status.STATUS_ROLLING_BACK;
 import static jakarta.transaction.Status.STATUS_UNKNOWN;
 
 import assent.client.AbortedException;
+import assent.client.AssentException;
 import assent.client.MixedException;
 import assent.client.Operations;
 import assent.client.RefusedException;
@@ -44,7 +45,7 @@ import javax.transaction.xa.XAResource;
  */
 final class AssentTransaction implements Transaction {
     final AssentTransactionManager manager;
-    final UUID key = UUID.randomUUID();
+    final UUID key = BranchId.newTransaction();
     final Map<Object, Object> values = Collections.synchronizedMap(new HashMap<>());
     private final Operations operations = new Operations();
     private final List<DatabaseBranch> branches = new CopyOnWriteArrayList<>();
@@ -220,7 +221,7 @@ final class AssentTransaction implements Transaction {
                 throw new IllegalStateException("an earlier transaction has committed under the id " + chosenId);
             }
             advance(STATUS_ACTIVE, STATUS_PREPARING);
-            finalId = chosenId == null ? manager.client.newId() : chosenId;
+            finalId = chosenId == null ? resources.newId() : chosenId;
             hasOperations = !operations.isEmpty();
             if (status == STATUS_PREPARING) {
                 resources.prepare(operations);
@@ -295,12 +296,18 @@ final class AssentTransaction implements Transaction {
     }
 
     /** If a prepare has failed in the background, its error explains the abort better than Assent's does. */
-    private void reportAbort(Throwable abort) throws RollbackException, HeuristicMixedException {
-        boolean complete = resources.rollbackIfAborted();
+    private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
+        // If another call decided the id before the only copy of this request, the branches can never commit.
+        boolean lostId = !abort.isRepeated() && Set.of("ID_REUSED", "ROLLED_BACK").contains(abort.reason());
+        boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
+        boolean complete = leavesToRecovery || resources.rollbackIfAborted();
         Throwable cause = abort;
         for (DatabaseBranch branch : branches) {
             Throwable error = branch.awaitHandOver();
-            complete &= !branch.endedByApplication();
+            if (lostId) {
+                branch.takeBack();
+            }
+            complete &= !branch.outlastsRollback();
             if (error != null && cause == abort) {
                 error.addSuppressed(abort);
                 cause = error;
@@ -323,7 +330,7 @@ final class AssentTransaction implements Transaction {
             status = STATUS_ROLLING_BACK;
         }
         branches.forEach(DatabaseBranch::rollback);
-        return resources.rollback() && branches.stream().noneMatch(DatabaseBranch::endedByApplication);
+        return resources.rollback() && branches.stream().noneMatch(DatabaseBranch::outlastsRollback);
     }
 
     /**
@@ -382,7 +389,7 @@ final class AssentTransaction implements Transaction {
     private void afterCompletion(Synchronization synchronization) {
         try {
             synchronization.afterCompletion(status);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             AssentTransactionManager.LOG.log(Level.WARNING, "afterCompletion failed; the outcome is unchanged", e);
         }
     }

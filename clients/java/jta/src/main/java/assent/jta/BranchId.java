@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.UUID;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
@@ -12,6 +13,30 @@ import javax.transaction.xa.Xid;
 record BranchId(String global, String qualifier) implements Xid {
     /** The letters ASNT. */
     private static final int FORMAT = 0x41534e54;
+    private static final int UUID_DIGITS = 32;
+
+    /** Returns a UUID of version 7, which begins with the time. */
+    static UUID newTransaction() {
+        UUID random = UUID.randomUUID();
+        return new UUID(System.currentTimeMillis() << 16 | 0x7000 | random.getMostSignificantBits() & 0xfff,
+                random.getLeastSignificantBits());
+    }
+
+    /** Returns when the transaction began, or 0 for a branch of an earlier release. */
+    long beganMillis() {
+        String transaction = global.substring(UUID_DIGITS);
+        return transaction.charAt(12) == '7' ? Long.parseLong(transaction, 0, 12, 16) : 0;
+    }
+
+    /** Returns the id of the transaction unless the application chose one. It has the form of a generated id. */
+    String transactionId(String prefix) {
+        return prefix + global.substring(UUID_DIGITS) + "0000";
+    }
+
+    /** Returns how a decision lists this branch. Earlier releases take it for an unknown resource, and keep the key. */
+    String label(String resource) {
+        return resource + ":" + qualifier;
+    }
 
     /** Returns the prepared and heuristically completed branches in a resource that have Assent's format. */
     static List<BranchId> prepared(XAResource resource) throws XAException {

@@ -6,6 +6,7 @@ import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Set;
@@ -30,6 +31,10 @@ final class DatabaseBranch {
 
     private static final int CANCEL_ATTEMPTS = 10;
     private static final String ENDED = "the application has ended the transaction of this Assent branch";
+    private static final int INCOMPLETE_ROLLBACK = 1196;
+    /** Returns a row if MariaDB warns of a write to a non-transactional table, or if Aria refuses the savepoint. */
+    private static final String PROBE = "BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SELECT 1;"
+            + " BEGIN SAVEPOINT assent_probe; ROLLBACK TO assent_probe; END; END; ";
 
     final AssentTransaction transaction;
     final AssentDataSource source;
@@ -43,6 +48,7 @@ final class DatabaseBranch {
     private volatile CompletableFuture<Void> background;
     private volatile Throwable backgroundError;
     private volatile boolean endedByApplication;
+    private volatile boolean keepsWrites;
     private boolean mariadb;
     private boolean originalAutoCommit;
     private boolean watched;
@@ -85,8 +91,9 @@ final class DatabaseBranch {
         return xa ? TransactionControl.inMysql(sql) : TransactionControl.inPostgresql(sql);
     }
 
-    boolean endedByApplication() {
-        return endedByApplication;
+    /** Returns whether some work may last although the branch is rolled back. */
+    boolean outlastsRollback() {
+        return endedByApplication || keepsWrites;
     }
 
     private void start() throws SQLException {
@@ -219,7 +226,7 @@ final class DatabaseBranch {
             body = "DO GET_LOCK('" + name() + "', 0); " + body + "; DO RELEASE_LOCK('" + name() + "')";
         }
         holdsUserLock = overlapped;
-        execute(List.of("BEGIN NOT ATOMIC " + body + "; END"));
+        keepsWrites = execute(List.of("BEGIN NOT ATOMIC " + PROBE + body + "; END"));
         holdsUserLock = false;
     }
 
@@ -309,11 +316,11 @@ final class DatabaseBranch {
         end(() -> {
             if (prepared) {
                 connection.setAutoCommit(true);
-                execute(List.of((xa ? "XA ROLLBACK '" : "ROLLBACK PREPARED '") + name() + "'"));
+                rollbackByName(connection);
             } else if (xa) {
                 // XA END fails if the branch is already idle or was undone. XA ROLLBACK is needed in any case.
                 quietly(() -> execute(List.of("XA END '" + name() + "'")));
-                execute(List.of("XA ROLLBACK '" + name() + "'"));
+                rollbackByName(connection);
                 if (holdsUserLock) {
                     execute(List.of("DO RELEASE_LOCK('" + name() + "')"));
                 }
@@ -322,6 +329,26 @@ final class DatabaseBranch {
             }
             return null;
         });
+    }
+
+    /** Rolls back a branch that was handed over but can never commit. If that fails, its timeout applies. */
+    void takeBack() {
+        quietly(() -> {
+            try (Connection other = source.pool.getConnection()) {
+                other.setAutoCommit(true);
+                quietly(() -> rollbackByName(other));
+                other.setAutoCommit(originalAutoCommit);
+            }
+        });
+    }
+
+    private void rollbackByName(Connection session) throws SQLException {
+        try (Statement statement = session.createStatement()) {
+            statement.execute((xa ? "XA ROLLBACK '" : "ROLLBACK PREPARED '") + name() + "'");
+            for (SQLWarning each = statement.getWarnings(); each != null; each = each.getNextWarning()) {
+                keepsWrites |= each.getErrorCode() == INCOMPLETE_ROLLBACK;
+            }
+        }
     }
 
     private Void rollbackOpenTransaction() throws SQLException {
@@ -394,14 +421,17 @@ final class DatabaseBranch {
         statements.clear();
     }
 
-    private void execute(List<String> commands) throws SQLException {
+    /** Returns whether the last command has returned rows. */
+    private boolean execute(List<String> commands) throws SQLException {
+        boolean hasRows = false;
         try (Statement statement = connection.createStatement()) {
             running = statement;
             for (String command : commands) {
                 long start = System.nanoTime();
-                statement.execute(command);
+                hasRows = statement.execute(command);
                 source.distance.noteStatement(start);
             }
+            return hasRows;
         } finally {
             running = null;
         }

@@ -11,10 +11,11 @@ import java.util.List;
  *
  * <p>The key is created as "preparing" before any resource is prepared, and the commit request changes it to
  * "committed" only if it is still there. Deleting a preparing key therefore makes an abort final, however long
- * the owner has been paused. A committed key is deleted only after every resource has finished. So a prepared
- * branch that has no key must be rolled back.
+ * the owner has been paused. A committed key lists the branches that are not known to have finished, and is deleted
+ * with the last of them. A scan that misses a branch proves nothing, because it may have reached another server of a
+ * cluster. {@link XaRecovery} decides when the absence of a key proves an abort.
  */
-record Decision(String key, boolean committed, long createdMillis, List<String> resources) {
+record Decision(String key, boolean committed, long createdMillis, List<String> branches) {
     static Decision parse(Entry entry) {
         String text = entry.value().toString();
         if (!text.matches("(preparing|committed) \\d+ \\S+")) {
@@ -43,11 +44,24 @@ record Decision(String key, boolean committed, long createdMillis, List<String> 
         }
     }
 
+    /** Removes finished branches from a committed decision. */
+    void confirm(AssentClient client, List<String> finished) {
+        if (finished.containsAll(branches)) {
+            delete(client);
+        } else if (branches.stream().anyMatch(finished::contains)) {
+            client.run(txn -> txn.get(key).map(Decision::parse).map(now -> {
+                List<String> left = now.branches.stream().filter(branch -> !finished.contains(branch)).toList();
+                return left.isEmpty() ? txn.delete(key)
+                        : txn.put(key, new Decision(key, true, createdMillis, left).value(true));
+            }));
+        }
+    }
+
     void delete(AssentClient client) {
         client.commit(new Operations().delete(key));
     }
 
     private String value(boolean asCommitted) {
-        return (asCommitted ? "committed " : "preparing ") + createdMillis + " " + String.join(",", resources);
+        return (asCommitted ? "committed " : "preparing ") + createdMillis + " " + String.join(",", branches);
     }
 }

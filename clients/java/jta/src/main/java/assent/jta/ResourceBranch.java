@@ -32,13 +32,23 @@ final class ResourceBranch {
         this.id = id;
     }
 
+    String label() {
+        return id.label(name);
+    }
+
     boolean isEnded() {
         return association == Association.ENDED;
     }
 
     /** Returns whether the resource has finished the branch, so that the decision is no longer needed for it. */
     boolean isConfirmed() {
-        return outcome != Outcome.PENDING && !stillListed;
+        try {
+            return outcome != Outcome.PENDING && !stillListed
+                    || (unknownToResource || stillListed) && !BranchId.prepared(resource).contains(id);
+        } catch (XAException | RuntimeException e) {
+            LOG.log(Level.WARNING, "cannot list the branches in " + name, e);
+            return false;
+        }
     }
 
     /** Returns whether the resource did not know the branch when it was asked to commit, and does not list it. */

@@ -59,6 +59,12 @@ final class ResourceBranches {
         return branches.stream().filter(branch -> branch.resource == resource && !branch.isEnded()).findFirst();
     }
 
+    /** Generates the transaction's id so that recovery can derive it from any branch. */
+    String newId() {
+        return branches.isEmpty() ? manager.client.newId()
+                : recovery.branchId(transaction, 0).transactionId(manager.client.idPrefix());
+    }
+
     /** Prepares the resources, and adds the decision to the operations of the commit request. */
     synchronized void prepare(Operations operations) throws XAException {
         if (branches.isEmpty()) {
@@ -67,7 +73,7 @@ final class ResourceBranches {
         for (ResourceBranch branch : branches) {
             branch.end(XAResource.TMSUCCESS);
         }
-        decision = recovery.decision(transaction, branches.stream().map(branch -> branch.name).distinct().toList());
+        decision = recovery.decision(transaction, branches.stream().map(ResourceBranch::label).toList());
         decision.create(manager.client);
         for (ResourceBranch branch : branches) {
             branch.prepare();
@@ -86,15 +92,14 @@ final class ResourceBranches {
                 outcomes.add(Outcome.DAMAGED);
             }
         }
-        if (branches.stream().allMatch(ResourceBranch::isConfirmed)) {
-            deleteDecision();
-        }
+        List<String> finished = branches.stream().filter(ResourceBranch::isConfirmed).map(ResourceBranch::label).toList();
+        updateDecision(() -> decision.confirm(manager.client, finished));
         return outcomes;
     }
 
     /** Rolls back before a commit request was sent. Returns false if a resource committed some work anyway. */
     synchronized boolean rollback() {
-        deleteDecision();
+        updateDecision(() -> decision.delete(manager.client));
         return rollbackBranches();
     }
 
@@ -120,12 +125,10 @@ final class ResourceBranches {
         return outcomes;
     }
 
-    /** The caller does not wait for this. If it fails, recovery deletes the key. */
-    private void deleteDecision() {
-        Decision finished = decision;
-        if (finished != null) {
-            XaRecovery.Step deletion = () -> finished.delete(manager.client);
-            manager.schedule(() -> XaRecovery.attempt("delete " + finished.key(), deletion), Duration.ZERO);
+    /** The caller does not wait for this. If it fails, recovery eventually deletes the key. */
+    private void updateDecision(XaRecovery.Step update) {
+        if (decision != null) {
+            manager.background.execute(() -> XaRecovery.attempt("update " + decision.key(), update));
         }
     }
 }

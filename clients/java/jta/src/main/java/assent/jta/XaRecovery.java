@@ -3,7 +3,9 @@ package assent.jta;
 import static assent.jta.AssentTransactionManager.LOG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import assent.client.AbortedException;
 import assent.client.AssentClient;
+import assent.client.MixedException;
 import assent.client.Range;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -12,7 +14,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,7 +21,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 
@@ -32,6 +32,9 @@ public final class XaRecovery implements AutoCloseable {
     /** A connection to a resource manager: its XAResource, and the object that closes the connection. */
     public record Link(XAResource resource, AutoCloseable connection) {
     }
+
+    /** A committed decision with an unconfirmed branch is kept this long, and another day to allow for clock skew. */
+    private static final Duration RETENTION = Duration.ofDays(7);
 
     final AssentClient client;
     private final String prefix;
@@ -94,45 +97,81 @@ public final class XaRecovery implements AutoCloseable {
 
     /** Runs recovery once. Failures are logged, and the next run tries again. */
     public void recover() {
-        // The decisions are read before the resources are scanned, so the scans see all of their branches.
-        List<Decision> committed = new ArrayList<>();
+        Map<String, Long> aborted = new HashMap<>();
+        List<Decision> expired = new ArrayList<>();
         attempt("read " + prefix, () -> client.scan(Range.prefix(prefix), assent.client.Level.STRONG)
                 .filter(entry -> entry.key().toString().startsWith(prefix + owner))
                 .forEach(entry -> attempt("recover " + entry.key(), () -> {
                     Decision decision = Decision.parse(entry);
-                    if (isDue(decision) && decision.committed()) {
-                        committed.add(decision);
-                    } else if (isDue(decision)) {
-                        decision.abort(client);
+                    if (decision.committed() && isOlder(decision.createdMillis(), RETENTION.plusDays(1))) {
+                        expired.add(decision);
+                    } else if (!decision.committed() && isDue(decision) && decision.abort(client)) {
+                        aborted.put(decision.key(), decision.createdMillis());
                     }
                 })));
-        Map<String, Set<String>> unfinished = new HashMap<>();
-        connectors.keySet().forEach(name -> attempt("recover " + name, () -> unfinished.put(name, recover(name))));
-        for (Decision decision : committed) {
-            if (decision.resources().stream()
-                    .allMatch(name -> unfinished.containsKey(name) && !unfinished.get(name).contains(decision.key()))) {
+        Map<String, List<String>> listed = new HashMap<>();
+        connectors.keySet().forEach(name -> attempt("recover " + name, () -> listed.put(name, recover(name, aborted))));
+        for (Decision decision : expired) {
+            if (decision.branches().stream().map(label -> listed.get(label.split(":")[0]))
+                    .allMatch(keys -> keys != null && !keys.contains(decision.key()))) {
                 attempt("delete " + decision.key(), () -> decision.delete(client));
             }
         }
     }
 
-    /** Finishes the branches in one resource manager, and returns the keys of those that it still lists. */
-    private Set<String> recover(String name) throws Exception {
+    /** Finishes the branches that one connection to a resource manager lists, and returns their keys. */
+    private List<String> recover(String name, Map<String, Long> aborted) throws Exception {
         Link link = connectors.get(name).call();
         try {
-            for (BranchId id : prepared(link.resource())) {
-                attempt("recover " + id + " in " + name, () -> {
-                    // This read must follow the scan. An earlier one could miss the key of a new transaction.
-                    Optional<Decision> decision = client.get(keyOf(id)).map(Decision::parse);
-                    if (decision.isEmpty() || decision.get().committed() && isDue(decision.get())) {
-                        LOG.log(Level.INFO, "recovery of " + id + " in " + name + ": "
-                                + new ResourceBranch(name, link.resource(), id).finish(decision.isPresent()));
-                    }
-                });
+            List<BranchId> ids = prepared(link.resource());
+            for (BranchId id : ids) {
+                ResourceBranch branch = new ResourceBranch(name, link.resource(), id);
+                attempt("recover " + id + " in " + name, () -> recover(id, branch, aborted.get(keyOf(id))));
             }
-            return prepared(link.resource()).stream().map(this::keyOf).collect(Collectors.toSet());
+            return ids.stream().map(this::keyOf).toList();
         } finally {
             disconnect(link);
+        }
+    }
+
+    /** If this run has deleted the undecided key, the last argument is the time of its creation, and otherwise null. */
+    private void recover(BranchId id, ResourceBranch branch, Long undecidedMillis) {
+        String subject = "recovery of " + id + " in " + branch.name + ": ";
+        // This read must follow the scan. An earlier one could miss the key of a new transaction.
+        Decision decision = client.get(keyOf(id)).map(Decision::parse).orElse(null);
+        if (decision == null) {
+            Optional<String> loss = possibleLoss(id, undecidedMillis);
+            String transactionId = id.transactionId(client.idPrefix());
+            if (loss.isEmpty() || hasCommitted(transactionId)) {
+                LOG.log(Level.INFO, subject + branch.finish(loss.isPresent()));
+            } else {
+                LOG.log(Level.ERROR, subject + "the branch stays prepared, because " + loss.get() + ". Check whether"
+                        + " the transaction's other work has committed, and then commit or roll back the branch with"
+                        + " the resource manager's own tools");
+            }
+        } else if (decision.committed() && isDue(decision)) {
+            LOG.log(Level.INFO, subject + branch.finish(true));
+            if (branch.isConfirmed()) {
+                decision.confirm(client, List.of(branch.label()));
+            }
+        }
+    }
+
+    /** Returns the reason if the absence of a branch's decision does not prove an abort. */
+    private Optional<String> possibleLoss(BranchId id, Long undecidedMillis) {
+        if (undecidedMillis == null && id.beganMillis() != 0 && isOlder(id.beganMillis(), RETENTION)) {
+            return Optional.of("its decision may have expired");
+        }
+        long began = id.beganMillis() == 0 && undecidedMillis != null ? undecidedMillis : id.beganMillis();
+        return client.losses(keyOf(id)).stream().filter(loss -> began <= loss.toMillis()).findFirst()
+                .map(loss -> "a " + loss.cause() + " may have discarded its decision");
+    }
+
+    private boolean hasCommitted(String transactionId) {
+        try {
+            return client.outcome(transactionId).isPresent();
+        } catch (AbortedException | MixedException e) {
+            return e instanceof MixedException;
         }
     }
 
@@ -142,15 +181,19 @@ public final class XaRecovery implements AutoCloseable {
 
     /** Returns whether the delay has passed, after which recovery may finish the transaction. */
     boolean isDue(Decision decision) {
-        return System.currentTimeMillis() - decision.createdMillis() >= delay.toMillis();
+        return isOlder(decision.createdMillis(), delay);
+    }
+
+    private static boolean isOlder(long thenMillis, Duration age) {
+        return System.currentTimeMillis() - thenMillis >= age.toMillis();
     }
 
     BranchId branchId(UUID transaction, int number) {
         return new BranchId(owner + compact(transaction), Integer.toString(number));
     }
 
-    Decision decision(UUID transaction, List<String> resources) {
-        return new Decision(keyOf(branchId(transaction, 0)), false, System.currentTimeMillis(), resources);
+    Decision decision(UUID transaction, List<String> branches) {
+        return new Decision(keyOf(branchId(transaction, 0)), false, System.currentTimeMillis(), branches);
     }
 
     private String keyOf(BranchId id) {

@@ -1,0 +1,99 @@
+"""The proxies between an adapter and the servers. README.md lists their faults."""
+
+import json
+import os
+import re
+import select
+import socket
+import tempfile
+import threading
+from contextlib import closing, suppress
+from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+FORGOTTEN = 504, b'{"status": "unknown", "reason": "FORGOTTEN", "message": "from the relay"}'
+
+
+def background(function, *arguments):
+    threading.Thread(target=function, args=arguments, daemon=True).start()
+
+
+def forward(method, path, body=b""):
+    with closing(HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))) as gateway:
+        gateway.request(method, path, body, {"Assent-Timeout": os.environ["DEADLINE"] + "s"})
+        response = gateway.getresponse()
+        return response.status, response.read()
+
+
+class Handler(BaseHTTPRequestHandler):
+    def answer(self, status, body):
+        with suppress(OSError):
+            self.wfile.write(b"HTTP/1.1 %d X\r\nConnection: close\r\nLocation: /login\r\nContent-Length: %d\r\n\r\n%s"
+                             % (status, len(body), body))
+
+    def do_GET(self):
+        self.answer(*forward("GET", self.path))
+
+    def do_POST(self):
+        self.server.step("request", b"POST")
+        status, body = forward("POST", self.path.partition("?")[0] + "?within=2s" if self.server.hurried else self.path)
+        branch = json.loads(body)
+        if status == 200 and branch["begin"][0].startswith("XA "):
+            statements = branch.get("prepare_with_id", branch["prepare"])
+            branch["prepare_with_id"] = ["INSERT INTO trial VALUES ('{id}')", *statements]
+        self.answer(status, json.dumps(branch).encode())
+
+    def do_PUT(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.commits.append((self.path.rpartition("/")[2], self.headers["Idempotency-Age"]))
+        fault, *rest = self.server.faults.pop(0) if self.server.faults else [""]
+        if fault == "cancelled":
+            forward("DELETE", self.path)
+        elif fault == "reused":
+            forward("PUT", self.path, b'{"ops": [{"op": "delete", "key": "dc1/absent"}]}')
+        self.server.step("request", b"PUT")
+        response = forward("PUT", self.path, body)
+        self.server.step("response", b"PUT")
+        if fault.isdigit():
+            response = int(fault), "".join(rest).encode()
+        self.answer(*FORGOTTEN if fault == "forgotten" else response)
+
+
+class Relay(ThreadingHTTPServer):
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.faults = []  # One for each of the next commit requests.
+        self.commits = []  # The id and the age of each commit request.
+        self.hurried = False  # Whether branches get a short timeout.
+        self.step = lambda moment, request: None  # It is called before a request or its response is forwarded.
+        background(self.serve_forever)
+
+    def tap_databases(self, names):
+        """Returns the environment with which an adapter's messages to the databases also count as steps."""
+        work, urls = os.environ["WORK"], os.environ.get("DATABASES", "")
+        tapped = tempfile.mkdtemp(dir=work)
+        for name in names:
+            path = "ledger/.s.PGSQL.5432" if name == "ledger" else f"{name}/socket"
+            Path(tapped, name).mkdir()
+            tcp = socket.create_server(("127.0.0.1", 0))
+            for listener in tcp, socket.create_server(f"{tapped}/{path}", family=socket.AF_UNIX):
+                background(self.accept, listener, f"{work}/{path}")
+            urls = re.sub(rf"({name}=\S+:)\d+", rf"\g<1>{tcp.getsockname()[1]}", urls)
+        for options in Path(work).glob("*.options"):
+            Path(tapped, options.name).write_text(options.read_text().replace(work, tapped))
+        return {"WORK": tapped, "LEDGER": os.environ["LEDGER"].replace(work, tapped), "DATABASES": urls}
+
+    def accept(self, listener, path):
+        while True:
+            background(self.copy, listener.accept()[0], path)
+
+    def copy(self, client, path):
+        with suppress(OSError), client, socket.socket(socket.AF_UNIX) as server:
+            server.connect(path)
+            request = b""
+            while data := (source := select.select([client, server], [], [])[0][0]).recv(65536):
+                request = data if source is client else request
+                self.step("request" if source is client else "response", request)
+                (server if source is client else client).sendall(data)
