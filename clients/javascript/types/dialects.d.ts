@@ -15,6 +15,9 @@ export type Dialect = {
      * Throws Mixed if the block ended the transaction.
      */
     verify: (query: Query, branch: Branch) => Promise<void>;
-    prepare: (query: Query, branch: Branch) => Promise<void>;
-    rollBack: (query: Query, branch: Branch, maybePrepared: boolean) => Promise<void>;
+    prepare: (query: Query, branch: Branch, kept: () => void) => Promise<void>;
+    /**
+     *   Both call `kept` if the branch may have writes that a rollback does not undo.
+     */
+    rollBack: (query: Query, branch: Branch, maybePrepared: boolean, kept: () => void) => Promise<void>;
 };

@@ -16,7 +16,7 @@ export class Transport {
     /**
      * The answer, also that a key or an outcome was not found.
      * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-     * @param {{possible: boolean}} [delivery] Records whether a gateway may have received the request.
+     * @param {{possible: boolean}} [delivery] Records whether a gateway may act on the request.
      */
     call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: {
         possible: boolean;

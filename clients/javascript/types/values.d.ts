@@ -93,6 +93,7 @@ export type Branch = {
     branch: string;
     begin: string[];
     prepare: string[];
+    prepare_with_id?: string[];
 };
 /**
  * Null for writes, checks and absent keys.

@@ -11,7 +11,6 @@ from typing import Any, Mapping
 from weakref import WeakKeyDictionary, ref
 
 from sqlalchemy import Connection, Engine, event
-from sqlalchemy.exc import ResourceClosedError
 from sqlalchemy.orm import Session, SessionTransaction
 
 from .atomic import WITHIN_SECONDS, Atomic, log_hook_error, new_branch_on
@@ -153,11 +152,12 @@ def contain_hook_errors(session: Session, created: SessionTransaction) -> None:
 
     def commit(_to_root: bool = False) -> None:
         root: Any = reference()
+        was_open = root.session.get_transaction() is root
         try:
             SessionTransaction.commit(root, _to_root)
-        except Exception as error:
+        except Exception:
             txn = transactions.get(root)
-            if txn is None or txn.committed is None or isinstance(error, ResourceClosedError):
+            if txn is None or txn.committed is None or not was_open:
                 raise
             log_hook_error(txn)
             if root.session.get_transaction() is root:

@@ -79,7 +79,7 @@ def answer_of(status: int, body: bytes, about_id: bool = False) -> Json:
             case {"status": "committed", "txid": str()} if status == 200:
                 return dict(answer)
             case dict() if not about_id and (status == 200 or "found" in answer):
-                return answer
+                return dict(answer)
     return {"reason": "HTTP", "message": f"status {status}: {body[:200]!r}"}
 
 
