@@ -39,11 +39,14 @@ static void ask(struct errand *e, const struct adoptions *all,
 
 static void adopt(struct errand *e)
 {
-    struct adoptions branches = {0}, ids = {0};
+    struct adoptions branches = {0}, ids = {0}, commits = {0};
     struct job **job = e->adoptions.job;
     for (uint32_t i = 0; i < e->adoptions.n; i++)
-        if (job[i]->branch)
+        if (job[i]->records && job[i]->journaled)
+            commits.job[commits.n++] = job[i];
+        else if (job[i]->kind == JOB_ADOPT && job[i]->branch)
             branches.job[branches.n++] = job[i];
+    ask(e, &commits, e->server->record);
     ask(e, &branches, e->server->adopt);
     for (uint32_t i = 0; i < e->adoptions.n; i++)
         if (*job[i]->id.hash != '\0' && job[i]->journaled && job[i]->status == ASSENT_OK &&
@@ -66,9 +69,8 @@ static void ring(const struct errand *e)
         abort(); /* The pipe has room for every slot. */
 }
 
-static void *errand_main(void *arg)
+static void perform(struct errand *e)
 {
-    struct errand *e = arg;
     struct connection *c = e->connection;
     switch (e->kind) {
     case ERRAND_CONNECT:
@@ -94,7 +96,22 @@ static void *errand_main(void *arg)
         survey(e, c->job);
         break;
     }
-    ring(e);
+}
+
+static void await(sem_t *signal)
+{
+    while (sem_wait(signal) != 0)
+        continue;
+}
+
+static void *errand_main(void *arg)
+{
+    struct errand *e = arg;
+    for (await(&e->begun); e->busy; await(&e->begun)) {
+        perform(e);
+        sem_post(&e->ended);
+        ring(e);
+    }
     return NULL;
 }
 
@@ -104,9 +121,17 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
     struct connection *c = e->connection;
     e->kind = kind;
     e->inspects = inspects;
-    e->started = thread_start(&e->thread, errand_main, e) == 0;
-    if (e->started)
+    e->stays |= kind == ERRAND_ADOPT;
+    if (!e->started) {
+        sem_init(&e->begun, 0, 0);
+        sem_init(&e->ended, 0, 0);
+        e->started = thread_start(&e->thread, errand_main, e) == 0;
+    }
+    e->busy = e->started;
+    if (e->started) {
+        sem_post(&e->begun);
         return;
+    }
     struct job *const jobs[] = {e->opening, c == NULL ? NULL : c->finish,
                                 c == NULL ? NULL : c->job};
     for (size_t i = 0; i < sizeof jobs / sizeof(struct job *); i++)
@@ -121,7 +146,20 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
 
 void errand_join(struct errand *e)
 {
-    if (e->started)
+    if (e->busy)
+        await(&e->ended);
+    e->busy = false;
+    if (!e->stays)
+        errand_dismiss(e);
+}
+
+void errand_dismiss(struct errand *e)
+{
+    if (e->started) {
+        sem_post(&e->begun);
         pthread_join(e->thread, NULL);
-    e->started = false;
+        sem_destroy(&e->begun);
+        sem_destroy(&e->ended);
+    }
+    e->started = e->stays = false;
 }

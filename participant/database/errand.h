@@ -4,6 +4,7 @@
 #define PARTICIPANT_DATABASE_ERRAND_H
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include "participant/database/server.h"
 
@@ -31,12 +32,16 @@ struct errand {
     struct facts facts;
 
     pthread_t thread;
-    bool started;
+    bool started, busy;
+    bool stays; /* Adoptions are frequent, so their thread waits for the next errand. */
+    sem_t begun, ended;
 };
 
 /* If no thread can be started, the jobs fail, and the bell rings all the same. */
 void errand_start(struct errand *e, enum errand_kind kind, bool inspects);
-/* Waits for the thread, if there is one. */
+/* Waits for the end of the errand, if one is under way. */
 void errand_join(struct errand *e);
+/* Ends a thread that has stayed. No errand is under way. */
+void errand_dismiss(struct errand *e);
 
 #endif

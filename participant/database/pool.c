@@ -47,6 +47,8 @@ static bool has_fired(int fd)
 
 static struct jobs *queue_of(struct pool *p, const struct job *job)
 {
+    if (job->records)
+        return &p->adoptions;
     if (job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK)
         return &p->finishes;
     if (job->kind == JOB_RUN)
@@ -56,7 +58,7 @@ static struct jobs *queue_of(struct pool *p, const struct job *job)
 
 static uint32_t *count_of(struct pool *p, const struct job *job)
 {
-    if (job->kind == JOB_ADOPT)
+    if (job->kind == JOB_ADOPT || job->records)
         return &p->waiting_adoptions;
     return job->kind == JOB_RUN ? &p->waiting_statements : &p->waiting_others;
 }
@@ -73,6 +75,8 @@ static struct job *take(struct pool *p, struct job *job)
 
 void pool_submit(struct pool *p, struct job *job)
 {
+    job->records = job->kind == JOB_COMMIT && job->branch && p->server->record != NULL &&
+                   !p->facts.without_journal;
     TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
     ++*count_of(p, job);
 }
@@ -186,6 +190,12 @@ static void hand_out(struct pool *p)
             continue;
         }
         struct job *finish = job == NULL ? take(p, TAILQ_FIRST(&p->finishes)) : NULL;
+        /* A newer connection may follow a crash of the server, which can have lost the record. */
+        if (finish != NULL && finish->recorded != 0 && finish->recorded < s->number) {
+            finish->recorded = 0;
+            pool_submit(p, finish);
+            continue;
+        }
         if (job == NULL && (finish == NULL || !finish->branch))
             job = next_statements(p);
         if (job == NULL && finish == NULL)

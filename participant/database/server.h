@@ -51,7 +51,7 @@ struct identity {
  * keys. */
 #define SERVER_TOKEN_ENTRY "identity"
 
-/* The ADOPT jobs that were waiting at the same time. They share their queries. */
+/* ADOPT jobs, and commits to record, that waited at the same time. They share their queries. */
 #define ADOPTIONS_MAX 32u
 struct adoptions {
     uint32_t n;
@@ -98,6 +98,8 @@ struct server {
     void (*adopt)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Looks up the ids of the adoptions in the journal. Failures are reported in the same way. */
     void (*recall)(struct connection *c, const struct adoptions *all, struct job *query);
+    /* Writes the journal's rows for branches that are about to be committed. It can be NULL. */
+    void (*record)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
 };

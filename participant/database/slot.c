@@ -39,6 +39,7 @@ static void send_away(struct slot *s, enum errand_kind kind, bool inspects)
 void slot_close(struct slot *s, bool lost)
 {
     struct connection *c = s->errand.connection;
+    errand_dismiss(&s->errand);
     watch(s, 0);
     if (s->socket >= 0) {
         /* A healthy connection can still say goodbye, which keeps the server's log clean. */
@@ -159,6 +160,11 @@ static void give_back_adoptions(struct slot *s)
     for (uint32_t i = 0; i < all->n; i++) {
         struct job *job = all->job[i];
         job->again = s->cut && job->status == ASSENT_UNREACHABLE && (s->overdue >> i & 1) == 0;
+        if (job->records && job->status == ASSENT_OK) { /* Now it can be committed. */
+            job->records = false;
+            job->again =
+                (s->overdue >> i & 1) == 0 || job_fail(job, ASSENT_TIMED_OUT, SQL_TOO_SLOW);
+        }
         if (job->again)
             pool_job_ends(s->pool, job);
         else
@@ -208,7 +214,10 @@ static void assign(const struct slot *s, struct job *job)
     if (job == NULL)
         return;
     job->connection = s->number;
-    job->journaled = !s->pool->facts.without_journal;
+    if (job->records)
+        job->recorded = s->pool->opened;
+    if (job->records || job->kind != JOB_COMMIT || !job->branch || s->pool->server->record == NULL)
+        job->journaled = !s->pool->facts.without_journal;
 }
 
 void slot_begin(struct slot *s, struct job *finish, struct job *job)

@@ -122,6 +122,7 @@ void finish_tell(struct liaison *l, struct part *p)
     p->job->proof = piece->proof;
     if (p->job->kind == JOB_COMMIT && p->job->branch && *p->id.hash != '\0' && !p->has_id_row)
         p->job->row = sql_id_row(&p->id, l->config.self, &p->head.txid);
+    p->job->detached = p->has_id_row && p->pieces == 1;
     if (MUTANT(SQL_BRANCH_WITHOUT_ID_ROW))
         *p->job->row.entry = '\0';
     p->job->txid = p->head.txid;

@@ -79,7 +79,10 @@ struct job {
     bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */
     bool journaled;      /* The pool sets it. A driver clears it if it cannot use the journal. */
     uint64_t connection; /* The pool numbers its connections from 1. */
-    uint32_t witnesses;  /* SURVEY */
+    uint64_t recorded;   /* COMMIT: the newest connection when the branch was recorded, or 0. */
+    bool detached;      /* COMMIT: the application has used statements that hand the branch over. */
+    bool records;       /* COMMIT: it is waiting for that. */
+    uint32_t witnesses; /* SURVEY */
     struct witness *witness;
     struct id_page page;
 

@@ -70,8 +70,7 @@ void witnesses_add(struct liaison *l, const struct part *p, const struct job *jo
     if (*w.proof.text == '\0' || hlc_from_ms(w.key_ms) < l->swept)
         return;
     for (uint32_t i = all->n; i-- > 0;)
-        if (all->witness[i].connection == w.connection &&
-            all->witness[i].confirmed <= w.sent)
+        if (all->witness[i].connection == w.connection && all->witness[i].confirmed <= w.sent)
             all->witness[i] = all->witness[--all->n];
     append(all, &w);
     all->changed = true;

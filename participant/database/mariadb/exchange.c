@@ -43,7 +43,8 @@ static void append_finish(struct mariadb *m, const struct job *job)
         writer_format(begin_step(m, STEP_ID_ROW), "INSERT IGNORE INTO %s VALUES ('%s','%s')",
                       m->c.setup->journal.text, job->row.entry, job->row.name);
     writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(job->kind), job->name.text);
-    if (job->kind == JOB_COMMIT && job->branch && proof_is_in_journal(&job->proof))
+    if (job->kind == JOB_COMMIT && job->branch && !job->detached &&
+        proof_is_in_journal(&job->proof))
         writer_format(begin_step(m, STEP_PROOF),
                       "SELECT 1 INTO @assent FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                       m->c.setup->journal.text, job->proof.text);
@@ -154,8 +155,8 @@ static void take_finish(struct mariadb *m, struct job *job, bool good)
     job->answered = true;
     if (good || error == ER_XA_RBROLLBACK) {
         job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
-        job->unsettled =
-            job->kind == JOB_COMMIT && (job->branch || !good) && proof_is_in_journal(&job->proof);
+        job->unsettled = job->kind == JOB_COMMIT && ((job->branch && !job->detached) || !good) &&
+                         proof_is_in_journal(&job->proof);
     } else if (error == ER_XAER_NOTA) {
         job->unsettled = true;
     } else {

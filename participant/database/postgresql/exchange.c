@@ -24,10 +24,6 @@ enum step {
     STEP_OWN,
     STEP_FINISH = STEP_OWN,
     STEP_FINISH_SYNC,
-    /* These three precede the commit of a branch. */
-    STEP_RECORD_PARSE,
-    STEP_RECORD,
-    STEP_RECORD_SYNC,
     STEP_ID_ROW, /* It uses the statement of STEP_JOURNAL. */
     STEP_STATEMENT,
     STEP_PREPARE,
@@ -119,23 +115,16 @@ static bool send_named(struct postgresql *pg, const char *verb, const char *more
     return PQsendQueryParams(pg->conn, text, 0, NULL, NULL, NULL, NULL, 0) != 0;
 }
 
-static bool is_sync(enum step step)
-{
-    return step == STEP_RECORD_SYNC || step == STEP_FINISH_SYNC || step == STEP_SYNC;
-}
-
 static bool send_step(struct postgresql *pg, enum step step)
 {
     const struct job *run = pg->c.job;
     if (step == STEP_FINISH)
         return send_named(pg, job_name(pg->c.finish->kind), "PREPARED", pg->c.finish);
-    if (step == STEP_RECORD_PARSE || step == STEP_RECORD)
-        return pg_send_record(pg, pg->c.finish, step == STEP_RECORD_PARSE);
     if (step == STEP_ID_ROW)
         return PQsendQueryPrepared(pg->conn, own_names[STEP_JOURNAL], 2,
                                    (const char *[]){run->row.entry, run->row.name}, NULL, NULL,
                                    0) != 0;
-    if (is_sync(step))
+    if (step == STEP_FINISH_SYNC || step == STEP_SYNC)
         return PQpipelineSync(pg->conn) != 0;
     if (step == STEP_PREPARE)
         return send_named(pg, "PREPARE", "TRANSACTION", run);
@@ -194,11 +183,6 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
     const ExecStatusType status = PQresultStatus(result);
     if (step == STEP_FINISH) {
         take_finish(pg, pg->c.finish, result);
-    } else if (step == STEP_RECORD_PARSE) {
-        pg->record_parsed = pg_is_good(result);
-    } else if (step == STEP_RECORD) { /* The branch commits even if the journal cannot be used. */
-        pg->c.finish->journaled = pg_is_good(result);
-        pg->record_parsed &= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") != 0;
     } else if (status != PGRES_SINGLE_TUPLE && !pg_is_good(result)) {
         if (status != PGRES_PIPELINE_ABORTED)
             pg_fail(pg, run, result, step == STEP_STATEMENT);
@@ -220,13 +204,13 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
  * an orphan that the log knows. */
 static void take_sync(struct postgresql *pg, enum step step, const PGresult *result)
 {
-    struct job *job = step == STEP_SYNC ? pg->c.job : pg->c.finish;
+    struct job *job = step == STEP_FINISH_SYNC ? pg->c.finish : pg->c.job;
     if (PQresultStatus(result) != PGRES_PIPELINE_SYNC) {
         pg_fail(pg, job, result, false);
         pg->c.broken = true;
         return;
     }
-    job->answered = step != STEP_RECORD_SYNC;
+    job->answered = true;
     if (step == STEP_FINISH_SYNC)
         pg->unreplicated = false;
 }
@@ -238,7 +222,7 @@ static bool take_answers(struct postgresql *pg)
     bool any = false;
     while (!pg->c.broken && pg->received < pg->sent) {
         const enum step step = pg->steps.data[pg->received];
-        const bool syncs = is_sync(step);
+        const bool syncs = step == STEP_FINISH_SYNC || step == STEP_SYNC;
         if (!pg->reading && step == STEP_STATEMENT)
             PQsetSingleRowMode(pg->conn);
         pg->reading = true;
@@ -300,11 +284,6 @@ enum exchange pg_send(struct connection *c)
     struct postgresql *pg = pg_of(c);
     pg->steps.len = pg->sent = pg->received = pg->statements_sent = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
-    if (c->finish != NULL && c->finish->kind == JOB_COMMIT && c->finish->branch &&
-        c->finish->journaled)
-        for (int step = pg->record_parsed ? STEP_RECORD : STEP_RECORD_PARSE;
-             step <= STEP_RECORD_SYNC; step++)
-            writer_u8(&pg->steps, (uint8_t)step);
     if (c->finish != NULL)
         writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
     if (c->job != NULL)

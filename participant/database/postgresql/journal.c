@@ -7,22 +7,47 @@
 
 #define ID_ROWS_AFTER "entry > $1 AND entry < '" SQL_ID_ROWS_END "'"
 
-static const char *record_text(const struct postgresql *pg, char text[QUERY_BYTES])
+/* Returns false if the journal cannot be used, or if `query` has failed. */
+static bool record(struct postgresql *pg, const struct adoptions *all, const char *sync,
+                   struct job *query)
 {
-    snprintf(text, QUERY_BYTES,
-             "INSERT INTO %s SELECT * FROM (VALUES ($1::text, $1::text), ($2, $3)) v "
-             "WHERE column1 <> '' AND (set_config('synchronous_commit', $4, true) <> 'off' OR "
-             "EXISTS (SELECT FROM pg_prepared_xact() WHERE gid = $1)) ON CONFLICT DO NOTHING",
+    struct writer rows = {0};
+    struct job aside = {0};
+    char define[QUERY_BYTES];
+    snprintf(define, sizeof define,
+             "PREPARE record(text[], text) AS INSERT INTO %s SELECT split_part(r, '/', 2), "
+             "split_part(r, '/', 3) FROM unnest((SELECT $1)) r WHERE (SELECT set_config("
+             "'synchronous_commit', $2, true)) <> 'off' OR split_part(r, '/', 1) = ANY "
+             "(ARRAY(SELECT gid FROM pg_prepared_xact())) ON CONFLICT DO NOTHING",
              pg->c.setup->journal.text);
-    return text;
+    for (uint32_t i = 0; i < all->n; i++) {
+        const struct job *job = all->job[i];
+        const char *name = job->name.text;
+        writer_format(&rows, "%c%s/%s/%s", i == 0 ? '{' : ',', name, name, name);
+        if (*job->row.entry != '\0')
+            writer_format(&rows, ",%s/%s/%s", name, job->row.entry, job->row.name);
+    }
+    writer_raw(&rows, "}", sizeof "}");
+    pg->record_parsed = pg->record_parsed || pg_rows(pg, &aside, define, NULL) >= 0;
+    if (pg->record_parsed) {
+        const char *const value[] = {(const char *)rows.data, sync};
+        PGresult *result = PQexecPrepared(pg->conn, "record", 2, value, NULL, NULL, 0);
+        if (!pg_is_good(result))
+            pg_fail(pg, &aside, result, false);
+        PQclear(result);
+    }
+    writer_free(&rows);
+    /* A lock on the journal must not delay the commit, for which its holder may be waiting. */
+    if (pg->c.broken)
+        job_fail(query, aside.status, "%s", aside.detail);
+    return aside.status == ASSENT_OK;
 }
 
-bool pg_send_record(struct postgresql *pg, const struct job *commit, bool parse)
+void pg_record(struct connection *c, const struct adoptions *all, struct job *query)
 {
-    char text[QUERY_BYTES];
-    const char *const value[] = {commit->name.text, commit->row.entry, commit->row.name, "off"};
-    return (parse ? PQsendPrepare(pg->conn, "record", record_text(pg, text), 0, NULL)
-                  : PQsendQueryPrepared(pg->conn, "record", 4, value, NULL, NULL, 0)) != 0;
+    const bool written = record(pg_of(c), all, "off", query);
+    for (uint32_t i = 0; i < all->n; i++)
+        all->job[i]->journaled = written;
 }
 
 void pg_recorded(struct job *commit)
@@ -33,14 +58,8 @@ void pg_recorded(struct job *commit)
 
 void pg_record_late(struct postgresql *pg, struct job *commit)
 {
-    char text[QUERY_BYTES];
-    const char *const value[] = {commit->name.text, commit->row.entry, commit->row.name, "local"};
-    PGresult *result = PQexecParams(pg->conn, record_text(pg, text), 4, NULL, value, NULL, NULL, 0);
-    if (PQstatus(pg->conn) != CONNECTION_OK)
-        pg_fail(pg, commit, result, false);
-    commit->journaled = pg_is_good(result);
+    commit->journaled = record(pg, &(struct adoptions){1, {commit}}, "local", commit);
     pg_recorded(commit);
-    PQclear(result);
 }
 
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,

@@ -22,6 +22,7 @@ int main(int argc, char **argv)
         .settle = pg_settle,
         .adopt = pg_adopt,
         .recall = pg_recall,
+        .record = pg_record,
         .survey = pg_survey,
     };
     return server_main(&server, argc, argv);

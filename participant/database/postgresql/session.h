@@ -94,8 +94,7 @@ void pg_adopt(struct connection *c, const struct adoptions *all, struct job *que
 void pg_survey(struct connection *c, struct job *job);
 
 /* journal.c */
-/* Queues the statement that records the commit of a branch, or with `parse` its definition. */
-bool pg_send_record(struct postgresql *pg, const struct job *commit, bool parse);
+void pg_record(struct connection *c, const struct adoptions *all, struct job *query);
 /* Records a branch that has turned out to be committed. */
 void pg_record_late(struct postgresql *pg, struct job *commit);
 /* Makes the branch's row the job's proof, if that was written. */

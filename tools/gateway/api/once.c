@@ -541,8 +541,10 @@ void once_commit(struct request *r)
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
     inquiry_init(&o->inquiry, r, &o->plan, writer_view(&o->key));
-    /* A repeat must not run its statements only to roll them back. */
-    if (o->plan.has_sql || o->inquiry.may_be_repeat)
+    /* A repeat must not run its statements only to roll them back. A block whose id has only just
+     * been generated is hardly ever one, and its attempt would fail without doing any harm. */
+    const bool new_block = o->plan.has_branch && o->inquiry.made_ms != UINT64_MAX;
+    if (o->inquiry.may_be_repeat || (o->plan.has_sql && !new_block))
         look_up(o);
     else
         attempt(o);
