@@ -217,6 +217,12 @@ func (b *Block) mixed(reason, database string, why, cause error) *Error {
 }
 
 func (b *Block) prepare(ctx context.Context, names []string) error {
+	for name, conn := range b.conns {
+		if own, ok := conn.(*sqlConn); ok {
+			shared, _ := b.client.probeNeeds.LoadOrStore(name, own.probeNeed)
+			own.probeNeed = shared.(*probeNeed)
+		}
+	}
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })()

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
@@ -41,6 +42,8 @@ type Client struct {
 	token    string
 	timeout  time.Duration
 	idPrefix string
+
+	probeNeeds sync.Map // a *probeNeed for each database name
 }
 
 // NewClient returns a client for the gateway at http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	"assent.example/assent/internal/postgresql"
 )
@@ -19,6 +21,34 @@ const (
 		"BEGIN */ SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; %s; " +
 		"SELECT @assent_kept; END */"
 )
+
+// needsProbe returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
+const needsProbe = "SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
+	"AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1"
+
+// probeNeed caches the result of needsProbe for one database.
+type probeNeed struct {
+	sync.Mutex
+	needed bool
+	expiry time.Time
+}
+
+func (n *probeNeed) get(ctx context.Context, tx *sql.Tx) (bool, error) {
+	n.Lock()
+	needed, expiry := n.needed, n.expiry
+	n.Unlock()
+	if time.Now().Before(expiry) {
+		return needed, nil
+	}
+	err := tx.QueryRowContext(ctx, needsProbe).Scan(new(int))
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return false, err
+	}
+	n.Lock()
+	defer n.Unlock()
+	n.needed, n.expiry = err == nil, time.Now().Add(time.Minute)
+	return n.needed, nil
+}
 
 var errKeptWrites = errors.New("writes to non-transactional tables cannot be rolled back")
 
@@ -52,6 +82,7 @@ type sqlConn struct {
 	clean     bool // The connection is known to be outside any transaction.
 	// The branch may have writes that a rollback does not undo.
 	keepsWrites bool
+	probeNeed   *probeNeed
 }
 
 func (d sqlDatabase) Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
@@ -69,7 +100,7 @@ func (d sqlDatabase) begin(ctx context.Context, branch Branch, isolation sql.Iso
 	if err != nil {
 		return nil, err
 	}
-	c := &sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), conn: conn}
+	c := &sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), conn: conn, probeNeed: new(probeNeed)}
 	txCtx, interrupt := context.WithCancel(context.WithoutCancel(ctx))
 	c.interrupt = interrupt
 	stop := context.AfterFunc(ctx, interrupt)
@@ -151,6 +182,11 @@ func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 
 func (c *sqlConn) prepareXA(ctx context.Context) error {
 	statements, last := c.branch.Prepare, len(c.branch.Prepare)-1
+	if needed, err := c.probeNeed.get(ctx, c.tx); err != nil {
+		return err
+	} else if !needed {
+		return c.exec(ctx, statements...)
+	}
 	err := c.tx.QueryRowContext(ctx, fmt.Sprintf(probe, strings.Join(statements[:last], "; "))).Scan(&c.keepsWrites)
 	if !errors.Is(err, sql.ErrNoRows) {
 		statements = statements[last:]

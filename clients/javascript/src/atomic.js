@@ -5,6 +5,16 @@ import { Guard } from "./guard.js";
 import { Transaction } from "./transaction.js";
 import { hex } from "./values.js";
 
+/** @type {WeakMap<object, Map<string, import("./dialects.js").ProbeNeed>>} */
+const probeNeeds = new WeakMap();
+
+/** @param {object} client @param {string} database */
+function probeNeed(client, database) {
+  const needs = probeNeeds.get(client) ?? new Map();
+  if (!needs.has(database)) probeNeeds.set(client, needs.set(database, { needed: false, expiry: 0 }));
+  return needs.get(database);
+}
+
 /**
  * @typedef {object} AtomicOptions
  * @property {string} [id] The idempotency key. If it already has an outcome, the block does not run.
@@ -108,13 +118,13 @@ class Part {
     return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
   }
 
-  /** @param {string} id */
-  async prepare(id) {
+  /** @param {string} id @param {import("./dialects.js").ProbeNeed} need */
+  async prepare(id, need) {
     const prepare = this.branch.prepare_with_id?.map((each) => each.replace(/\{id\}/g, hex(id))) ?? this.branch.prepare;
     try {
       await this.#verify();
       this.#state = "preparing";
-      await this.dialect.prepare(this.session.query, { ...this.branch, prepare }, this.#noteKeptWrites);
+      await this.dialect.prepare(this.session.query, { ...this.branch, prepare }, this.#noteKeptWrites, need);
     } catch (/** @type {any} */ cause) {
       if (cause instanceof Mixed) throw cause;
       const message = `${this.database} could not prepare the transaction: ${cause.message}`;
@@ -236,7 +246,8 @@ export async function atomic(client, transport, idPrefix, sources, block, option
 
     const finalId = txn.id; // The block may have chosen it.
     if (typeof finalId !== "string") throw new TypeError("the id must be a string");
-    for (const prepared of await Promise.allSettled(parts.map((part) => part.prepare(finalId)))) {
+    const prepares = parts.map((part) => part.prepare(finalId, probeNeed(client, part.database)));
+    for (const prepared of await Promise.allSettled(prepares)) {
       if (prepared.status === "rejected") throw prepared.reason;
     }
     // A statement that the block did not await may have been refused in the meantime.

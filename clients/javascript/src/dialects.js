@@ -3,13 +3,14 @@ import { Mixed, Refused } from "./errors.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
+/** @typedef {{needed: boolean, expiry: number}} ProbeNeed The cached result of NEEDS_PROBE for one database. */
 /**
  * @typedef {object} Dialect
  * @property {string} server
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
  * @property {(query: Query, branch: Branch, isolationLevel?: string) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
- * @property {(query: Query, branch: Branch, kept: () => void) => Promise<void>} prepare
+ * @property {(query: Query, branch: Branch, kept: () => void, need: ProbeNeed) => Promise<void>} prepare
  * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void) => Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
  */
@@ -23,6 +24,12 @@ const ER_XAER_OUTSIDE = 1400;
 const ER_XA_RBROLLBACK = 1402;
 const ER_CANT_CHANGE_TX_CHARACTERISTICS = 1568;
 const SERVER_STATUS_IN_TRANS = 1;
+
+// Returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
+const NEEDS_PROBE =
+  "SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
+  "AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1";
+const NEEDS_PROBE_MS = 60_000;
 
 function alreadyInTransaction() {
   const message = "a connection is already in a transaction; commit it or roll it back before you call atomic()";
@@ -122,11 +129,15 @@ export const mysql = {
   // The server itself rejects every statement that would commit or roll back an XA transaction.
   async verify() {},
 
-  async prepare(query, { prepare }, kept) {
-    let result = await query(probe(prepare.slice(0, -1)));
+  async prepare(query, { prepare }, kept, need) {
+    if (performance.now() >= need.expiry) {
+      need.needed = (await query(NEEDS_PROBE)).length > 0;
+      need.expiry = performance.now() + NEEDS_PROBE_MS;
+    }
+    let result = need.needed ? await query(probe(prepare.slice(0, -1))) : undefined;
     const isMariadb = Array.isArray(result);
-    if (!isMariadb) await runRollback(query, "ROLLBACK TO assent_probe", kept);
-    else if (result[0].length > 0) kept();
+    if (isMariadb && result[0].length > 0) kept();
+    if (result && !isMariadb) await runRollback(query, "ROLLBACK TO assent_probe", kept);
     for (const statement of isMariadb ? prepare.slice(-1) : prepare) result = await query(statement);
     if (result.serverStatus & SERVER_STATUS_IN_TRANS) {
       throw new Error("the server did not detach the branch from the connection; set xa_detach_on_prepare to ON");

@@ -4,6 +4,13 @@ export const postgresql: Dialect;
 export const mysql: Dialect;
 export type Branch = import("./values.js").Branch;
 export type Query = (sql: string) => Promise<any>;
+/**
+ * The cached result of NEEDS_PROBE for one database.
+ */
+export type ProbeNeed = {
+    needed: boolean;
+    expiry: number;
+};
 export type Dialect = {
     server: string;
     /**
@@ -15,7 +22,7 @@ export type Dialect = {
      * Throws Mixed if the block ended the transaction.
      */
     verify: (query: Query, branch: Branch) => Promise<void>;
-    prepare: (query: Query, branch: Branch, kept: () => void) => Promise<void>;
+    prepare: (query: Query, branch: Branch, kept: () => void, need: ProbeNeed) => Promise<void>;
     /**
      *   Both call `kept` if the branch may have writes that a rollback does not undo.
      */

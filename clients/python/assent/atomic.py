@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import logging
 from contextlib import contextmanager
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, NoReturn, ParamSpec, TypeVar
@@ -128,11 +127,6 @@ def block_manager(steps: Callable[P, Iterator[Atomic]]) -> Callable[P, BlockMana
     return create
 
 
-def log_hook_error(txn: Block) -> None:
-    """Logs the current exception, which would tell the application that nothing has committed if it were raised."""
-    logging.getLogger("assent").exception("the transaction %s has committed, but a hook then failed", txn.id)
-
-
 @contextmanager
 def nothing_sent() -> Iterator[None]:
     """Reports an unreachable gateway as Refused before the commit request, when no outcome is in doubt."""
@@ -150,7 +144,7 @@ def refuse_reuse(client: Client, id: str) -> None:
 
 def new_branch_on(client: Client, database: str, connection: Connection, within: float) -> OpenBranch:
     with nothing_sent():
-        return branch_on(database, connection, client.new_branch(database, within=within))
+        return branch_on(database, connection, client.new_branch(database, within=within), client._probe_needs)
 
 
 @block_manager

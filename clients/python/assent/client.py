@@ -8,7 +8,7 @@ from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, Ty
 from urllib.parse import quote
 
 from .atomic import WITHIN_SECONDS, BlockManager, run_atomically
-from .drivers import Connection
+from .drivers import Connection, ProbeNeeds
 from .errors import Aborted
 from .transaction import Transaction
 from .transport import Transport, attempts
@@ -28,6 +28,7 @@ class Client:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "") -> None:
+        self._probe_needs: ProbeNeeds = {}
         self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
         self._id_prefix = id_prefix
 

@@ -12,7 +12,7 @@ from typing import Any, Iterator, Mapping
 
 from django.db import Error, connections, transaction
 
-from .atomic import WITHIN_SECONDS, Atomic, block_manager, log_hook_error
+from .atomic import WITHIN_SECONDS, Atomic, block_manager
 from .client import Client
 from .errors import Aborted
 
@@ -25,11 +25,10 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
     """Does what Client.atomic() does, for the database aliases that are given by participant name.
 
     It is also a decorator. It must be the outermost atomic block of each alias. Functions that are registered with
-    on_commit() run after the transaction has committed, when no alias is in an atomic block any more. Their
-    errors are logged.
+    on_commit() run after the transaction has committed, when no alias is in an atomic block any more.
     """
     wrappers = {database: connections[alias] for database, alias in {**(aliases or {}), **named}.items()}
-    hooks: list[tuple[str, Any]] = []
+    hooks: list[tuple[str, Any, bool]] = []
     with ExitStack() as blocks:
         for wrapper in wrappers.values():
             if wrapper.in_atomic_block or not wrapper.get_autocommit():
@@ -43,13 +42,10 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
                     raise Aborted({"reason": "SQL_FAILED",
                                    "message": f"Django has marked the transaction in {wrapper.alias!r} for rollback"})
         for wrapper in wrappers.values():
-            hooks += [(wrapper.alias, function) for _, function, _ in wrapper.run_on_commit]
+            hooks += [(wrapper.alias, function, robust) for _, function, robust in wrapper.run_on_commit]
             wrapper.run_on_commit = []
-    for alias, function in hooks:
-        try:
-            transaction.on_commit(function, using=alias)
-        except Exception:
-            log_hook_error(txn)
+    for alias, function, robust in hooks:
+        transaction.on_commit(function, using=alias, robust=robust)
 
 
 @contextmanager

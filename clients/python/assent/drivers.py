@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import os
+import time
 from abc import ABC, abstractmethod
 from contextlib import closing, contextmanager, suppress
 from typing import Any, Iterable, Iterator
@@ -31,6 +32,11 @@ INCOMPLETE_ROLLBACK = 1196
 PROBE = ("/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; BEGIN */ "
          "SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; {}; "
          "SELECT 1 FROM DUAL WHERE @assent_kept; END */")
+# Returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
+NEEDS_PROBE = ("SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' "
+               "AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1")
+NEEDS_PROBE_SECONDS = 60
+ProbeNeeds = dict[str, tuple[bool, float]]  # For each database, the result of NEEDS_PROBE and its expiry.
 
 
 def already_in_transaction(database: str) -> RuntimeError:
@@ -248,6 +254,10 @@ class PostgresqlBranch(OpenBranch):
 class XaBranch(OpenBranch):
     """MariaDB and MySQL themselves refuse to begin inside a transaction, and to commit inside a branch."""
 
+    def __init__(self, database: str, connection: Connection, branch: Branch, probe_needs: ProbeNeeds) -> None:
+        super().__init__(database, connection, branch)
+        self.probe_needs = probe_needs
+
     def start(self) -> None:
         if is_psycopg(self.connection):
             raise TypeError(f"{self.database} is a MariaDB or MySQL database, but the connection is for PostgreSQL")
@@ -265,16 +275,31 @@ class XaBranch(OpenBranch):
 
     def detach(self) -> None:
         *first, last = self.branch.prepare_for(self.id)
+        if self.needs_probe():
+            self.probe_and_execute(first)
+        else:
+            self.execute(*first)
+        self.execute(last)
+        self.check_detached()
+
+    def needs_probe(self) -> bool:
+        needed, expiry = self.probe_needs.get(self.database, (False, 0.0))
+        if time.monotonic() >= expiry:
+            with closing(self.connection.cursor()) as cursor:
+                cursor.execute(NEEDS_PROBE)
+                needed = bool(cursor.fetchall())
+            self.probe_needs[self.database] = needed, time.monotonic() + NEEDS_PROBE_SECONDS
+        return needed
+
+    def probe_and_execute(self, statements: list[str]) -> None:
         with closing(self.connection.cursor()) as cursor:
-            cursor.execute(PROBE.format("; ".join(first)))
+            cursor.execute(PROBE.format("; ".join(statements)))
             is_mariadb = bool(cursor.description)
             if is_mariadb and cursor.fetchall():
                 self.note_kept_writes()
         if not is_mariadb:
             self.execute_rollback("ROLLBACK TO assent_probe")
-            self.execute(*first)
-        self.execute(last)
-        self.check_detached()
+            self.execute(*statements)
 
     def note_kept_writes(self) -> None:
         self.ended = Mixed({"reason": "NOT_TRANSACTIONAL",
@@ -318,11 +343,12 @@ class XaBranch(OpenBranch):
                 self.execute("SET autocommit = 0")
 
 
-def branch_on(database: str, connection: Connection, branch: Branch) -> OpenBranch:
+def branch_on(database: str, connection: Connection, branch: Branch, probe_needs: ProbeNeeds) -> OpenBranch:
     """Returns a branch that has not begun yet. Raises TypeError unless the connection is a blocking DB-API one."""
     if not hasattr(connection, "commit") or not hasattr(connection, "cursor"):
         raise TypeError(f"{database} needs a DB-API connection, not a {type(connection).__name__}")
     if inspect.iscoroutinefunction(connection.commit):
         raise TypeError(f"{database} needs a blocking connection, not a {type(connection).__name__}; use AsyncClient")
-    kind = XaBranch if is_xa(branch) else PostgresqlBranch
-    return kind(database, connection, branch)
+    if is_xa(branch):
+        return XaBranch(database, connection, branch, probe_needs)
+    return PostgresqlBranch(database, connection, branch)

@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary, ref
 from sqlalchemy import Connection, Engine, event
 from sqlalchemy.orm import Session, SessionTransaction
 
-from .atomic import WITHIN_SECONDS, Atomic, log_hook_error, new_branch_on
+from .atomic import WITHIN_SECONDS, Atomic, new_branch_on
 from .client import Client
 from .drivers import OpenBranch
 
@@ -143,29 +143,6 @@ def enlist(client: Client, engines: Mapping[str, Engine] | None = None, /, *, wi
             setattr(engine.dialect, f"do_{step}_twophase", getattr(replacement, f"do_{step}_twophase"))
     if not event.contains(Session, "after_begin", claim_branch):
         event.listen(Session, "after_begin", claim_branch)
-        event.listen(Session, "after_transaction_create", contain_hook_errors)
-
-
-def contain_hook_errors(session: Session, created: SessionTransaction) -> None:
-    """Makes commit() succeed if a listener raises an exception after Assent has committed."""
-    reference = ref(created)
-
-    def commit(_to_root: bool = False) -> None:
-        root: Any = reference()
-        was_open = root.session.get_transaction() is root
-        try:
-            SessionTransaction.commit(root, _to_root)
-        except Exception:
-            txn = transactions.get(root)
-            if txn is None or txn.committed is None or not was_open:
-                raise
-            log_hook_error(txn)
-            if root.session.get_transaction() is root:
-                root._remove_snapshot()
-                root.close()
-
-    if session.twophase and created.parent is None:
-        vars(created)["commit"] = commit
 
 
 def transaction(client: Client, session: Session) -> Atomic:

@@ -23,6 +23,11 @@ from sqlalchemy.orm import Session
 WITHIN = 600  # A branch that the package leaves prepared outlasts the scenario.
 PARENT = os.getpid()
 loop = asyncio.new_event_loop()
+HOOK_ERROR = ArithmeticError("the hook's own error")
+
+
+def failing_hook(*_):
+    raise HOOK_ERROR
 
 
 def say(word, error=None):
@@ -118,8 +123,8 @@ class Django(Driver):
     def raw(self, name):
         return self.c[name].connection
 
-    def after(self, _):
-        transaction.on_commit(lambda: 1 / 0, using="ledger")
+    def after(self, how):
+        transaction.on_commit(failing_hook, using="ledger", robust=how == "robust")
 
 
 class Sqlalchemy(Driver):
@@ -146,7 +151,7 @@ class Sqlalchemy(Driver):
         self.session.connection({"bind": self.c[name]}).exec_driver_sql(statement)
 
     def after(self, _):
-        event.listen(self.session, "after_commit", lambda _: 1 / 0)
+        event.listen(self.session, "after_commit", failing_hook)
 
 
 class Asyncio(Driver):
@@ -199,4 +204,5 @@ while (fields := read()) != [""]:
         driver.run()
         say("committed")
     except (Exception, asyncio.CancelledError) as error:
-        say({assent.Mixed: "mixed", assent.Unknown: "unknown"}.get(type(error), "failed"), error)
+        answer = {assent.Mixed: "mixed", assent.Unknown: "unknown"}.get(type(error), "failed")
+        say("hook-error" if error is HOOK_ERROR else answer, error)

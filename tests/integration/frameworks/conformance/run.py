@@ -34,13 +34,13 @@ DRIVERS = {
         "psycopg2+MySQLdb": "commit strings statements bypass fork",
         "dbutils": STRICT,
         "sqlalchemy": f"{STRICT} bypass hook after",
-        "django": f"{STRICT} bypass fork after",
+        "django": f"{STRICT} bypass fork after robust",
         "psycopg-async": f"{STRICT} cancel only-postgresql",
         "asyncpg": "cancel only-postgresql",
     },
     "nodejs": {"pools": f"{STRICT} cancel", "clients": f"{STRICT} bypass cancel", "knex": f"{STRICT} cancel"},
     "go": {"stdlib": "cancel", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
-    "java": {"jta": f"{STRICT} bypass hook after"},
+    "java": {"jta": f"{STRICT} bypass hook robust"},
 }
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe", "nodejs": "id probe", "go": "probe", "java": "id"}
@@ -200,7 +200,7 @@ class Trial:
         if relay.hurried:
             return  # Kills.check() follows for all trials, after a single wait.
         self.await_branches()
-        committed = answer == "committed" or answer == "unknown" and db.cancel(relay.commits[0][0])
+        committed = answer in ("committed", "hook-error") or answer == "unknown" and db.cancel(relay.commits[0][0])
         if answer != "mixed":
             self.compare(self.written if committed else set())
         if relay.commits:
@@ -290,7 +290,21 @@ def report(driver, name, faults):
     print("FAIL" if faults else "PASS", f"{driver}: {name}", *faults[:2], sep="\t", flush=True)
 
 
+def needless_probes(command, driver):
+    """Commits with a new client while MySQL has only InnoDB tables, and returns the faults."""
+    query("depot", "ALTER TABLE trial_myisam ENGINE=InnoDB")
+    count = "SHOW GLOBAL STATUS LIKE 'Com_savepoint'"
+    adapter, before = Adapter(command), query("depot", count)
+    faults = [fault for _ in range(2) for fault in Trial(adapter, driver, []).run(["write", "return committed"])]
+    adapter.close()
+    query("depot", "ALTER TABLE trial_myisam ENGINE=MyISAM")
+    return faults + ["a savepoint was set"] * (query("depot", count) != before)
+
+
 def main(language, *command):
+    driver, name = next(iter(DRIVERS[language])), "a prepare in MySQL has no test without a non-transactional table"
+    if "probe" in PACKAGES[language] and "depot" in DATABASES and os.environ.get("SCENARIO", "") in name:
+        report(driver, name, needless_probes(command, driver))
     adapter, kills, deadly = Adapter(command), Kills(language, command), []
     for driver, own in DRIVERS[language].items():
         traits = f"{own} {PACKAGES[language]}".split()

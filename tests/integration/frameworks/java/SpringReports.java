@@ -74,7 +74,7 @@ final class SpringReports {
                 this::timeout);
         Checks.check("a timeout during beforeCompletion commits nothing", this::timeoutInCallback);
         Checks.check("an interposed synchronization learns of a rollback", this::interposed);
-        Checks.check("a write in afterCommit is not lost, and an exception there does not hide the commit",
+        Checks.check("a write in afterCommit is not lost, and an exception there reaches the caller",
                 this::writeAfterCommit);
         Checks.check("the pools recover after their connections were ended in a transaction", this::lostConnections);
         Checks.check("a stream of entities survives other statements in its transaction", this::stream);
@@ -171,7 +171,7 @@ final class SpringReports {
 
     /** See https://github.com/spring-projects/spring-framework/issues/26974. */
     private void writeAfterCommit() throws Exception {
-        required.executeWithoutResult(status -> {
+        Checks.fails(IllegalStateException.class, "own error", () -> required.executeWithoutResult(status -> {
             write("before the commit");
             TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
                 @Override
@@ -182,7 +182,8 @@ final class SpringReports {
                     throw new IllegalStateException("the application's own error");
                 }
             });
-        });
+        }));
+        expect("before the commit", true);
         for (String id : List.of("after the commit", "in a new transaction", "in a later transaction")) {
             expect(id, true);
         }

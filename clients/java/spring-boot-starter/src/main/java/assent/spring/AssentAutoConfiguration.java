@@ -54,7 +54,7 @@ public class AssentAutoConfiguration {
     @Primary
     JtaTransactionManager transactionManager(AssentTransactionManager manager,
             ObjectProvider<TransactionManagerCustomizers> customizers) {
-        JtaTransactionManager adapter = new SpringTransactionManager(manager);
+        JtaTransactionManager adapter = new JtaTransactionManager(manager, manager);
         adapter.setTransactionSynchronizationRegistry(manager);
         customizers.ifAvailable(all -> all.customize((TransactionManager) adapter));
         return adapter;
