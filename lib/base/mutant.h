@@ -297,6 +297,7 @@
     X(SQL_ID_NOT_HELD, "two transactions with one id are prepared together") \
     X(SQL_UNDECIDED_ID_IS_ABSENT, "an id that may still commit is reported as absent") \
     X(SQL_BRANCH_WITHOUT_ID_ROW, "a branch commits without evidence of its id") \
+    X(SQL_LOGGED_ID_IGNORED, "a database with a journal ignores the evidence in the log") \
     X(SQL_ID_SWEPT_EARLY, "the row of an id is deleted before it expires") \
     X(SQL_BLINDNESS_FORGOTTEN, "a restart forgets that commits have left no evidence") \
     X(SQL_LOST_ID_IS_ABSENT, "absence counts as proof on a server that has lost commits") \

@@ -63,7 +63,8 @@ bool sql_id_row_read(const struct sql_id *id, const char *entry, const char *nam
         !bytes_from_hex(hex, writer.b, TXID_BYTES) || strtoull(expiry, NULL, 16) < now_ms)
         return false;
     if (out->state != SQL_ID_COMMITTED || *body != '\0')
-        *out = (struct sql_evidence){SQL_ID_COMMITTED, writer, strcmp(body, id->body) == 0, 0};
+        *out =
+            (struct sql_evidence){SQL_ID_COMMITTED, writer, strcmp(body, id->body) == 0, 0, false};
     return true;
 }
 
@@ -73,6 +74,7 @@ void sql_evidence_write(struct writer *w, const struct sql_evidence *e)
     writer_raw(w, e->writer.b, TXID_BYTES);
     writer_u8(w, e->same_body);
     writer_u64(w, e->since_ms);
+    writer_u8(w, e->undone);
 }
 
 bool sql_evidence_read(struct bytes from, struct sql_evidence *out)
@@ -83,5 +85,6 @@ bool sql_evidence_read(struct bytes from, struct sql_evidence *out)
     reader_raw(&r, out->writer.b, TXID_BYTES);
     out->same_body = reader_u8(&r) != 0;
     out->since_ms = reader_u64(&r);
+    out->undone = reader_u8(&r) != 0;
     return !r.bad && state <= SQL_ID_COMMITTED;
 }

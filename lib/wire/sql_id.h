@@ -44,6 +44,7 @@ struct sql_evidence {
     struct txid writer; /* For a commit: its txid, the id of its branch, or only its time. */
     bool same_body;     /* It is false if a branch has written the row. */
     uint64_t since_ms;  /* Absence proves nothing for an id that was used up to this Unix time. */
+    bool undone;        /* The id has committed, but this participant has not applied its part. */
 };
 
 /* Fills *out if the row is evidence of this id and has not expired at the Unix time `now_ms`. */

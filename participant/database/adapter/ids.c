@@ -1,5 +1,6 @@
 /* The evidence that a caller's id has committed (rule D8 in part.h). It is a row of the journal. A
- * service, or a database without a journal, has it in the participant's log instead. */
+ * service, or a database without a journal, has it in the participant's log instead. So does a
+ * commit whose part the database has not applied. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -11,7 +12,9 @@
 #define PAGE_ROWS_MIN  256u
 #define PAGE_ROWS_MAX  65536u
 #define LOG_ROUTE      0xffd /* No node and no branch has it. */
-#define LOG_KEYS       4u
+
+/* Each fact about an id has a key in the log. */
+enum { LOG_COMMITTED, LOG_BODY, LOG_UNDONE, LOG_FACTS, LOG_KEYS = 2 * LOG_FACTS };
 
 /* One look-up, for a part or for a client. */
 struct recall {
@@ -67,15 +70,22 @@ static uint64_t now_ms(const struct liaison *l)
 
 /* ---- commits without evidence ---- */
 
-void ids_blind(struct liaison *l, uint64_t ms)
+static void note(struct liaison *l)
 {
     const struct txid id = record_id(NOTE_BLIND);
     struct writer w = {0};
+    writer_u64(&w, l->ids.blind_noted_ms);
+    writer_u64(&w, l->ids.logged_ms);
+    effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
+}
+
+void ids_blind(struct liaison *l, uint64_t ms)
+{
     l->ids.blind_ms = MAX(l->ids.blind_ms, ms);
     if (ms <= l->ids.blind_noted_ms)
         return;
-    writer_u64(&w, l->ids.blind_noted_ms = ms + BLIND_AHEAD_MS);
-    effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
+    l->ids.blind_noted_ms = ms + BLIND_AHEAD_MS;
+    note(l);
 }
 
 void ids_start(struct liaison *l)
@@ -102,28 +112,41 @@ static uint64_t blind_ms(const struct liaison *l)
 /* ---- evidence in the log ---- */
 
 /* The log keeps an outcome until the time in its txid has passed, so the key has the end of the
- * next period. Keys 0 and 1 stand for the id without and with its body. Keys 2 and 3 are those of
- * the period before. */
+ * next period. From LOG_FACTS on, `which` selects the keys of the period before. */
 static struct txid log_key(const struct sql_id *id, uint64_t ms, uint32_t which)
 {
+    const uint64_t fact[LOG_FACTS] = {
+        [LOG_BODY] = strtoull(id->body, NULL, 16) | 1, [LOG_UNDONE] = 2};
     uint64_t period_ms = 1;
     while (period_ms < id->keep_ms)
         period_ms *= 2;
-    const uint64_t body = which % 2 == 0 ? 0 : strtoull(id->body, NULL, 16) | 1;
-    return txid_make((ms / period_ms + 2 - which / 2) * period_ms, LOG_ROUTE,
-                     strtoull(id->hash + SQL_ID_HASH_DIGITS / 2, NULL, 16) ^ body);
+    return txid_make((ms / period_ms + 2 - which / LOG_FACTS) * period_ms, LOG_ROUTE,
+                     strtoull(id->hash + SQL_ID_HASH_DIGITS / 2, NULL, 16) ^
+                         fact[which % LOG_FACTS]);
+}
+
+static bool log_may_have_evidence(const struct liaison *l)
+{
+    if (MUTANT(SQL_LOGGED_ID_IGNORED))
+        return false;
+    return now_ms(l) <= l->ids.logged_ms;
 }
 
 void ids_committed(struct liaison *l, const struct part *p)
 {
     const uint64_t ms = txid_ms(&p->head.txid);
-    if (p->has_id_row)
-        return;
-    if (*p->id.hash == '\0' || !(p->id_in_log || is_service(l)))
+    const bool undone = diverged_find(l, &p->head.txid) != NULL;
+    if (*p->id.hash == '\0')
         ids_blind(l, ms);
+    if (*p->id.hash == '\0' || (p->has_id_row && !undone))
+        return;
     if (MUTANT(SERVICE_ID_NOT_LOGGED))
         return;
-    for (uint32_t i = 0; i < 2 && *p->id.hash != '\0'; i++) {
+    if (ms + p->id.keep_ms > l->ids.logged_ms) {
+        l->ids.logged_ms = ms + p->id.keep_ms + BLIND_AHEAD_MS;
+        note(l);
+    }
+    for (uint32_t i = 0; i < (undone ? LOG_FACTS : LOG_UNDONE); i++) {
         const struct txid key = log_key(&p->id, ms, i);
         finish_remember(l, p, &key);
     }
@@ -140,7 +163,6 @@ static void vote(struct liaison *l, struct part *p, const struct job *found)
         job_fail(p->job, found->status, "%s", found->detail);
     else if (used)
         job_fail(p->job, SQL_ID_USED, "an earlier transaction with this id has committed");
-    p->id_in_log = !found->journaled;
     part_vote(l, p);
 }
 
@@ -158,6 +180,7 @@ static void answer(struct liaison *l, const struct recall *r)
 {
     struct sql_evidence evidence = r->job->evidence;
     const bool absent = evidence.state == SQL_ID_ABSENT;
+    evidence.undone &= l->divergences > 0;
     evidence.since_ms = blind_ms(l);
     if (r->job->status != ASSENT_OK)
         liaison_answer(l, r->asker, txid_valid(&r->txid) ? ASSENT_UNKNOWN : ASSENT_PENDING,
@@ -190,7 +213,7 @@ static void recall_ends(struct liaison *l, struct recall *r)
 
 static void read_log(struct liaison *l, struct recall *r)
 {
-    for (uint32_t i = 0; i < LOG_KEYS; i += r->part != NULL ? 2 : 1) {
+    for (uint32_t i = 0; i < LOG_KEYS; i += r->part != NULL ? LOG_FACTS : 1) {
         const struct txid key = log_key(&r->id, r->now_ms, i);
         r->awaited |= 1U << i;
         effect_lookup(l->effects, &key);
@@ -225,7 +248,7 @@ void ids_job_done(struct liaison *l, const struct job *job)
     while (r->job != job)
         r = TAILQ_NEXT(r, link);
     timer_clear(&l->timers, &r->timer);
-    if (job->status == ASSENT_OK && !job->journaled)
+    if (job->status == ASSENT_OK && !txid_valid(&r->txid) && log_may_have_evidence(l))
         read_log(l, r);
     else
         recall_ends(l, r);
@@ -240,9 +263,11 @@ static bool take_loaded(struct recall *r, const struct event_loaded *loaded)
         r->awaited &= ~(1U << i);
         const uint64_t ms = loaded->record == NULL ? 0 : hlc_to_ms(loaded->record->ts);
         if (ms + r->id.keep_ms >= r->now_ms) {
+            if (r->job->evidence.state != SQL_ID_COMMITTED)
+                r->job->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
             r->job->evidence.state = SQL_ID_COMMITTED;
-            r->job->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
-            r->job->evidence.same_body |= i % 2 == 1;
+            r->job->evidence.same_body |= i % LOG_FACTS == LOG_BODY;
+            r->job->evidence.undone |= i % LOG_FACTS == LOG_UNDONE;
         }
         return true;
     }
@@ -265,10 +290,10 @@ void ids_check(struct liaison *l, struct part *p)
 {
     if (p->has_rival)
         ids_fail_rival(p->job);
+    p->has_id_row = p->job->branch && *p->id.hash != '\0' && *p->job->row.entry == '\0';
     if (*p->id.hash == '\0' || p->job->status != ASSENT_OK) {
         part_vote(l, p);
-    } else if (p->job->branch && p->job->journaled) { /* The adoption has looked. */
-        p->has_id_row = *p->job->row.entry == '\0';
+    } else if (p->job->branch && !log_may_have_evidence(l)) { /* The adoption has looked. */
         vote(l, p, p->job);
     } else {
         part_move(p, PART_RECALLING);
@@ -288,11 +313,11 @@ void ids_asked(struct liaison *l, const struct sql_id *id, const struct txid *tx
                      (struct recall){.id = *id, .now_ms = now_ms(l), .asker = asker, .txid = *txid},
                      !is_service(l), l->now_us + JOB_PATIENCE_US);
     else
-        answer_evidence(l, asker,
-                        (struct sql_evidence){p->outcome.kind == OUTCOME_COMMITTED
-                                                  ? SQL_ID_COMMITTED
-                                                  : SQL_ID_PENDING,
-                                              p->head.txid, strcmp(p->id.body, id->body) == 0, 0});
+        answer_evidence(
+            l, asker,
+            (struct sql_evidence){p->outcome.kind == OUTCOME_COMMITTED ? SQL_ID_COMMITTED
+                                                                       : SQL_ID_PENDING,
+                                  p->head.txid, strcmp(p->id.body, id->body) == 0, 0, false});
 }
 
 void ids_free(struct liaison *l)

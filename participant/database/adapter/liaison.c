@@ -58,6 +58,7 @@ bool liaison_restore(struct liaison *l, const struct record *record)
     if (record_id_number(&record->txid) == NOTE_BLIND) {
         struct reader r = reader_of(blob_bytes(record->body));
         l->ids.blind_noted_ms = reader_u64(&r);
+        l->ids.logged_ms = reader_u64(&r);
         return reader_done(&r);
     }
     if (record_id_number(&record->txid) >= NOTE_INTENTS)

@@ -122,7 +122,6 @@ struct part {
     bool holds_id;   /* It may commit or has committed, and is in liaison.holders. */
     bool has_rival;  /* Another part held the id when this one arrived. */
     bool has_id_row; /* The journal has a row for the id, or gets it with the commit. */
-    bool id_in_log;  /* There is no journal, so the log takes the evidence. */
     uint64_t sent;   /* The number of confirmations when it was decided. */
     uint32_t askers; /* They wait for the commit. Only the newest are kept. */
     struct asker asker[PART_ASKERS_MAX];
@@ -171,6 +170,7 @@ struct ids {
     TAILQ_HEAD(, recall) recalls;
     /* Transactions up to this Unix time may have committed without evidence of their ids. */
     uint64_t blind_ms, blind_noted_ms;
+    uint64_t logged_ms;     /* The log may have evidence that is valid until this Unix time. */
     int64_t clock_ahead_ms; /* That of the coordinator which was heard last. */
     struct id_page page;
 };

@@ -17,9 +17,9 @@ static MYSQL_RES *read_committed(struct mariadb *m, struct job *job, const char 
 {
     MYSQL_RES *rows = NULL;
     if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"))
-        rows =
-            maria_query(m, job, "SELECT %s FROM %s WHERE %.*s", columns, m->c.setup->journal.text,
-                        (int)condition->len, (const char *)condition->data);
+        rows = maria_query(m, job, "SELECT %s FROM %s WHERE %.*s" ALL_ROWS, columns,
+                           m->c.setup->journal.text, (int)condition->len,
+                           (const char *)condition->data);
     else
         maria_fail(m, job, false);
     m->c.broken |= rows == NULL; /* The isolation level may still be pending. */

@@ -71,9 +71,9 @@ static void find_proofs(struct mariadb *m, const struct adoptions *listed, struc
     writer_u8(&names, ')');
     maria_match_ids(&names, listed);
     if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"))
-        rows =
-            maria_query(m, query, "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN %.*s",
-                        m->c.setup->journal.text, (int)names.len, (const char *)names.data);
+        rows = maria_query(m, query,
+                           "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN %.*s" ALL_ROWS,
+                           m->c.setup->journal.text, (int)names.len, (const char *)names.data);
     else
         maria_fail(m, query, false);
     for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)

@@ -22,6 +22,8 @@
 #include "participant/database/kept.h"
 
 #define QUERY_BYTES 1024
+/* This overrides the server's sql_select_limit. */
+#define ALL_ROWS " LIMIT 1000000"
 
 /* The library call that an exchange makes next, or is waiting in. */
 enum maria_call { CALL_NONE, CALL_QUERY, CALL_NEXT_RESULT, CALL_FETCH_ROW };

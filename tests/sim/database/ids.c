@@ -25,8 +25,7 @@ void ids_check_vote(struct world *w, struct txn *t)
     for (const struct txn *other = w->txn; other < w->txn + w->txns; other++)
         require(w,
                 other == t || t->vote.kind != VOTE_PREPARED || t->untagged || other->untagged ||
-                    other->lost || (other->by_hand && !w->service) ||
-                    !may_apply(w, other, t->caller),
+                    other->lost || !may_apply(w, other, t->caller),
                 "an id can be applied twice");
 }
 

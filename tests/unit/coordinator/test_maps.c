@@ -812,8 +812,10 @@ static const char *no_name(void *arg, node_id node)
     return NULL;
 }
 
-static struct blob *no_history(void *arg, const struct map *now, const struct map *next)
+static struct blob *no_history(void *arg, const struct map *now, const struct map *next,
+                               struct bytes restore)
 {
+    (void)restore;
     (void)arg, (void)now, (void)next;
     return NULL;
 }

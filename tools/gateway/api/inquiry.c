@@ -210,6 +210,8 @@ static void take_evidence(struct inquiry *q, node_id node, struct sql_evidence e
         q->databases.id[q->databases.n++] = node;
     if (e.state != SQL_ID_COMMITTED)
         return;
+    if (e.undone)
+        q->undone = node;
     e.same_body |= plan_has_branch(q->plan, &e.writer);
     if (q->evidence.state != SQL_ID_COMMITTED || txid_route(&e.writer) == 0)
         q->evidence = e;
@@ -279,8 +281,11 @@ void inquiry_start(struct inquiry *q, enum inquiry_purpose purpose, uint32_t tim
     q->arg = arg;
     q->silent = q->databases.n = 0;
     q->disproved = false;
-    if (purpose == INQUIRY_TO_COMMIT && q->seen_ms > admin_view(q->gateway->db)->map->made_ms)
+    /* An idle gateway can read a receipt without hearing of the newest map. */
+    const bool fresh = purpose == INQUIRY_TO_CANCEL || q->may_be_repeat;
+    if (purpose == INQUIRY_TO_COMMIT && !fresh &&
+        q->seen_ms > admin_view(q->gateway->db)->map->made_ms)
         done(INQUIRY_UNUSED, arg);
     else
-        losses_update(q->gateway, purpose == INQUIRY_TO_CANCEL, timeout_ms, on_losses, q);
+        losses_update(q->gateway, fresh, timeout_ms, on_losses, q);
 }

@@ -311,6 +311,7 @@ static void replay_evidence(struct once *o)
     o->version.ts = hlc_from_ms(MAX(txid_ms(&q->evidence.writer), q->loss.from_ms + 1));
     memcpy(o->version.txid.bytes, q->evidence.writer.b, TXID_BYTES);
     o->origin = RECEIPT_COPY;
+    o->undone = q->undone;
     replay(o, q->evidence.same_body, true);
 }
 
