@@ -121,6 +121,12 @@ struct losses_recorded loss_read_all(struct bytes history)
     return all;
 }
 
+/* The span begins at a timestamp, but ends by the wall clock, of which timestamps can be ahead. */
+bool loss_spans(const struct loss *loss, const struct txid *txid, hlc_ts commit_ts)
+{
+    return hlc_to_ms(commit_ts) >= loss->from_ms && txid_ms(txid) < loss->to_ms;
+}
+
 bool loss_may_cover(const struct loss *loss, struct bytes key)
 {
     return bytes_has_prefix(key, bytes_of(loss->prefix, loss->prefix_len));

@@ -35,6 +35,8 @@ void loss_write_failover(struct writer *out, const struct cluster *c, const stru
 /* Returns the losses in a history of maps. Lines that it cannot read are ignored. */
 struct losses_recorded loss_read_all(struct bytes history);
 
+/* Returns whether a commit lies in the span of time. */
+bool loss_spans(const struct loss *loss, const struct txid *txid, hlc_ts commit_ts);
 bool loss_may_cover(const struct loss *loss, struct bytes key);
 /* Returns whether the loss has certainly discarded the commits to this key. */
 bool loss_covers(const struct loss *loss, const struct cluster *c, struct bytes key);

@@ -36,7 +36,7 @@ void service_abandon(struct liaison *l, const struct txid *txid, struct asker as
     struct part *p = part_find(l, txid);
     bool allowed = p != NULL && is_unconfirmed(p);
     if (MUTANT(SERVICE_ABANDONS_ANYTHING))
-        allowed = p != NULL;
+        allowed = p != NULL && p->state == PART_PREPARED;
     if (!allowed) {
         liaison_answer(l, asker, ASSENT_NOT_FOUND,
                        "no call is being repeated for this transaction: see 'assent indoubt'");

@@ -79,11 +79,12 @@ ends_with() { "${@:2}"; [ $? = "$1" ]; }
 ok 'assent outcome says so' eventually ends_with 4 "$ASSENT" outcome "$(jq -r .txid "$WORK/answer")"
 stop ledger && start ledger
 receipts_fail_over
-is 'the first request after it is not applied again' "$(request PUT "$keys" "$(add dc1/a)") $(value_of dc1/a)" 'unknown FORGOTTEN 1'
+is 'the first request after it is not applied again' "$(request PUT "$keys" "$(add dc1/a)")" 'unknown FORGOTTEN'
 start dc1-p
 kill9 seats && start seats
 connected
 
+is 'its key is unchanged' "$(value_of dc1/a)" 1
 like 'the history has the loss' "$("$ASSENT" map --history)" "discards the commits since 20.*Z to '_txn/'"
 causes() { curl -sS "$gateway_url/v1/losses?key=$1" | jq -c '[.losses[].cause]'; }
 is 'the gateway lists it for the keys that it concerns' "$(causes _txn/a) $(causes dc1/a)" '["failover"] []'
@@ -100,7 +101,7 @@ is 'a failing check does not hide the commit' "$(request PUT both "$(insert ledg
 is 'a mixed outcome stays mixed' "$(request PUT undone "$(insert ledger undone), $(add dc1/d)") $(value_of dc1/d)" 'mixed MIXED 1'
 is 'keys are not written again if the caller gives the age' "$(request PUT chosen "$(add dc1/b)" -H 'Idempotency-Age: 3600000') $(value_of dc1/b)" 'unknown FORGOTTEN 1'
 is 'and they are not reported as aborted' "$(request PUT chosen "$(add dc1/b 1)"), $(request DELETE chosen)" 'unknown FORGOTTEN, unknown FORGOTTEN'
-is 'a late copy of a cancelled request does not commit' "$(request PUT "$cancelled" "$(insert ledger cancelled)")" 'aborted RECOVERED'
+is 'a late copy of a cancelled request does not commit' "$(request PUT "$cancelled" "$(insert shop cancelled)")" 'aborted RECOVERED'
 is 'without proof, an old request is not aborted' "$(request PUT old "$(insert ledger old)" -H 'Idempotency-Age: 3600000')" 'unknown FORGOTTEN'
 is 'new ids work' "$(request PUT new-1 "$(add dc2/a)"), $(request PUT new-2 "$(insert ledger new), $(add dc2/a 1)"), $(request DELETE "$(generated_id)")" \
     'committed, aborted OUT_OF_BOUNDS, aborted ROLLED_BACK'

@@ -22,6 +22,7 @@ struct run {
     struct world w; /* first: the liaison's host gets one pointer */
     uint32_t incarnation;
     hlc_ts ceiling, floor;
+    hlc_ts floor_emitted; /* The participant refuses older branches before it is durable. */
     struct effects storage;
     struct kv_resource *resource;
     struct participant *core;
@@ -64,7 +65,7 @@ static void heard(struct run *r, const struct msg *m)
                 "a vote for what is not prepared");
         require(&r->w,
                 t->vote.reason != ASSENT_SQL_FAILED || !sql_is_branch(&t->id) || t->twin != NULL ||
-                    t->state != ABSENT || txid_ms(&t->id) < hlc_to_ms(r->floor) ||
+                    t->state != ABSENT || txid_ms(&t->id) < hlc_to_ms(r->floor_emitted) ||
                     r->w.now_us - t->sent_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000),
                 "a branch is refused before its application had time to prepare it");
     } else if (m->type == MSG_DECIDED) {
@@ -88,6 +89,8 @@ static void carry_out(struct run *r, struct effects *effects)
     while ((effect = TAILQ_FIRST(effects)) != NULL) {
         TAILQ_REMOVE(effects, effect, link);
         require(&r->w, effect->kind != EFFECT_HALT, "the core halts");
+        if (effect->kind == EFFECT_PERSIST && effect->record.kind == RECORD_WATERMARK)
+            r->floor_emitted = effect->record.ts;
         if (effect->kind != EFFECT_SEND) {
             TAILQ_INSERT_TAIL(&r->storage, effect, link);
             continue;

@@ -105,12 +105,14 @@ static bool writes_keys(const struct step *s)
     return step_writes(s) || s->kind == STEP_EVENT;
 }
 
-const struct loss *inquiry_discarded(const struct inquiry *q, uint64_t commit_ms)
+const struct loss *inquiry_discarded(const struct inquiry *q, const assent_version *commit)
 {
+    struct txid txid;
+    memcpy(txid.b, commit->txid.bytes, TXID_BYTES);
     const struct losses_recorded *all = &q->gateway->losses;
     for (size_t k = 0; k < all->n; k++) {
         const struct loss *loss = &all->loss[k];
-        if (commit_ms <= loss->from_ms || commit_ms >= loss->to_ms)
+        if (!loss_spans(loss, &txid, commit->ts))
             continue;
         if (q->plan->steps == 0)
             return loss;

@@ -49,8 +49,8 @@ void inquiry_init(struct inquiry *q, const struct request *r, const struct plan 
 /* Each of its two steps takes at most timeout_ms. done() can be called at once. */
 void inquiry_start(struct inquiry *q, enum inquiry_purpose purpose, uint32_t timeout_ms,
                    void (*done)(enum inquiry_finding finding, void *arg), void *arg);
-/* Returns a loss that may have discarded writes of the id's commit at this Unix time, or NULL. With
+/* Returns a loss that may have discarded writes of the id's commit with this version, or NULL. With
  * a plan, the loss has certainly done so. The pointer lives until the next turn of the loop. */
-const struct loss *inquiry_discarded(const struct inquiry *q, uint64_t commit_ms);
+const struct loss *inquiry_discarded(const struct inquiry *q, const assent_version *commit);
 
 #endif

@@ -251,7 +251,7 @@ static void ask_databases(struct once *o)
 static void on_losses(bool known, void *arg)
 {
     struct once *o = arg;
-    const struct loss *loss = inquiry_discarded(&o->inquiry, hlc_to_ms(o->version.ts));
+    const struct loss *loss = inquiry_discarded(&o->inquiry, &o->version);
     if (loss != NULL)
         o->loss = *loss;
     if (known)
