@@ -39,7 +39,6 @@ static void send_away(struct slot *s, enum errand_kind kind, bool inspects)
 void slot_close(struct slot *s, bool lost)
 {
     struct connection *c = s->errand.connection;
-    errand_dismiss(&s->errand);
     watch(s, 0);
     if (s->socket >= 0) {
         /* A healthy connection can still say goodbye, which keeps the server's log clean. */
@@ -48,6 +47,7 @@ void slot_close(struct slot *s, bool lost)
     }
     if (c != NULL)
         s->pool->server->close(c);
+    errand_dismiss(&s->errand);
     job_free(s->errand.opening);
     s->errand.opening = NULL;
     s->errand.connection = NULL;

@@ -17,9 +17,9 @@ static MYSQL_RES *read_committed(struct mariadb *m, struct job *job, const char 
 {
     MYSQL_RES *rows = NULL;
     if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"))
-        rows = maria_query(m, job, "SELECT %s FROM %s WHERE %.*s" ALL_ROWS, columns,
-                           m->c.setup->journal.text, (int)condition->len,
-                           (const char *)condition->data);
+        rows =
+            maria_query(m, job, "SELECT %s FROM %s WHERE %.*s", columns, m->c.setup->journal.text,
+                        (int)condition->len, (const char *)condition->data);
     else
         maria_fail(m, job, false);
     m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
@@ -32,6 +32,7 @@ void maria_recall(struct connection *c, const struct adoptions *all, struct job 
     struct writer condition = {0};
     writer_format(&condition, "FALSE");
     maria_match_ids(&condition, all);
+    writer_format(&condition, ALL_ROWS);
     MYSQL_RES *rows = read_committed(maria_of(c), query, "entry, name", &condition);
     for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         for (uint32_t i = 0; i < all->n && row[1] != NULL; i++)
@@ -44,11 +45,12 @@ void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *
 {
     struct writer condition = {0};
     struct job aside = {0};
-    writer_format(&condition, "entry > '%s' AND entry <= '%s'", survey->name.text, w->proof.text);
-    MYSQL_RES *rows = read_committed(m, &aside, "max(entry)", &condition);
+    writer_format(&condition, "entry > '%s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
+                  survey->name.text, w->proof.text);
+    MYSQL_RES *rows = read_committed(m, &aside, "entry", &condition);
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
-    if (row != NULL)
-        witness_found(w, row[0] == NULL ? "" : row[0]);
+    if (rows != NULL)
+        witness_found(w, row == NULL ? "" : row[0]);
     else if (aside.status != ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
         job_fail(survey, aside.status, "%s", aside.detail);
     mysql_free_result(rows);
