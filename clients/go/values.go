@@ -82,6 +82,8 @@ type Commit struct {
 	// Databases is "committed" if the commit is visible in every database and service, and "unconfirmed" if that is
 	// not known yet. It is empty if the transaction has neither, and in the answers of Outcome and Cancel.
 	Databases string
+	// Warning is set by Outcome and Cancel if a failover or a restore may have discarded keys of this commit.
+	Warning string
 }
 
 // Result is the result of one operation. Only the fields that belong to the operation are set.
@@ -191,9 +193,9 @@ func (p *pageJSON) entries() (entries []Entry) {
 }
 
 type commitJSON struct {
-	Status, ID, TxID, Session, Databases string
-	Timestamp                            Timestamp `json:",string"`
-	Results                              []struct {
+	Status, ID, TxID, Session, Databases, Warning string
+	Timestamp                                     Timestamp `json:",string"`
+	Results                                       []struct {
 		entryJSON
 		rowsJSON
 		Entries   []entryJSON
@@ -206,6 +208,7 @@ type commitJSON struct {
 
 func (c *commitJSON) commit() *Commit {
 	commit := &Commit{ID: c.ID, TxID: c.TxID, Timestamp: c.Timestamp, Session: c.Session, Databases: c.Databases}
+	commit.Warning = c.Warning
 	for _, r := range c.Results {
 		result := Result{Entry: r.entry(), Truncated: r.Truncated, Rows: r.rows(), Lost: r.Lost}
 		if r.Service != "" {

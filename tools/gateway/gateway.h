@@ -28,7 +28,8 @@ struct gateway {
     struct monitor *monitor;
     bool probing; /* A readiness probe is asking the nodes. */
     struct losses_recorded losses;
-    uint32_t losses_map; /* The map whose history they come from, or 0. */
+    uint32_t losses_map;    /* The map whose history they come from, or 0. */
+    uint64_t losses_due_us; /* When to ask again even if no newer map has been heard of. */
     struct server *server;
     struct sweeper *sweeper;
     struct watchers *watchers;

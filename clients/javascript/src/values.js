@@ -13,7 +13,7 @@ import { bytesOf, numberOf, typedValue } from "./sql.js";
 /** @typedef {Entry | Range | Rows | Reply | {lost: string} | null} Result Null for writes, checks and absent keys. */
 /**
  * @typedef {{id: string, txid: string, timestamp: string, session: string, results: Result[],
- *   databases?: "committed" | "unconfirmed" | "mixed"}} Commit
+ *   databases?: "committed" | "unconfirmed" | "mixed", warning?: string}} Commit
  */
 /** @typedef {{txid: string, key: Uint8Array, value: Uint8Array | null}} Change A deleted key has null. */
 /** @typedef {{txid: string, topic: Uint8Array, key: Uint8Array, type: Uint8Array, payload: Uint8Array}} Event */

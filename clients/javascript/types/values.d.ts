@@ -108,6 +108,7 @@ export type Commit = {
     session: string;
     results: Result[];
     databases?: "committed" | "unconfirmed" | "mixed";
+    warning?: string;
 };
 /**
  * A deleted key has null.

@@ -89,6 +89,7 @@ class Commit:
     session: str
     results: list[Result]
     databases: Literal["committed", "unconfirmed", "mixed"] | None
+    warning: str | None = None  # Why keys of an earlier commit may have been discarded.
 
 
 @dataclass(frozen=True)
@@ -155,7 +156,8 @@ def result_of(json: Json | None, typed: bool = False) -> Result:
 def commit_of(json: Json, typed: Container[int] = ()) -> Commit:
     """`typed` has the indices of the statements whose values are converted by their columns' types."""
     results = [result_of(result, index in typed) for index, result in enumerate(json.get("results", []))]
-    return Commit(json["id"], json["txid"], int(json["timestamp"]), json["session"], results, json.get("databases"))
+    return Commit(json["id"], json["txid"], int(json["timestamp"]), json["session"], results, json.get("databases"),
+                  json.get("warning"))
 
 
 def change_of(json: Json) -> Change | Event:

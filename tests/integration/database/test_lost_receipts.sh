@@ -118,13 +118,19 @@ like 'it keeps the receipts of rows' "$(value_of _txn/late) $(value_of _txn/new-
 is 'a commit that has lost its key is mixed' "$(request PUT late "$(insert ledger late), $(add dc2/late)")" 'mixed MIXED'
 like 'its outcome has a warning' "$(request GET late) $(jq -r .warning "$WORK/answer")" '^committed a restore at '
 is 'keys that were lost with their receipt can be written again' "$(request PUT new-1 "$(add dc2/a)") $(value_of dc2/a)" 'committed 1'
+half='{"op": "sql", "database": "ledger", "statement": "SELECT 1"}, {"op": "sql", "database": "shop", "statement": "SELECT 1"}'
+request PUT half "$half" >/dev/null
+ledger "DELETE FROM assent_journal WHERE name LIKE '%$(jq -r .txid "$WORK/answer" | tr -d -)%'" # It is as an older backup has it.
 gateway_stop
 ok 'the first cluster stops cleanly' stop_all
 
 leases=1 databases_cluster second --datacenters 1
 ok 'a new cluster starts' start_all || finish
-gateway_start --timeout "${DEADLINE}s"
 ok 'the backup is restored' "$ASSENT" restore "$WORK/backups"
+gateway_start --timeout "${DEADLINE}s"
+like 'a new gateway knows of the restore, and the Python package passes on its warning' "$(PYTHONPATH=clients/python python3 -B -c \
+    "import assent; print(assent.Client('$gateway_url').outcome('late').warning)" 2>&1)" '^a restore at '
+is 'a commit that only one of its databases can show is not reported as whole' "$(request PUT half "$half")" 'unknown FORGOTTEN'
 for db in "${databases[@]}"; do
     is "$db still knows its ids" "$(request PUT "$db-1" "${body[$db-1]}") $(request DELETE "$db-2") $(request DELETE "$db-3")" 'committed committed committed'
     like "$db has applied each once" "$(items "$db")" "^(both late )?$db-1 $db-2 $db-3\$"

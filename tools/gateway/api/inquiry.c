@@ -207,6 +207,8 @@ static void take_evidence(struct inquiry *q, node_id node, struct sql_evidence e
 {
     if (e.state == SQL_ID_PENDING)
         q->silent = node;
+    if (e.state == SQL_ID_ABSENT && q->plan->steps > 0)
+        q->lacking = node;
     q->disproved |= e.state == SQL_ID_ABSENT && e.since_ms + CLOCKS_MS < q->seen_ms;
     if ((e.state == SQL_ID_COMMITTED || q->plan->steps > 0) && q->databases.n < PARTICIPANTS_MAX)
         q->databases.id[q->databases.n++] = node;
@@ -281,7 +283,7 @@ void inquiry_start(struct inquiry *q, enum inquiry_purpose purpose, uint32_t tim
     q->timeout_ms = timeout_ms;
     q->done = done;
     q->arg = arg;
-    q->silent = q->databases.n = 0;
+    q->silent = q->lacking = q->databases.n = 0;
     q->disproved = false;
     /* An idle gateway can read a receipt without hearing of the newest map. */
     const bool fresh = purpose == INQUIRY_TO_CANCEL || q->may_be_repeat;

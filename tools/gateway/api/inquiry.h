@@ -40,6 +40,7 @@ struct inquiry {
     struct sql_evidence evidence;  /* For INQUIRY_COMMITTED. */
     struct participants databases; /* Those that are known to have had a part in that commit. */
     node_id undone;                /* One of them that has not applied its part, or 0. */
+    node_id lacking;               /* One of them that has no evidence of its part, or 0. */
     char why[768];                 /* For the last three findings. */
 };
 

@@ -1,7 +1,10 @@
 #include "tools/gateway/api/losses.h"
 
 #include "clients/c/admin.h"
+#include "lib/system/clock.h"
 #include "tools/common/show.h"
+
+#define KEPT_US 1000000u
 
 struct update {
     struct gateway *gateway;
@@ -31,6 +34,7 @@ static void on_history(uint32_t number, struct bytes history, void *arg)
 void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
                    void (*done)(bool known, void *arg), void *arg)
 {
+    fresh |= g->losses_map == 0 || clock_now_us() >= g->losses_due_us;
     /* Without leases, the map never changes. */
     if (admin_view(g->db)->cluster->lease_ms == 0 || (!fresh && are_known(g))) {
         done(true, arg);
@@ -38,6 +42,7 @@ void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
     }
     struct update *u = xmalloc(sizeof *u);
     *u = (struct update){g, done, arg};
+    g->losses_due_us = clock_now_us() + KEPT_US;
     admin_history_uv(g->db, timeout_ms, on_history, u);
 }
 

@@ -6,8 +6,9 @@
 
 #define LOSSES_UNKNOWN "no coordinator has said whether a failover or a restore has lost commits"
 
-/* Brings g->losses up to the newest map that the gateway has heard of. With `fresh`, it also asks
- * for a newer one. done() can be called at once, and gets false if they are still out of date. */
+/* Brings g->losses up to the newest map that the gateway has heard of. With `fresh`, and otherwise
+ * once a second, it also asks for a newer one. done() can be called at once, and gets false if they
+ * are still out of date. */
 void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
                    void (*done)(bool known, void *arg), void *arg);
 /* Handles GET /v1/losses. */

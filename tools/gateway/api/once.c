@@ -170,7 +170,10 @@ static void tell_committed(struct once *o, json_t *results)
                   "session", render_session(o->db, o->version.ts), "databases",
                   o->undone != 0 ? "mixed" : o->databases, "results", results);
     if (mixed == NULL && o->loss.to_ms != 0)
-        json_object_set_new(json, "warning", refusal_sentence(loss_describe(&o->loss).text));
+        json_object_set_new(json, "warning",
+                            json_sprintf("%s. If the transaction wrote any keys, check them; GET "
+                                         "/v1/losses lists all affected prefixes",
+                                         loss_describe(&o->loss).text));
     answer(o, mixed != NULL ? 500 : 200, json);
 }
 
@@ -200,7 +203,7 @@ static void tell(struct once *o)
     } else if (o->unsure != 0 && o->undone == 0) {
         refuse(&no, 504, "FORGOTTEN",
                "the transaction has committed, but %s has failed over or was restored, and cannot "
-               "show its part; do not repeat it, and see 'assent status'",
+               "show its part; do not repeat it, compare the tables, and see 'assent status'",
                database_name(o, o->unsure));
         answer_refusal(o, &no);
     } else if (!results_wanted(&o->plan) || o->results != NULL) {
@@ -303,12 +306,16 @@ static void replay_receipt(struct once *o, const assent_entry *entry)
            o->origin == RECEIPT_ORIGINAL);
 }
 
-/* The commit has lost its receipt, so it is later than the beginning of that loss. */
+/* The evidence says when the transaction began. If a loss begins soon afterwards, the commit is
+ * taken to lie in it, because it has lost its receipt. */
 static void replay_evidence(struct once *o)
 {
     const struct inquiry *q = &o->inquiry;
+    const uint64_t began_ms = txid_ms(&q->evidence.writer), from_ms = q->loss.from_ms;
+    const uint32_t soon_ms = sql_branch_timeout_ms(&q->evidence.writer, ASK_MS_MAX);
     o->receipt = (struct receipt){.reason = "OK", .databases = q->databases};
-    o->version.ts = hlc_from_ms(MAX(txid_ms(&q->evidence.writer), q->loss.from_ms + 1));
+    o->version.ts = hlc_from_ms(from_ms < began_ms + soon_ms ? MAX(began_ms, from_ms) : began_ms);
+    o->unsure = q->lacking;
     memcpy(o->version.txid.bytes, q->evidence.writer.b, TXID_BYTES);
     o->origin = RECEIPT_COPY;
     o->undone = q->undone;

@@ -11,13 +11,18 @@ import java.util.List;
  *
  * @param results one element for each operation if any operation reads or calls a service, and otherwise none
  * @param confirmed false if a database or a service has not yet confirmed that it has applied the commit
+ * @param warning null, unless a failover or a restore may have discarded keys of this commit
  */
 public record Commit(String id, String txid, long timestamp, String session, List<Result> results,
-        boolean confirmed) {
+        boolean confirmed, String warning) {
+    public Commit(String id, String txid, long timestamp, String session, List<Result> results, boolean confirmed) {
+        this(id, txid, timestamp, session, results, confirmed, null);
+    }
+
     static Commit fromJson(JsonNode json) {
         return new Commit(json.get("id").asText(), json.get("txid").asText(), json.get("timestamp").asLong(),
                 json.get("session").asText(), list(json.path("results"), Commit::result),
-                !json.path("databases").asText().equals("unconfirmed"));
+                !json.path("databases").asText().equals("unconfirmed"), json.path("warning").textValue());
     }
 
     private static Result result(JsonNode json) {
