@@ -61,7 +61,9 @@ static void heard(struct run *r, const struct msg *m)
         struct txn *t = txn_of(r, &m->head.txid);
         t->vote = m->vote.vote;
         ids_check_vote(&r->w, t);
-        require(&r->w, t->vote.kind != VOTE_PREPARED || all_are(t, PREPARED),
+        /* A restart repeats the logged vote, even if an abort has been carried out since (D2). */
+        const bool repeated = t->outcome.kind == OUTCOME_ABORTED && t->pin != r->incarnation;
+        require(&r->w, t->vote.kind != VOTE_PREPARED || repeated || all_are(t, PREPARED),
                 "a vote for what is not prepared");
         require(&r->w,
                 t->vote.reason != ASSENT_SQL_FAILED || !sql_is_branch(&t->id) || t->twin != NULL ||
