@@ -342,6 +342,9 @@ static int finish(const struct command_call *call)
                 own->unready);
         uv_sleep(TURN_MS);
     }
+    if (rc == 0 && call->output != OUTPUT_JSON)
+        puts("The lost coordinators may have known outcomes of earlier transactions. Without other "
+             "proof, 'assent outcome' and the gateways report these as unknown.");
     if (own->quiet)
         return rc;
     if (rc == 0 && call->output == OUTPUT_JSON)
