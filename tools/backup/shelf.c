@@ -202,7 +202,8 @@ bool shelf_check_cluster_file(const struct shelf *s, const char *name, const str
     good = good && memcmp(&hash, &b->cluster_file, sizeof hash) == 0;
     if (!good)
         snprintf(why, why_size,
-                 "%s: it is missing, unreadable or modified; a restore does not need this file",
+                 "%s: it is missing, unreadable or modified; a restore does not need this file "
+                 "for the keys",
                  path);
     writer_free(&text);
     free(path);

@@ -49,7 +49,7 @@ struct segment_reader *shelf_segment(const struct shelf *s, const char *name,
 
 #define SHELF_CLUSTER_FILE "cluster.yaml"
 
-/* Verifies the backup's copy of the cluster file, if it has one. A restore does not need it. */
+/* Verifies the backup's copy of the cluster file, if it has one. */
 bool shelf_check_cluster_file(const struct shelf *s, const char *name, const struct backup *b,
                               char *why, size_t why_size);
 

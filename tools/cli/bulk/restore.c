@@ -21,6 +21,7 @@
 #include "lib/system/clock.h"
 #include "tools/cli/bulk/backup.h"
 #include "tools/cli/subcommands.h"
+#include "tools/cli/tasks/settings.h"
 #include "tools/common/everywhere.h"
 #include "tools/cli/bulk/load.h"
 #include "tools/common/output.h"
@@ -28,7 +29,7 @@
 #include "lib/system/progress.h"
 #include "tools/common/show.h"
 
-enum { OPTION_PREFIX = 256, OPTION_AS, OPTION_REPLACE };
+enum { OPTION_PREFIX = 256, OPTION_AS, OPTION_REPLACE, OPTION_SETTINGS, OPTION_TOKEN_DIR };
 
 #define PER_TXN   100
 #define CLIENTS   8
@@ -45,8 +46,11 @@ struct counts {
 struct restore_call {
     struct backup_prefixes prefixes;
     const char *as; /* NULL: the same prefix */
-    bool replace;
-    bool keyless; /* the backup is of some prefixes, and they had no key */
+    bool replace, settings;
+    const char *token_dir;
+    uint32_t given_timeout_ms;
+    struct cluster *saved; /* The backup's cluster file, or NULL. */
+    bool keyless;          /* the backup is of some prefixes, and they had no key */
 
     struct load load;
     struct shelf shelf;
@@ -72,6 +76,12 @@ static const struct argp_option options[] = {
      "Reset the restored prefixes to their state in the backup: overwrite values that differ, and "
      "delete keys that are not in the backup",
      0},
+    {"settings", OPTION_SETTINGS, 0, 0,
+     "Also restore the clients, their rights, the placement, and the database and service "
+     "participants",
+     0},
+    {"token-dir", OPTION_TOKEN_DIR, "DIR", 0,
+     "With --settings, also write each participant's join token to DIR/NAME.token", 0},
     {0},
 };
 
@@ -82,6 +92,10 @@ static int option(struct command_call *call, int key, char *arg)
         return backup_prefix(&own->prefixes, arg);
     if (key == OPTION_AS)
         own->as = arg;
+    else if (key == OPTION_TOKEN_DIR)
+        own->token_dir = arg;
+    else if (key == OPTION_SETTINGS)
+        own->settings = true;
     else
         own->replace = true;
     return 0;
@@ -223,6 +237,18 @@ static int check_prefixes(struct restore_call *own)
     return 0;
 }
 
+static int read_settings(struct restore_call *own)
+{
+    const struct backup *b = chain_backup(own->chain, 0);
+    char path[PATH_MAX], why[1024] = "the backup has no cluster file";
+    snprintf(path, sizeof path, "%s/%s/" SHELF_CLUSTER_FILE, own->shelf.path, own->name);
+    if (b->has_cluster_file && shelf_check_cluster_file(&own->shelf, own->name, b, why, sizeof why))
+        own->saved = cluster_load(path, why, sizeof why);
+    if (own->saved != NULL || !own->settings)
+        return 0;
+    return command_fail(EX_DATAERR, "restore: nothing is changed; leave out --settings: %s", why);
+}
+
 /* ---- beside the cluster ---- */
 
 static struct compare *compare_begin(struct restore_call *own)
@@ -292,6 +318,11 @@ static int count(struct restore_call *own, const char *what, struct counts *out)
     return got == COMPARE_FAILED ? compare_failed(own, status, why) : 0;
 }
 
+static const char *unchanged(const struct restore_call *own)
+{
+    return own->settings ? "only the settings are restored" : "nothing is changed";
+}
+
 /* Whether what is there may be changed: 0, or an exit status after saying what is there. */
 static int ask(const struct restore_call *own, const struct counts *there)
 {
@@ -304,7 +335,7 @@ static int ask(const struct restore_call *own, const struct counts *there)
              own->keyless ? "the backup has no keys at all, and " : "", there->more, there->other,
              there->other + there->more == COUNTED_MAX ? ", and perhaps more" : "", own->example);
     if (isatty(STDIN_FILENO) == 0 || own->load.call->output == OUTPUT_JSON)
-        return command_fail(EXIT_ABORTED, "restore: %s: nothing is changed; %s", found,
+        return command_fail(EXIT_ABORTED, "restore: %s: %s; %s", found, unchanged(own),
                             own->keyless
                                 ? "name another backup, or run the command at a terminal and "
                                   "confirm to delete these keys"
@@ -314,8 +345,10 @@ static int ask(const struct restore_call *own, const struct counts *there)
     command_output_flush();
     if (fgets(answer, sizeof answer, stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
         return 0;
-    return command_fail(EXIT_ABORTED, "restore: nothing is changed; use --prefix to restore only "
-                                      "some keys, or --as to restore under another prefix");
+    return command_fail(EXIT_ABORTED,
+                        "restore: %s; use --prefix to restore only "
+                        "some keys, or --as to restore under another prefix",
+                        unchanged(own));
 }
 
 /* ---- writing ---- */
@@ -363,7 +396,7 @@ static int record_loss(struct restore_call *own)
         status == ASSENT_INVALID)
         return 0;
     return command_fail(EX_UNAVAILABLE,
-                        "restore: nothing is changed, because the coordinators have not recorded "
+                        "restore: no key is changed, because the coordinators have not recorded "
                         "the restore; run the command again: %s",
                         assent_error());
 }
@@ -390,6 +423,16 @@ static int write_differences(struct restore_call *own, const struct counts *ther
 
 /* ---- the command ---- */
 
+static void say_differences(const struct restore_call *own, json_t *differences)
+{
+    if (json_array_size(differences) > 0)
+        printf("These settings are not as in the backup's cluster file%s:\n",
+               own->settings ? "" : " (--settings restores them)");
+    for (size_t i = 0; i < json_array_size(differences); i++)
+        printf("  %s\n", json_string_value(json_array_get(differences, i)));
+    json_decref(differences);
+}
+
 static int say_done(const struct restore_call *own, const struct counts *now)
 {
     char time[UTC_TEXT];
@@ -403,11 +446,14 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                             "and run the command again",
                             now->same, differ);
     uint64_t written = own->load.loaded - own->deleted;
+    json_t *differences =
+        own->saved == NULL ? NULL : settings_differences(own->saved, admin_view(own->db)->cluster);
     if (own->load.call->output == OUTPUT_JSON) {
-        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f, s:s*}", "backup", own->name,
-                                     "time", time, "keys", (json_int_t)now->same, "written",
-                                     (json_int_t)written, "deleted", (json_int_t)own->deleted,
-                                     "seconds", seconds, "loss", own->recording));
+        command_json_print(json_pack("{s:s, s:s, s:I, s:I, s:I, s:f, s:s*, s:o*}", "backup",
+                                     own->name, "time", time, "keys", (json_int_t)now->same,
+                                     "written", (json_int_t)written, "deleted",
+                                     (json_int_t)own->deleted, "seconds", seconds, "loss",
+                                     own->recording, "settings_that_differ", differences));
         return 0;
     }
     printf("all %" PRIu64 " keys are there as of %s, compared one by one; %" PRIu64 " were written",
@@ -423,6 +469,7 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                      "it has proof."
                    : "The cluster could not record this, which needs an admin client, leases and "
                      "upgraded nodes. Do not rely on an abort that it reports for an older id.");
+    say_differences(own, differences);
     return 0;
 }
 
@@ -446,12 +493,21 @@ static int restore(struct restore_call *own)
     if (rc == 0)
         rc = check_prefixes(own);
     if (rc == 0)
+        rc = read_settings(own);
+    if (rc == 0)
         rc = command_open(own->load.call, &own->db);
     if (rc != 0)
         return rc;
     command_learn_map(own->db);
+    if (own->settings) { /* They come first, because they may have to place the keys. */
+        struct command_call patient = *own->load.call;
+        patient.timeout_ms = own->given_timeout_ms;
+        rc = settings_restore(&patient, own->saved, admin_view(own->db)->cluster, own->token_dir);
+        command_learn_map(own->db);
+    }
     catch_up(own);
-    rc = count(own, "comparing", &there);
+    if (rc == 0)
+        rc = count(own, "comparing", &there);
     if (rc == 0)
         rc = ask(own, &there);
     if (rc == 0 && (own->as == NULL || there.other + there.more > 0))
@@ -475,6 +531,7 @@ static int run(struct command_call *call)
     own->load.path = call->word[0];
     own->load.shows_progress = isatty(STDERR_FILENO) != 0;
     own->began_us = clock_now_us();
+    own->given_timeout_ms = call->timeout_ms;
     call->timeout_ms = call->timeout_ms == 0 ? BACKUP_PATIENCE_MS : call->timeout_ms;
     backup_prefixes_sort(&own->prefixes);
     int rc = open_backup(own);
@@ -482,6 +539,7 @@ static int run(struct command_call *call)
         rc = choose_ranges(own);
     if (rc == 0)
         rc = restore(own);
+    cluster_free(own->saved);
     chain_close(own->chain);
     shelf_close(&own->shelf);
     free(own->range);

@@ -314,6 +314,11 @@ int growth_run(struct growth *g, const struct command_call *call, growth_plan *p
     int rc = task_open(c, call);
     if (rc == 0)
         rc = intake_load(&g->intake, c, bytes_of(c->before->id, sizeof c->before->id));
+    for (int i = 0; rc == 0 && g->model != NULL && i < g->intake.newcomers; i++) {
+        struct cluster_node *node = &g->intake.newcomer[i].node;
+        const struct cluster_node *model = cluster_node_named(g->model, node->name);
+        node->database = model != NULL ? model->database : node->database;
+    }
     if (rc == 0)
         rc = g->intake.saved == NULL ? begin(g, plan) : resume(g);
     if (rc == 0)

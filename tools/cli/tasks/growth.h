@@ -17,6 +17,7 @@ struct growth {
     bool shared_prefixes; /* Those that every datacenter stores. */
     int prefixes;
     struct bytes *prefix;
+    const struct cluster *model; /* If it is set, it has the newcomers' database settings. */
 };
 
 /* Fills the intake of a task that has no saved progress. */

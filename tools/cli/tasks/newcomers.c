@@ -331,9 +331,11 @@ static int add_entry(const struct change *c, struct cluster *draft, const struct
         return fail_overtaken(c, n);
     if (old == NULL) {
         entry.added = entry.role == ROLE_COORDINATOR && c->before->nodes > 0;
-        entry.database.connections = SQL_CONNECTIONS_DEFAULT;
-        entry.database.branch_timeout_ms = SQL_BRANCH_MS_DEFAULT;
-        entry.database.call_timeout_ms = SERVICE_CALL_MS_DEFAULT;
+        if (entry.database.connections == 0) {
+            entry.database.connections = SQL_CONNECTIONS_DEFAULT;
+            entry.database.branch_timeout_ms = SQL_BRANCH_MS_DEFAULT;
+            entry.database.call_timeout_ms = SERVICE_CALL_MS_DEFAULT;
+        }
     }
     entry.id = n->node.id;
     memcpy(entry.name, n->node.name, sizeof entry.name);
