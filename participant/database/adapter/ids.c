@@ -65,7 +65,7 @@ void ids_release(struct liaison *l, struct part *p)
 /* A clock that is ahead must not expire any evidence. */
 static uint64_t now_ms(const struct liaison *l)
 {
-    return l->wall_ms + (uint64_t)MIN(l->ids.clock_ahead_ms, 0);
+    return l->ids.epoch_ms == 0 ? l->wall_ms : MIN(l->wall_ms, l->ids.epoch_ms + l->now_us / 1000);
 }
 
 /* ---- commits without evidence ---- */
@@ -332,7 +332,7 @@ void ids_free(struct liaison *l)
 struct id_page ids_next_page(const struct liaison *l)
 {
     struct id_page page = {.after = l->ids.page.after, .limit = l->ids.page.limit};
-    uint64_t ms = now_ms(l);
+    uint64_t ms = l->ids.epoch_ms == 0 ? 0 : now_ms(l);
     if (MUTANT(SQL_ID_SWEPT_EARLY))
         ms += BLIND_AHEAD_MS;
     snprintf(page.now, sizeof page.now, "%012" PRIx64, ms);

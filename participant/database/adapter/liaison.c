@@ -235,7 +235,7 @@ static bool on_event(struct liaison *l, const struct event *e)
     case EVENT_LOADED:
         return ids_loaded(l, &e->loaded) || on_loaded(l, &e->loaded);
     case EVENT_PEER_CLOCK:
-        l->ids.clock_ahead_ms = e->peer.clock_ahead_ms;
+        l->ids.epoch_ms = l->wall_ms + (uint64_t)e->peer.clock_ahead_ms - l->now_us / 1000;
         return false;
     case EVENT_TICK:
         while ((job = l->host.done(l->host.arg)) != NULL)

@@ -170,8 +170,8 @@ struct ids {
     TAILQ_HEAD(, recall) recalls;
     /* Transactions up to this Unix time may have committed without evidence of their ids. */
     uint64_t blind_ms, blind_noted_ms;
-    uint64_t logged_ms;     /* The log may have evidence that is valid until this Unix time. */
-    int64_t clock_ahead_ms; /* That of the coordinator which was heard last. */
+    uint64_t logged_ms; /* The log may have evidence that is valid until this Unix time. */
+    uint64_t epoch_ms;  /* The last heard coordinator's clock less the monotonic one, or 0. */
     struct id_page page;
 };
 
