@@ -811,6 +811,17 @@ void nemesis_start(struct nemesis *n)
         sim_at(n->sim, &n->loss, n->sim->now_us + 500000);
 }
 
+/* The followers miss the last writes, although they are only a moment behind when all else has
+ * settled. The final reads must wait for them. */
+static void stall_followers(struct nemesis *n)
+{
+    struct harm *h = harm_new(n, STALL_US, undo_cut);
+    for (int a = 0; a < n->machines; a++)
+        for (int b = 0; b < n->machines; b++)
+            if (!machine_is_coordinator(&n->machine[a]) && !machine_is_coordinator(&n->machine[b]))
+                cut(h, n->machine[a].end.index, n->machine[b].end.index);
+}
+
 void nemesis_stop(struct nemesis *n, uint64_t down)
 {
     stop_timers(n);
@@ -830,6 +841,8 @@ void nemesis_stop(struct nemesis *n, uint64_t down)
         if ((down >> i & 1) != 0)
             machine_crash(m, DISKS_LOSE_POWER);
     }
+    if (n->config->followers && n->config->masters == 0 && down == 0)
+        stall_followers(n);
 }
 
 static struct machine *machine_of(const struct nemesis *n, node_id node)

@@ -42,6 +42,7 @@ struct run {
     struct masters *masters;
     struct backups *backups;
     uint64_t down; /* machines that stay away while the others settle */
+    uint64_t quiet_us; /* when the last write had ended */
 };
 
 static void set_latencies(struct run *r)
@@ -156,10 +157,10 @@ static bool is_part(const struct run *r, const struct machine *m)
 }
 
 /* A follower that was restarted may wait for some seconds until it is connected again. */
-static bool is_behind(const struct machine *m)
+static bool is_behind(const struct machine *m, uint64_t ms_max)
 {
     uint64_t follows = machine_status(m, "follows");
-    return follows != UINT64_MAX && machine_status(m, "follows_behind_ms") > CLOSE_MS;
+    return follows != UINT64_MAX && machine_status(m, "follows_behind_ms") > ms_max;
 }
 
 /* No map waits for a deposed primary, which copies nothing until it learns that it is a standby. */
@@ -179,7 +180,7 @@ static bool settled(const struct run *r)
         const struct machine *m = &r->machine[i];
         if ((r->down >> i & 1) == 0 && is_part(r, m) &&
             (open_work(m, r->down == 0) != 0 || !machine_storage_idle(m) ||
-             (r->down == 0 && (is_behind(m) || lacks_map(r, m)))))
+             (r->down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(r, m)))))
             return false;
     }
     return r->down != 0 || replicas_whole(chosen_newest(oracle_chosen(r->oracle)), file_in_force(r),
@@ -288,6 +289,24 @@ static void settle(struct run *r)
     oracle_check_settled(r->oracle);
 }
 
+static bool followers_are_current(const struct run *r)
+{
+    const uint64_t quiet_ms = (r->sim.now_us - r->quiet_us) / 1000;
+    for (int i = 0; i < r->machines; i++)
+        if (is_part(r, &r->machine[i]) && is_behind(&r->machine[i], quiet_ms))
+            return false;
+    return true;
+}
+
+/* A follower that is close may still lack the last write. Each must claim to have it, and the final
+ * reads then check that claim. */
+static void await_followers(struct run *r)
+{
+    r->quiet_us = r->sim.now_us;
+    if (!run_until(r, r->sim.now_us + SETTLE_US, followers_are_current))
+        sim_fail(&r->sim, "I9", "a follower does not catch up");
+}
+
 static bool idle(const struct run *r)
 {
     return workload_idle(r->workload) && backups_idle(r->backups);
@@ -343,6 +362,7 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     run_until(r, r->config.duration_us, NULL);
     primaries_free(primaries);
     settle(r);
+    await_followers(r);
     await_watermarks(r);
     workload_read_all(r->workload, &(struct view){.cluster = file_in_force(r),
                                                   .map = chosen_newest(oracle_chosen(r->oracle))});
