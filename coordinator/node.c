@@ -162,6 +162,15 @@ static bool are_neighbors(void *arg, node_id a, node_id b)
     return x != NULL && y != NULL && x->datacenter == y->datacenter;
 }
 
+static void note_full_disks(const struct coordinator_node *n, const struct map *next, struct writer *text)
+{
+    for (int i = 0; i < n->cluster->nodes; i++) {
+        const struct cluster_node *node = &n->cluster->node[i];
+        if (next->closed_at[node->id] == next->number && coordinator_hears_no_room(n->core, node->id))
+            writer_format(text, MAP_FULL_DISK_WORDS "%s\n", node->name);
+    }
+}
+
 static struct blob *history(void *arg, const struct map *now, const struct map *next,
                             struct bytes restore)
 {
@@ -179,6 +188,8 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
     writer_raw(&text, restore.data, restore.len);
     if (next->cause == MAP_FAILOVER)
         loss_write_failover(&text, cluster, now, next);
+    if (next->cause == MAP_LOST)
+        note_full_disks(arg, next, &text);
     cluster_changes(cluster, described, now, next, &text);
     change.text = writer_view(&text);
     struct blob *all = abandoned_history_add(cluster, described, now, next, change);
@@ -388,6 +399,8 @@ static void say_troubles(const struct coordinator_node *n, uint64_t now_us, stru
     for (int i = 0; i < n->cluster->nodes; i++) {
         const struct cluster_node *node = &n->cluster->node[i];
         const struct node_trouble trouble = coordinator_trouble(n->core, node->id, now_us);
+        if (coordinator_hears_no_room(n->core, node->id))
+            writer_format(text, "full_disk.%u 1\n", (unsigned)node->id);
         if (trouble.kind != TROUBLE_NONE &&
             (trouble.kind != TROUBLE_UNHEARD || node->role == ROLE_COORDINATOR))
             writer_format(text, "%s.%u %u\n", names[trouble.kind], (unsigned)node->id,

@@ -85,10 +85,7 @@ static void log_damage(struct nemesis *n, const struct active *a)
     const struct wan *wan = n->site->wan;
     struct fault_damage damage = {0};
     int ends = wan_ends(wan);
-    /* A replica with a full disk stays in the cluster map and refuses every write to its keys. */
-    if (a->p.kind == FAULT_DISK_FULL)
-        damage.unhealthy = UINT32_MAX;
-    else if (a->cut == NULL)
+    if (a->cut == NULL)
         damage.unhealthy = datacenters_of(n, &a->p);
     for (int pair = 0; a->cut != NULL && pair < ends * ends; pair++)
         if (a->cut[pair])

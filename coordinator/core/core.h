@@ -111,6 +111,8 @@ void coordinator_stats(const struct coordinator *c, struct coordinator_stats *ou
 const struct map *coordinator_map(const struct coordinator *c);
 /* For how long nothing was heard of a participant; 0: it is there, or nobody asks for leases. */
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us);
+/* Whether the participant is heard, and reports that its disk is full. */
+bool coordinator_hears_no_room(const struct coordinator *c, node_id participant);
 /* The participants that have never asked for a lease, where all must before the map can change. */
 struct node_set coordinator_unleased(const struct coordinator *c);
 

@@ -232,6 +232,11 @@
     /* partial failures: tests/sim/progress must find these */                                     \
     X(HEALTH_NOT_SHARED, "each coordinator drops replicas by its own view")                        \
     X(STALLED_KEEPS_LEASE, "a participant whose log is stalled keeps its lease")                   \
+    X(FULL_DISK_STAYS, "a replica whose disk is full is not dropped")                              \
+    X(FULL_DISK_RETURNS, "a replica returns while its disk is full")                               \
+    X(FULL_DISKS_ALL_GO, "full disks leave fewer replicas than min-replicas")                      \
+    X(FULL_DISK_NOT_TESTED, "a disk without writes counts as full although it has room")           \
+    X(FULL_COORDINATOR_LEADS, "a coordinator whose disk is full keeps its clients")                \
     X(UNANSWERED_KEEPS_LEASE, "a participant that can only send keeps its lease")                  \
     X(REPORT_IS_AN_ANSWER, "a coordinator that can only send counts as heard")                     \
     X(PAUSES_NOT_REPORTED, "a participant does not report its pauses")                             \

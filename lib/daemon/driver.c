@@ -29,10 +29,12 @@ struct work {
 
 static void run_effects(struct driver *d, struct effects *effects);
 
+/* A participant with a full disk can still serve reads, so its log does not count as stalled. */
 static uint32_t log_wait_us(struct driver *d, uint64_t now_us)
 {
     uint64_t wait_us = now_us - d->progress_us;
     if (wait_us >= HEALTH_DELAY_US_MIN && d->host.disk_full != NULL &&
+        (d->role->role == ROLE_PARTICIPANT || MUTANT(FULL_COORDINATOR_LEADS)) &&
         d->host.disk_full(d->host.arg)) {
         d->progress_us = now_us;
         return 0;

@@ -15,6 +15,8 @@ struct map_change {
 
 /* A line that records a loss (lib/cluster/loss.h) begins with this. */
 #define MAP_LOSS_WORD "discards "
+/* The text of a map that drops a replica with a full disk begins with this. */
+#define MAP_FULL_DISK_WORDS "full disk: "
 
 /* Returns whether an order's text is such lines, which a restore sends, and no cluster file. */
 bool map_text_is_loss(struct bytes text);

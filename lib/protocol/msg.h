@@ -350,7 +350,7 @@ struct msg_lease_ask {
 };
 
 enum copy_stage { COPY_FAR = 0, COPY_NEAR = 1, COPY_WHOLE = 2, COPY_FOLLOWS = 3, COPY_DRAINED = 4 };
-/* A member of a majority prefix adds this bit to the stage if its disk was recently full. */
+/* A participant adds this bit to the stage of all its prefixes if its disk was recently full. */
 #define COPY_NO_ROOM 0x80u
 
 struct msg_lease {

@@ -666,12 +666,14 @@ void participant_step(struct participant *p, const struct event *e, struct effec
     p->effects = effects;
     vitals_step(&p->vitals, e, timers_next(&p->timers));
     if (e->disk_full)
-        sets_disk_full(p);
+        vitals_disk_full(p);
     switch (e->kind) {
     case EVENT_MESSAGE:
         on_message(p, e);
         break;
     case EVENT_STORED:
+        if (e->stored.status == ASSENT_DISK_FULL)
+            vitals_disk_full(p);
         on_stored(p, &e->stored);
         break;
     case EVENT_LOADED:

@@ -10,7 +10,7 @@ const char *impairment_cause_name(enum impairment_cause cause)
     static const char *const names[IMPAIRMENT_CAUSES] = {
         [IMPAIRMENT_NONE] = "none",           [IMPAIRMENT_HUNG_DISK] = "hung_disk",
         [IMPAIRMENT_SLOW_DISK] = "slow_disk", [IMPAIRMENT_CUT_LINK] = "cut_link",
-        [IMPAIRMENT_SLOW_LINK] = "slow_link", [IMPAIRMENT_PAUSES] = "pauses"};
+        [IMPAIRMENT_SLOW_LINK] = "slow_link", [IMPAIRMENT_PAUSES] = "pauses", [IMPAIRMENT_FULL_DISK] = "full_disk"};
     return names[cause];
 }
 
@@ -56,6 +56,8 @@ static void put_node(struct writer *w, const struct view *view, const struct imp
     if (it->cause == IMPAIRMENT_HUNG_DISK)
         writer_format(w, "the disk of %s hangs: it has completed no write for %.1f s.", node,
                       (double)it->ms / 1000);
+    else if (it->cause == IMPAIRMENT_FULL_DISK)
+        writer_format(w, "the disk of %s is full.", node);
     else if (it->cause == IMPAIRMENT_SLOW_DISK)
         writer_format(w, "the disk of %s is slow: a recent write took %" PRIu64 " ms.", node,
                       it->ms);
@@ -131,6 +133,7 @@ static const char *remedy_of(enum impairment_cause cause)
 {
     static const char *const remedies[IMPAIRMENT_CAUSES] = {
         [IMPAIRMENT_HUNG_DISK] = "Check the disk and the kernel log on that machine",
+        [IMPAIRMENT_FULL_DISK] = "Free some space, but delete nothing in its data directory",
         [IMPAIRMENT_SLOW_DISK] = "Check the disk for errors and for load from other programs",
         [IMPAIRMENT_CUT_LINK] = "Check routes and firewalls in both directions, and look for "
                                 "peer.unreachable and peer.refused in the nodes' logs",

@@ -1,6 +1,6 @@
 /* The diagnosis has three steps:
  *
- * 1. A hung disk, a slow disk and a participant's pauses are measured by the node itself, so one
+ * 1. A hung, full or slow disk and a participant's pauses are measured by the node itself, so one
  *    coordinator that passes the measurement on is enough.
  * 2. Any other complaint could be the fault of either end. It is attributed to a node only if a
  *    majority of the coordinators makes it. A coordinator that is blamed in this way sees all other
@@ -33,6 +33,7 @@ struct witness {
 struct diagnosis {
     const struct view *view;
     struct node_set answered;
+    struct node_set no_room; /* the nodes that say themselves that their disk is full */
     struct witness witness[COORDINATORS_MAX]; /* the coordinators that answered and report health */
     int witnesses, quorum;
     struct node_set settled;  /* the nodes whose trouble is explained without a link */
@@ -43,9 +44,14 @@ struct diagnosis {
 #define EACH_WITNESS(w, d)                                                                         \
     for (const struct witness *(w) = (d)->witness; (w) < (d)->witness + (d)->witnesses; (w)++)
 
+bool impairment_is_of_disk(enum impairment_cause cause)
+{
+    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK || cause == IMPAIRMENT_SLOW_DISK;
+}
+
 bool impairment_is_failure(enum impairment_cause cause)
 {
-    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_CUT_LINK;
+    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK || cause == IMPAIRMENT_CUT_LINK;
 }
 
 /* ---- the reports ---- */
@@ -61,7 +67,7 @@ static void read_complaints(struct witness *w, const char *status)
         {"silent.", IMPAIRMENT_CUT_LINK, false},        {"unheard.", IMPAIRMENT_CUT_LINK, false},
         {"unanswered.", IMPAIRMENT_CUT_LINK, true},     {"slow_link.", IMPAIRMENT_SLOW_LINK, false},
         {"interrupted.", IMPAIRMENT_PAUSES, false},     {"slow_disk.", IMPAIRMENT_SLOW_DISK, false},
-        {"stalled_disk.", IMPAIRMENT_HUNG_DISK, false},
+        {"stalled_disk.", IMPAIRMENT_HUNG_DISK, false}, {"full_disk.", IMPAIRMENT_FULL_DISK, false},
     };
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         struct node_status_line line;
@@ -85,9 +91,11 @@ static void read_detoured(struct diagnosis *d, const char *status)
 static void read_reports(struct diagnosis *d, const char *const *status)
 {
     const struct cluster *c = d->view->cluster;
-    uint64_t detours;
+    uint64_t detours, full;
     for (int i = 0; i < c->nodes; i++) {
         node_set_put(&d->answered, c->node[i].id, status[i][0] != '\0');
+        if (node_status_number(status[i], "disk_full", &full) && full != 0)
+            node_set_add(&d->no_room, c->node[i].id);
         /* Releases without this counter do not report health, so their silence proves nothing. */
         if (c->node[i].role != ROLE_COORDINATOR || d->witnesses == COORDINATORS_MAX ||
             !node_status_number(status[i], "detours", &detours))
@@ -153,6 +161,8 @@ static enum impairment_cause measured_cause(const struct tally *t, bool particip
 {
     if (t->count[IMPAIRMENT_HUNG_DISK] > 0)
         return IMPAIRMENT_HUNG_DISK;
+    if (t->count[IMPAIRMENT_FULL_DISK] > 0)
+        return IMPAIRMENT_FULL_DISK;
     /* A pause in the middle of a write also looks like a slow disk. */
     if (t->count[IMPAIRMENT_SLOW_DISK] > 0 &&
         t->count[IMPAIRMENT_SLOW_DISK] >= t->count[IMPAIRMENT_PAUSES])
@@ -175,6 +185,9 @@ static void diagnose_node(struct diagnosis *d, const struct cluster_node *node)
     bool participant = node->role == ROLE_PARTICIPANT;
     struct tally t = tally_of(d, node->id, true);
     enum impairment_cause cause = measured_cause(&t, participant);
+    /* A coordinator reports only that its writes wait. */
+    if (impairment_is_of_disk(cause) && node_set_has(&d->no_room, node->id))
+        cause = IMPAIRMENT_FULL_DISK;
     /* waits.c reports a participant that runs although no coordinator hears it. */
     if (!is_running(d, node->id) || (participant && t.silences == d->witnesses)) {
         node_set_add(&d->settled, node->id);
@@ -187,7 +200,7 @@ static void diagnose_node(struct diagnosis *d, const struct cluster_node *node)
         cause = commonest_link_cause(&t);
     }
     node_set_add(&d->settled, node->id);
-    add(d, cause, node->id, t.ms[cause]);
+    add(d, cause, node->id, cause == IMPAIRMENT_FULL_DISK ? 0 : t.ms[cause]);
 }
 
 /* ---- links ---- */
@@ -275,7 +288,7 @@ static bool is_beside_hung_coordinator(const struct diagnosis *d, const struct i
 {
     const struct cluster_node *hung = cluster_node(d->view->cluster, it->node);
     const struct cluster_node *node = cluster_node(d->view->cluster, replica);
-    return it->cause == IMPAIRMENT_HUNG_DISK && hung->role == ROLE_COORDINATOR && node != NULL &&
+    return (it->cause == IMPAIRMENT_HUNG_DISK || it->cause == IMPAIRMENT_FULL_DISK) && hung->role == ROLE_COORDINATOR && node != NULL &&
            node->datacenter == hung->datacenter && node_set_has(&d->detoured, replica) &&
            is_healthy(d, replica);
 }
@@ -323,7 +336,7 @@ static void find_response(const struct diagnosis *d, struct impairment *it)
         it->avoids = healthy >= d->quorum;
         /* A coordinator whose links are impaired knows of no better one. */
         it->redirects =
-            it->avoids && (it->cause == IMPAIRMENT_HUNG_DISK || it->cause == IMPAIRMENT_SLOW_DISK);
+            it->avoids && impairment_is_of_disk(it->cause);
     }
 }
 

@@ -12,6 +12,7 @@
 enum impairment_cause {
     IMPAIRMENT_NONE,
     IMPAIRMENT_HUNG_DISK,
+    IMPAIRMENT_FULL_DISK,
     IMPAIRMENT_SLOW_DISK,
     IMPAIRMENT_CUT_LINK,
     IMPAIRMENT_SLOW_LINK,
@@ -64,6 +65,7 @@ struct impairment *impairments_between(const struct impairments *all, const stru
                                        int a, int b);
 /* Whether an impairment with this cause directly affects the node. */
 bool impairments_affect(const struct impairments *all, enum impairment_cause cause, node_id node);
+bool impairment_is_of_disk(enum impairment_cause cause);
 /* Whether the cause stops work, as opposed to delaying it. */
 bool impairment_is_failure(enum impairment_cause cause);
 

@@ -22,7 +22,7 @@ const char *map_cause_text(enum map_cause cause)
 const char *map_cause_explanation(enum map_cause cause)
 {
     if (cause == MAP_LOST)
-        return "replicas were silent or delayed commits";
+        return "replicas were silent or delayed commits, or had full disks";
     if (cause == MAP_COPIES)
         return "replicas made progress in catching up, or changed roles";
     return map_cause_text(cause);
@@ -38,8 +38,10 @@ static struct bytes next_line(struct bytes *text)
     return line;
 }
 
-static const char *unless_restore(const struct map_change *c, const char *cause)
+static const char *specific_cause(const struct map_change *c, const char *cause)
 {
+    if (c->cause == MAP_LOST && bytes_has_prefix(c->text, bytes_of_text(MAP_FULL_DISK_WORDS)))
+        return "the disk of a replica was full";
     return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup was restored" : cause;
 }
 
@@ -48,7 +50,7 @@ static void print_change(const struct map_change *c)
     char time[COMMAND_TIME_TEXT];
     struct bytes text = c->text;
     printf("map %u, %s, by %s: %s\n", c->number, command_time_text(hlc_from_ms(c->made_ms), time),
-           c->by.text, unless_restore(c, map_cause_explanation(c->cause)));
+           c->by.text, specific_cause(c, map_cause_explanation(c->cause)));
     while (text.len > 0) {
         printf("  ");
         command_print_bytes(stdout, next_line(&text));
@@ -67,7 +69,7 @@ static json_t *json_change(const struct map_change *c)
         "{s:i, s:s, s:s, s:s, s:o}", "number", (int)c->number, "since",
         command_time_text(hlc_from_ms(c->made_ms), time),
         c->cause == MAP_ORDERED || c->cause == MAP_FAILOVER ? "ordered_by" : "coordinator",
-        c->by.text, "cause", unless_restore(c, map_cause_text(c->cause)), "changes", changes);
+        c->by.text, "cause", specific_cause(c, map_cause_text(c->cause)), "changes", changes);
 }
 
 int map_history(const struct command_call *call, assent *db, uint32_t timeout_ms)

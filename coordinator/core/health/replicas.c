@@ -4,7 +4,9 @@
  * written replicas. Then nothing is dropped, and clients commit there. Otherwise this coordinator
  * looks for a clique: a majority of coordinators, itself included, that are all linked with each
  * other. It drops the replicas that some member of the clique cannot use. Any two majorities share
- * a member, so every other clique then has a home as well, and one map settles the matter. */
+ * a member, so every other clique then has a home as well, and one map settles the matter.
+ *
+ * A replica whose disk is full refuses writes at every home, so it is dropped first. */
 #include "coordinator/core/txn.h"
 
 #include "coordinator/core/map/majority.h"
@@ -131,12 +133,32 @@ static bool may_drop(const struct coordinator *c, const struct map_placement *p,
            is_slower_than_peers(c, p, r->node, staying);
 }
 
+/* The written replicas whose disks are full, or 0 if the others could not take the writes. */
+static uint32_t without_room(const struct coordinator *c, const struct map_placement *p)
+{
+    const struct node_set *unheard = &health_report_of(c, c->self_index)->unheard;
+    uint32_t victims = 0;
+    int staying = 0;
+    if (MUTANT(FULL_DISK_STAYS))
+        return 0;
+    for (int i = 0; i < p->replicas; i++) {
+        const struct map_replica *r = &p->replica[i];
+        if (!coordinator_hears_no_room(c, r->node))
+            staying += r->state == REPLICA_FULL && !node_set_has(unheard, r->node);
+        else if (replica_written(r->state) && r->apart == 0)
+            victims |= UINT32_C(1) << i;
+    }
+    if (MUTANT(FULL_DISKS_ALL_GO) && staying > 0)
+        return victims;
+    return staying >= (p->least == 0 ? 1 : p->least) ? victims : 0;
+}
+
 /* The replicas to drop. Dropping only some of those that are in the way would gain nothing. */
 static uint32_t victims_of(const struct coordinator *c, const struct map_placement *p)
 {
-    uint32_t written = written_of(p);
-    if (has_home(c, p, written))
-        return 0;
+    uint32_t written = written_of(p), roomless = without_room(c, p);
+    if (roomless != 0 || !c->health.troubled || has_home(c, p, written))
+        return roomless;
     uint32_t staying = usable_by_clique(c, p, written);
     int full = 0;
     for (int i = 0; i < p->replicas; i++) {
@@ -169,12 +191,12 @@ struct map *replicas_evict(struct coordinator *c, struct node_set *close)
     const struct map *now = c->maps.map;
     struct map *m = NULL;
     *close = (struct node_set){0};
-    bool possible = c->health.troubled && health_is_shared(c);
+    bool possible = (c->health.troubled || !node_set_empty(&c->maps.no_room)) && health_is_shared(c);
     if (MUTANT(HOMELESS_PREFIX_STAYS))
         possible = false;
     for (int p = 0; possible && p < now->placements; p++) {
         const bool majority = now->placement[p].majority.active;
-        const int successor = majority ? successor_of(c, p) : -1;
+        const int successor = majority && c->health.troubled ? successor_of(c, p) : -1;
         if (successor >= 0) {
             m = m == NULL ? map_copy(now) : m;
             majority_depose(m, p, successor, close);
@@ -268,6 +290,8 @@ bool replicas_may_return(const struct coordinator *c, const struct map_placement
         return true;
     if (!health_is_shared(c))
         return true;
+    if (coordinator_hears_no_room(c, node) && !MUTANT(FULL_DISK_RETURNS))
+        return false;
     if (health_majority_lists(c, node, false))
         return false;
     if (health_majority_lists(c, node, true))

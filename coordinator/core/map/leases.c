@@ -53,6 +53,11 @@ uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant,
     return c->config.lease_ms > 0 && silent_us >= LEASE_LOST_US ? silent_us : 0;
 }
 
+bool coordinator_hears_no_room(const struct coordinator *c, node_id participant)
+{
+    return node_set_has(&c->maps.no_room, participant) && !leases_lost(c, participant);
+}
+
 static int by_placement(const void *a, const void *b)
 {
     return ((const struct copied *)a)->placement - ((const struct copied *)b)->placement;
@@ -231,6 +236,7 @@ void leases_ask(struct coordinator *c, const struct event *e)
         s->heard_us[node] = c->now_us;
     s->has_map[node] = ask->map;
     take_copies(&s->copies[node], ask->copies);
+    node_set_put(&s->no_room, node, s->copies[node].n > 0 && s->copies[node].of[0].no_room);
     if (c->config.lease_ms == 0)
         return;
     note_leased(c);

@@ -101,7 +101,7 @@ struct takeover {
 struct copied {
     enum copy_stage stage;
     uint16_t placement;
-    bool no_room; /* It is a member of a majority prefix, and its disk was recently full. */
+    bool no_room; /* Its disk was recently full. */
     hlc_ts upto;  /* COPY_FOLLOWS: it is complete up to then; COPY_DRAINED: see majority.h */
 };
 
@@ -148,6 +148,7 @@ struct maps {
     uint64_t unanswered_us[NODES_MAX + 1]; /* the first message to it since its last; 0: none */
     uint32_t has_map[NODES_MAX + 1];
     struct copies copies[NODES_MAX + 1];
+    struct node_set no_room; /* the participants whose last LEASE_ASK reported a full disk */
     hlc_ts ceiling; /* emitted: at or above all that was granted or accepted */
     hlc_ts ceiling_durable;
     uint32_t ceilings;         /* records on their way to the disk */

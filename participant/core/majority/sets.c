@@ -11,7 +11,6 @@
 #include "participant/core/participant.h"
 
 #define TICK_US 100000u
-#define FULL_US 5000000u /* A disk that was full counts as full for this long. */
 #define EACH_US 100u     /* more for each prefix, because there may be thousands */
 
 /* ---- the table ---- */
@@ -381,17 +380,6 @@ void sets_branch_settled(struct participant *p)
         finish_ending(p, s);
         finish_draining(p, s);
     }
-}
-
-void sets_disk_full(struct participant *p)
-{
-    p->sets.stage_changed |= !sets_lack_room(p);
-    p->sets.full_until_us = p->now_us + FULL_US;
-}
-
-bool sets_lack_room(const struct participant *p)
-{
-    return p->now_us < p->sets.full_until_us;
 }
 
 void sets_start(struct participant *p)

@@ -66,7 +66,6 @@ struct sets {
     /* Work that covers all prefixes is done once for many sets. */
     bool roles_changed;     /* Some set has finished taking over or ending. */
     bool stage_changed;     /* The coordinators should get a new report. */
-    uint64_t full_until_us; /* The disk counts as full until then. */
     struct timer timer;
 };
 
@@ -92,10 +91,6 @@ void sets_start(struct participant *p);
 void sets_map_goes(struct participant *p);
 void sets_map_came(struct participant *p);
 void sets_stored(struct participant *p, const struct txid *record);
-/* Call it for each tick at which the disk is full. */
-void sets_disk_full(struct participant *p);
-/* Whether the disk has been full recently. Small writes may succeed in between. */
-bool sets_lack_room(const struct participant *p);
 /* Acts on `roles_changed` and `stage_changed`. */
 void sets_catch_up(struct participant *p);
 void sets_timer(struct participant *p);

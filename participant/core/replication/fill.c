@@ -101,17 +101,19 @@ static enum copy_stage stage_told(const struct participant *p, int placement)
     return fill_has_versions(f) ? COPY_FOLLOWS : f->stage;
 }
 
-struct blob *fill_stages(const struct participant *p)
+struct blob *fill_stages(const struct participant *p, bool no_room)
 {
     struct writer w = {0};
     for (int k = 0; k < p->holds; k++) {
         int i = p->held[k];
         enum copy_stage stage = stage_told(p, i);
         hlc_ts upto = p->fills.prefix[i].reached;
-        if (!sets_stage(p, i, &stage, &upto) && !fills(p, i))
-            continue;
+        if (!sets_stage(p, i, &stage, &upto) && !fills(p, i)) {
+            if (!no_room)
+                continue;
+            stage = COPY_FAR; /* The same as no report. */
+        }
         writer_u16(&w, (uint16_t)i);
-        const bool no_room = p->sets.of[i] != NULL && sets_lack_room(p);
         writer_u8(&w, (uint8_t)(stage | (no_room ? COPY_NO_ROOM : 0)));
         if (stage == COPY_FOLLOWS || stage == COPY_DRAINED)
             writer_u64(&w, upto);

@@ -73,8 +73,9 @@ void fill_soon(struct participant *p);
 void fill_replay(struct participant *p, int placement, hlc_ts upto, struct bytes rows);
 /* Ends the present request, because the prefix has all commits up to `upto`. */
 void fill_skip_to(struct participant *p, int placement, hlc_ts upto);
-/* How far each copy is, for LEASE_ASK; NULL: there are none. */
-struct blob *fill_stages(const struct participant *p);
+/* How far each copy is, for LEASE_ASK; NULL: there are none. With `no_room`, every prefix
+ * is listed and has COPY_NO_ROOM. */
+struct blob *fill_stages(const struct participant *p, bool no_room);
 void fill_map_came(struct participant *p);
 /* There is another cluster file: prefix i is what from[i] was among the `before` ones, -1: new. */
 void fill_moved(struct participant *p, int before, const int *from);

@@ -157,7 +157,7 @@ void lease_ask(struct participant *p)
         m->lease_ask.map = p->map->number;
         m->lease_ask.sent_us = p->now_us;
         m->lease_ask.ceiling = p->leases.ceiling_asked;
-        m->lease_ask.copies = fill_stages(p);
+        m->lease_ask.copies = fill_stages(p, vitals_lacks_room(p) && node_set_has(&p->vitals.takes_no_room, node));
         participant_send(p, node, m);
     }
     vitals_reported(p);
@@ -217,7 +217,7 @@ void lease_call_message(struct participant *p, const struct event *e)
         return;
     for (int i = 0; i < call->nodes.n; i++)
         take_grant(p, call->nodes.id[i], &call->lease);
-    struct blob *copies = fill_stages(p); /* a roll has no room for them */
+    struct blob *copies = fill_stages(p, vitals_lacks_room(p)); /* a roll has no room for them */
     struct msg *m = msg_new(MSG_ROLL_HERE, NULL);
     m->roll.lease.map = p->map->number;
     if (copies == NULL && all_is_well(p)) {

@@ -1,6 +1,7 @@
 /* A healthy participant sends no HEALTH. One that is slow reports the delay ahead of each
  * LEASE_ASK. One that cannot do its work, because its log is stalled or because it receives
- * nothing, waives the lease: the coordinator then does not count the request as a sign of life. */
+ * nothing, waives the lease: the coordinator then does not count the request as a sign of life.
+ * One whose disk is full keeps its lease for reads, and says so in each LEASE_ASK. */
 #include "participant/core/replication/vitals.h"
 
 #include <sys/param.h>
@@ -13,16 +14,30 @@
 /* A link that loses packets alternates between stalls and prompt answers. */
 #define DOUBT_FROM_US 300000u
 #define DOUBT_US      8000000u
+#define FULL_US 5000000u /* A disk that was full counts as full for this long. */
+#define ROOM_TEST_US 3000000u /* Tests use up the tail file, so they are rare. */
 
 void vitals_peer_up(struct participant *p, const struct event_peer *peer)
 {
     int i = participant_coordinator_index(p, peer->node);
     node_set_put(&p->vitals.understood_by, peer->node,
                  (peer->understands & UNDERSTANDS_HEALTH) != 0);
+    node_set_put(&p->vitals.takes_no_room, peer->node, (peer->understands & UNDERSTANDS_MAJORITY) != 0);
     if (i >= 0) /* The requests on the previous connection will never be answered. */
         p->vitals.link[i] =
             (struct vitals_link){.baseline_us = p->vitals.link[i].baseline_us,
                                  .doubted_until_us = p->vitals.link[i].doubted_until_us};
+}
+
+void vitals_disk_full(struct participant *p)
+{
+    p->sets.stage_changed |= !vitals_lacks_room(p);
+    p->vitals.full_until_us = p->now_us + FULL_US;
+}
+
+bool vitals_lacks_room(const struct participant *p)
+{
+    return p->now_us < p->vitals.full_until_us;
 }
 
 static enum health_failure failure_of(const struct participant *p, const struct vitals_link *link)
@@ -75,8 +90,8 @@ bool vitals_is_quiet(const struct participant *p)
     return reportable(p->vitals.disk_us) == 0 && reportable(p->vitals.paused_us) == 0;
 }
 
-/* A dropped replica has no writes, so without a test its disk would seem to have recovered. The
- * test writes the clock ceiling again, which changes nothing. */
+/* A dropped replica has no writes, so without a test a slow disk would seem to have recovered,
+ * and a full one would seem to stay full. The test writes the clock ceiling again, which changes nothing. */
 void vitals_reported(struct participant *p)
 {
     bool test = reportable(p->vitals.disk_us) != 0 && reportable(p->vitals.log_wait_us) == 0;
@@ -84,6 +99,10 @@ void vitals_reported(struct participant *p)
     p->vitals.disk_us = p->vitals.log_wait_us;
     if (MUTANT(SLOW_DISK_NOT_TESTED))
         test = false;
+    if (vitals_lacks_room(p) && p->ceilings == 0 && p->now_us - p->vitals.room_tested_us >= ROOM_TEST_US && !MUTANT(FULL_DISK_NOT_TESTED)) {
+        p->vitals.room_tested_us = p->now_us;
+        test = true;
+    }
     if (test) {
         p->ceilings++;
         effect_persist(p->effects, RECORD_CEILING, NULL, p->ceiling_emitted, NULL);

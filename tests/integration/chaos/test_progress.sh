@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Real daemons keep committing while one link is cut, and while the disk of one replica hangs.
+# Real daemons keep committing while one link is cut, and while the disk of one replica hangs or is full.
 #
 #     tests/integration/chaos/test_progress.sh BUILD_DIR
 #
@@ -47,8 +47,10 @@ expect_progress() {
 
 start_run cut-link 'kind: cut-link, target: ams, peer: lhr'
 start_run hung-disk 'kind: disk-hang, target: lhr-p'
+start_run full-disk 'kind: disk-full, target: lhr'
 
 expect_progress cut-link 'ams fra lhr'
+expect_progress full-disk 'ams fra'
 expect_progress hung-disk 'ams fra'
 # No replica is dropped before its lease has run out, so some write must have waited for the disk.
 is 'hung-disk: the fault had an effect' \

@@ -148,12 +148,26 @@ static void try_majority(struct session *s, int datacenters, bool at_primary)
     }
 }
 
-/* The preferred successor has no room either, so it must be passed over. */
 static void try_full_disks(struct session *s)
 {
+    /* The preferred successor has no room either, so it must be passed over. */
     struct trial t = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
     t.ailment[0] = t.ailment[1] = AILMENT_REPLICA_DISK_FULL;
     try(s, "5/primary/disks-full", t, true);
+
+    t = (struct trial){.datacenters = 3, .longest_ms = PROMPT_MS, .one_map = true};
+    t.ailment[s->seed % 3] = AILMENT_REPLICA_DISK_FULL;
+    try(s, "3/replica-disk-full", t, true);
+    t.copy_on_write = true;
+    try(s, "3/replica-overwrites-fail", t, true);
+    t.ailment[s->seed % 3] = AILMENT_COORDINATOR_DISK_FULL;
+    t.one_map = false;
+    try(s, "3/coordinator-disk-full", t, true);
+
+    /* A replica that must stay keeps its lease, and serves strong reads. */
+    t = (struct trial){.datacenters = 3, .min_replicas = 3, .longest_ms = PROMPT_MS, .any_latency = true, .refuses_writes = true, .keeps_replicas = true};
+    t.ailment[s->seed % 3] = AILMENT_REPLICA_DISK_FULL;
+    try(s, "3/disk-full-but-needed", t, true);
 }
 
 static void try_one_in_doubt(struct session *s)

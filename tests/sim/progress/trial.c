@@ -92,9 +92,9 @@ static uint64_t converted_us(const struct world *w)
 static bool is_judged(const struct site *s)
 {
     uint64_t now_us = s->world->sim.now_us;
-    /* Clients next to a hung disk or a cut-off coordinator may be slower, but must not fail. */
+    /* Clients next to a failed disk or a cut-off coordinator may be slower, but must not fail. */
     enum ailment ailment = s->world->trial->ailment[s->number];
-    bool served = ailment == AILMENT_COORDINATOR_DISK_HANGS ||
+    bool served = ailment == AILMENT_REPLICA_DISK_FULL || ailment == AILMENT_COORDINATOR_DISK_FULL || ailment == AILMENT_COORDINATOR_DISK_HANGS ||
                   ailment == AILMENT_REPLICA_DISK_HANGS || ailment == AILMENT_COORDINATOR_CUT_OFF;
     return (s->healthy || served) && now_us >= CALM_FROM_US + converted_us(s->world) &&
            now_us < s->world->fault_us + FAULT_US;
@@ -129,9 +129,9 @@ static void on_written(struct call *call)
     assent_txn_free(s->txn);
     s->txn = NULL;
     if (status == ASSENT_OK || !retry_next(&s->retry, status, sim->now_us, &wait_us)) {
-        /* A primary whose disk has filled up refuses writes until it is replaced. */
+        /* A replica whose disk has filled up refuses writes until it is dropped. */
         const bool excused =
-            status == ASSENT_DISK_FULL && sim->now_us < s->world->fault_us + ADAPT_US;
+            status == ASSENT_DISK_FULL && (s->world->trial->refuses_writes || sim->now_us < s->world->fault_us + ADAPT_US);
         if (is_judged(s) && status != ASSENT_OK && !excused)
             sim_fail(sim, "progress", "a write in d%d ended with %s", s->number + 1,
                      assent_status_name(status));
@@ -252,9 +252,10 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
     if (ailment ==
         (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_HANGS : AILMENT_REPLICA_DISK_HANGS))
         machine_hang_disk(m, w->fault_us + FAULT_US);
-    if (w->trial->ailment[m->self->datacenter] == AILMENT_REPLICA_DISK_FULL &&
-        !machine_is_coordinator(m))
+    if (w->trial->ailment[m->self->datacenter] == (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_FULL : AILMENT_REPLICA_DISK_FULL)) {
+        disks_set_elsewhere(w->disks, m->dir, w->trial->copy_on_write);
         disks_set_room(w->disks, m->dir, faulty ? 0 : UINT64_MAX);
+    }
     bool slow = ailment == AILMENT_SLOW_DISKS ||
                 (ailment == AILMENT_SLOW_REPLICA_DISK && !machine_is_coordinator(m));
     m->sync_us = slow ? 500000 : 500;
@@ -383,6 +384,8 @@ static void begin(struct world *w)
                  sizeof config.workload.prefix[0], "p%d/", t->datacenters);
     w->cluster = sim_config_cluster(&config);
     w->cluster->slow_replica_ms = t->slow_replica_ms;
+    for (int i = 0; t->min_replicas != 0 && i < w->cluster->placements; i++)
+        w->cluster->placement[i].least = t->min_replicas;
     w->disks = disks_new(t->seed);
     net_init(&w->net, &w->sim);
     w->net.jitter_us = LOCAL_US;

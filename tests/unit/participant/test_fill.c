@@ -568,7 +568,7 @@ static void a_follower_says_how_far_it_is_when_that_is_durable(void **state)
 
 static enum copy_stage stage_told(void)
 {
-    struct blob *stages = fill_stages(r.p);
+    struct blob *stages = fill_stages(r.p, false);
     struct reader told = reader_of(blob_bytes(stages));
     assert_int_equal(reader_u16(&told), 0);
     enum copy_stage stage = reader_u8(&told);

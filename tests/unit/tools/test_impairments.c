@@ -184,6 +184,14 @@ static void a_replica_dropped_beside_a_hung_coordinator_is_explained(void **stat
                 "Assent has dropped p3 from prefix ''");
 }
 
+static void a_full_disk_is_not_called_hung(void **state)
+{
+    (void)state;
+    assert_string_equal(diagnose(UP, UP, UP "stalled_disk.3 1500\ndisk_full 1\n"), "full_disk c3 clients_redirected acceptor_avoided;");
+    assert_string_equal(all_report(UP "full_disk.5 1\n"), "full_disk p2 kept_for_now;");
+    assert_says("the disk of p2 is full");
+}
+
 static void the_fate_of_each_replica_is_explained(void **state)
 {
     const char *hung = UP "silent.5 4000\nstalled_disk.5 4000\n", *slow = UP "slow_disk.5 500\n";
@@ -236,6 +244,7 @@ int main(void)
         TEST(an_impaired_coordinator_does_not_get_healthy_nodes_blamed),
         TEST(a_disk_needs_only_one_report),
         TEST(a_replica_dropped_beside_a_hung_coordinator_is_explained),
+        TEST(a_full_disk_is_not_called_hung),
         TEST(the_fate_of_each_replica_is_explained),
         TEST(a_participant_that_only_sends_is_cut_off),
         TEST(pauses_are_not_mistaken_for_a_slow_disk),

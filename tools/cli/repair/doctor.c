@@ -45,7 +45,7 @@ static void look_at_impairments(const struct checkup *c, const struct impairment
 {
     for (size_t i = 0; i < all->n; i++) {
         enum impairment_cause cause = all->item[i].cause;
-        bool disk = cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_SLOW_DISK;
+        bool disk = impairment_is_of_disk(cause);
         char *text = impairment_text(c->view, &all->item[i]);
         findings_add(c->findings, true,
                      disk                         ? "disks"

@@ -10,6 +10,7 @@ import { age, quoted, some } from './units.js';
 /** @type {Record<Impairment['cause'], {word: string, level: Level, title: string}>} */
 const IMPAIRMENTS = {
   hung_disk: { word: 'disk hangs', level: 'critical', title: 'A disk is unresponsive' },
+  full_disk: { word: 'disk full', level: 'critical', title: 'A disk is full' },
   cut_link: { word: 'link cut', level: 'warning', title: 'A network link is cut' },
   slow_disk: { word: 'slow disk', level: 'warning', title: 'A disk is slow' },
   slow_link: { word: 'slow link', level: 'warning', title: 'A network link is slow' },
@@ -32,7 +33,7 @@ const FAULTS = [
   {
     word: 'disk full', level: 'critical', title: 'A disk is full',
     text: 'Writes are refused until you free disk space.',
-    has: (n) => n.disk_full === 1,
+    has: (n, o) => n.disk_full === 1 && !suffers(n, o, 'full_disk'),
   },
   {
     word: 'disk hangs', level: 'critical', title: 'A disk is unresponsive',

@@ -24,7 +24,7 @@ interface Overview {
 
 /** A slow or failed disk or link. */
 interface Impairment {
-  cause: 'hung_disk' | 'slow_disk' | 'cut_link' | 'slow_link' | 'pauses';
+  cause: 'hung_disk' | 'full_disk' | 'slow_disk' | 'cut_link' | 'slow_link' | 'pauses';
   /** Missing if the fault is in a link between two datacenters. */
   node?: string;
   /** All nodes that are directly affected. */
