@@ -183,6 +183,8 @@
     X(COMMIT_TS_NOT_HEARD, "a participant's clock does not follow the commit_ts that it is told")  \
     X(CLIENT_CLOCK_NOT_HEARD, "what a client writes may be before what it has read")               \
     X(OWN_CLOCK_MOVES_W, "W follows the node's own clock, whatever the others' show")              \
+    X(PEER_CLOCKS_STEP_ALONG, "a step of the own clock moves the estimates of other clocks")       \
+    X(SLOW_PING_IGNORED, "an estimate of a clock stays although a slow ping contradicts it")       \
     X(OWN_CLOCK_BELIEVED, "a wrong clock gets into timestamps")                                    \
     /* locks and data */                                                                           \
     X(RELEASES_AT_VOTE, "locks are given up at the vote")                                          \

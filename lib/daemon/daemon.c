@@ -247,7 +247,7 @@ static void say_clock(const struct daemon *d, struct writer *text)
         if (d->cluster->coordinator[i] == d->self->id)
             over_ms[known++] = 0;
         else if (peer != NULL && peer->rtt_us != 0)
-            over_ms[known++] = peer->clock_ahead_ms;
+            over_ms[known++] = transport_clock_ahead_ms(d->transport, peer);
     }
     if (!clocks_quorum(over_ms, known, d->cluster->coordinators, &behind_ms) ||
         llabs(behind_ms) < CLOCK_MATTERS_MS)
@@ -284,7 +284,7 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
         const struct peer *peer = transport_peer(d->transport, d->cluster->node[i].id);
         if (peer != NULL && peer->rtt_us != 0)
             writer_format(text, "peer.%u %u %" PRId64 "\n", (unsigned)peer->node, peer->rtt_us,
-                          peer->clock_ahead_ms);
+                          transport_clock_ahead_ms(d->transport, peer));
     }
     figures_say(&d->figures, d->role->role, now_us(), text);
     say_clients(d, text);
@@ -427,7 +427,8 @@ static void on_beat(uv_timer_t *timer)
     for (int i = 0; i < d->cluster->coordinators; i++) {
         const struct peer *peer = transport_peer(d->transport, d->cluster->coordinator[i]);
         bool silent = transport_is_silent(d->transport, d->cluster->coordinator[i]);
-        if (stood_still)
+        /* The end of a silence comes with a reading of the clock, so it waits for the first one. */
+        if (stood_still || (!silent && peer != NULL && peer->rtt_us == 0))
             silent = d->silent[i];
         bool changed = silent != d->silent[i];
         d->silent[i] = silent;
@@ -435,7 +436,7 @@ static void on_beat(uv_timer_t *timer)
             continue;
         struct event e = {
             .kind = EVENT_PEER_CLOCK,
-            .peer = {peer->node, peer->incarnation, peer->clock_ahead_ms, peer->rtt_us, silent}};
+            .peer = {peer->node, peer->incarnation, transport_clock_ahead_ms(d->transport, peer), peer->rtt_us, silent}};
         driver_step(&d->driver, &e);
     }
 }

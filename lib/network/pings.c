@@ -1,5 +1,7 @@
 #include "lib/network/pings.h"
 
+#include "lib/base/mutant.h"
+
 #define FIRST_PINGS 4u    /* always sent: the first round trips are those of a busy start */
 #define REST_TICKS  120u  /* the first rest is shorter, by chance: that spreads the pings */
 #define VOUCHED_MS  2000u /* outlasts a round that fails, after which leases go directly */
@@ -17,9 +19,17 @@ uint64_t pings_send(struct pings *p, uint64_t now_ns)
     return p->sent;
 }
 
+int64_t pings_ahead_ms(const struct peer *peer, uint64_t now_ns, uint64_t wall_ms)
+{
+    const uint64_t step_ms = wall_ms - now_ns / 1000000 - (uint64_t)peer->own_over_ms;
+    if (MUTANT(PEER_CLOCKS_STEP_ALONG))
+        return peer->clock_ahead_ms;
+    return (int64_t)((uint64_t)peer->clock_ahead_ms - step_ms);
+}
+
 /* The round trip follows every faster sample at once and slower ones slowly, so that a queue or a
  * busy moment does not count as distance. A sample's clock reading is no better than its round
- * trip. */
+ * trip, so a slow one counts only if it contradicts the estimate, and then as a lower bound. */
 void pings_hear(struct pings *p, const struct msg_ping *pong, uint64_t now_ns, uint64_t wall_ms,
                 struct peer *peer)
 {
@@ -35,10 +45,17 @@ void pings_hear(struct pings *p, const struct msg_ping *pong, uint64_t now_ns, u
     bool first = rtt == 0;
     peer->rtt_us = first || sample < rtt ? sample : rtt + (sample - rtt) / 8;
     int64_t ahead_ms = (int64_t)(pong->wall_ms - (wall_ms - (uint64_t)sample / 2000));
-    if (first || sample / 2 <= peer->rtt_us)
-        peer->clock_ahead_ms = ahead_ms;
-    else if (stepped(peer->clock_ahead_ms, ahead_ms))
-        p->rests = 0;
+    if (!first && sample / 2 > peer->rtt_us) {
+        const int64_t estimate_ms = pings_ahead_ms(peer, now_ns, wall_ms);
+        const uint64_t error_ms = sample / 2000 + STEP_MS;
+        if (stepped(estimate_ms, ahead_ms))
+            p->rests = 0;
+        if ((uint64_t)ahead_ms - (uint64_t)estimate_ms + error_ms <= 2 * error_ms || MUTANT(SLOW_PING_IGNORED))
+            return;
+        ahead_ms = (int64_t)(pong->wall_ms - wall_ms);
+    }
+    peer->clock_ahead_ms = ahead_ms;
+    peer->own_over_ms = (int64_t)(wall_ms - now_ns / 1000000);
 }
 
 bool pings_vouch(struct pings *p, uint64_t at_ms)

@@ -23,6 +23,9 @@ uint64_t pings_send(struct pings *p, uint64_t now_ns);
  * still be answered tells nothing. */
 void pings_hear(struct pings *p, const struct msg_ping *pong, uint64_t now_ns, uint64_t wall_ms,
                 struct peer *peer);
+/* How far the peer's wall clock is ahead of wall_ms. The estimate runs with the monotonic clock, so
+ * a step of the own wall clock does not take it along. */
+int64_t pings_ahead_ms(const struct peer *peer, uint64_t now_ns, uint64_t wall_ms);
 
 /* Roll calls tell who lives (docs/internals/reconfiguration.md, "Lease groups"), so a connection
  * for whose peer they vouch is pinged only every two minutes, for round trip and clock. */

@@ -144,6 +144,11 @@ uint32_t transport_understood(const struct transport *t, struct addr to)
     return s == NULL ? 0 : s->peer.understands;
 }
 
+int64_t transport_clock_ahead_ms(const struct transport *t, const struct peer *peer)
+{
+    return pings_ahead_ms(peer, uv_hrtime(), t->config.wall_ms());
+}
+
 const struct peer *transport_peer(const struct transport *t, node_id node)
 {
     struct contact *s = node == 0 ? NULL : contact_to(t, addr_node(node));

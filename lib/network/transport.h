@@ -28,7 +28,9 @@ struct peer {
     uint32_t understands; /* as in its hello */
     struct client_name name;
     uint32_t rtt_us;        /* from pings, 0 = not known yet */
-    int64_t clock_ahead_ms; /* the peer's wall clock less ours, from pings, give or take rtt/2 */
+    /* The peer's wall clock less ours, and ours less the monotonic clock, when a ping measured
+     * them. Ours may have stepped since, so use transport_clock_ahead_ms(). */
+    int64_t clock_ahead_ms, own_over_ms;
 };
 
 struct transport_handlers {
@@ -92,6 +94,8 @@ assent_status transport_send(struct transport *t, struct addr to, const struct m
 uint32_t transport_understood(const struct transport *t, struct addr to);
 /* The connected peer of a node, or NULL. */
 const struct peer *transport_peer(const struct transport *t, node_id node);
+/* The peer's wall clock less ours, give or take rtt/2. It is valid once rtt_us is known. */
+int64_t transport_clock_ahead_ms(const struct transport *t, const struct peer *peer);
 /* Whether a connected node has said nothing for PEER_AWAY_MS: then others are asked first. */
 bool transport_is_silent(const struct transport *t, node_id node);
 /* Closes everything; `closed` is called on a later loop turn, when no handle is left, and the

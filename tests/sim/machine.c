@@ -15,6 +15,8 @@
 #define BEAT_US       200000u /* so often it looks for another cluster file */
 #define STOP_CHECK_US 20000u
 #define STOP_WAIT_US  5000000u
+#define SLOW_PINGS_US 5000000u /* longer than a core distrusts measurements after a step */
+#define SLOW_PING_NS 400000000u
 
 bool machine_is_coordinator(const struct machine *m)
 {
@@ -50,6 +52,7 @@ void machine_set_rate(struct machine *m, int32_t ppm)
 void machine_right_clock(struct machine *m)
 {
     machine_set_rate(m, 0);
+    m->pings_held_until_us = m->pings_slow_until_us = 0;
     m->wall_offset_ms = (int64_t)(m->sim->now_us / 1000) - (int64_t)(m->base_us / 1000);
 }
 
@@ -209,6 +212,28 @@ static void on_poll(void *arg)
     arm_turn(m);
 }
 
+void machine_slow_pings(struct machine *m)
+{
+    m->pings_held_until_us = m->sim->now_us + SLOW_PINGS_US;
+    m->pings_slow_until_us = m->pings_held_until_us + SLOW_PINGS_US;
+}
+
+/* Pings do not travel through the simulated network, and usually take no time. */
+static int64_t measure_clock(struct machine *m, struct machine_pings *p, const struct net_peer *peer)
+{
+    const struct machine *other = net_end_of(m->end.net, peer->node)->arg;
+    const uint64_t now_ns = monotonic_us(m, m->sim->now_us) * 1000;
+    const bool first = p->peer.node != peer->node || p->peer.conn != peer->conn;
+    const uint64_t took_ns = !first && m->sim->now_us < m->pings_slow_until_us ? SLOW_PING_NS : 0;
+    if (first)
+        *p = (struct machine_pings){.peer = {.conn = peer->conn, .node = peer->node}};
+    if (first || m->sim->now_us >= m->pings_held_until_us) {
+        const struct msg_ping pong = {.token = pings_send(&p->pings, now_ns - took_ns), .wall_ms = machine_wall_ms(other) - took_ns / 2000000};
+        pings_hear(&p->pings, &pong, now_ns, machine_wall_ms(m), &p->peer);
+    }
+    return pings_ahead_ms(&p->peer, now_ns, machine_wall_ms(m));
+}
+
 /* Tells the core how far the others' clocks are, how near, and who is silent: now and then of one
  * who is not, as where a host is busy. */
 static void on_second(void *arg)
@@ -221,11 +246,10 @@ static void on_second(void *arg)
         const struct net_peer *peer = net_peer(&m->end, cluster->coordinator[i]);
         if (peer == NULL)
             continue;
-        const struct machine *other = net_end_of(m->end.net, peer->node)->arg;
         struct event e = {
             .kind = EVENT_PEER_CLOCK,
             .peer = {peer->node, peer->incarnation,
-                     (int64_t)machine_wall_ms(other) - (int64_t)machine_wall_ms(m), peer->rtt_us,
+                     measure_clock(m, &m->pinged[i], peer), peer->rtt_us,
                      net_silent(&m->end, peer->node) ||
                          (!m->steady && (m->sim->now_us / SECOND_US + peer->node) % 16 == 0)}};
         driver_step(&m->driver, &e);

@@ -4,6 +4,7 @@
 #define TESTS_SIM_MACHINE_H
 
 #include "lib/daemon/driver.h"
+#include "lib/network/pings.h"
 #include "tests/sim/disks.h"
 #include "tests/sim/net.h"
 
@@ -47,6 +48,12 @@ struct machine {
     int64_t wall_offset_ms;
     int32_t rate_ppm;
     uint64_t base_us, base_at_us; /* monotonic at the last change of rate */
+    /* The coordinators' clocks, by index, as the transport would measure them. */
+    struct machine_pings {
+        struct pings pings;
+        struct peer peer;
+    } pinged[COORDINATORS_MAX];
+    uint64_t pings_held_until_us, pings_slow_until_us;
 
     bool roll_forced;      /* as in struct node_start */
     bool steady;           /* it never takes a coordinator that speaks for silent */
@@ -89,6 +96,8 @@ void machine_stop(struct machine *m);
 void machine_pause(struct machine *m, uint64_t until_us);
 /* The disk completes nothing before this time. */
 void machine_hang_disk(struct machine *m, uint64_t until_us);
+/* Its pings get no answer for some seconds, and then slow ones for as long. */
+void machine_slow_pings(struct machine *m);
 void machine_set_rate(struct machine *m, int32_t ppm);
 /* The wall clock shows the time again, and runs as it should. */
 void machine_right_clock(struct machine *m);

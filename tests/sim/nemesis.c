@@ -223,6 +223,10 @@ static void clock_jump(struct nemesis *n)
     bool back = sim_one_in(n->sim, 2);
     sim_fault(n->sim, back ? SIM_CLOCK_JUMPED_BACK : SIM_CLOCK_JUMPED_AHEAD);
     m->wall_offset_ms += back ? -ms : ms;
+    if (ms % 2 == 1) {
+        sim_fault(n->sim, SIM_JUMP_WITH_SLOW_PINGS);
+        machine_slow_pings(m);
+    }
     sim_say(n->sim, "%s's clock is off by %lld ms", m->self->name, (long long)m->wall_offset_ms);
 }
 

@@ -322,7 +322,7 @@ static void engine_round(uv_prepare_t *round)
             continue;
         e->roster.node[node->id].rtt_us = peer->rtt_us;
         if (node->role == ROLE_COORDINATOR)
-            behind_ms[known++] = peer->clock_ahead_ms;
+            behind_ms[known++] = transport_clock_ahead_ms(e->transport, peer);
     }
     if (!clocks_quorum(behind_ms, known, cluster->coordinators, &behind))
         return;

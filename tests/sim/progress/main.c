@@ -170,6 +170,15 @@ static void try_full_disks(struct session *s)
     try(s, "3/disk-full-but-needed", t, true);
 }
 
+/* A new map brings the coordinators' ceilings into all timestamps. */
+static void try_clock_jump(struct session *s)
+{
+    struct trial t = {.datacenters = 3, .longest_ms = PROMPT_MS};
+    t.ailment[s->seed % 3] = AILMENT_CLOCK_JUMPS;
+    t.ailment[(s->seed + 1) % 3] = AILMENT_REPLICA_DISK_HANGS;
+    try(s, "3/clock-jumps", t, true);
+}
+
 static void try_one_in_doubt(struct session *s)
 {
     struct trial t = {.datacenters = 3,
@@ -245,6 +254,7 @@ int main(int argc, char **argv)
     for (int i = 0; i < 4; i++)
         try_majority(&s, i < 2 ? 3 : 5, i % 2 == 1);
     try_full_disks(&s);
+    try_clock_jump(&s);
     try_one_in_doubt(&s);
     try_graphs_of_three(&s);
     for (uint64_t i = 0; i < samples; i++, s.seed++)

@@ -20,6 +20,7 @@
 #define TIMEOUT_US   (10 * SECOND_US)
 #define THINK_US     150000u
 #define BEAT_US      100000u
+#define DAY_MS 86400000
 #define SAMPLES_MAX  1024
 
 struct samples {
@@ -126,6 +127,8 @@ static void on_written(struct call *call)
     struct sim *sim = &s->world->sim;
     assent_status status = call->pursuit.status;
     uint64_t wait_us = 0;
+    if (status == ASSENT_OK && hlc_to_ms(call->pursuit.commit_ts) > MACHINE_WALL_START_MS + sim->now_us / 1000 + CLOCK_AHEAD_MS_DEFAULT)
+        sim_fail(sim, "time", "a commit in d%d has a timestamp in the future", s->number + 1);
     assent_txn_free(s->txn);
     s->txn = NULL;
     if (status == ASSENT_OK || !retry_next(&s->retry, status, sim->now_us, &wait_us)) {
@@ -256,6 +259,10 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
         disks_set_elsewhere(w->disks, m->dir, w->trial->copy_on_write);
         disks_set_room(w->disks, m->dir, faulty ? 0 : UINT64_MAX);
     }
+    const int64_t offset_ms = ailment == AILMENT_CLOCK_JUMPS ? DAY_MS : 0;
+    if (offset_ms != m->wall_offset_ms)
+        machine_slow_pings(m);
+    m->wall_offset_ms = offset_ms;
     bool slow = ailment == AILMENT_SLOW_DISKS ||
                 (ailment == AILMENT_SLOW_REPLICA_DISK && !machine_is_coordinator(m));
     m->sync_us = slow ? 500000 : 500;
@@ -293,7 +300,7 @@ static void beat(struct world *w, bool faulty)
 
 static bool is_well(enum ailment ailment)
 {
-    return ailment == AILMENT_NONE || ailment == AILMENT_FAR;
+    return ailment == AILMENT_NONE || ailment == AILMENT_FAR || ailment == AILMENT_CLOCK_JUMPS;
 }
 
 /* Whether the datacenter belongs to a majority that is well and fully connected. */

@@ -26,6 +26,7 @@ enum ailment {
     AILMENT_ONE_HICCUP, /* a single pause of 0.9 s */
     AILMENT_REPLICA_DISK_FULL, /* its files cannot grow */
     AILMENT_COORDINATOR_DISK_FULL,
+    AILMENT_CLOCK_JUMPS, /* a day ahead, while its pings are slow */
     AILMENT_COORDINATOR_CUT_OFF, /* only from the other coordinators */
     AILMENT_FAR,                 /* no fault: its round trips are 600 ms from the start */
 };

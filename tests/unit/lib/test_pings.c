@@ -45,6 +45,26 @@ static void a_clock_is_read_from_samples_that_are_not_much_slower(void **state)
     assert_int_equal(peer.clock_ahead_ms, 70);
 }
 
+static void a_step_of_the_own_clock_does_not_move_the_estimate(void **state)
+{
+    (void)state;
+    struct pings p = {0};
+    struct peer peer = {0};
+    ping(&p, &peer, 2000, 50);
+    assert_int_equal(pings_ahead_ms(&peer, 1003000000, WALL_MS + 1001), 50);
+    assert_int_equal(pings_ahead_ms(&peer, 1003000000, WALL_MS + 61001), 50 - 60000);
+}
+
+static void a_slow_sample_that_contradicts_the_estimate_is_a_lower_bound(void **state)
+{
+    (void)state;
+    struct pings p = {0};
+    struct peer peer = {0};
+    ping(&p, &peer, 2000, 60000);
+    ping(&p, &peer, 400000, 0);
+    assert_int_equal(peer.clock_ahead_ms, -200);
+}
+
 static void answers_to_no_ping_that_waits_tell_nothing(void **state)
 {
     (void)state;
@@ -131,6 +151,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_round_trip_follows_faster_samples_at_once_and_slower_ones_slowly),
         cmocka_unit_test(a_clock_is_read_from_samples_that_are_not_much_slower),
+        cmocka_unit_test(a_step_of_the_own_clock_does_not_move_the_estimate),
+        cmocka_unit_test(a_slow_sample_that_contradicts_the_estimate_is_a_lower_bound),
         cmocka_unit_test(answers_to_no_ping_that_waits_tell_nothing),
         cmocka_unit_test(of_many_lines_a_few_are_written_and_the_rest_is_counted),
         cmocka_unit_test(pings_rest_while_rolls_vouch_and_no_clock_steps),
