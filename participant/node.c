@@ -529,6 +529,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
         (unsigned long long)s.reads, (unsigned long long)hlc_to_ms(s.floor),
         (unsigned long long)s.copied_bytes, s.copies_refused);
     writer_raw(text, line, (size_t)len);
+    writer_format(text, "timestamps_ahead_ms %llu\n", (unsigned long long)s.timestamps_ahead_ms);
     writer_format(text, "forced %u\nmixed %u\n", s.forced, s.mixed);
     writer_format(text, "divergent_writes %llu\n",
                   (unsigned long long)kv_store_divergent_writes(n->kv));

@@ -77,6 +77,9 @@ const struct view *admin_view(const assent *db);
  * file, and hears of a newer one only when it is in the way. False: none has answered. Blocks, for
  * timeout_ms at each cluster file on the way. */
 bool admin_learn_map(assent *db, uint32_t timeout_ms);
+/* Unix time by the coordinators' clocks, or by this host's until they are known. Unlike a
+ * timestamp, it goes back when wrong clocks are corrected. */
+uint64_t admin_cluster_ms(const assent *db);
 /* Returns whether a thread is inside a blocking call of this handle. */
 bool admin_has_callers(assent *db);
 

@@ -14,6 +14,11 @@ struct admin_opened admin_opened(const assent *db)
                                  db->key,     db->timeout_ms, db->data_key.b};
 }
 
+uint64_t admin_cluster_ms(const assent *db)
+{
+    return clock_cluster_ms(&db->clock);
+}
+
 const struct view *admin_view(const assent *db)
 {
     return handle_view(db);
@@ -65,7 +70,7 @@ void admin_txn_set_id(assent_txn *t, const struct sql_id *id)
 
 bool admin_txn_timestamp_possible(const assent_txn *t, assent_ts ts)
 {
-    return token_possible(t->view->cluster, ts, clock_cluster_ms(t->clock));
+    return token_possible(t->view->cluster, ts, token_now_ms(t->view, t->clock));
 }
 
 void admin_txn_each_read(const assent_txn *t,

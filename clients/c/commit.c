@@ -104,6 +104,7 @@ void commit_end(assent_txn *t, struct pursuit_call *c, uint64_t began_us, assent
     explain_pruned(t, &c->call);
     t->culprit = s->culprit;
     token_raise(&t->db->heard, s->commit_ts);
+    token_raise(&t->db->clock.issued, s->commit_ts);
     if (s->status == ASSENT_OK)
         txn_take_results(t, s->results);
     sql_committed(t, s, c->unfinished, c->undone);

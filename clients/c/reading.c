@@ -97,6 +97,7 @@ assent_status reading_end(assent *db, struct read_call *c, const struct reading_
     if (status == ASSENT_OK) {
         describe(db, &c->read, *out);
         token_raise(&db->heard, c->read.ts);
+        token_raise(&db->clock.issued, c->read.ts);
         if (how->session != NULL)
             token_raise(&how->session->ts, c->read.ts);
     }

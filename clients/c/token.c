@@ -50,11 +50,25 @@ static bool hex_number(const char *text, size_t digits, uint64_t *out)
     return true;
 }
 
+static uint32_t skew_ms(const struct cluster *cluster)
+{
+    return cluster->clock_ahead_ms > cluster->txid_skew_ms ? cluster->clock_ahead_ms : cluster->txid_skew_ms;
+}
+
+/* Timestamps that are ahead advance by ticks, and participants accept 10 ms beyond their own. The
+ * margin of clock-ahead keeps an accepted token from raising the limit for the next one. */
+uint64_t token_now_ms(const struct view *view, const struct host_clock *clock)
+{
+    const uint64_t now_ms = clock_cluster_ms(clock), most_ms = skew_ms(view->cluster);
+    struct hlc issued = {clock == NULL ? 0 : atomic_load(&clock->issued)};
+    hlc_merge(&issued, view->map == NULL ? 0 : view->map->ceiling);
+    const uint64_t limit_ms = hlc_to_ms(issued.last) + 10;
+    return limit_ms > now_ms + most_ms + view->cluster->clock_ahead_ms ? limit_ms - most_ms : now_ms;
+}
+
 bool token_possible(const struct cluster *cluster, hlc_ts ts, uint64_t wall_ms)
 {
-    uint32_t most_ms = cluster->clock_ahead_ms > cluster->txid_skew_ms ? cluster->clock_ahead_ms
-                                                                       : cluster->txid_skew_ms;
-    return hlc_to_ms(ts) <= wall_ms + most_ms;
+    return hlc_to_ms(ts) <= wall_ms + skew_ms(cluster);
 }
 
 assent_status token_parse(const struct cluster *cluster, const char *text, uint64_t wall_ms,

@@ -8,8 +8,9 @@
 
 #include <assent/assent.h>
 
+#include "clients/c/request/clock.h"
 #include "lib/protocol/hlc.h"
-#include "lib/cluster/cluster.h"
+#include "lib/cluster/view.h"
 
 struct assent_session {
     assent *db;
@@ -18,6 +19,9 @@ struct assent_session {
 
 /* Writes the text into out[ASSENT_TOKEN_TEXT]; returns out. */
 const char *token_text(const struct cluster *cluster, hlc_ts ts, char *out);
+/* The wall_ms for the next two functions: the cluster's time, or a later one that just admits the
+ * cluster's own timestamps if wrong clocks have left them ahead. `clock` may be NULL. */
+uint64_t token_now_ms(const struct view *view, const struct host_clock *clock);
 /* Whether a commit can have it whose cluster's clocks are within their bounds. */
 bool token_possible(const struct cluster *cluster, hlc_ts ts, uint64_t wall_ms);
 /* ASSENT_INVALID, ASSENT_CLOCK_AHEAD: of no use here, with the sentence for assent_error(). */

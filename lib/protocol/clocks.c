@@ -110,6 +110,12 @@ bool clocks_refuse(const struct clocks *c, hlc_ts ts, hlc_ts last, uint64_t wall
     return true;
 }
 
+uint64_t clocks_lead_ms(const struct clocks *c, hlc_ts ts, uint32_t allowed_ms)
+{
+    const uint64_t passed = clocks_passed(c);
+    return passed != 0 && hlc_to_ms(ts) > passed + allowed_ms ? hlc_to_ms(ts) - passed : 0;
+}
+
 /* The watermark goes ahead at most twice as fast as the own monotonic clock, beginning from the one
  * that is durable, or at first from where the own wall clock was at the start. What stays ahead of
  * that for a whole retention is believed: a host was off for long, or had no clock when it started.

@@ -44,6 +44,8 @@ bool clocks_believed(const struct clocks *c, uint32_t ahead_ms, uint64_t *wall_m
 #define CLOCKS_WHY_BYTES 256
 bool clocks_refuse(const struct clocks *c, hlc_ts ts, hlc_ts last, uint64_t wall_ms,
                    uint32_t most_ms, char *why, size_t why_size);
+/* How far ts is ahead of clocks_passed; 0 if that is unknown, or if it is at most allowed_ms. */
+uint64_t clocks_lead_ms(const struct clocks *c, hlc_ts ts, uint32_t allowed_ms);
 /* The watermark that may be emitted now, or 0: fewer than F+1 clocks were heard, or it is not worth
  * a record yet (less than a 64th of the retention above `emitted`). At the start and then once a
  * second. */

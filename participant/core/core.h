@@ -66,6 +66,7 @@ struct participant_stats {
     uint64_t in_doubt_oldest_us; /* age */
     struct txid in_doubt_oldest;
     hlc_ts floor;
+    uint64_t timestamps_ahead_ms; /* of the coordinators' clocks; 0 within the allowed skew */
     bool has_lease; /* or needs none */
 };
 

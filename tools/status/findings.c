@@ -261,6 +261,7 @@ static void look_at_layout(json_t *all, const struct cluster *c)
 void findings_of_nodes(json_t *all, const struct cluster *cluster, const char *const *figures,
                        const struct impairments *reported)
 {
+    uint64_t lead_ms = 0;
     for (int i = 0; i < cluster->nodes; i++) {
         const struct patient p = {all, cluster, figures, reported, &cluster->node[i], figures[i]};
         if (p.own[0] == '\0' || !look_at_version(&p))
@@ -271,6 +272,10 @@ void findings_of_nodes(json_t *all, const struct cluster *cluster, const char *c
         look_at_process(&p);
         look_at_database(&p);
         look_at_peers(&p);
+        if (lead_ms == 0)
+            lead_ms = number(&p, "timestamps_ahead_ms");
     }
+    if (lead_ms > 0)
+        findings_add(all, true, "clocks", FINDINGS_TIMESTAMPS_AHEAD, (double)lead_ms / 1000);
     look_at_layout(all, cluster);
 }

@@ -18,6 +18,7 @@
 #include "tools/common/show.h"
 #include "tools/common/unanswered.h"
 #include "tools/status/failovers.h"
+#include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"
 #include "tools/status/node_status.h"
 #include "tools/status/own_file.h"
@@ -127,6 +128,12 @@ static void print_clocks(const assent_node *nodes, size_t n)
             printf(
                 "WARNING: the clock of %s is %.1f s %s most coordinators' clocks: synchronize it\n",
                 nodes[i].name, (double)ms / 1000, ahead ? "ahead of" : "behind");
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (node_status_number(nodes[i].text, "timestamps_ahead_ms", &ms) && ms > 0) {
+            printf("WARNING: " FINDINGS_TIMESTAMPS_AHEAD "\n", (double)ms / 1000);
+            break;
+        }
     }
 }
 

@@ -51,6 +51,11 @@ int command_level_open(const struct command_call *call, struct command_level *l,
     l->options.session = assent_session_new(db);
     assent_status status =
         l->token == NULL ? ASSENT_OK : assent_session_import(l->options.session, l->token);
+    /* The map may show that the cluster's own timestamps are that far ahead. */
+    if (status == ASSENT_CLOCK_AHEAD) {
+        admin_learn_map(db, admin_opened(db).timeout_ms);
+        status = assent_session_import(l->options.session, l->token);
+    }
     if (status == ASSENT_OK) {
         if (l->options.level == ASSENT_SNAPSHOT && l->options.snapshot == 0)
             l->options.snapshot = assent_now(db);

@@ -1,5 +1,7 @@
 #include "tools/gateway/api/sweeper.h"
 
+#include <sys/param.h>
+
 #include "clients/c/admin.h"
 #include "tools/common/range.h"
 #include "tools/gateway/api/receipt.h"
@@ -73,11 +75,11 @@ static void on_deleted(assent_txn *t, assent_status status, const assent_commit_
     go_on(arg);
 }
 
-/* The version is checked, as the id may have been swept and used again since it was read. The time
- * is the replica's, so that a wrong clock of this host forgets nothing early. */
+/* The version is checked, as the id may have been swept and used again since it was read. Both the
+ * replica's timestamps and the clocks must have passed the expiry, as either may be ahead. */
 static bool delete_old(struct sweeper *s, const assent_list *page)
 {
-    const uint64_t now_ms = hlc_to_ms(assent_list_info(page)->ts);
+    const uint64_t now_ms = MIN(hlc_to_ms(assent_list_info(page)->ts), admin_cluster_ms(s->gateway->db));
     assent_txn *t = assent_txn_new(s->gateway->db);
     bool any = false;
     for (size_t i = 0; i < assent_list_size(page); i++) {

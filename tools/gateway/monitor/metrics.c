@@ -69,6 +69,7 @@ static const struct plain {
     {"uncopied_commits", "uncopied", 1,
      "Commits that this primary has not acknowledged because a majority has yet to copy them."},
     {"takeovers_total", "takeovers", 1, "Takeovers and handovers that this participant completed."},
+    {"timestamps_ahead_seconds", "timestamps_ahead_ms", MS, "How far timestamps are ahead of the coordinators' clocks; 0 within the allowed skew."},
     {"lease_held", "has_lease", 1,
      "1 if the participant holds a lease or the cluster does not use leases."},
     {"copied_bytes_total", "copied_bytes", 1, "Bytes copied from other replicas."},
