@@ -224,6 +224,20 @@ void sim_config_calm(struct sim_config *c)
     c->workload.weight[WORK_TRANSFER] = 1;
 }
 
+void sim_config_late_follower(struct sim_config *c)
+{
+    sim_config_calm(c);
+    c->participants = 3;
+    c->lease_ms = LEASE_MS_NEW;
+    c->followers = c->stalls_followers = true;
+    c->duration_us = 5000000;
+    c->workload.clients = c->workload.prefixes = 1;
+    c->workload.think_us = 20000;
+    snprintf(c->workload.prefix[0], sizeof c->workload.prefix[0], "r2/");
+    c->workload.weight[WORK_TRANSFER] = 0;
+    c->workload.weight[WORK_APPEND] = 1;
+}
+
 /* ---- the cluster file ---- */
 
 static struct cluster_node node(const struct sim_config *c, node_id id, enum role role, int number)

@@ -42,15 +42,16 @@ struct sim_config {
     uint32_t lease_ms;       /* 0: replicas are never dropped */
     uint64_t order_every_us; /* on average somebody orders a cluster file; 0: nobody does */
     int masters;             /* clients of a prefix with several masters, SIM_MASTERS at most */
-    int first_masters;    /* so many participants are masters, and orders add others; 0: all are */
-    bool doomed;          /* one more, which holds nothing else, and is lost for good */
-    int spares;           /* SIM_SPARES: coordinators come and go; 0: they do not */
-    bool roll;            /* the first participant renews the leases of the others */
-    bool followers;       /* somebody follows each prefix that not all hold */
-    bool majority;        /* Some prefixes are written at a majority. */
-    bool backups;         /* the last client of the cluster file makes them */
-    uint64_t later_us;    /* between the end and the last questions, without restarts; 0: drawn */
-    uint64_t duration_us; /* of the load with faults */
+    int first_masters;     /* so many participants are masters, and orders add others; 0: all are */
+    bool doomed;           /* one more, which holds nothing else, and is lost for good */
+    int spares;            /* SIM_SPARES: coordinators come and go; 0: they do not */
+    bool roll;             /* the first participant renews the leases of the others */
+    bool followers;        /* somebody follows each prefix that not all hold */
+    bool stalls_followers; /* when the faults stop */
+    bool majority;         /* Some prefixes are written at a majority. */
+    bool backups;          /* the last client of the cluster file makes them */
+    uint64_t later_us;     /* between the end and the last questions, without restarts; 0: drawn */
+    uint64_t duration_us;  /* of the load with faults */
     uint64_t fault_every_us; /* on average; 0: none */
     bool does[NEMESIS_KINDS];
     struct workload_config workload;
@@ -61,6 +62,8 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale);
 /* The same for everybody, for counting instructions: transfers over two participants, one
  * coordinator, messages as bytes, no faults. */
 void sim_config_calm(struct sim_config *c);
+/* A short run whose only fault keeps the last writes from a follower for some seconds. */
+void sim_config_late_follower(struct sim_config *c);
 /* The cluster file, parsed. Never NULL. */
 struct cluster *sim_config_cluster(const struct sim_config *c);
 /* The entry of a coordinator that may be added, from 0 on. */

@@ -845,7 +845,7 @@ void nemesis_stop(struct nemesis *n, uint64_t down)
         if ((down >> i & 1) != 0)
             machine_crash(m, DISKS_LOSE_POWER);
     }
-    if (n->config->followers && n->config->masters == 0 && down == 0)
+    if (n->config->stalls_followers)
         stall_followers(n);
 }
 

@@ -24,6 +24,7 @@
 /* Every so many seeds have a failover, too, in a cluster of its own. */
 #define FAILOVER_SEEDS 5
 #define RESCUE_SEEDS   5  /* Likewise for the loss of most coordinators. */
+#define LATE_SEEDS     50 /* Likewise for a follower that gets the last writes late. */
 #define QUESTIONS      12 /* about old transactions, at the end */
 
 struct run {
@@ -41,7 +42,7 @@ struct run {
     struct orders *orders;
     struct masters *masters;
     struct backups *backups;
-    uint64_t down; /* machines that stay away while the others settle */
+    uint64_t down;     /* machines that stay away while the others settle */
     uint64_t quiet_us; /* when the last write had ended */
 };
 
@@ -394,6 +395,17 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     free(r);
 }
 
+static void late_follower_seed(uint64_t seed, FILE *out, unsigned recent, struct run_result *result)
+{
+    struct run *r = xcalloc(1, sizeof *r);
+    struct run_result own;
+    sim_init(&r->sim, seed, out);
+    sim_config_late_follower(&r->config);
+    run_all(r, recent, &own);
+    if (own.failed)
+        *result = own;
+}
+
 void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_result *result)
 {
     struct run *r = xcalloc(1, sizeof *r);
@@ -404,6 +416,8 @@ void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_r
         failover_seed(seed, out, recent, result);
     if (!result->failed && seed % RESCUE_SEEDS == 1)
         rescue_seed(seed, out, recent, result);
+    if (!result->failed && seed % LATE_SEEDS == 2)
+        late_follower_seed(seed, out, recent, result);
 }
 
 void run_calm(struct run_result *result)
