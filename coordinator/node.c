@@ -162,12 +162,14 @@ static bool are_neighbors(void *arg, node_id a, node_id b)
     return x != NULL && y != NULL && x->datacenter == y->datacenter;
 }
 
-static void note_full_disks(const struct coordinator_node *n, const struct map *next, struct writer *text)
+static void note_full_disks(const struct coordinator_node *n, const struct map *next,
+                            struct writer *text)
 {
     for (int i = 0; i < n->cluster->nodes; i++) {
         const struct cluster_node *node = &n->cluster->node[i];
-        if (next->closed_at[node->id] == next->number && coordinator_hears_no_room(n->core, node->id))
-            writer_format(text, MAP_FULL_DISK_WORDS "%s\n", node->name);
+        if (next->closed_at[node->id] == next->number &&
+            coordinator_hears_no_room(n->core, node->id))
+            writer_format(text, "%s%s", text->len == 0 ? MAP_FULL_DISK_WORDS : ", ", node->name);
     }
 }
 

@@ -349,7 +349,7 @@ int disks_write(struct disk_handle *h, const void *data, size_t len, uint64_t at
     uint64_t growth = at + len > n->size ? at + len - n->size : 0;
     uint64_t takes = m->elsewhere ? len : growth;
     if (takes > 0 && m->room != UINT64_MAX && used_by(m) + takes > m->room) {
-        if (m->elsewhere && growth == 0 && one_in(m->disks, 2))
+        if (m->elsewhere && growth == 0 && m->room > 0 && one_in(m->disks, 2))
             write_in_part(n, data, len, at, durable);
         return ENOSPC;
     }

@@ -10,7 +10,8 @@ const char *impairment_cause_name(enum impairment_cause cause)
     static const char *const names[IMPAIRMENT_CAUSES] = {
         [IMPAIRMENT_NONE] = "none",           [IMPAIRMENT_HUNG_DISK] = "hung_disk",
         [IMPAIRMENT_SLOW_DISK] = "slow_disk", [IMPAIRMENT_CUT_LINK] = "cut_link",
-        [IMPAIRMENT_SLOW_LINK] = "slow_link", [IMPAIRMENT_PAUSES] = "pauses", [IMPAIRMENT_FULL_DISK] = "full_disk"};
+        [IMPAIRMENT_SLOW_LINK] = "slow_link", [IMPAIRMENT_PAUSES] = "pauses",
+        [IMPAIRMENT_FULL_DISK] = "full_disk"};
     return names[cause];
 }
 

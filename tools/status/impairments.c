@@ -46,12 +46,14 @@ struct diagnosis {
 
 bool impairment_is_of_disk(enum impairment_cause cause)
 {
-    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK || cause == IMPAIRMENT_SLOW_DISK;
+    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK ||
+           cause == IMPAIRMENT_SLOW_DISK;
 }
 
 bool impairment_is_failure(enum impairment_cause cause)
 {
-    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK || cause == IMPAIRMENT_CUT_LINK;
+    return cause == IMPAIRMENT_HUNG_DISK || cause == IMPAIRMENT_FULL_DISK ||
+           cause == IMPAIRMENT_CUT_LINK;
 }
 
 /* ---- the reports ---- */
@@ -288,9 +290,9 @@ static bool is_beside_hung_coordinator(const struct diagnosis *d, const struct i
 {
     const struct cluster_node *hung = cluster_node(d->view->cluster, it->node);
     const struct cluster_node *node = cluster_node(d->view->cluster, replica);
-    return (it->cause == IMPAIRMENT_HUNG_DISK || it->cause == IMPAIRMENT_FULL_DISK) && hung->role == ROLE_COORDINATOR && node != NULL &&
-           node->datacenter == hung->datacenter && node_set_has(&d->detoured, replica) &&
-           is_healthy(d, replica);
+    return (it->cause == IMPAIRMENT_HUNG_DISK || it->cause == IMPAIRMENT_FULL_DISK) &&
+           hung->role == ROLE_COORDINATOR && node != NULL && node->datacenter == hung->datacenter &&
+           node_set_has(&d->detoured, replica) && is_healthy(d, replica);
 }
 
 /* No commit waits for a follower, for one particular standby or for another master, so these have
@@ -335,8 +337,7 @@ static void find_response(const struct diagnosis *d, struct impairment *it)
     } else if (cluster_node(c, it->node)->role == ROLE_COORDINATOR) {
         it->avoids = healthy >= d->quorum;
         /* A coordinator whose links are impaired knows of no better one. */
-        it->redirects =
-            it->avoids && impairment_is_of_disk(it->cause);
+        it->redirects = it->avoids && impairment_is_of_disk(it->cause);
     }
 }
 

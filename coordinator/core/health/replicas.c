@@ -191,7 +191,8 @@ struct map *replicas_evict(struct coordinator *c, struct node_set *close)
     const struct map *now = c->maps.map;
     struct map *m = NULL;
     *close = (struct node_set){0};
-    bool possible = (c->health.troubled || !node_set_empty(&c->maps.no_room)) && health_is_shared(c);
+    bool possible =
+        (c->health.troubled || !node_set_empty(&c->maps.no_room)) && health_is_shared(c);
     if (MUTANT(HOMELESS_PREFIX_STAYS))
         possible = false;
     for (int p = 0; possible && p < now->placements; p++) {

@@ -149,7 +149,7 @@ struct maps {
     uint32_t has_map[NODES_MAX + 1];
     struct copies copies[NODES_MAX + 1];
     struct node_set no_room; /* the participants whose last LEASE_ASK reported a full disk */
-    hlc_ts ceiling; /* emitted: at or above all that was granted or accepted */
+    hlc_ts ceiling;          /* emitted: at or above all that was granted or accepted */
     hlc_ts ceiling_durable;
     uint32_t ceilings;         /* records on their way to the disk */
     uint32_t ceilings_awaited; /* after so many of these `ceiling_next` is durable */

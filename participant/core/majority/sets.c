@@ -11,7 +11,7 @@
 #include "participant/core/participant.h"
 
 #define TICK_US 100000u
-#define EACH_US 100u     /* more for each prefix, because there may be thousands */
+#define EACH_US 100u /* more for each prefix, because there may be thousands */
 
 /* ---- the table ---- */
 

@@ -64,8 +64,8 @@ struct sets {
     uint32_t takeovers;
     uint32_t storing; /* the STANDING records of all sets that are not durable yet */
     /* Work that covers all prefixes is done once for many sets. */
-    bool roles_changed;     /* Some set has finished taking over or ending. */
-    bool stage_changed;     /* The coordinators should get a new report. */
+    bool roles_changed; /* Some set has finished taking over or ending. */
+    bool stage_changed; /* The coordinators should get a new report. */
     struct timer timer;
 };
 

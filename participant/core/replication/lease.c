@@ -157,7 +157,8 @@ void lease_ask(struct participant *p)
         m->lease_ask.map = p->map->number;
         m->lease_ask.sent_us = p->now_us;
         m->lease_ask.ceiling = p->leases.ceiling_asked;
-        m->lease_ask.copies = fill_stages(p, vitals_lacks_room(p) && node_set_has(&p->vitals.takes_no_room, node));
+        m->lease_ask.copies =
+            fill_stages(p, vitals_lacks_room(p) && node_set_has(&p->vitals.takes_no_room, node));
         participant_send(p, node, m);
     }
     vitals_reported(p);

@@ -14,15 +14,16 @@
 /* A link that loses packets alternates between stalls and prompt answers. */
 #define DOUBT_FROM_US 300000u
 #define DOUBT_US      8000000u
-#define FULL_US 5000000u /* A disk that was full counts as full for this long. */
-#define ROOM_TEST_US 3000000u /* Tests use up the tail file, so they are rare. */
+#define FULL_US       5000000u /* A disk that was full counts as full for this long. */
+#define ROOM_TEST_US  3000000u /* Tests use up the tail file, so they are rare. */
 
 void vitals_peer_up(struct participant *p, const struct event_peer *peer)
 {
     int i = participant_coordinator_index(p, peer->node);
     node_set_put(&p->vitals.understood_by, peer->node,
                  (peer->understands & UNDERSTANDS_HEALTH) != 0);
-    node_set_put(&p->vitals.takes_no_room, peer->node, (peer->understands & UNDERSTANDS_MAJORITY) != 0);
+    node_set_put(&p->vitals.takes_no_room, peer->node,
+                 (peer->understands & UNDERSTANDS_MAJORITY) != 0);
     if (i >= 0) /* The requests on the previous connection will never be answered. */
         p->vitals.link[i] =
             (struct vitals_link){.baseline_us = p->vitals.link[i].baseline_us,
@@ -99,7 +100,8 @@ void vitals_reported(struct participant *p)
     p->vitals.disk_us = p->vitals.log_wait_us;
     if (MUTANT(SLOW_DISK_NOT_TESTED))
         test = false;
-    if (vitals_lacks_room(p) && p->ceilings == 0 && p->now_us - p->vitals.room_tested_us >= ROOM_TEST_US && !MUTANT(FULL_DISK_NOT_TESTED)) {
+    if (vitals_lacks_room(p) && p->ceilings == 0 &&
+        p->now_us - p->vitals.room_tested_us >= ROOM_TEST_US && !MUTANT(FULL_DISK_NOT_TESTED)) {
         p->vitals.room_tested_us = p->now_us;
         test = true;
     }

@@ -165,7 +165,12 @@ static void try_full_disks(struct session *s)
     try(s, "3/coordinator-disk-full", t, true);
 
     /* A replica that must stay keeps its lease, and serves strong reads. */
-    t = (struct trial){.datacenters = 3, .min_replicas = 3, .longest_ms = PROMPT_MS, .any_latency = true, .refuses_writes = true, .keeps_replicas = true};
+    t = (struct trial){.datacenters = 3,
+                       .min_replicas = 3,
+                       .longest_ms = PROMPT_MS,
+                       .any_latency = true,
+                       .refuses_writes = true,
+                       .keeps_replicas = true};
     t.ailment[s->seed % 3] = AILMENT_REPLICA_DISK_FULL;
     try(s, "3/disk-full-but-needed", t, true);
 }

@@ -20,7 +20,7 @@
 #define TIMEOUT_US   (10 * SECOND_US)
 #define THINK_US     150000u
 #define BEAT_US      100000u
-#define DAY_MS 86400000
+#define DAY_MS       86400000
 #define SAMPLES_MAX  1024
 
 struct samples {
@@ -95,7 +95,9 @@ static bool is_judged(const struct site *s)
     uint64_t now_us = s->world->sim.now_us;
     /* Clients next to a failed disk or a cut-off coordinator may be slower, but must not fail. */
     enum ailment ailment = s->world->trial->ailment[s->number];
-    bool served = ailment == AILMENT_REPLICA_DISK_FULL || ailment == AILMENT_COORDINATOR_DISK_FULL || ailment == AILMENT_COORDINATOR_DISK_HANGS ||
+    bool served = ailment == AILMENT_REPLICA_DISK_FULL ||
+                  ailment == AILMENT_COORDINATOR_DISK_FULL ||
+                  ailment == AILMENT_COORDINATOR_DISK_HANGS ||
                   ailment == AILMENT_REPLICA_DISK_HANGS || ailment == AILMENT_COORDINATOR_CUT_OFF;
     return (s->healthy || served) && now_us >= CALM_FROM_US + converted_us(s->world) &&
            now_us < s->world->fault_us + FAULT_US;
@@ -127,14 +129,17 @@ static void on_written(struct call *call)
     struct sim *sim = &s->world->sim;
     assent_status status = call->pursuit.status;
     uint64_t wait_us = 0;
-    if (status == ASSENT_OK && hlc_to_ms(call->pursuit.commit_ts) > MACHINE_WALL_START_MS + sim->now_us / 1000 + CLOCK_AHEAD_MS_DEFAULT)
+    if (status == ASSENT_OK && hlc_to_ms(call->pursuit.commit_ts) > MACHINE_WALL_START_MS +
+                                                                        sim->now_us / 1000 +
+                                                                        CLOCK_AHEAD_MS_DEFAULT)
         sim_fail(sim, "time", "a commit in d%d has a timestamp in the future", s->number + 1);
     assent_txn_free(s->txn);
     s->txn = NULL;
     if (status == ASSENT_OK || !retry_next(&s->retry, status, sim->now_us, &wait_us)) {
         /* A replica whose disk has filled up refuses writes until it is dropped. */
         const bool excused =
-            status == ASSENT_DISK_FULL && (s->world->trial->refuses_writes || sim->now_us < s->world->fault_us + ADAPT_US);
+            status == ASSENT_DISK_FULL &&
+            (s->world->trial->refuses_writes || sim->now_us < s->world->fault_us + ADAPT_US);
         if (is_judged(s) && status != ASSENT_OK && !excused)
             sim_fail(sim, "progress", "a write in d%d ended with %s", s->number + 1,
                      assent_status_name(status));
@@ -255,7 +260,8 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
     if (ailment ==
         (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_HANGS : AILMENT_REPLICA_DISK_HANGS))
         machine_hang_disk(m, w->fault_us + FAULT_US);
-    if (w->trial->ailment[m->self->datacenter] == (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_FULL : AILMENT_REPLICA_DISK_FULL)) {
+    if (w->trial->ailment[m->self->datacenter] ==
+        (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_FULL : AILMENT_REPLICA_DISK_FULL)) {
         disks_set_elsewhere(w->disks, m->dir, w->trial->copy_on_write);
         disks_set_room(w->disks, m->dir, faulty ? 0 : UINT64_MAX);
     }

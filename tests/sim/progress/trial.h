@@ -23,10 +23,10 @@ enum ailment {
     AILMENT_LOSES_PACKETS,     /* each incoming connection stalls at random, as TCP does then */
     AILMENT_ONLY_SENDS,
     AILMENT_ONLY_RECEIVES,
-    AILMENT_ONE_HICCUP, /* a single pause of 0.9 s */
+    AILMENT_ONE_HICCUP,        /* a single pause of 0.9 s */
     AILMENT_REPLICA_DISK_FULL, /* its files cannot grow */
     AILMENT_COORDINATOR_DISK_FULL,
-    AILMENT_CLOCK_JUMPS, /* a day ahead, while its pings are slow */
+    AILMENT_CLOCK_JUMPS,         /* a day ahead, while its pings are slow */
     AILMENT_COORDINATOR_CUT_OFF, /* only from the other coordinators */
     AILMENT_FAR,                 /* no fault: its round trips are 600 ms from the start */
 };
@@ -38,15 +38,15 @@ struct trial {
     uint32_t slow_replica_ms;                               /* as in the cluster file */
     uint8_t min_replicas;
     bool copy_on_write; /* A full disk also refuses to overwrite. */
-    bool ends_at_drop; /* the fault ends with the first drop, and only the return is judged */
-    bool majority;     /* The prefix is written at a majority, with the primary in d1. */
+    bool ends_at_drop;  /* the fault ends with the first drop, and only the return is judged */
+    bool majority;      /* The prefix is written at a majority, with the primary in d1. */
     bool one_in_doubt; /* One write also needs the last replica, for a prefix that only it holds. */
     uint64_t seed;
 
     /* The requirements for clients in the healthy datacenters. No write or strong read may fail. */
     uint32_t longest_ms;   /* of any write */
     bool any_latency;      /* writes need not return to their latency without the fault */
-    bool refuses_writes; /* writes may fail with DISK_FULL throughout */
+    bool refuses_writes;   /* writes may fail with DISK_FULL throughout */
     bool keeps_replicas;   /* no replica may be dropped */
     uint32_t stays_out_ms; /* the least time from the end of the fault to the next map */
     bool keeps_primary;    /* no takeover may happen */

@@ -848,6 +848,18 @@ static void a_slow_disk_is_written_again_until_it_is_fast(void **state)
     assert_null(emitted(EFFECT_PERSIST, 0));
 }
 
+static void a_full_disk_is_tested_with_a_write(void **state)
+{
+    struct event full = {.kind = EVENT_TICK, .disk_full = true};
+    (void)state;
+    r.lease_ms = 1200;
+    begin(REPLICA_OUT, REPLICA_FULL);
+    step(&full);
+    wait_us(4 * SECOND);
+    const struct effect *test = emitted(EFFECT_PERSIST, 0);
+    assert_true(test != NULL && test->record.kind == RECORD_CEILING);
+}
+
 static void a_new_map_ends_a_lease(void **state)
 {
     (void)state;
@@ -1123,6 +1135,7 @@ int main(void)
         cmocka_unit_test_teardown(a_lease_counts_from_when_it_was_asked_for, teardown),
         cmocka_unit_test_teardown(a_pause_is_reported_with_the_next_lease_request, teardown),
         cmocka_unit_test_teardown(a_slow_disk_is_written_again_until_it_is_fast, teardown),
+        cmocka_unit_test_teardown(a_full_disk_is_tested_with_a_write, teardown),
         cmocka_unit_test_teardown(a_new_map_ends_a_lease, teardown),
         cmocka_unit_test_teardown(no_round_is_given_above_the_granted_ceiling, teardown),
         cmocka_unit_test_teardown(a_new_map_ends_what_is_given, teardown),

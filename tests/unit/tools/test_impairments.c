@@ -187,7 +187,8 @@ static void a_replica_dropped_beside_a_hung_coordinator_is_explained(void **stat
 static void a_full_disk_is_not_called_hung(void **state)
 {
     (void)state;
-    assert_string_equal(diagnose(UP, UP, UP "stalled_disk.3 1500\ndisk_full 1\n"), "full_disk c3 clients_redirected acceptor_avoided;");
+    assert_string_equal(diagnose(UP, UP, UP "stalled_disk.3 1500\ndisk_full 1\n"),
+                        "full_disk c3 clients_redirected acceptor_avoided;");
     assert_string_equal(all_report(UP "full_disk.5 1\n"), "full_disk p2 kept_for_now;");
     assert_says("the disk of p2 is full");
 }
