@@ -28,7 +28,8 @@ void assent_session_saw(assent_session *s, assent_ts ts)
         return;
     token_raise(&s->ts, ts);
     /* one that no commit has is refused to this session only, not to all that the handle does */
-    if (token_possible(handle_view(s->db)->cluster, ts, token_now_ms(handle_view(s->db), &s->db->clock)))
+    if (token_possible(handle_view(s->db)->cluster, ts,
+                       token_now_ms(handle_view(s->db), &s->db->clock)))
         token_raise(&s->db->heard, ts);
 }
 
@@ -48,8 +49,8 @@ assent_status assent_session_import(assent_session *s, const char *text)
     hlc_ts ts;
     if (s == NULL)
         return error_set(ASSENT_INVALID, "no session: the argument is NULL");
-    assent_status status =
-        token_parse(handle_view(s->db)->cluster, text, token_now_ms(handle_view(s->db), &s->db->clock), &ts);
+    assent_status status = token_parse(handle_view(s->db)->cluster, text,
+                                       token_now_ms(handle_view(s->db), &s->db->clock), &ts);
     if (status == ASSENT_OK)
         assent_session_saw(s, ts);
     return status;

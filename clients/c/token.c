@@ -52,7 +52,8 @@ static bool hex_number(const char *text, size_t digits, uint64_t *out)
 
 static uint32_t skew_ms(const struct cluster *cluster)
 {
-    return cluster->clock_ahead_ms > cluster->txid_skew_ms ? cluster->clock_ahead_ms : cluster->txid_skew_ms;
+    return cluster->clock_ahead_ms > cluster->txid_skew_ms ? cluster->clock_ahead_ms
+                                                           : cluster->txid_skew_ms;
 }
 
 /* Timestamps that are ahead advance by ticks, and participants accept 10 ms beyond their own. The
@@ -63,7 +64,8 @@ uint64_t token_now_ms(const struct view *view, const struct host_clock *clock)
     struct hlc issued = {clock == NULL ? 0 : atomic_load(&clock->issued)};
     hlc_merge(&issued, view->map == NULL ? 0 : view->map->ceiling);
     const uint64_t limit_ms = hlc_to_ms(issued.last) + 10;
-    return limit_ms > now_ms + most_ms + view->cluster->clock_ahead_ms ? limit_ms - most_ms : now_ms;
+    return limit_ms > now_ms + most_ms + view->cluster->clock_ahead_ms ? limit_ms - most_ms
+                                                                       : now_ms;
 }
 
 bool token_possible(const struct cluster *cluster, hlc_ts ts, uint64_t wall_ms)

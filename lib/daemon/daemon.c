@@ -434,9 +434,10 @@ static void on_beat(uv_timer_t *timer)
         d->silent[i] = silent;
         if (peer == NULL || (!changed && (!second || peer->rtt_us == 0)))
             continue;
-        struct event e = {
-            .kind = EVENT_PEER_CLOCK,
-            .peer = {peer->node, peer->incarnation, transport_clock_ahead_ms(d->transport, peer), peer->rtt_us, silent}};
+        struct event e = {.kind = EVENT_PEER_CLOCK,
+                          .peer = {peer->node, peer->incarnation,
+                                   transport_clock_ahead_ms(d->transport, peer), peer->rtt_us,
+                                   silent}};
         driver_step(&d->driver, &e);
     }
 }

@@ -27,7 +27,7 @@ struct peer {
     uint32_t incarnation;
     uint32_t understands; /* as in its hello */
     struct client_name name;
-    uint32_t rtt_us;        /* from pings, 0 = not known yet */
+    uint32_t rtt_us; /* from pings, 0 = not known yet */
     /* The peer's wall clock less ours, and ours less the monotonic clock, when a ping measured
      * them. Ours may have stepped since, so use transport_clock_ahead_ms(). */
     int64_t clock_ahead_ms, own_over_ms;

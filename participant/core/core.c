@@ -724,7 +724,9 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     out->floor = p->past.watermark;
     /* The next map brings the lease ceiling into all timestamps. */
     const hlc_ts ceiling = p->config.lease_ms > 0 ? lease_ceiling(p) : 0;
-    out->timestamps_ahead_ms = clocks_lead_ms(&p->clocks, ceiling > p->clock.last ? ceiling : p->clock.last, p->config.txid_skew_ms + p->config.clock_ahead_ms);
+    out->timestamps_ahead_ms =
+        clocks_lead_ms(&p->clocks, ceiling > p->clock.last ? ceiling : p->clock.last,
+                       p->config.txid_skew_ms + p->config.clock_ahead_ms);
     out->has_lease = lease_held_at(p, now_us);
     out->reads_waiting = p->reads.n;
     out->watches = p->watches.n;

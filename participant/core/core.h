@@ -67,7 +67,7 @@ struct participant_stats {
     struct txid in_doubt_oldest;
     hlc_ts floor;
     uint64_t timestamps_ahead_ms; /* of the coordinators' clocks; 0 within the allowed skew */
-    bool has_lease; /* or needs none */
+    bool has_lease;               /* or needs none */
 };
 
 struct participant *participant_new(const struct participant_config *config,

@@ -16,7 +16,7 @@
 #define STOP_CHECK_US 20000u
 #define STOP_WAIT_US  5000000u
 #define SLOW_PINGS_US 5000000u /* longer than a core distrusts measurements after a step */
-#define SLOW_PING_NS 400000000u
+#define SLOW_PING_NS  400000000u
 
 bool machine_is_coordinator(const struct machine *m)
 {
@@ -219,7 +219,8 @@ void machine_slow_pings(struct machine *m)
 }
 
 /* Pings do not travel through the simulated network, and usually take no time. */
-static int64_t measure_clock(struct machine *m, struct machine_pings *p, const struct net_peer *peer)
+static int64_t measure_clock(struct machine *m, struct machine_pings *p,
+                             const struct net_peer *peer)
 {
     const struct machine *other = net_end_of(m->end.net, peer->node)->arg;
     const uint64_t now_ns = monotonic_us(m, m->sim->now_us) * 1000;
@@ -228,7 +229,8 @@ static int64_t measure_clock(struct machine *m, struct machine_pings *p, const s
     if (first)
         *p = (struct machine_pings){.peer = {.conn = peer->conn, .node = peer->node}};
     if (first || m->sim->now_us >= m->pings_held_until_us) {
-        const struct msg_ping pong = {.token = pings_send(&p->pings, now_ns - took_ns), .wall_ms = machine_wall_ms(other) - took_ns / 2000000};
+        const struct msg_ping pong = {.token = pings_send(&p->pings, now_ns - took_ns),
+                                      .wall_ms = machine_wall_ms(other) - took_ns / 2000000};
         pings_hear(&p->pings, &pong, now_ns, machine_wall_ms(m), &p->peer);
     }
     return pings_ahead_ms(&p->peer, now_ns, machine_wall_ms(m));
@@ -248,8 +250,8 @@ static void on_second(void *arg)
             continue;
         struct event e = {
             .kind = EVENT_PEER_CLOCK,
-            .peer = {peer->node, peer->incarnation,
-                     measure_clock(m, &m->pinged[i], peer), peer->rtt_us,
+            .peer = {peer->node, peer->incarnation, measure_clock(m, &m->pinged[i], peer),
+                     peer->rtt_us,
                      net_silent(&m->end, peer->node) ||
                          (!m->steady && (m->sim->now_us / SECOND_US + peer->node) % 16 == 0)}};
         driver_step(&m->driver, &e);

@@ -81,9 +81,23 @@ static assent_status read_key(assent *db, struct bytes key, const assent_read_op
     return assent_get_with(db, key.data, key.len, options, out);
 }
 
+/* Timestamps that wrong clocks have left ahead stay in one millisecond until time catches up, but
+ * each backup needs a millisecond of its own. */
+static void leave_millisecond_if_ahead(assent *db)
+{
+    const uint64_t ms = hlc_to_ms(assent_now(db));
+    if (ms <= admin_cluster_ms(db) + admin_view(db)->cluster->clock_ahead_ms)
+        return;
+    assent_session *session = assent_session_new(db);
+    assent_session_saw(session, hlc_from_ms(ms + 1));
+    assent_session_free(session);
+}
+
 void everywhere_read(assent *db, const struct everywhere *keys, const assent_read_options *options)
 {
     ask_all(db, keys, options, read_key);
+    if (options->level == ASSENT_EVENTUAL)
+        leave_millisecond_if_ahead(db);
 }
 
 static assent_status remember(assent *db, struct bytes key, const assent_read_options *options,

@@ -9,9 +9,9 @@
 #include "tools/status/impairments.h"
 
 /* The format of the report that timestamps are in the future. It takes seconds, as a double. */
-#define FINDINGS_TIMESTAMPS_AHEAD \
-    "the cluster's timestamps are %.0f s ahead of the coordinators' clocks, because clocks are " \
-    "or were wrong. Until time catches up, new versions and receipts are not deleted: check " \
+#define FINDINGS_TIMESTAMPS_AHEAD                                                                  \
+    "the cluster's timestamps are %.0f s ahead of the coordinators' clocks, because clocks are "   \
+    "or were wrong. Until time catches up, new versions and receipts are not deleted: check "      \
     "the clocks, do not set them forward, and watch the free disk space"
 
 /* Appends {"level": "problem" or "advice", "topic", "text"} to the array. */

@@ -16,7 +16,7 @@ struct host_clock {
     _Atomic int64_t behind_ms;
     _Atomic bool known;
     _Atomic uint64_t issued; /* the greatest timestamp of a commit or a read */
-    uint32_t ahead_ms_max; /* an own clock that is ahead is believed so far */
+    uint32_t ahead_ms_max;   /* an own clock that is ahead is believed so far */
 };
 
 /* Unix time by the cluster's clocks; NULL: by the own. */

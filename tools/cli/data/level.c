@@ -5,6 +5,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/base/text.h"
+#include "tools/common/everywhere.h"
 #include "tools/common/show.h"
 
 static int level_parse(struct command_level *l, const char *arg)
@@ -51,9 +52,10 @@ int command_level_open(const struct command_call *call, struct command_level *l,
     l->options.session = assent_session_new(db);
     assent_status status =
         l->token == NULL ? ASSENT_OK : assent_session_import(l->options.session, l->token);
-    /* The map may show that the cluster's own timestamps are that far ahead. */
+    /* A read may show that the cluster's own timestamps are that far ahead. */
     if (status == ASSENT_CLOCK_AHEAD) {
-        admin_learn_map(db, admin_opened(db).timeout_ms);
+        everywhere_read(db, &(struct everywhere){0},
+                        &(assent_read_options){.level = ASSENT_EVENTUAL});
         status = assent_session_import(l->options.session, l->token);
     }
     if (status == ASSENT_OK) {

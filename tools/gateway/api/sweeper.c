@@ -79,7 +79,8 @@ static void on_deleted(assent_txn *t, assent_status status, const assent_commit_
  * replica's timestamps and the clocks must have passed the expiry, as either may be ahead. */
 static bool delete_old(struct sweeper *s, const assent_list *page)
 {
-    const uint64_t now_ms = MIN(hlc_to_ms(assent_list_info(page)->ts), admin_cluster_ms(s->gateway->db));
+    const uint64_t now_ms =
+        MIN(hlc_to_ms(assent_list_info(page)->ts), admin_cluster_ms(s->gateway->db));
     assent_txn *t = assent_txn_new(s->gateway->db);
     bool any = false;
     for (size_t i = 0; i < assent_list_size(page); i++) {
