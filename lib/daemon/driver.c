@@ -33,8 +33,10 @@ static void run_effects(struct driver *d, struct effects *effects);
 static uint32_t log_wait_us(struct driver *d, uint64_t now_us)
 {
     uint64_t wait_us = now_us - d->progress_us;
-    if (wait_us >= HEALTH_DELAY_US_MIN && d->host.disk_full != NULL &&
-        (d->role->role == ROLE_PARTICIPANT || MUTANT(FULL_COORDINATOR_LEADS)) &&
+    bool serves_reads = d->role->role == ROLE_PARTICIPANT;
+    if (MUTANT(FULL_COORDINATOR_LEADS))
+        serves_reads = true;
+    if (wait_us >= HEALTH_DELAY_US_MIN && d->host.disk_full != NULL && serves_reads &&
         d->host.disk_full(d->host.arg)) {
         d->progress_us = now_us;
         return 0;

@@ -50,8 +50,9 @@ void pings_hear(struct pings *p, const struct msg_ping *pong, uint64_t now_ns, u
         const uint64_t error_ms = sample / 2000 + STEP_MS;
         if (stepped(estimate_ms, ahead_ms))
             p->rests = 0;
-        if ((uint64_t)ahead_ms - (uint64_t)estimate_ms + error_ms <= 2 * error_ms ||
-            MUTANT(SLOW_PING_IGNORED))
+        if ((uint64_t)ahead_ms - (uint64_t)estimate_ms + error_ms <= 2 * error_ms)
+            return;
+        if (MUTANT(SLOW_PING_IGNORED))
             return;
         ahead_ms = (int64_t)(pong->wall_ms - wall_ms);
     }

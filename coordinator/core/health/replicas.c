@@ -291,7 +291,10 @@ bool replicas_may_return(const struct coordinator *c, const struct map_placement
         return true;
     if (!health_is_shared(c))
         return true;
-    if (coordinator_hears_no_room(c, node) && !MUTANT(FULL_DISK_RETURNS))
+    bool no_room = coordinator_hears_no_room(c, node);
+    if (MUTANT(FULL_DISK_RETURNS))
+        no_room = false;
+    if (no_room)
         return false;
     if (health_majority_lists(c, node, false))
         return false;

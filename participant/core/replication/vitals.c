@@ -92,7 +92,8 @@ bool vitals_is_quiet(const struct participant *p)
 }
 
 /* A dropped replica has no writes, so without a test a slow disk would seem to have recovered,
- * and a full one would seem to stay full. The test writes the clock ceiling again, which changes nothing. */
+ * and a full one would seem to stay full. The test writes the clock ceiling again, which
+ * changes nothing. */
 void vitals_reported(struct participant *p)
 {
     bool test = reportable(p->vitals.disk_us) != 0 && reportable(p->vitals.log_wait_us) == 0;
@@ -100,8 +101,10 @@ void vitals_reported(struct participant *p)
     p->vitals.disk_us = p->vitals.log_wait_us;
     if (MUTANT(SLOW_DISK_NOT_TESTED))
         test = false;
+    if (MUTANT(FULL_DISK_NOT_TESTED))
+        p->vitals.room_tested_us = p->now_us;
     if (vitals_lacks_room(p) && p->ceilings == 0 &&
-        p->now_us - p->vitals.room_tested_us >= ROOM_TEST_US && !MUTANT(FULL_DISK_NOT_TESTED)) {
+        p->now_us - p->vitals.room_tested_us >= ROOM_TEST_US) {
         p->vitals.room_tested_us = p->now_us;
         test = true;
     }
