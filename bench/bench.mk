@@ -93,6 +93,10 @@ bench-backup: all $(BUILD)/bench/fill_writes ## bench: the speed of a backup and
 	bench/backup $(BUILD) $(call pass,RTT,--rtt) $(call pass,MIB,--mib) $(call pass,VALUE,--value) \
 	  $(call pass,CLIENTS,--clients)
 
+.PHONY: bench-verify
+bench-verify: all $(BUILD)/bench/fill_writes ## bench: the memory of assent verify, and the cost of background verification; KEYS
+	bench/verify $(BUILD) $(KEYS)
+
 fill: all $(BUILD)/bench/fill_writes ## bench: how fast a replica catches up during writes; MIB VALUE CLIENTS RTT AWAY KILL
 	bench/fill $(BUILD) $(call pass,RTT,--rtt) $(call pass,MIB,--mib) $(call pass,VALUE,--value) \
 	  $(call pass,CLIENTS,--clients) $(call pass,AWAY,--away) $(if $(KILL),--kill 1)

@@ -2,7 +2,7 @@
 $(call library,chaos,-lcsv $(call pkg,jansson libmicrohttpd),$(filter-out chaos/main.c chaos/preload/%,$(call files,chaos,*.c)))
 
 # The harness links the participant's tables because it checks the data of stopped nodes.
-CHAOS_LAYERS := chaos clients/c participant/kv participant/core $(DAEMON_LAYERS)
+CHAOS_LAYERS := chaos tools/status tools/common clients/c participant/kv participant/core $(DAEMON_LAYERS)
 PROGRAMS += $(BUILD)/assent-chaos
 
 $(BUILD)/chaos/report/page.o: chaos/report/page.html chaos/compare/page.html

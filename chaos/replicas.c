@@ -6,11 +6,15 @@
 #include <string.h>
 
 #include "clients/c/admin.h"
+#include "lib/base/text.h"
 #include "lib/cluster/write.h"
 #include "lib/protocol/map.h"
 #include "participant/kv/tables/values.h"
+#include "tools/status/verify.h"
 
-#define PATH_BYTES 4400
+#define PATH_BYTES  4400
+#define VERIFY_MS   3000u
+#define NOTES_BYTES 1024u
 
 #define COLUMNS 5
 
@@ -171,4 +175,44 @@ void replicas_judge(const struct site *site, const assent *observer, struct judg
     }
     replicas_judge_dirs(view->cluster, view->map, dir, out);
     free(dir);
+}
+
+static void note(char *notes, const char *subject, const char *finding)
+{
+    const size_t len = strlen(notes);
+    snprintf(notes + len, NOTES_BYTES - len, "; %s %s", subject, finding);
+}
+
+static void note_difference(struct verify *v, const struct verify_difference *d)
+{
+    char key[KEY_TEXT_MAX];
+    note(v->arg, key_text(d->key, key), "differs");
+}
+
+static void note_unverified(struct verify *v, const char *participant, const char *why)
+{
+    (void)why;
+    note(v->arg, participant, "was not verified");
+}
+
+void replicas_verify(const struct site *site, assent *observer, struct judgements *out)
+{
+    char notes[NOTES_BYTES] = "";
+    struct verify v = {.db = observer,
+                       .rate = UINT32_MAX,
+                       .timeout_ms = VERIFY_MS,
+                       .differs = note_difference,
+                       .unverified = note_unverified,
+                       .arg = notes};
+    const struct cluster *cluster = admin_view(observer)->cluster;
+    for (int i = 0; i < cluster->nodes; i++) {
+        const int node = site_node(site, cluster->node[i].name);
+        node_set_put(&v.failed, cluster->node[i].id, node < 0 || !site_has(site, node));
+    }
+    if (!verify_run(&v) || v.counts.compared == 0)
+        return;
+    struct judgement *j =
+        judgements_add(out, "verify", "all readable replicas return the same data");
+    j->verdict = v.counts.differing == 0 ? VERDICT_HELD : VERDICT_FAILED;
+    snprintf(j->text, sizeof j->text, "%" PRIu64 " keys compared%s", v.counts.compared, notes);
 }

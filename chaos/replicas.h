@@ -17,5 +17,8 @@ void replicas_judge(const struct site *site, const assent *observer, struct judg
  * of that cluster file. */
 void replicas_judge_dirs(const struct cluster *cluster, const struct map *map,
                          const char *const *dir, struct judgements *out);
+/* Runs the comparison of `assent verify` while the nodes are running. Appends "verify", unless no
+ * key could be compared. */
+void replicas_verify(const struct site *site, assent *observer, struct judgements *out);
 
 #endif

@@ -13,6 +13,7 @@
 #include "chaos/workload/load.h"
 #include "chaos/workload/probes.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/replicas.h"
 #include "chaos/report/report.h"
 #include "chaos/run_judge.h"
 #include "lib/system/progress.h"
@@ -324,6 +325,8 @@ bool run_scenario(const struct scenario *scenario, const struct run_options *opt
             backups_finish(r.backups, r.loads);
         stop_looking(&r);
         site_learn_primaries(r.site, r.observer);
+        if (options->plant == NULL)
+            replicas_verify(r.site, r.observer, &out->judgements);
         if (options->keep && !interrupted)
             wait_for_signal(&r);
         good = true;

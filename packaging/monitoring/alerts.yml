@@ -261,3 +261,10 @@ groups:
         annotations:
           summary: "A call from {{ $labels.node }} to its service was abandoned"
           description: "Run 'assent status' to list the transactions. Correct the reservations, then run 'assent mended'."
+
+      - alert: AssentReplicasDiffer
+        expr: max by (job) (assent_verify_differing_keys) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $value }} keys differ"
+          description: "Run 'assent verify' to list the keys, and 'assent verify --repair' to repair them."

@@ -55,6 +55,7 @@ static const struct command *const commands[] = {
     &command_force,
     &command_rescue,
     &command_doctor,
+    &command_verify,
     &command_debug,
     &command_branch,
     &command_mended,

@@ -32,6 +32,7 @@ struct gateway {
     uint64_t losses_due_us; /* When to ask again even if no newer map has been heard of. */
     struct server *server;
     struct sweeper *sweeper;
+    struct verifier *verifier;
     struct watchers *watchers;
 };
 

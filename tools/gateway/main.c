@@ -3,6 +3,7 @@
 
 #include "tools/gateway/http/access.h"
 #include "tools/gateway/monitor/monitor.h"
+#include "tools/gateway/monitor/verifier.h"
 #include "tools/gateway/http/server.h"
 #include "tools/gateway/api/sweeper.h"
 #include "tools/gateway/http/tls.h"
@@ -20,6 +21,7 @@ static void start_parts(struct gateway *g)
 {
     g->monitor = monitor_new(g);
     g->sweeper = sweeper_start(g);
+    g->verifier = verifier_start(g);
     g->watchers = watchers_start(g);
 }
 
@@ -28,6 +30,7 @@ static void stop_parts(struct gateway *g)
 {
     monitor_free(g->monitor);
     sweeper_stop(g->sweeper);
+    verifier_stop(g->verifier);
     watchers_free(g->watchers);
     assent_close_uv(g->db, NULL, NULL);
     g->db = NULL;

@@ -20,6 +20,7 @@ enum {
     HOST,
     RECEIPTS,
     KEEP_IDS,
+    VERIFY_EVERY,
     CLIENT_TIMEOUT,
     MAX_BODY,
     MAX_CONNECTIONS,
@@ -43,6 +44,8 @@ static const struct argp_option table[] = {
      0},
     {"keep-ids", KEEP_IDS, "TIME", 0,
      "How long a repeated request with the same id returns the first outcome (default: 24h)", 0},
+    {"verify-every", VERIFY_EVERY, "TIME", 0,
+     "Pause between background comparisons of the replicas, or off (default: 24h)", 0},
     {NULL, 0, NULL, 0, "Access:", 2},
     {"listen", LISTEN, "ADDRESS", 0,
      "HOST:PORT or unix:PATH to listen on. A host other than loopback requires tokens and TLS "
@@ -156,6 +159,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEEP_IDS:
         o->keep_ids_ms = time_ms(state, "--keep-ids", arg);
         return 0;
+    case VERIFY_EVERY:
+        o->verify_every_ms = strcmp(arg, "off") == 0 ? 0 : time_ms(state, "--verify-every", arg);
+        return 0;
     case CLIENT_TIMEOUT:
         o->client_timeout_ms = time_ms(state, "--client-timeout", arg);
         return 0;
@@ -194,6 +200,7 @@ void options_parse(int argc, char **argv, struct options *out)
         .listen = "127.0.0.1:7080",
         .receipts = "_txn/",
         .keep_ids_ms = 24 * 3600 * 1000,
+        .verify_every_ms = 24 * 3600 * 1000,
         .client_timeout_ms = 60000,
         .body_bytes_max = 16u << 20,
         .connections_max = 16384,

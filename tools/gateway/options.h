@@ -19,6 +19,7 @@ struct options {
     int hosts;
     const char *receipts; /* the prefix of their keys */
     uint32_t keep_ids_ms;
+    uint32_t verify_every_ms; /* 0 disables background verification. */
     uint32_t client_timeout_ms;
     uint32_t body_bytes_max;
     uint32_t connections_max;

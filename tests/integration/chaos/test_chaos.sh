@@ -296,7 +296,7 @@ chaos_start "${majority[@]}"
 chaos_verdict "${majority[@]}"
 report $? 'all checks pass across a takeover' "$(said majority)"
 is 'they include those of replicas, feeds, backups and serializability' "$(jq -r '.judgements[] | select(.verdict == "held") | .name' \
-    "$WORK/majority/report.json" | grep -cxE 'replicas|feed|backups|list-serializable|bank-money|bank-snapshot')" 6
+    "$WORK/majority/report.json" | grep -cxE 'replicas|verify|feed|backups|list-serializable|bank-money|bank-snapshot')" 7
 like 'both prefixes with their primary in ams were taken over' "$(grep 'match between replicas' "$WORK/majority/report.json")" \
     'the primary changed in [2-4] of 4 majority prefixes'
 

@@ -231,3 +231,14 @@ tests:
           - {labels: '{alertname="AssentPrefixNoSpare", job="bad"}', value: 1}
           - {labels: '{alertname="AssentTakeoverStuck", job="bad"}', value: 1}
           - {labels: '{alertname="AssentStandbyRefusesWrites", job="bad"}', value: 1}
+
+  - name: replicas differ
+    interval: 1m
+    input_series:
+      - {series: 'assent_verify_differing_keys{job="good"}', values: 2 0}
+      - {series: 'assent_verify_differing_keys{job="bad"}', values: 0 2}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="AssentReplicasDiffer", job="bad"}', value: 1}

@@ -10,6 +10,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/metrics.h"
 #include "tools/gateway/monitor/overview.h"
+#include "tools/gateway/monitor/verifier.h"
 #include "tools/status/node_status.h"
 
 #define ASK_MS   2000u /* three such questions end within Prometheus's usual time-out */
@@ -87,8 +88,10 @@ static void write_own_metrics(const struct gateway_counts *counts, struct writer
 static void on_all_heard(struct round *round)
 {
     round->text.len = 0;
-    if (!round->for_page)
+    if (!round->for_page) {
         write_own_metrics(&round->gateway->counts, &round->text);
+        verifier_write_metrics(round->gateway->verifier, &round->text);
+    }
     round->work.data = round;
     uv_queue_work(round->gateway->loop, &round->work, write_text, on_text);
 }

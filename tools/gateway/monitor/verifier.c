@@ -1,0 +1,134 @@
+#include "tools/gateway/monitor/verifier.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/base/text.h"
+#include "lib/system/clock.h"
+#include "lib/system/log.h"
+#include "tools/gateway/monitor/exposition.h"
+#include "tools/status/verify.h"
+
+#define RATE 1000u
+/* The delay before the first pass, and after a pass that failed or found differences. */
+#define SOON_MS     600000u
+#define LOGGED_KEYS 10u
+
+struct verifier {
+    const struct options *options;
+    uv_timer_t timer;
+    uv_work_t work;
+    atomic_bool stopping;
+    bool running; /* While this is set, the worker thread owns `pass` and `finished`. */
+    struct verify pass;
+    bool finished;
+    uint64_t differing, finished_ms;
+    struct verify_counts last;
+};
+
+static void log_difference(struct verify *pass, const struct verify_difference *d)
+{
+    char key[KEY_TEXT_MAX];
+    if (pass->counts.differing <= LOGGED_KEYS)
+        LOG(LOGGER_ERROR, "gateway.replicas_differ",
+            "the replicas of a key differ; run 'assent verify'",
+            LOG_TEXT("key", key_text(d->key, key)));
+}
+
+static void log_unverified(struct verify *pass, const char *participant, const char *why)
+{
+    (void)pass;
+    LOG(LOGGER_WARN, "gateway.not_verified", why, LOG_TEXT("participant", participant));
+}
+
+static bool proceed(struct verify *pass)
+{
+    const struct verifier *v = pass->arg;
+    return !v->stopping;
+}
+
+static void run_pass(uv_work_t *work)
+{
+    struct verifier *v = work->data;
+    v->finished = false;
+    v->pass = (struct verify){.rate = RATE,
+                              .timeout_ms = v->options->client.timeout_ms,
+                              .differs = log_difference,
+                              .unverified = log_unverified,
+                              .proceed = proceed,
+                              .arg = v};
+    if (assent_open(&v->pass.db, &v->options->client) != ASSENT_OK) {
+        LOG(LOGGER_WARN, "gateway.not_verified", assent_error());
+        return;
+    }
+    v->finished = verify_run(&v->pass);
+    assent_close(v->pass.db);
+}
+
+static void on_timer(uv_timer_t *timer);
+
+static void after_pass(uv_work_t *work, int status)
+{
+    struct verifier *v = work->data;
+    const uint32_t every_ms = v->options->verify_every_ms;
+    (void)status;
+    v->running = false;
+    if (v->stopping) {
+        verifier_stop(v);
+        return;
+    }
+    if (v->finished) {
+        /* A difference must not disappear merely because its replica could not be read. */
+        v->last = v->pass.counts;
+        v->differing = MAX(v->last.differing, v->last.unavailable ? v->differing : 0);
+        v->finished_ms = clock_wall_ms();
+    }
+    const bool soon = !v->finished || v->differing > 0;
+    uv_timer_start(&v->timer, on_timer, soon ? MIN(every_ms, SOON_MS) : every_ms, 0);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct verifier *v = timer->data;
+    v->running = true;
+    uv_queue_work(timer->loop, &v->work, run_pass, after_pass);
+}
+
+struct verifier *verifier_start(struct gateway *g)
+{
+    struct verifier *v = xcalloc(1, sizeof *v);
+    v->options = &g->options;
+    uv_timer_init(g->loop, &v->timer);
+    v->timer.data = v->work.data = v;
+    if (g->options.verify_every_ms != 0)
+        uv_timer_start(&v->timer, on_timer, MIN(g->options.verify_every_ms, SOON_MS), 0);
+    return v;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+void verifier_stop(struct verifier *v)
+{
+    v->stopping = true;
+    if (!v->running)
+        uv_close((uv_handle_t *)&v->timer, on_closed);
+}
+
+void verifier_write_metrics(const struct verifier *v, struct writer *out)
+{
+    struct exposition x = {.out = out};
+    exposition_family(&x, "verify_differing_keys", "Keys whose replicas were found to differ.");
+    exposition_sample(&x, NULL, (double)v->differing);
+    exposition_family(&x, "verify_compared_keys", "Keys that the last verification compared.");
+    exposition_sample(&x, NULL, (double)v->last.compared);
+    exposition_family(&x, "verify_unverified_participants",
+                      "Participants that the last verification could not read completely.");
+    exposition_sample(&x, NULL, (double)v->last.unverified);
+    exposition_family(&x, "verify_finished_timestamp_seconds",
+                      "When the last verification finished, or 0.");
+    exposition_sample(&x, NULL, (double)v->finished_ms / 1000);
+}
