@@ -28,7 +28,7 @@ struct pass {
     assent_ts ts;
     uint64_t renew_us;
     uint32_t page_keys;
-    bool retried; /* The current step has failed once. */
+    uint64_t give_up_us; /* When the retries of the current step end, or 0 if it has not failed. */
     struct node_set reported;
     const struct placement *exchanged;  /* The multi-master prefix to which `later` belongs. */
     assent_ts later[EXCHANGES];         /* The end of each exchange, or 0 if it timed out. */
@@ -313,7 +313,8 @@ static uint64_t compare_pages(struct pass *p, struct step *s)
     return cost;
 }
 
-/* Returns false if the step must be repeated with a new map and snapshot. */
+/* Returns false if the step must be repeated with a new map and snapshot. That may take several
+ * attempts, because the history of a new replica begins slightly in the future. */
 static bool read_page(struct pass *p, struct step *s, const struct verify_copy *c)
 {
     const assent_read_options options = read_at(p, c, p->ts);
@@ -328,7 +329,9 @@ static bool read_page(struct pass *p, struct step *s, const struct verify_copy *
         return true;
     }
     const bool timed_out = status == ASSENT_READ_TIMED_OUT || status == ASSENT_TOO_STALE;
-    if (!p->retried && (!timed_out || admin_view(p->v->db) != s->view))
+    if (p->give_up_us == 0)
+        p->give_up_us = clock_now_us() + p->v->timeout_ms * UINT64_C(1000);
+    if (clock_now_us() < p->give_up_us && (!timed_out || admin_view(p->v->db) != s->view))
         return false;
     report_unverified(p, c->node, assent_error());
     node_set_add(&p->v->failed, c->node->id);
@@ -368,7 +371,7 @@ static void run_step(struct pass *p, struct bytes end)
     struct verify *v = p->v;
     struct step s = {.view = admin_view(v->db)};
     uint64_t due_us = clock_now_us();
-    if (p->retried || due_us >= p->renew_us) {
+    if (p->give_up_us != 0 || due_us >= p->renew_us) {
         p->ts = assent_now(v->db);
         p->renew_us = due_us + s.view->cluster->retention_ms * UINT64_C(1000) / RETENTION_SHARE;
         p->exchanged = NULL;
@@ -376,11 +379,13 @@ static void run_step(struct pass *p, struct bytes end)
     s.row.ts = p->ts;
     s.placement = cluster_place(s.view->cluster, writer_view(&p->key));
     command_range_placed(s.view->cluster, writer_view(&p->key), end, &s.end);
-    p->retried = s.placement != NULL && !read_pages(p, &s);
-    if (p->retried)
-        admin_learn_map(v->db, v->timeout_ms);
-    else
+    if (s.placement == NULL || read_pages(p, &s)) {
+        p->give_up_us = 0;
         due_us += compare_pages(p, &s) * 1000000 / v->rate;
+    } else {
+        admin_learn_map(v->db, STATUS_MS);
+        due_us += PAUSE_US;
+    }
     for (int i = 0; i < s.row.copies; i++)
         assent_list_free(s.page[i]);
     writer_free(&s.end);

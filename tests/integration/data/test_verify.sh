@@ -24,9 +24,9 @@ fails 'an empty cluster is not called equal' 0 '^nothing to compare' verify
 ok 'the keys are loaded' "$ASSENT" load --value value --timeout 1m "$WORK/rows.csv"
 txn --timeout 1m put race/1 "$(printf '%0100000d' 0)"
 fails 'each replicated key is compared once' 0 '^equal: 2508 keys' verify
-began=$SECONDS
+began_ms=$(date +%s%3N)
 verify --rate 4 a/ >/dev/null
-ok 'the rate is limited' test $SECONDS -gt $began
+ok 'the rate is limited' test $(($(date +%s%3N) - began_ms)) -ge 900
 fails '--from needs --repair' 64 'requires --repair' verify --from dc1-p
 fails '--from needs a participant' 64 'not a participant' verify --repair --from dc1-c
 
@@ -71,6 +71,8 @@ ok 'a write repairs them' verify masters/
 said=$(verify --repair -o json race/ | { read -rn 1 && txn --timeout 1m put race/2 new , del race/3 && cat; })
 is 'a repair notices concurrent commits' "$(grep -c 'written after the snapshot' <<<"$said")" 2
 is 'and preserves them' "$(value_of race/2) $(value_of race/3)" 'new -'
+ok 'a prefix gets another replica' "$ASSENT" prefix set dc1/ --participants dc1-p,dc2-p --min-replicas 2 --yes --timeout 1m
+fails 'it can be verified at once' 0 '^equal: 1 key ' verify dc1/
 ok 'the nodes stop' stop_all
 
 # ---- Standbys, followers and background verification ----
