@@ -13,6 +13,7 @@
 #include "participant/database/adapter/part.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #define SURVEY_US  1000000u
 #define JOURNAL_MS 60000u /* rows that nobody needs stay so long, for people who look */
@@ -193,7 +194,8 @@ static hlc_ts journal_needed_from(const struct liaison *l)
             sql_is_branch(&piece->id) ? hlc_from_ms(txid_ms(&piece->id)) : piece->part->prepare_ts;
         from = ts < from ? ts : from;
     }
-    return witnesses_needed_ms(l) <= hlc_to_ms(from) ? hlc_from_ms(witnesses_needed_ms(l)) : from;
+    /* Witnesses count in whole milliseconds. */
+    return hlc_from_ms(MIN(witnesses_needed_ms(l), hlc_to_ms(from)));
 }
 
 void survey_timer(struct liaison *l)

@@ -162,6 +162,17 @@ static bool is_forgotten(const struct inquiry *q)
 
 static enum inquiry_finding finding_of(struct inquiry *q)
 {
+    if (q->evidence.same_body && q->silent != 0) {
+        snprintf(q->why, sizeof q->why,
+                 "the transaction has committed, but %s cannot tell yet whether it has its part; "
+                 "send the request again",
+                 view_node_name(admin_view(q->gateway->db), q->silent));
+        q->evidence = (struct sql_evidence){0};
+        q->has_committed = true;
+        return INQUIRY_LATER;
+    }
+    if (q->evidence.state != SQL_ID_COMMITTED && q->has_committed)
+        return INQUIRY_LATER;
     if (q->evidence.state == SQL_ID_COMMITTED)
         return INQUIRY_COMMITTED;
     if (q->loss.to_ms == 0 || q->purpose == INQUIRY_TO_LOOK)

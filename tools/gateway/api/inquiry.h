@@ -34,8 +34,9 @@ struct inquiry {
     void *arg;
     struct loss loss; /* The last that may have taken the receipt. Its to_ms is 0 if none has. */
     int waiting;
-    node_id silent; /* A participant that cannot tell for now, or 0. */
-    bool disproved; /* A participant would have evidence of this request, and has none. */
+    node_id silent;     /* A participant that cannot tell for now, or 0. */
+    bool has_committed; /* An earlier inquiry has found evidence, but not all answers. */
+    bool disproved;     /* A participant would have evidence of this request, and has none. */
 
     struct sql_evidence evidence;  /* For INQUIRY_COMMITTED. */
     struct participants databases; /* Those that are known to have had a part in that commit. */
