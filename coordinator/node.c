@@ -205,6 +205,12 @@ static const struct cluster *cluster(void *arg)
     return ((struct coordinator_node *)arg)->cluster;
 }
 
+static const struct rollback *rollback(void *arg)
+{
+    const struct coordinator_node *n = arg;
+    return coordinator_rollback(n->core, n->self->id);
+}
+
 /* ---- opening ---- */
 
 static struct coordinator *core_new(struct coordinator_node *n, const struct node_start *start)
@@ -470,6 +476,7 @@ struct node_role coordinator_node_role(struct coordinator_node *n)
         .idle = idle,
         .status = status,
         .cluster = cluster,
+        .rollback = rollback,
         .durable = durable,
         .lookup = lookup};
 }

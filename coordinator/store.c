@@ -134,7 +134,7 @@ static void on_rollback(void *arg)
 static bool is_note(enum record_kind kind)
 {
     return kind == RECORD_MAP_CHOSEN || kind == RECORD_MAP_PROMISE || kind == RECORD_MAP_ACCEPT ||
-           kind == RECORD_LEASED;
+           kind == RECORD_LEASED || kind == RECORD_ROLLBACK;
 }
 
 static int load_unsettled(struct coordinator_store *s, struct sqlite3 *db)
@@ -237,8 +237,9 @@ static int apply(void *arg, const struct record *record)
     int rc = SQLITE_OK;
     if (is_note(record->kind)) {
         rc = store_notes_apply(db, record);
-        if (rc == SQLITE_OK && store_notes_need_majority(record))
-            rc = store_file_format_set(db, STORE_FORMAT_MAJORITY);
+        const int format = store_notes_format(record);
+        if (rc == SQLITE_OK && format != 0)
+            rc = store_file_format_set(db, format);
         return rc == SQLITE_OK ? store_notes_prune(db, RECORD_MAP_CHOSEN, s->watermark) : rc;
     }
     s->applied_n++;

@@ -104,6 +104,11 @@ static int replicas_range(void *arg, struct bytes key, struct bytes end, struct 
     return copy_replicas(n, cluster_place_range(n->cluster, key, end), out);
 }
 
+static const char *distrusts(void *arg, const struct map_replica *own, bool eventual)
+{
+    return participant_distrusts(((struct participant_node *)arg)->core, own, eventual);
+}
+
 static bool whole(void *arg, struct bytes key)
 {
     const struct participant_node *n = arg;
@@ -239,6 +244,11 @@ static const struct cluster *cluster(void *arg)
     return ((struct participant_node *)arg)->cluster;
 }
 
+static const struct rollback *rollback(void *arg)
+{
+    return participant_rollback(((struct participant_node *)arg)->core);
+}
+
 /* ---- opening ---- */
 
 static struct participant *core_new(struct participant_node *n, const struct node_start *start)
@@ -261,6 +271,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
                                .replicas_range = replicas_range,
                                .described = described,
                                .whole = whole,
+                               .distrusts = distrusts,
                                .merges = merges,
                                .merged_with = merged_with,
                                .is_merged = is_merged,
@@ -281,6 +292,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;
     config.map = first;
+    config.has_database = n->database.restore != NULL;
     n->ask = (struct participant_files){n, describe, admin};
     config.files = &n->ask;
     struct participant *core = participant_new(&config, &resource);
@@ -605,6 +617,7 @@ struct node_role participant_node_role(struct participant_node *n)
                               .status = status,
                               .cluster = cluster,
                               .partners = partners,
+                              .rollback = rollback,
                               .check = check,
                               .durable = durable,
                               .read = read_keys,

@@ -27,8 +27,9 @@ static struct effect *emit(struct coordinator *c, struct txn *t, enum record_kin
 bool acceptor_is_blind(const struct coordinator *c, const struct txn *t)
 {
     const struct map_born *born = map_born(c->maps.map, c->config.self);
-    if (born == NULL || t->has_record || t->outcome.kind != OUTCOME_NONE ||
-        txid_route(&t->head.txid) != 0)
+    /* After a rollback, a record may lack later votes and promises. */
+    const bool knows = t->has_record && c->rollbacks.own.incarnation == 0;
+    if (born == NULL || knows || t->outcome.kind != OUTCOME_NONE || txid_route(&t->head.txid) != 0)
         return false;
     if (MUTANT(REBORN_KNOWS_NOTHING))
         return false;

@@ -142,7 +142,8 @@ void answer_outcome(struct coordinator *c, struct txn *t, struct addr to, uint32
         waiter_add(c, t, to, wait_ms);
     else
         answer(c, t, to, ASSENT_PENDING);
-    if (!leading)
+    /* The only coordinator needs no peer to recover, and may have lost the record. */
+    if (!leading && !(c->f == 0 && c->rollbacks.unconfirmed))
         recovery_asked(c, t, false);
 }
 

@@ -282,6 +282,8 @@ bool coordinator_restore(struct coordinator *c, const struct record *record)
     case RECORD_CEILING:
         c->maps.ceiling = record->ts;
         return true;
+    case RECORD_ROLLBACK:
+        return rollback_decode(blob_bytes(record->body), &c->rollbacks.own);
     case RECORD_LEASED:
         c->maps.leased = true;
         return true;
@@ -336,9 +338,10 @@ void coordinator_start(struct coordinator *c, uint64_t now_us, uint64_t wall_ms,
     struct txn *t;
     TAILQ_FOREACH (t, &c->open, link)
         overdue_later(c, t);
+    c->member = c->seated && c->rollbacks.own.stage == ROLLBACK_OVER;
     maps_start(c);
     health_forget_peers(c);
-    if (c->f == 0)
+    if (c->f == 0 && c->rollbacks.own.stage == ROLLBACK_OVER)
         start_decisions(c);
     past_advance(&c->past, &c->clocks, c->config.retention_ms, UINT64_MAX, c->effects);
     timer_set(&c->timers, &c->second, now_us + SECOND_US);
@@ -567,6 +570,10 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         operator_rescue(c, e);
         return;
     }
+    if (m->type == MSG_READMIT || m->type == MSG_ACCEPT_LOSS) {
+        quarantine_message(c, e);
+        return;
+    }
     if (!c->member && !members_listen(c, e))
         return;
     if (maps_is_message(m->type)) {
@@ -622,7 +629,7 @@ static void on_stored(struct coordinator *c, const struct event_stored *s)
         leases_ceiling_stored(c);
         return;
     }
-    if (s->kind == RECORD_LEASED)
+    if (s->kind == RECORD_LEASED || s->kind == RECORD_ROLLBACK)
         return;
     if (maps_is_record(s->kind)) {
         maps_stored(c, s);
@@ -652,6 +659,7 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
     struct txn *t, *next;
     bool coordinator = coordinator_index(c, peer->node) >= 0;
     c->up[peer->node] = peer->incarnation;
+    rollbacks_forget(c, peer->node);
     if (!MUTANT(MAP_BEHIND_PREPARE) || !c->member)
         maps_peer_up(c, peer->node, peer->understands); /* ahead of all that goes by the map */
     leader_meets(c, peer->node, peer->incarnation);
@@ -676,6 +684,7 @@ static void on_peer_down(struct coordinator *c, const struct event_peer *peer)
 {
     int i = coordinator_index(c, peer->node);
     c->up[peer->node] = 0;
+    rollbacks_forget(c, peer->node);
     if (i < 0)
         return;
     c->down_us[i] = c->now_us;
@@ -706,8 +715,12 @@ static void on_timer(struct coordinator *c, struct timer *timer)
 {
     struct txn *t = timer->owner;
     if (!c->member && timer->kind != TIMER_MAP) { /* others see to what is open */
-        if (timer->kind == TIMER_SECOND)
+        if (timer->kind == TIMER_SECOND) {
+            quarantine_review(c);
             timer_set(&c->timers, &c->second, c->now_us + SECOND_US);
+        } else if (c->seated) { /* It is still needed after the quarantine. */
+            timer_set(&c->timers, timer, c->now_us + SECOND_US);
+        }
         return;
     }
     switch ((enum core_timer)timer->kind) {
@@ -746,6 +759,7 @@ void coordinator_step(struct coordinator *c, const struct event *e, struct effec
 {
     set_time(c, e->now_us, e->wall_ms);
     c->effects = effects;
+    c->rollbacks.unconfirmed = e->unconfirmed;
     health_step(&c->health, e);
     switch (e->kind) {
     case EVENT_MESSAGE:
@@ -805,6 +819,11 @@ void coordinator_stats(const struct coordinator *c, struct coordinator_stats *ou
 const struct map *coordinator_map(const struct coordinator *c)
 {
     return c->maps.map;
+}
+
+const struct rollback *coordinator_rollback(const struct coordinator *c, node_id node)
+{
+    return node == c->config.self ? &c->rollbacks.own : &c->rollbacks.of[node];
 }
 
 void coordinator_each(const struct coordinator *c,

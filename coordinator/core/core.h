@@ -109,6 +109,8 @@ uint64_t coordinator_deadline(const struct coordinator *c);
 void coordinator_stats(const struct coordinator *c, struct coordinator_stats *out);
 /* The map in force. */
 const struct map *coordinator_map(const struct coordinator *c);
+/* The rollback of this coordinator, or the one that another node reports. It is never NULL. */
+const struct rollback *coordinator_rollback(const struct coordinator *c, node_id node);
 /* For how long nothing was heard of a participant; 0: it is there, or nobody asks for leases. */
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us);
 /* Whether the participant is heard, and reports that its disk is full. */

@@ -41,8 +41,14 @@ void operator_ask(struct coordinator *c, const struct event *e)
         .list = list,
         .account = account};
     struct doubt_ask ask;
+    const bool of_txns =
+        doubt_ask_decode(blob_bytes(e->msg->doubt_ask.body), &ask) && ask.topic != DOUBT_MAP;
+    if (of_txns && c->rollbacks.own.stage != ROLLBACK_OVER) {
+        inquest_say(c->effects, e, ASSENT_STOPPING, "its disk was restored to an earlier state");
+        return;
+    }
     /* Who asks for the map itself goes by a cluster file that is not in force yet. */
-    if (doubt_ask_decode(blob_bytes(e->msg->doubt_ask.body), &ask) && ask.topic != DOUBT_MAP)
+    if (of_txns)
         maps_tell_client(c, e->from);
     inquest_ask(&c->inquests, e, &witness, c->effects);
 }

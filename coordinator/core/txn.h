@@ -38,6 +38,7 @@
 #include "coordinator/core/core.h"
 #include "coordinator/core/health/health.h"
 #include "coordinator/core/map/maps.h"
+#include "coordinator/core/map/rollbacks.h"
 #include "coordinator/core/receipts.h"
 #include "coordinator/core/record.h"
 
@@ -169,13 +170,15 @@ struct coordinator {
     struct clocks clocks;
     struct maps maps;
     struct health health;
+    struct rollbacks rollbacks;
     struct inquests inquests;
     struct forget_entry forget[FORGET_MAX];
     uint16_t forget_n;
     uint32_t leading;
     uint32_t round_removed; /* greatest of what left memory and may come back: no ballot twice */
     bool stopping;
-    bool member; /* takes part: it has not been replaced, and knows its place if it replaces one */
+    bool seated; /* It has not been replaced, and knows its place if it replaces another one. */
+    bool member; /* It takes part: it is seated, and not in quarantine. */
     struct coordinator_stats stats;
 };
 

@@ -20,6 +20,18 @@
     X(PIN_ANEW, "PREPARE is sent again with the participant's new incarnation as its pin")         \
     X(LEADS_AS_OLD_HOME, "a restarted home leads what was sent to its earlier incarnation")        \
     X(REFUSED_THOUGH_SENT, "a commit without F+1 coordinators is refused, but PREPARE has left")   \
+    /* restored disks */                                                                           \
+    X(MARK_ONLY_INCARNATION, "only a lower incarnation reveals a restored disk")                   \
+    X(MARK_BEFORE_DURABLE, "a mark includes records that are not durable yet")                     \
+    X(MARKS_NOT_SAVED, "a restart forgets the marks of the peers")                                 \
+    X(SERVES_UNCONFIRMED, "a node serves before its peers have checked its log")                   \
+    X(ROLLED_BACK_SERVES, "a replica serves although its disk was restored")                       \
+    X(ROLLED_BACK_NOT_RESET, "a restored replica catches up from the map that dropped it")         \
+    X(STANDBY_RESET_EARLY, "a restored standby returns while its receipts count")                   \
+    X(VOTES_FOR_LOST_INCARNATION, "a restored participant refuses what it had prepared")           \
+    X(LOST_RECORD_IS_ABORT, "a restored participant reports a lost commit as aborted")             \
+    X(MASTER_SKIPS_OWN_WRITES, "a restored master does not fetch its own lost writes")             \
+    X(READMITS_ITSELF, "a restored coordinator votes again without a map")                         \
     /* majority prefixes */                                                                        \
     X(VOTE_NOT_HELD, "a primary's vote is accepted without receipts")                              \
     X(LEADER_DOES_NOT_HOLD, "the leader accepts a primary's vote without receipts")                \

@@ -30,11 +30,12 @@ static void write_line(struct writer *out, struct bytes prefix, uint64_t from_ms
     writer_u8(out, '\'');
 }
 
-void loss_write(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms)
+static void write_lines(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms,
+                        bool exact)
 {
     struct bytes common = n > 0 ? prefix[0] : bytes_of(NULL, 0);
     for (int i = 0; i < n; i++) {
-        write_line(out, prefix[i], from_ms, true);
+        write_line(out, prefix[i], from_ms, exact);
         while (!bytes_has_prefix(prefix[i], common))
             common.len--;
     }
@@ -42,6 +43,16 @@ void loss_write(struct writer *out, const struct bytes *prefix, int n, uint64_t 
         return;
     out->len = 0;
     write_line(out, common, from_ms, false);
+}
+
+void loss_write(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms)
+{
+    write_lines(out, prefix, n, from_ms, true);
+}
+
+void loss_write_possible(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms)
+{
+    write_lines(out, prefix, n, from_ms, false);
 }
 
 void loss_write_failover(struct writer *out, const struct cluster *c, const struct map *before,

@@ -29,6 +29,8 @@ struct loss_text {
 
 /* Writes the lines that record a loss of n prefixes into an empty writer. */
 void loss_write(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms);
+/* Does the same if some of those commits may have survived. */
+void loss_write_possible(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms);
 /* Does the same for a map whose cause is MAP_FAILOVER, and the cluster file of both maps. */
 void loss_write_failover(struct writer *out, const struct cluster *c, const struct map *before,
                          const struct map *after);

@@ -502,14 +502,15 @@ static bool only_coordinators_change(struct plan *p)
 }
 
 /* Gives those that are replaced the number and time of the map; one that stays is its driver. */
-static bool majority_is_replaced(struct plan *p)
+static bool majority_is_replaced(struct plan *p, const struct node_set *restored)
 {
     struct map *m = p->made;
     int replaced = 0;
     m->driver = p->next->coordinator[0];
     for (int i = 0; i < p->next->coordinators; i++) {
         node_id id = p->next->coordinator[i];
-        if (cluster_share_key(cluster_node(p->now, id), cluster_node(p->next, id))) {
+        if (cluster_share_key(cluster_node(p->now, id), cluster_node(p->next, id)) &&
+            (restored == NULL || !node_set_has(restored, id))) {
             m->driver = id;
         } else {
             map_bear(m, id, m->number, m->made_ms);
@@ -527,8 +528,8 @@ static bool majority_is_replaced(struct plan *p)
 }
 
 struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map,
-                                const struct cluster *next, uint64_t made_ms, char *why,
-                                size_t why_size)
+                                const struct cluster *next, const struct node_set *restored,
+                                uint64_t made_ms, char *why, size_t why_size)
 {
     struct map *m = map_new(map->placements);
     struct plan p = {now, next, map, m, why, why_size, true};
@@ -538,8 +539,8 @@ struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map
         now->lease_ms != 0 || refuse(&p, "the cluster has no 'lease': write 'lease: 1200ms' under "
                                          "'times' in both files, and restart all nodes");
     if (!good || !identity_stays(&p) || !only_coordinators_change(&p) ||
-        !nodes_are_themselves(&p) || !coordinators_change(&p) || !majority_is_replaced(&p) ||
-        !somebody_is_admin(&p)) {
+        !nodes_are_themselves(&p) || !coordinators_change(&p) ||
+        !majority_is_replaced(&p, restored) || !somebody_is_admin(&p)) {
         map_free(m);
         return NULL;
     }

@@ -22,10 +22,11 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
 
 /* The map by which `next` replaces a majority of the coordinators, and no other node or prefix
  * (docs/internals/quorum-loss.md, "Rescue"). Text, by, history and list are the caller's to fill,
- * and the ceiling to raise. NULL: as above. */
+ * and the ceiling to raise. The coordinators in `restored`, which may be NULL, replace
+ * themselves. NULL: as above. */
 struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map,
-                                const struct cluster *next, uint64_t made_ms, char *why,
-                                size_t why_size);
+                                const struct cluster *next, const struct node_set *restored,
+                                uint64_t made_ms, char *why, size_t why_size);
 
 /* One change, as people say it: "adds participant p4 in fra", "'acct/', 'shared/' also at p4",
  * "'acct/' no longer at p1: 2 replicas instead of 3". */

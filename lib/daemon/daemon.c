@@ -11,11 +11,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -57,6 +59,7 @@
 struct daemon {
     const struct node_role *role;
     struct daemon_args args;
+    char **argv;
     struct cluster *file;          /* of the start */
     const struct cluster *cluster; /* in force */
     const struct cluster_node *self;
@@ -125,7 +128,7 @@ static void on_deadline(uv_timer_t *timer);
 static void arm_deadline(void *arg)
 {
     struct daemon *d = arg;
-    uint64_t at = d->role->deadline(d->role->arg);
+    uint64_t at = driver_deadline(&d->driver);
     if (d->closing || at >= d->armed_us)
         return;
     uint64_t now = now_us();
@@ -138,7 +141,7 @@ static void on_deadline(uv_timer_t *timer)
     struct daemon *d = timer->data;
     struct event e = {.kind = EVENT_TICK};
     d->armed_us = UINT64_MAX;
-    if (d->role->deadline(d->role->arg) <= now_us())
+    if (driver_deadline(&d->driver) <= now_us())
         driver_step(&d->driver, &e);
     else
         arm_deadline(d);
@@ -210,6 +213,27 @@ static void halt(void *arg, const char *why)
     LOG(LOGGER_ERROR, "daemon.broken_invariant", why,
         LOG_TEXT("action", "stopped; keep the data directories and report this as a bug"));
     exit_at_once(EX_SOFTWARE);
+}
+
+/* The new process image keeps the process id, so no supervisor has to take part. */
+static void restart(void *arg, const struct rollback *found)
+{
+    const struct daemon *d = arg;
+    const struct cluster_node *peer = cluster_node(d->cluster, found->peer);
+    char path[PATH_MAX];
+    LOG(LOGGER_ERROR, "daemon.rolled_back",
+        "the data directory is older than a peer remembers, as after the restore of a disk "
+        "snapshot; restarting in quarantine: see 'assent status'",
+        LOG_TEXT("peer", peer == NULL ? "" : peer->name), LOG_NUMBER("from_ms", found->from_ms),
+        LOG_NUMBER("to_ms", found->to_ms));
+    if (d->stop_at_us != 0)
+        return;
+    log_queue_flush();
+    signal(SIGHUP, process_is_nohup() ? SIG_IGN : SIG_DFL);
+    if (realpath("/proc/self/exe", path) != NULL)
+        execv(path, d->argv);
+    execv("/proc/self/exe", d->argv); /* An upgrade has replaced the file. */
+    _exit(EX_IOERR);
 }
 
 /* ---- transport ---- */
@@ -318,7 +342,7 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
     writer_raw(&text, line, (size_t)n);
     writer_format(&text, "database_bytes %llu\n", (unsigned long long)d->disk.database_bytes);
     say_clock(d, &text);
-    d->role->status(d->role->arg, now_us(), &text);
+    driver_status(&d->driver, now_us(), &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)
         say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;
@@ -495,7 +519,8 @@ static void on_signal(void *arg, int signum)
         exit_at_once(128 + signum);
     LOG(LOGGER_INFO, "daemon.signal", "stopping on a signal", LOG_NUMBER("signal", signum));
     d->stop_at_us = now_us() + STOP_WAIT_MS * UINT64_C(1000);
-    d->role->stop(d->role->arg);
+    if (!d->closing)
+        driver_stop(&d->driver);
     uv_timer_start(&d->stopping, on_stop_check, 0, 20);
 }
 
@@ -616,8 +641,9 @@ static int open_node(struct daemon *d, const struct noise_keypair *keys)
     struct store_stats stats;
     uint32_t in_doubt = 0;
     d->start = (struct node_start){.cluster = d->cluster, .self = d->self, .seed = random_bits()};
-    if (d->self->replaced) /* one a second, at most */
-        d->start.incarnations_before = (uint32_t)(test_clock_wall_ms() / 1000 - FIRST_SECOND);
+    /* A node starts at most once a second. */
+    d->start.incarnations_before =
+        (uint32_t)(MAX(test_clock_wall_ms() / 1000, FIRST_SECOND) - FIRST_SECOND);
     assent_status status = driver_open(d->role, &disk_posix, d->args.data_dir, keys->public,
                                        d->args.check_config, &d->start, &in_doubt, why, sizeof why);
     if (status != ASSENT_OK) {
@@ -716,7 +742,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
         disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
         if (d->role->database != NULL)
             connect_database(d);
-        driver_start(&d->driver);
+        driver_start(&d->driver, &d->start);
         dial_peers(d);
         d->active_file.dir = d->args.data_dir;
         keep_active_file(d);
@@ -727,6 +753,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
     }
     uv_run(&d->loop, UV_RUN_DEFAULT);
     close_store(d);
+    driver_free(&d->driver);
     uv_close((uv_handle_t *)&d->stored, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);
     uv_loop_close(&d->loop);
@@ -736,7 +763,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
 
 int daemon_main(const struct node_role *role, int argc, char **argv)
 {
-    struct daemon d = {.role = role, .started_us = now_us()};
+    struct daemon d = {.role = role, .argv = argv, .started_us = now_us()};
     d.driver.role = role;
     d.driver.host = (struct driver_host){.arg = &d,
                                          .now_us = host_now_us,
@@ -745,7 +772,8 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
                                          .submit = submit,
                                          .stepped = arm_deadline,
                                          .halt = halt,
-                                         .disk_full = disk_full};
+                                         .disk_full = disk_full,
+                                         .restart = restart};
     struct noise_keypair keys;
     process_fill_standard();
     daemon_args_parse(&d.args, role->program, role->summary, argc, argv);

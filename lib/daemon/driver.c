@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/mutant.h"
+#include "lib/daemon/continuity.h"
 #include "lib/daemon/crashpoint.h"
 #include "lib/protocol/health.h"
 
@@ -22,6 +23,7 @@ struct work {
     struct read_point point;
     struct node_verdict verdict;
     bool found;
+    uint64_t seq; /* The last row of its batch, if it has made a record durable. */
     TAILQ_HEAD(, effect) then;
 };
 
@@ -51,6 +53,7 @@ static void step(struct driver *d, struct event *e, bool progress)
     effects_init(&effects);
     e->now_us = d->host.now_us(d->host.arg);
     e->wall_ms = d->host.wall_ms(d->host.arg);
+    e->unconfirmed = d->unconfirmed;
     e->log_wait_us = d->jobs > 0 || progress ? log_wait_us(d, e->now_us) : 0;
     if (e->kind == EVENT_TICK && d->host.disk_full != NULL)
         e->disk_full = d->host.disk_full(d->host.arg);
@@ -61,14 +64,45 @@ static void step(struct driver *d, struct event *e, bool progress)
     d->host.stepped(d->host.arg);
 }
 
-void driver_step(struct driver *d, struct event *e)
+static void deliver(struct driver *d, struct event *e)
 {
     step(d, e, false);
 }
 
-void driver_start(struct driver *d)
+void driver_step(struct driver *d, struct event *e)
+{
+    if (d->continuity == NULL || continuity_admits(d->continuity, e))
+        deliver(d, e);
+}
+
+uint64_t driver_deadline(const struct driver *d)
+{
+    const uint64_t core_us = d->role->deadline(d->role->arg);
+    return d->convicted ? UINT64_MAX : core_us < d->due_us ? core_us : d->due_us;
+}
+
+void driver_status(const struct driver *d, uint64_t now_us, struct writer *text)
+{
+    continuity_status(d->continuity, text);
+    d->role->status(d->role->arg, now_us, text);
+}
+
+void driver_stop(struct driver *d)
+{
+    d->role->stop(d->role->arg);
+    continuity_stop(d->continuity);
+}
+
+void driver_free(struct driver *d)
+{
+    continuity_free(d->continuity);
+    d->continuity = NULL;
+}
+
+void driver_start(struct driver *d, const struct node_start *start)
 {
     struct effects effects;
+    d->continuity = continuity_new(d, start, deliver);
     effects_init(&effects);
     d->progress_us = d->host.now_us(d->host.arg);
     d->role->start(d->role->arg, d->progress_us, d->host.wall_ms(d->host.arg), &effects);
@@ -135,10 +169,10 @@ static assent_status work_run(struct storage_job *job, struct log_store *store)
 static void work_commit(struct storage_job *job, struct log_store *store)
 {
     struct work *w = (struct work *)job;
-    (void)store;
     const struct driver *d = w->driver;
     if (w->kind != WORK_RECORD && w->kind != WORK_PREPARE)
         return;
+    w->seq = log_store_seq(store);
     d->role->durable(d->role->arg, &w->record);
     if (d->host.durable != NULL)
         d->host.durable(d->host.arg, &w->record);
@@ -160,7 +194,8 @@ static void work_free(struct work *w)
 
 void driver_drop(struct storage_job *job)
 {
-    work_free((struct work *)job);
+    if (!continuity_owns(job))
+        work_free((struct work *)job);
 }
 
 static void work_done(struct storage_job *job);
@@ -185,12 +220,14 @@ static void work_done(struct storage_job *job)
     struct driver *d = w->driver;
     struct event e = {0};
     struct effect *send;
-    if (d->closing) { /* durable, and whoever waits for it will ask again */
+    if (d->closing || d->convicted) { /* durable, and whoever waits for it will ask again */
         work_free(w);
         return;
     }
     if (w->kind == WORK_RECORD || w->kind == WORK_PREPARE)
         crashpoint("after-store", record_name(w->record.kind));
+    if (w->seq != 0)
+        continuity_stored(d->continuity, w->record.kind, w->seq);
     TAILQ_FOREACH (send, &w->then, link)
         d->host.send(d->host.arg, send->to, send->msg);
     switch (w->kind) {
@@ -287,23 +324,32 @@ struct store_identity driver_identity(const struct cluster *cluster,
     return id;
 }
 
+assent_status driver_append_incarnation(struct log_store *store, uint32_t incarnation)
+{
+    struct store_node node;
+    struct writer w = {0};
+    log_store_node(store, &node);
+    writer_u32(&w, incarnation);
+    const struct record record = {
+        .kind = RECORD_INCARNATION, .ts = node.ceiling, .body = writer_blob(&w)};
+    const assent_status status = log_store_append(store, &record);
+    blob_unref(record.body);
+    return status;
+}
+
 /* The next incarnation, durable before anything can be connected. */
 static assent_status begin_incarnation(struct node_start *start, char *why, size_t why_size)
 {
-    struct writer w = {0};
-    struct record record = {.kind = RECORD_INCARNATION, .ts = start->recovered.ceiling};
     start->incarnation = start->recovered.incarnation + 1;
-    if (start->recovered.incarnation == 0)
+    if (start->recovered.incarnation == 0 && start->self->replaced)
         start->incarnation += start->incarnations_before;
-    writer_u32(&w, start->incarnation);
-    record.body = blob_new(writer_view(&w));
-    writer_free(&w);
+    start->mark.incarnation = start->incarnation;
+    start->mark.seq = log_store_seq(start->store);
     assent_status status = log_store_begin(start->store);
     if (status == ASSENT_OK && !MUTANT(INCARNATION_NOT_DURABLE))
-        status = log_store_append(start->store, &record);
+        status = driver_append_incarnation(start->store, start->incarnation);
     if (status == ASSENT_OK)
         status = log_store_commit(start->store);
-    blob_unref(record.body);
     if (status != ASSENT_OK)
         snprintf(why, why_size, "%.400s%s", log_store_error(start->store),
                  status == ASSENT_DISK_FULL ? "; free space on its disk and restart the node" : "");
@@ -321,6 +367,10 @@ assent_status driver_open(const struct node_role *role, const struct disk *disk,
     if (status != ASSENT_OK)
         return status;
     log_store_node(start->store, &start->recovered);
+    start->disk = disk;
+    start->dir = dir;
+    start->mark.key = (uint32_t)bytes_hash(bytes_of(public_key, NOISE_KEY_BYTES));
+    start->mark.nonce = start->seed;
     if (!only_look)
         status = begin_incarnation(start, why, why_size);
     start->seed ^= (uint64_t)start->self->id << 32 | start->incarnation;

@@ -22,6 +22,8 @@ struct driver_host {
     void (*halt)(void *arg, const char *why);
     /* Whether the storage waits for free space, which is no slow disk. May be NULL. */
     bool (*disk_full)(void *arg);
+    /* The node has recorded that its disk was restored. The host must start it again. */
+    void (*restart)(void *arg, const struct rollback *found);
 };
 
 struct driver {
@@ -30,6 +32,11 @@ struct driver {
     bool closing;         /* finished jobs do not reach the core any more */
     uint32_t jobs;        /* submitted and not finished */
     uint64_t progress_us; /* when a job last finished, or the first of them was submitted */
+    /* continuity.c maintains the rest. */
+    struct continuity *continuity;
+    bool unconfirmed; /* As in struct event. */
+    bool convicted;   /* The core runs no more, because the disk was restored. */
+    uint64_t due_us;
 };
 
 /* Opens the store, begins the next incarnation there, unless `only_look`, and builds the core.
@@ -40,13 +47,24 @@ assent_status driver_open(const struct node_role *role, const struct disk *disk,
                           const uint8_t public_key[NOISE_KEY_BYTES], bool only_look,
                           struct node_start *start, uint32_t *in_doubt, char *why, size_t why_size);
 /* The core's first step. */
-void driver_start(struct driver *d);
+void driver_start(struct driver *d, const struct node_start *start);
+/* Refuses new work from now on. */
+void driver_stop(struct driver *d);
+/* Call it when the storage has stopped. */
+void driver_free(struct driver *d);
+/* When the driver needs EVENT_TICK, in monotonic microseconds, or UINT64_MAX. */
+uint64_t driver_deadline(const struct driver *d);
+/* Appends the node's lines "name value". */
+void driver_status(const struct driver *d, uint64_t now_us, struct writer *text);
 /* Fills in the event's times and log_wait_us. */
 void driver_step(struct driver *d, struct event *e);
 /* Whom this node dials, by the cluster file in force; the others dial it. */
 struct node_set driver_dials(const struct driver *d, node_id self);
 /* Frees a job of this driver whose done() will never be called. */
 void driver_drop(struct storage_job *job);
+
+/* Appends INCARNATION to the open batch. */
+assent_status driver_append_incarnation(struct log_store *store, uint32_t incarnation);
 
 /* Whose database it is: the node of the cluster file, and its key. */
 struct store_identity driver_identity(const struct cluster *cluster,

@@ -4,9 +4,10 @@
 #define LIB_DAEMON_ROLE_H
 
 #include "lib/protocol/effects.h"
-#include "lib/protocol/map.h"
+#include "lib/protocol/rollback.h"
 #include "lib/cluster/cluster.h"
 #include "lib/storage/log/log_store.h"
+#include "lib/storage/marks.h"
 
 /* What the core needs to start, found on the disk or in the cluster file. */
 struct node_start {
@@ -14,8 +15,12 @@ struct node_start {
     const struct cluster_node *self;
     struct log_store *store;
     uint32_t incarnation;
-    uint32_t
-        incarnations_before;     /* that others of its id may have had; counts at its first start */
+    /* No earlier start under its id has had a greater incarnation. A replacement begins above it,
+     * and so does a node whose disk was restored. */
+    uint32_t incarnations_before;
+    struct mark mark; /* The end of the log before this start. */
+    const struct disk *disk;
+    const char *dir;
     struct store_node recovered; /* as the node left it, before this start */
     bool roll_forced;            /* as for cluster_roll() */
     uint64_t seed; /* before driver_open: random, or 0 for a run that can be repeated */
@@ -85,6 +90,8 @@ struct node_role {
     /* The cluster file in force: that of the start, or what a map has brought since. It lives as
      * long as the role. */
     const struct cluster *(*cluster)(void *arg);
+    /* The state of the recovery from a restored disk. It lives as long as the core. */
+    const struct rollback *(*rollback)(void *arg);
     /* The participants with whom this one talks. NULL: this is none. */
     struct node_set (*partners)(void *arg);
 

@@ -66,10 +66,11 @@ struct event {
     /* For how long the storage has had work and completed none of it, in microseconds. In the event
      * that ends such a wait, this is its whole length. */
     uint32_t log_wait_us;
-    bool disk_full;                   /* EVENT_TICK: the last write found no room */
-    uint64_t now_us;                  /* monotonic, never goes back */
-    uint64_t wall_ms;                 /* Unix time; may jump */
-    struct addr from;                 /* EVENT_MESSAGE, EVENT_CLIENT_DOWN */
+    bool disk_full;   /* EVENT_TICK: the last write found no room */
+    bool unconfirmed; /* Too few peers have checked this start for a restored disk. */
+    uint64_t now_us;  /* monotonic, never goes back */
+    uint64_t wall_ms; /* Unix time; may jump */
+    struct addr from; /* EVENT_MESSAGE, EVENT_CLIENT_DOWN */
     const struct client_name *client; /* EVENT_MESSAGE from a client: its authenticated name */
     uint32_t client_lacks;            /* with MAP_ORDER: the UNDERSTANDS_ bits that it lacks */
     union {

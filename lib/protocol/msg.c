@@ -65,6 +65,10 @@ static size_t msg_size(enum msg_type type)
         PART(COLLECTED, members);
         PART(SECURE, members);
         PART(SECURED, members);
+        PART(MARK, members);
+        PART(ROLLED_BACK, members);
+        PART(READMIT, members);
+        PART(ACCEPT_LOSS, doubt_ask);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
         PART(DOUBT_ASK, doubt_ask);
@@ -143,6 +147,9 @@ static void replicas_free(struct msg *m)
     case MSG_COLLECTED:
     case MSG_SECURE:
     case MSG_SECURED:
+    case MSG_MARK:
+    case MSG_ROLLED_BACK:
+    case MSG_READMIT:
         blob_unref(m->members.body);
         break;
     default:
@@ -160,6 +167,7 @@ static void operator_free(struct msg *m)
     case MSG_DOUBT_ASK:
     case MSG_FORCE:
     case MSG_RESCUE:
+    case MSG_ACCEPT_LOSS:
         blob_unref(m->doubt_ask.body);
         break;
     case MSG_DOUBTS:
@@ -297,6 +305,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_HEALTH;
     if (type >= MSG_KEEP && type <= MSG_SECURED)
         return UNDERSTANDS_MAJORITY;
+    if (type >= MSG_MARK && type <= MSG_ACCEPT_LOSS)
+        return UNDERSTANDS_MARKS;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -362,6 +372,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_DOUBT_ASK:
     case MSG_FORCE:
     case MSG_RESCUE:
+    case MSG_ACCEPT_LOSS:
     case MSG_DOUBTS:
     case MSG_FAILOVER:
     case MSG_STANDING:
@@ -369,6 +380,9 @@ bool msg_has_head(enum msg_type type)
     case MSG_COLLECTED:
     case MSG_SECURE:
     case MSG_SECURED:
+    case MSG_MARK:
+    case MSG_ROLLED_BACK:
+    case MSG_READMIT:
         return false;
     default:
         return true;

@@ -80,7 +80,11 @@
     X(COLLECT,     62, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(COLLECTED,   63, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
     X(SECURE,      64, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
-    X(SECURED,     65, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)
+    X(SECURED,     65, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
+    X(MARK,        66, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
+    X(ROLLED_BACK, 67, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR)                      \
+    X(READMIT,     68, ROLE_COORDINATOR,               ROLE_COORDINATOR)                           \
+    X(ACCEPT_LOSS, 69, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -136,7 +140,8 @@ struct msg_keep {
     struct blob *writes;
 };
 
-/* STANDING, COLLECT, COLLECTED, SECURE and SECURED, between the replicas of a majority prefix. */
+/* STANDING, COLLECT, COLLECTED, SECURE and SECURED, between the replicas of a majority prefix.
+ * MARK, ROLLED_BACK and READMIT have the same form. */
 struct msg_members {
     struct blob *body; /* majority.h */
 };
@@ -554,7 +559,7 @@ struct msg {
         struct msg_base_ask base_ask;
         struct msg_base base;
         struct msg_failover failover;
-        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE too */
+        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE, ACCEPT_LOSS too */
         struct msg_doubts doubts;
         struct msg_health health;
         struct msg_detour detour;

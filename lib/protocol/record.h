@@ -14,6 +14,7 @@
     X(WATERMARK, 3)   /* txids whose time is below ts may have been forgotten */                   \
     X(MAP_CHOSEN, 4)  /* the map in force; ts = its ceiling */                                     \
     X(LEASED, 5)      /* all that it tells goes by leases from here on */                          \
+    X(ROLLBACK, 6)    /* the disk had returned to an earlier state; how far the repair is */       \
     /* coordinator: acceptor and outcomes */                                                       \
     X(ACCEPT, 10)      /* votes accepted at a ballot */                                            \
     X(PROMISE, 11)     /* no lower ballot from now on */                                           \

@@ -24,7 +24,10 @@ void store_notes_replay(struct store_notes *notes, const struct record *record)
     struct store_note *note = find(notes, record);
     if (note == NULL) {
         note = xcalloc(1, sizeof *note);
-        TAILQ_INSERT_TAIL(notes, note, link);
+        if (record->kind == RECORD_ROLLBACK) /* It says which of the others still count. */
+            TAILQ_INSERT_HEAD(notes, note, link);
+        else
+            TAILQ_INSERT_TAIL(notes, note, link);
     }
     blob_unref(note->record.body);
     note->record = *record;
@@ -115,12 +118,14 @@ int store_notes_apply(struct sqlite3 *db, const struct record *record)
                record, (int64_t)record->ts);
 }
 
-bool store_notes_need_majority(const struct record *record)
+int store_notes_format(const struct record *record)
 {
+    if (record->kind == RECORD_ROLLBACK)
+        return STORE_FORMAT_ROLLBACK;
     struct map *m = record->kind == RECORD_MAP_CHOSEN ? map_decode(blob_bytes(record->body)) : NULL;
     const bool needs = m != NULL && map_has_majority(m);
     map_free(m);
-    return needs;
+    return needs ? STORE_FORMAT_MAJORITY : 0;
 }
 
 int store_notes_prune(struct sqlite3 *db, enum record_kind kind, hlc_ts before)

@@ -26,8 +26,8 @@ void store_notes_free(struct store_notes *notes);
 
 /* Inside an apply. SQLITE_OK or an error. */
 int store_notes_apply(struct sqlite3 *db, const struct record *record);
-/* Whether the record is a map that a program needs STORE_FORMAT_MAJORITY to read. */
-bool store_notes_need_majority(const struct record *record);
+/* The format that a program needs to read the record, or 0 if STORE_FORMAT_VALUES is enough. */
+int store_notes_format(const struct record *record);
 /* Inside an apply: deletes those of a kind that are before a timestamp, but not the newest. */
 int store_notes_prune(struct sqlite3 *db, enum record_kind kind, hlc_ts before);
 

@@ -92,6 +92,13 @@ groups:
           summary: "The disk of {{ $labels.node }} is full"
           description: "Free some space, but delete nothing in the data directory. The node resumes automatically."
 
+      - alert: AssentDiskRestored
+        expr: max by (job, node) (assent_node_rolled_back) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.node }} was restored to an earlier state"
+          description: "Run 'assent status' to see what the node is missing, and whether it can recover automatically."
+
       - alert: AssentDiskHangs
         expr: max by (job, node) (assent_storage_stalled_seconds) > 10
         labels: {severity: critical}

@@ -308,6 +308,8 @@ bool participant_restore(struct participant *p, const struct record *prepared)
         return p->leases.leased = true;
     if (prepared->kind == RECORD_MAP_CHOSEN)
         return lease_restore_map(p, prepared);
+    if (prepared->kind == RECORD_ROLLBACK)
+        return quarantine_restore(p, prepared);
     if (prepared->kind == RECORD_FORCED)
         return force_restore(p, prepared);
     if (prepared->kind == RECORD_REACHED)
@@ -495,6 +497,8 @@ static bool majority_message(struct participant *p, const struct event *e)
 
 static void on_message(struct participant *p, const struct event *e)
 {
+    if (p->quarantine.rollback.incarnation != 0 && quarantine_takes(p, e))
+        return;
     if (majority_message(p, e))
         return;
     if (e->msg->type == MSG_LEASE) {
@@ -603,6 +607,8 @@ static void on_peer_up(struct participant *p, const struct event_peer *peer)
     node_set_put(&p->rolls.understood_by, peer->node, (peer->understands & UNDERSTANDS_ROLLS) != 0);
     node_set_put(&p->fills.give_versions, peer->node,
                  (peer->understands & UNDERSTANDS_FOLLOW_ASK) != 0);
+    node_set_put(&p->quarantine.understood_by, peer->node,
+                 (peer->understands & UNDERSTANDS_MARKS) != 0);
     vitals_peer_up(p, peer);
     lease_ask(p);
     TAILQ_FOREACH_SAFE (b, &p->branches.open, link, next) {
@@ -664,6 +670,7 @@ void participant_step(struct participant *p, const struct event *e, struct effec
     if (!MUTANT(LEASE_LOOKED_AT_EARLY) || e->kind != EVENT_MESSAGE || e->msg->type != MSG_READ)
         set_time(p, e->now_us, e->wall_ms);
     p->effects = effects;
+    p->quarantine.unconfirmed = e->unconfirmed;
     vitals_step(&p->vitals, e, timers_next(&p->timers));
     if (e->disk_full)
         vitals_disk_full(p);

@@ -5,6 +5,7 @@
 #define PARTICIPANT_CORE_CORE_H
 
 #include "lib/protocol/effects.h"
+#include "lib/protocol/rollback.h"
 #include "participant/core/resource.h"
 
 struct participant;
@@ -42,9 +43,10 @@ struct participant_config {
     uint32_t retention_ms;
     uint32_t clock_ahead_ms;
     uint32_t txid_skew_ms;
-    uint32_t changes_max;                  /* kept for watches; 0: CHANGES_MAX */
-    uint32_t lease_ms;                     /* 0: none are needed, and the map never changes */
-    const struct map *map;                 /* the first one; copied. NULL: one without prefixes */
+    uint32_t changes_max;  /* kept for watches; 0: CHANGES_MAX */
+    bool has_database;     /* Its log has no other copy, whatever prefixes it holds. */
+    uint32_t lease_ms;     /* 0: none are needed, and the map never changes */
+    const struct map *map; /* the first one; copied. NULL: one without prefixes */
     const struct participant_files *files; /* borrowed. NULL: the cluster file never changes */
     uint64_t seed;                         /* spreads repetitions; for what no client may foresee */
 };
@@ -94,6 +96,12 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
 
 /* The map that it works by. */
 const struct map *participant_map(const struct participant *p);
+/* The state of its recovery from a restored disk. It is never NULL. */
+const struct rollback *participant_rollback(const struct participant *p);
+/* Returns why the participant must not use this replica, or its database if `own` is NULL. Returns
+ * NULL if it may. `eventual` is true for a read that may be arbitrarily stale. */
+const char *participant_distrusts(const struct participant *p, const struct map_replica *own,
+                                  bool eventual);
 /* Whether it has all of a prefix that it joins. */
 bool participant_is_whole(const struct participant *p, int placement);
 

@@ -32,7 +32,7 @@ static void halt(struct participant *p, const struct txid *txid, const char *wha
 static void decide_unknown(struct participant *p, const struct event *e)
 {
     const struct msg *m = e->msg;
-    bool settled = below_floor(p, &m->head.txid);
+    bool settled = below_floor(p, &m->head.txid) || quarantine_may_have_lost(p, &m->head.txid);
     if (MUTANT(LOSES_PREPARED))
         settled = true;
     if (m->decide.outcome.kind == OUTCOME_ABORTED) {
@@ -147,8 +147,10 @@ void decide_message(struct participant *p, const struct event *e, struct branch 
         break; /* the answer leaves with the record; the decider repeats */
     case BRANCH_COMMITTED:
     case BRANCH_ABORTED:
-        if (commit != (b->outcome.kind == OUTCOME_COMMITTED) ||
-            (commit && outcome->commit_ts != b->outcome.commit_ts))
+        if (commit && b->state == BRANCH_ABORTED && quarantine_may_have_lost(p, &b->head.txid))
+            send_decided(p, &b->head, from, OUTCOME_COMMITTED); /* The commit record was lost. */
+        else if (commit != (b->outcome.kind == OUTCOME_COMMITTED) ||
+                 (commit && outcome->commit_ts != b->outcome.commit_ts))
             halt(p, &b->head.txid, "decided otherwise before (I1)");
         else
             acknowledge(p, b, from);
@@ -218,7 +220,14 @@ void outcome_message(struct participant *p, const struct event *e, struct branch
         answer_status(p, e, ASSENT_RECOVERED);
         return;
     }
-    if (b == NULL && below_floor(p, &head->txid)) {
+    if (b == NULL && p->quarantine.unconfirmed) {
+        answer_status(p, e, ASSENT_PENDING);
+        return;
+    }
+    bool lost = quarantine_may_have_lost(p, &head->txid);
+    if (MUTANT(LOST_RECORD_IS_ABORT))
+        lost = false;
+    if (b == NULL && (lost || below_floor(p, &head->txid))) {
         answer_status(p, e, ASSENT_EXPIRED); /* it may have committed, and be forgotten */
         return;
     }

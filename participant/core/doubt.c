@@ -175,7 +175,7 @@ void doubt_message(struct participant *p, const struct event *e)
 void doubt_loaded(struct participant *p, const struct event_loaded *loaded)
 {
     const struct record *r = loaded->record;
-    inquest_loaded(&p->inquests, &loaded->txid,
-                   r == NULL ? (struct outcome){0} : outcome_of_record(r),
-                   below_floor(p, &loaded->txid), p->effects);
+    inquest_loaded(
+        &p->inquests, &loaded->txid, r == NULL ? (struct outcome){0} : outcome_of_record(r),
+        below_floor(p, &loaded->txid) || quarantine_may_have_lost(p, &loaded->txid), p->effects);
 }

@@ -140,6 +140,14 @@ static bool is_before_rescue(const struct participant *p, const struct tx_head *
     return head->epoch != 0 && map_era(head->epoch) < map_era(p->map->number);
 }
 
+/* A lost incarnation may have committed it in the database or the service, and acknowledged that.
+ * A conditional abort then says nothing about its outcome. */
+static bool is_before_rollback(const struct participant *p, const struct branch *b)
+{
+    return b != NULL && b->state == BRANCH_PREPARED && p->config.has_database &&
+           b->locked_us == 0 && quarantine_may_have_lost(p, &b->head.txid);
+}
+
 /* ---- the operator ---- */
 
 /* Older than the retention, and than a coordinator: those that were there, and have not forgotten
@@ -159,7 +167,8 @@ static const char *refusal(const struct participant *p, const struct branch *b,
         return "the transaction is not in doubt there";
     if (MUTANT(FORCED_BESIDE_MAJORITY))
         return NULL;
-    if (doubt_hears_majority(p) && !is_before_rescue(p, &b->head) && !is_stranded(p, &b->head))
+    if (doubt_hears_majority(p) && !is_before_rescue(p, &b->head) && !is_stranded(p, &b->head) &&
+        !is_before_rollback(p, b))
         return "it can reach a majority of the coordinators, so they will decide the transaction";
     if (ts_refused(p, outcome->commit_ts, why, sizeof why))
         return "the commit timestamp is too far ahead of its clock";
@@ -186,7 +195,8 @@ void force_message(struct participant *p, const struct event *e)
     }
     struct outcome told = {0};
     if (doubt_hears_majority(p) &&
-        is_stranded(p, &b->head)) /* they will not tell: it has settled */
+        (is_stranded(p, &b->head) ||
+         is_before_rollback(p, b))) /* they will not tell: it has settled */
         told = (struct outcome){OUTCOME_ABORTED, 0, ASSENT_EXPIRED};
     note(p, &(struct forced){.head = b->head,
                              .participants = b->participants,
@@ -319,6 +329,8 @@ bool force_takes(struct participant *p, const struct event *e, struct branch *b)
         decide_forced(p, e, f);
         return true;
     }
+    if (outcome_expired(told) && is_before_rollback(p, b))
+        return true;
     bool in_doubt = b != NULL && b->state == BRANCH_PREPARED;
     return is_before_rescue(p, in_doubt ? &b->head : &e->msg->head) &&
            decide_before_rescue(p, e, b);

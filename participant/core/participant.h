@@ -29,6 +29,7 @@
 #include "participant/core/replication/vitals.h"
 #include "participant/core/replication/lease.h"
 #include "participant/core/replication/merge.h"
+#include "participant/core/replication/quarantine.h"
 #include "participant/core/replication/reached.h"
 #include "participant/core/replication/roll.h"
 
@@ -93,6 +94,7 @@ struct participant {
     struct reached reached;
     struct merges merges;
     struct base base;
+    struct quarantine quarantine;
     struct sets sets;
     struct kept_writes kept;
     struct uncopied_commits uncopied;

@@ -44,6 +44,7 @@ struct asking {
     bool own;                                /* brings what another master has committed */
     bool newest;                             /* a read of what nobody has written since */
     bool dated;                              /* a read that may be of an earlier state */
+    bool eventual;                           /* a read that may be arbitrarily stale */
     bool has_standbys;                       /* as in PREPARE */
     struct kv_say say;
     bool shared; /* what they have found */
@@ -164,6 +165,16 @@ static assent_status ask_follower(struct asking *a, const struct op *op)
         a->followed.fresh_us = f.fresh_us;
     a->follows = true;
     return ASSENT_OK;
+}
+
+static assent_status ask_trust(struct asking *a, const struct map_replica *own)
+{
+    const struct kv_policy *policy = &a->resource->policy;
+    const char *why =
+        policy->distrusts == NULL ? NULL : policy->distrusts(policy->arg, own, a->eventual);
+    if (why != NULL)
+        kv_say(&a->say, "%s", why);
+    return why == NULL ? ASSENT_OK : ASSENT_NO_LEASE;
 }
 
 /* Whether this replica may do what is asked of it. */
@@ -290,7 +301,9 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
                subject_of(op, &s), (unsigned)p.replica[0].node);
         return misplaced(a->resource);
     }
-    assent_status status = ask_state(a, op, own);
+    assent_status status = ask_trust(a, own);
+    if (status == ASSENT_OK)
+        status = ask_state(a, op, own);
     if (status == ASSENT_OK)
         status = ask_majority(a, op, own);
     /* A copy of all keys does not tell of those that were made and deleted meanwhile. */
@@ -321,6 +334,8 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
 static assent_status ask_database(struct asking *a)
 {
     const char *key = a->resource->policy.database_key;
+    if (ask_trust(a, NULL) != ASSENT_OK)
+        return ASSENT_NO_LEASE;
     if (key != NULL && a->participants != NULL)
         return ask_right(a, &(struct op){.kind = OP_SQL, .key = bytes_of_text(key)}, true);
     kv_say(&a->say, "this participant has no database");
@@ -494,7 +509,8 @@ static enum claim_state kv_claim_read(void *arg, const struct client_name *clien
     struct asking a = {.resource = r,
                        .client = client->text,
                        .newest = m->level == READ_STRONG || m->level == READ_BOUNDED,
-                       .dated = m->level != READ_STRONG};
+                       .dated = m->level != READ_STRONG,
+                       .eventual = m->level == READ_EVENTUAL};
     *out = NULL;
     struct claim *claim = claim_ask(&a, m->ops, owner, refusal);
     if (claim == NULL)

@@ -13,6 +13,8 @@ struct kv_policy {
     node_id self;
     uint64_t placement_hash;
     const char *database_key; /* sql_key_of() this participant; NULL: it has no database */
+    /* As participant_distrusts(). It may be NULL. */
+    const char *(*distrusts)(void *arg, const struct map_replica *own, bool eventual);
     /* Whether `client` may read (write = false) or write the key; a range: all of [key, end). */
     bool (*granted)(void *arg, const char *client, struct bytes key, bool write);
     bool (*granted_range)(void *arg, const char *client, struct bytes key, struct bytes end);

@@ -7,7 +7,7 @@
 #include <sqlite3.h>
 
 #include "lib/base/delta.h"
-#include "lib/protocol/map.h"
+#include "lib/protocol/rollback.h"
 #include "participant/kv/replication/kv_fill.h"
 #include "participant/core/record.h"
 
@@ -54,6 +54,13 @@ static void fuzz_delta(struct bytes body)
     require_same(blob_new(after), delta_apply(before, writer_view(&delta), after.len),
                  "a delta gives something else");
     writer_free(&delta);
+}
+
+static void fuzz_rollback(struct bytes body)
+{
+    struct rollback r;
+    if (rollback_decode(body, &r))
+        require_same(blob_new(body), rollback_encode(&r), "a rollback changes on its way");
 }
 
 static void fuzz_ask(struct bytes body)
@@ -124,6 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_map(body);
     fuzz_delta(body);
     fuzz_ask(body);
+    fuzz_rollback(body);
     fuzz_promise(body);
     fuzz_record(body);
     fuzz_rows(body);

@@ -169,6 +169,9 @@ static const char *majority_difference(const struct msg *a, const struct msg *b)
     case MSG_COLLECTED:
     case MSG_SECURE:
     case MSG_SECURED:
+    case MSG_MARK:
+    case MSG_ROLLED_BACK:
+    case MSG_READMIT:
         SAME_BLOB(members.body);
         break;
     default:
@@ -315,6 +318,7 @@ static const char *map_difference(const struct msg *a, const struct msg *b)
     case MSG_DOUBT_ASK:
     case MSG_FORCE:
     case MSG_RESCUE:
+    case MSG_ACCEPT_LOSS:
         SAME(doubt_ask.request);
         SAME_BLOB(doubt_ask.body);
         break;

@@ -304,6 +304,7 @@ static void fill_maps(struct prng *p, struct msg *m)
     case MSG_DOUBT_ASK:
     case MSG_FORCE:
     case MSG_RESCUE:
+    case MSG_ACCEPT_LOSS:
         m->doubt_ask = (struct msg_doubt_ask){number(p), blob_or_null(p)};
         break;
     case MSG_DOUBTS:
@@ -433,6 +434,9 @@ static void fill_rest(struct prng *p, struct msg *m)
     case MSG_COLLECTED:
     case MSG_SECURE:
     case MSG_SECURED:
+    case MSG_MARK:
+    case MSG_ROLLED_BACK:
+    case MSG_READMIT:
         m->members.body = blob(p);
         break;
     default:

@@ -28,6 +28,7 @@ struct chosen {
     uint32_t durable[IDS_MAX]; /* the newest map that a node has durably */
     uint32_t said[IDS_MAX];    /* and the one by which a participant says that it works */
     struct granted granted[IDS_MAX];
+    uint32_t restored[IDS_MAX]; /* the newest map when its disk was restored, or 0 */
     struct chosen_stats stats;
 };
 
@@ -51,6 +52,13 @@ void chosen_free(struct chosen *c)
     free(c->step);
     cluster_files_free(&c->files);
     free(c);
+}
+
+void chosen_restored(struct chosen *c, node_id node, uint32_t map)
+{
+    c->durable[node] = map;
+    c->restored[node] = c->steps - 1;
+    c->granted[node] = (struct granted){0};
 }
 
 const struct map *chosen_newest(const struct chosen *c)
@@ -202,7 +210,7 @@ static void check_masters_stay(struct chosen *c, const struct map *before, const
         for (int k = 0; now->file->placement[i].merge && k < before->placement[i].replicas; k++) {
             const struct map_replica *r = &now->map->placement[i].replica[k];
             if (before->placement[i].replica[k].state == REPLICA_FULL && !r->going &&
-                r->state != REPLICA_FULL)
+                c->restored[r->node] == 0 && r->state != REPLICA_FULL)
                 sim_fail(c->sim, "map", "map %u drops the master %s", now->map->number,
                          net_end_of(c->net, r->node)->name);
         }
@@ -375,6 +383,19 @@ static void check_said(struct chosen *c, const struct cluster_node *node, uint32
     }
 }
 
+/* R7. */
+static void check_readmitted(struct chosen *c, const struct machine *m, enum msg_type type)
+{
+    const bool counts = type == MSG_ACCEPTED || type == MSG_PROMISE || type == MSG_MAP_PROMISE ||
+                        type == MSG_MAP_ACCEPTED || type == MSG_LEASE;
+    if (!counts || c->restored[m->self->id] == 0)
+        return;
+    const struct map_born *born = map_born(chosen_newest(c), m->self->id);
+    if (born == NULL || born->at <= c->restored[m->self->id])
+        sim_fail(c->sim, "R7", "%s sends %s before a map has readmitted it", m->self->name,
+                 msg_name(type));
+}
+
 void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *msg)
 {
     bool map = msg->type == MSG_MAP_CHOSEN || msg->type == MSG_MAP_DELTA;
@@ -382,6 +403,7 @@ void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *ms
     if (map)
         chosen_used(c, m, reader_u32(&r));
     check_ceiling(c, m, msg);
+    check_readmitted(c, m, msg->type);
     if (msg->type == MSG_LEASE_ASK)
         check_said(c, m->self, msg->lease_ask.map);
 }

@@ -12,6 +12,8 @@ struct chosen;
 /* The first map is that of the cluster file, which is borrowed. */
 struct chosen *chosen_new(const struct net *net, const struct cluster *cluster);
 void chosen_free(struct chosen *c);
+/* The node's disk has returned to a state with this map. */
+void chosen_restored(struct chosen *c, node_id node, uint32_t map);
 
 const struct map *chosen_newest(const struct chosen *c);
 /* The cluster file that is in force by the newest one. */

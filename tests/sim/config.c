@@ -155,6 +155,16 @@ static void draw_backups(struct sim_config *c, uint64_t seed)
     c->backups = one_in(&prng, 4);
 }
 
+/* Damage could erase the marks by which a restore is found. */
+static void draw_restores(struct sim_config *c, uint64_t seed)
+{
+    c->restores = c->lease_ms > 0 && seed % 3 == 0;
+    if (c->restores && c->does[NEMESIS_DAMAGE]) {
+        c->does[NEMESIS_DAMAGE] = false;
+        c->does[NEMESIS_KILL] = true;
+    }
+}
+
 void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
 {
     static const int coordinators[] = {1, 1, 3, 3, 3, 5};
@@ -197,8 +207,16 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     draw_masters(c, seed);
     draw_followers_and_roll(c, seed);
     draw_backups(c, seed);
+    draw_restores(c, seed);
     /* A mere follower, which an order may promote, lists commits under other txids. */
     c->workload.true_txids = c->majority && c->order_every_us == 0;
+}
+
+bool sim_config_restores(uint64_t seed)
+{
+    struct sim_config c;
+    sim_config_draw(&c, seed, 1);
+    return c.restores;
 }
 
 void sim_config_calm(struct sim_config *c)

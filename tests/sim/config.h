@@ -49,6 +49,7 @@ struct sim_config {
     bool followers;        /* somebody follows each prefix that not all hold */
     bool stalls_followers; /* when the faults stop */
     bool majority;         /* Some prefixes are written at a majority. */
+    bool restores;         /* Disks return to earlier states. */
     bool backups;          /* the last client of the cluster file makes them */
     uint64_t later_us;     /* between the end and the last questions, without restarts; 0: drawn */
     uint64_t duration_us;  /* of the load with faults */
@@ -59,6 +60,7 @@ struct sim_config {
 
 /* Everything from the seed. `scale` 1 is a small run, larger ones longer. */
 void sim_config_draw(struct sim_config *c, uint64_t seed, int scale);
+bool sim_config_restores(uint64_t seed);
 /* The same for everybody, for counting instructions: transfers over two participants, one
  * coordinator, messages as bytes, no faults. */
 void sim_config_calm(struct sim_config *c);

@@ -112,7 +112,7 @@ static void host_submit(void *arg, struct storage_job *job)
 static void host_stepped(void *arg)
 {
     struct machine *m = arg;
-    uint64_t at = m->role.deadline(m->role.arg);
+    uint64_t at = driver_deadline(&m->driver);
     if (m->role.cluster(m->role.arg) != m->end.cluster && !m->driver.closing)
         sim_at(m->sim, &m->follow, (m->sim->now_us / BEAT_US + 1) * BEAT_US);
     if (at == UINT64_MAX || m->driver.closing)
@@ -125,6 +125,15 @@ static void host_halt(void *arg, const char *why)
 {
     struct machine *m = arg;
     sim_fail(m->sim, "halt", "%s stopped on a broken invariant: %s", m->self->name, why);
+}
+
+static void host_restart(void *arg, const struct rollback *found)
+{
+    struct machine *m = arg;
+    sim_say(m->sim, "%s learns from node %u that it was rolled back", m->self->name, found->peer);
+    if (m->restored_us == 0)
+        sim_fail(m->sim, "false alarm", "%s was never restored", m->self->name);
+    machine_crash(m, DISKS_LOSE_PROCESS);
 }
 
 static bool host_disk_full(void *arg)
@@ -426,6 +435,7 @@ static void clear_timers(struct machine *m)
 static void process_gone(struct machine *m)
 {
     clear_timers(m);
+    driver_free(&m->driver);
     node_free(m);
     m->storage = NULL;
     m->start.store = NULL;
@@ -467,6 +477,8 @@ static void begin(struct machine *m)
     const struct storage_host host = {m, host_wake, host_now_us, host_broken, m->apply_step};
     m->state = MACHINE_RUNNING;
     m->starts++;
+    if (m->start.incarnation > m->incarnation_max)
+        m->incarnation_max = m->start.incarnation;
     disks_mended(m->disks, m->dir);
     m->storage = storage_new(m->start.store, &host);
     m->driver = (struct driver){.role = &m->role,
@@ -478,12 +490,13 @@ static void begin(struct machine *m)
                                          .durable = host_durable,
                                          .stepped = host_stepped,
                                          .halt = host_halt,
-                                         .disk_full = host_disk_full}};
+                                         .disk_full = host_disk_full,
+                                         .restart = host_restart}};
     net_start(&m->end, m->start.incarnation, m->role.cluster(m->role.arg));
     if (m->watch.started != NULL)
         m->watch.started(m->watch.arg, m);
     sim_at(m->sim, &m->second, m->sim->now_us + SECOND_US);
-    driver_start(&m->driver);
+    driver_start(&m->driver, &m->start);
     arm_turn(m);
     dial_peers(m);
 }
@@ -517,8 +530,8 @@ void machine_start(struct machine *m)
     m->why[0] = '\0';
     m->start =
         (struct node_start){.cluster = m->cluster, .self = m->self, .roll_forced = m->roll_forced};
-    if (m->self->replaced)
-        m->start.incarnations_before = (uint32_t)m->starts;
+    m->start.incarnations_before = m->incarnation_max;
+    m->start.seed = m->restored_us;
     assent_status status = driver_open(&m->role, disks_disk(m->disks), m->dir, m->self->key[0],
                                        false, &m->start, &in_doubt, m->why, sizeof m->why);
     if (status != ASSENT_OK) {
@@ -567,7 +580,7 @@ void machine_stop(struct machine *m)
         return;
     sim_say(m->sim, "%s is told to stop", m->self->name);
     m->state = MACHINE_STOPPING;
-    m->role.stop(m->role.arg);
+    driver_stop(&m->driver);
     m->stop_at_us = m->sim->now_us + STOP_WAIT_US;
     sim_at(m->sim, &m->stopping, m->sim->now_us);
 }
@@ -674,7 +687,7 @@ uint64_t machine_status(const struct machine *m, const char *name)
     uint64_t value = UINT64_MAX;
     if (m->state != MACHINE_RUNNING)
         return value;
-    m->role.status(m->role.arg, monotonic_us(m, m->sim->now_us), &text);
+    driver_status(&m->driver, monotonic_us(m, m->sim->now_us), &text);
     writer_u8(&text, 0);
     size_t len = strlen(name);
     for (const char *line = (const char *)text.data; line != NULL && *line != '\0';) {

@@ -73,6 +73,8 @@ struct machine {
     struct storage *storage;
     struct sim_timer deadline, turn, poll, second, follow, stopping, death;
     uint64_t starts;
+    uint32_t incarnation_max;
+    uint64_t restored_us; /* When its disk last returned to an earlier state, or 0. */
 };
 
 #define MACHINE_WALL_START_MS UINT64_C(1800000000000)

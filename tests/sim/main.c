@@ -1,6 +1,6 @@
 /* assent-sim: runs seeds of the simulator and judges them.
  *
- *     sim --seeds N [--from SEED] [--scale S] [--jobs J] [--majority] [--quiet]
+ *     sim --seeds N [--from SEED] [--scale S] [--jobs J] [--majority] [--restores] [--quiet]
  *     sim --seed SEED [--scale S]          the same run again, with its whole trace
  *     sim --worlds [--jobs J]              all crashes of small worlds
  *     sim --calm                           a fixed load without faults, for counting instructions
@@ -22,7 +22,7 @@ struct options {
     bool one;
     bool worlds;
     bool calm;
-    bool majority;
+    bool majority, restores;
     int scale;
     int jobs;
     int seconds; /* 0: as long as it takes */
@@ -36,6 +36,7 @@ static const struct argp_option argp_options[] = {
     {"seed", 's', "SEED", 0, "Run this one, with its whole trace", 0},
     {"worlds", 'w', NULL, 0, "Every crash of small worlds, singly and in pairs", 0},
     {"calm", 'c', NULL, 0, "A fixed load without faults", 0},
+    {"restores", 'R', NULL, 0, "Skip the seeds in which no disk can be restored", 0},
     {"majority", 'M', NULL, 0, "Skip the seeds that have no majority prefix", 0},
     {"scale", 'S', "S", 0, "Runs last S times as long", 0},
     {"jobs", 'j', "J", 0, "Processes (default: one a processor)", 0},
@@ -66,6 +67,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'c':
         o->calm = true;
+        return 0;
+    case 'R':
+        o->restores = true;
         return 0;
     case 'M':
         o->majority = true;
@@ -214,6 +218,8 @@ static void seeds_share(const struct options *o, int job, void *own)
         if ((o->until_failed && t->failed > 0) || (o->seconds > 0 && now_s() - began > o->seconds))
             break;
         seed_now = o->from + i;
+        if (o->restores && !sim_config_restores(seed_now))
+            continue;
         if (o->majority && seed_now % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
             continue;
         mutant_begin_seed(seed_now);

@@ -252,15 +252,17 @@ static void replay(struct value *v, const struct done *d)
     v->live = true;
 }
 
-/* Who is lost for good takes along what it has told nobody. */
+/* A master that is lost or restored takes along the writes that it has not passed on. */
 static uint32_t committed(struct masters *m, node_id lost)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < m->n; i++) {
         struct outcome outcome = oracle_outcome(m->oracle, &m->log[i].txid);
         m->log[i].stamp.ts = outcome.commit_ts;
+        const node_id master = m->log[i].stamp.node;
+        const bool kept = master != lost && !oracle_may_be_lost(m->oracle, &m->log[i].txid, master);
         if (outcome.kind == OUTCOME_COMMITTED &&
-            (m->log[i].stamp.node != lost || oracle_was_taken(m->oracle, lost, outcome.commit_ts)))
+            (kept || oracle_was_taken(m->oracle, master, outcome.commit_ts)))
             m->log[n++] = m->log[i];
     }
     return m->n = n;

@@ -916,7 +916,8 @@ void nemesis_hold_back(struct nemesis *n, node_id coordinator)
 
 node_id nemesis_lose(struct nemesis *n)
 {
-    if (n->stopped || n->lost != NULL || n->config->coordinators < 3 || n->config->spares > 0)
+    if (n->stopped || n->lost != NULL || n->config->coordinators < 3 || n->config->spares > 0 ||
+        n->config->restores)
         return 0;
     struct machine *m = &n->machine[sim_below(n->sim, (uint64_t)n->config->coordinators)];
     if (m->state != MACHINE_RUNNING || m->dying)

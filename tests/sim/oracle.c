@@ -23,6 +23,7 @@ struct branch_seen {
     hlc_ts prepare_ts;
     enum outcome_kind settled; /* COMMITTED, APPLIED or ABORTED is durable */
     bool voted_prepared, voted_aborted;
+    bool restored; /* Its records may be lost. What it says must still be true. */
 };
 
 /* What one acceptor has durably. */
@@ -336,7 +337,8 @@ static void durable_finished(struct oracle *o, struct seen *t, const struct mach
         return;
     bool committed = outcome.kind == OUTCOME_COMMITTED || (votes && is_committed(t));
     for (int i = 0; i < t->participants.n && committed; i++)
-        if (t->branch[t->participants.id[i]].settled != OUTCOME_COMMITTED)
+        if (t->branch[t->participants.id[i]].settled != OUTCOME_COMMITTED &&
+            !t->branch[t->participants.id[i]].restored)
             sim_fail(o->sim, "I8", "%s forgets %s, and %s has not settled", m->self->name,
                      sim_txid(&t->txid).text, name_of(o, t->participants.id[i]));
 }
@@ -380,7 +382,7 @@ static void durable_settled(struct oracle *o, struct seen *t, const struct machi
     struct outcome outcome = {.kind = OUTCOME_COMMITTED, .commit_ts = record->ts};
     const struct sim_name name = sim_txid(&t->txid);
     const char *id = name.text;
-    if (o->replaying && b->settled != OUTCOME_NONE)
+    if ((o->replaying && b->settled != OUTCOME_NONE) || b->restored)
         return;
     if (b->settled == OUTCOME_COMMITTED)
         sim_fail(o->sim, "once", "%s has %s, and now %s", m->self->name, id,
@@ -583,7 +585,7 @@ static void sent_decided(struct oracle *o, const struct seen *t, const struct ma
 {
     const struct branch_seen *b = &t->branch[m->self->id];
     bool committed = msg->decided.outcome == OUTCOME_COMMITTED;
-    if (b->settled == OUTCOME_NONE && (b->prepared || committed))
+    if (b->settled == OUTCOME_NONE && (b->prepared || committed) && !b->restored)
         sim_fail(o->sim, "durable", "%s says DECIDED for %s, and the decision is not durable",
                  m->self->name, sim_txid(&t->txid).text);
 }
@@ -730,9 +732,27 @@ void oracle_check_settled(struct oracle *o)
 {
     for (struct seen *t = o->seen; t != NULL; t = t->hh.next)
         for (node_id id = 1; id < IDS_MAX; id++)
-            if (t->branch[id].prepared && t->branch[id].settled == OUTCOME_NONE)
+            if (t->branch[id].prepared && t->branch[id].settled == OUTCOME_NONE &&
+                !t->branch[id].restored)
                 sim_fail(o->sim, "I9", "%s is still prepared at %s", sim_txid(&t->txid).text,
                          name_of(o, id));
+}
+
+void oracle_restored(struct oracle *o, node_id node)
+{
+    for (struct seen *t = o->seen; t != NULL; t = t->hh.next) {
+        t->branch[node].restored =
+            t->branch[node].prepared || t->branch[node].settled != OUTCOME_NONE;
+        free(t->acceptor[node]);
+        t->acceptor[node] = NULL;
+    }
+    standbys_restored(o->standbys, node);
+}
+
+bool oracle_may_be_lost(const struct oracle *o, const struct txid *txid, node_id node)
+{
+    const struct seen *t = find(o, txid);
+    return t != NULL && t->branch[node].restored;
 }
 
 struct chosen *oracle_chosen(const struct oracle *o)

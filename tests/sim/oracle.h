@@ -22,6 +22,10 @@ int oracle_stranded(const struct oracle *o, oracle_each_doubt each, void *arg);
 
 /* At the end: every transaction that is prepared somewhere is decided there (I9). */
 void oracle_check_settled(struct oracle *o);
+/* The node's disk has returned to an earlier state. */
+void oracle_restored(struct oracle *o, node_id node);
+/* Whether the participant had a record of the transaction when that happened. */
+bool oracle_may_be_lost(const struct oracle *o, const struct txid *txid, node_id node);
 struct chosen *oracle_chosen(const struct oracle *o);
 /* What is known of a transaction: OUTCOME_NONE if nobody ever told an outcome. */
 struct outcome oracle_outcome(const struct oracle *o, const struct txid *txid);

@@ -9,10 +9,12 @@
 #include "tests/sim/majority/primaries.h"
 #include "tests/sim/replicas.h"
 #include "tests/sim/rescue/rescues.h"
+#include "tests/sim/restores.h"
 #include "tests/sim/trace.h"
 
 #define MACHINES_MAX 24
 #define SETTLE_US    UINT64_C(180000000)
+#define OPERATOR_US  UINT64_C(40000000) /* Then an operator looks at a restored node. */
 #define LOOK_US      100000u
 #define START_ALL_US 20000u /* the first starts are spread over so much */
 #define FINAL_US     UINT64_C(120000000)
@@ -42,6 +44,8 @@ struct run {
     struct orders *orders;
     struct masters *masters;
     struct backups *backups;
+    struct restores *restores;
+    bool lossy;        /* An operator has accepted the loss of commits. */
     uint64_t down;     /* machines that stay away while the others settle */
     uint64_t quiet_us; /* when the last write had ended */
 };
@@ -86,10 +90,12 @@ static void begin(struct run *r)
     r->orders = orders_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle, r->nemesis);
     r->masters = masters_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
     r->backups = backups_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
+    r->restores = restores_new(&r->config, r->oracle, r->machine, r->machines);
 }
 
 static void end(struct run *r)
 {
+    restores_free(r->restores);
     orders_free(r->orders);
     masters_free(r->masters);
     backups_free(r->backups);
@@ -175,7 +181,7 @@ static bool lacks_map(const struct run *r, const struct machine *m)
 static bool settled(const struct run *r)
 {
     if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters) ||
-        !backups_idle(r->backups))
+        !backups_idle(r->backups) || restores_pending(r->restores))
         return false;
     for (int i = 0; i < r->machines; i++) {
         const struct machine *m = &r->machine[i];
@@ -196,7 +202,7 @@ static uint64_t some_stay_away(struct run *r)
     uint64_t count = sim_below(&r->sim, f + 1);
     /* Who was away for longer than the retention may be needed: others may have forgotten. */
     if (r->config.retention_ms * UINT64_C(1000) < r->config.duration_us + DECIDED_US ||
-        orders_need_all_coordinators(r->orders) || r->config.spares > 0)
+        orders_need_all_coordinators(r->orders) || r->config.spares > 0 || r->config.restores)
         return 0;
     while (count-- > 0)
         down |= UINT64_C(1) << sim_below(&r->sim, (uint64_t)r->config.coordinators);
@@ -208,7 +214,7 @@ static void say_what_is_open(struct run *r)
     static const char *const names[] = {"in_doubt",   "locking",       "preparing",     "deciding",
                                         "locks_held", "leading",       "recovering",    "undecided",
                                         "unsettled",  "reads_waiting", "replicas_away", "kept",
-                                        "uncopied"};
+                                        "uncopied",   "rolled_back"};
     char text[700] = "";
     size_t at = 0;
     for (int i = 0; i < r->machines; i++)
@@ -271,7 +277,10 @@ static void settle(struct run *r)
     orders_stop(r->orders);
     masters_stop(r->masters);
     backups_stop(r->backups);
+    restores_stop(r->restores);
     sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
+    if (restores_pending(r->restores) && !run_until(r, r->sim.now_us + OPERATOR_US, settled))
+        r->lossy = restores_accept_loss(r->restores);
     bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
     /* A new master takes what the others have in transactions, which need new ids. */
     if (!ended && r->config.first_masters > 0 && awaited_watermarks(r))
@@ -324,7 +333,8 @@ static void ask_again(struct run *r)
         nemesis_restart_all(r->nemesis);
         run_until(r, r->sim.now_us + RESTARTED_US, NULL);
     }
-    backups_last(r->backups);
+    if (!r->lossy)
+        backups_last(r->backups);
     workload_ask_again(r->workload, QUESTIONS);
     if (!run_until(r, r->sim.now_us + FINAL_US, idle))
         sim_fail(&r->sim, "I9", "the questions at the end do not end");
@@ -342,7 +352,7 @@ static void compare_replicas(struct run *r)
         run_until(r, r->sim.now_us + FOLLOWED_US, NULL);
     if (!r->sim.failed)
         replicas_check(&r->sim, file_in_force(r), r->machine, r->machines);
-    if (!r->sim.failed)
+    if (!r->sim.failed && !r->lossy)
         masters_check(r->masters, r->machine, r->machines);
 }
 
@@ -365,8 +375,10 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     settle(r);
     await_followers(r);
     await_watermarks(r);
-    workload_read_all(r->workload, &(struct view){.cluster = file_in_force(r),
-                                                  .map = chosen_newest(oracle_chosen(r->oracle))});
+    if (!r->lossy)
+        workload_read_all(r->workload,
+                          &(struct view){.cluster = file_in_force(r),
+                                         .map = chosen_newest(oracle_chosen(r->oracle))});
     if (!run_until(r, r->sim.now_us + FINAL_US, idle))
         sim_fail(&r->sim, "I9", "the final reads do not end");
     ask_again(r);
@@ -374,6 +386,7 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
         compare_replicas(r);
     if (!r->sim.failed)
         workload_check(r->workload);
+    restores_check_marks(r->restores);
     memset(result, 0, sizeof *result);
     result->backups = backups_check(r->backups);
     result->failed = r->sim.failed;

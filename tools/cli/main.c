@@ -54,6 +54,7 @@ static const struct command *const commands[] = {
     &command_resolve,
     &command_force,
     &command_rescue,
+    &command_accept_loss,
     &command_doctor,
     &command_verify,
     &command_debug,

@@ -127,6 +127,7 @@ static void begin(struct coordinator *c, struct map *want, const struct node_set
                         .want = want,
                         .close = *close,
                         .evicts = evicts,
+                        .readmits = c->rollbacks.reporting,
                         .until_us = c->now_us + coordinator_jitter(c, PHASE_US),
                         .needed = promises_needed(c, want),
                         .tries = tries};
@@ -472,6 +473,10 @@ static void note_ts(const struct map *before, struct map *m)
         for (int i = 0; i < m->placement[p].replicas; i++) {
             struct map_replica *r = &m->placement[p].replica[i];
             enum replica_state was = before->placement[p].replica[i].state;
+            if (r->apart == AT_CEILING) { /* Its timestamp comes from a participant's clock. */
+                r->ts = r->ts < m->ceiling ? r->ts : m->ceiling;
+                continue;
+            }
             if ((was == REPLICA_JOINING && r->state == REPLICA_FOLLOWING) ||
                 (was == REPLICA_FOLLOWING && r->state == REPLICA_JOINING))
                 continue;
@@ -599,6 +604,9 @@ void drive_accepted(struct coordinator *c, int acceptor, uint32_t number, struct
     if (d->state != DRIVE_PROPOSING || !ballot_equal(b, d->ballot) || number != d->proposed->number)
         return;
     d->accepted |= UINT64_C(1) << acceptor;
-    if (__builtin_popcountll(d->accepted) == quorum(c))
-        maps_learn(c, d->proposed, false);
+    if (__builtin_popcountll(d->accepted) != quorum(c))
+        return;
+    if (d->found == NULL)
+        rollbacks_map_chosen(c, d->proposed);
+    maps_learn(c, d->proposed, false);
 }

@@ -9,14 +9,13 @@
 
 #include "coordinator/core/txn.h"
 
-#define AT_CEILING  UINT64_MAX /* stands for the new map's ceiling until majority_date() */
-#define NEAR_MS     2000u      /* A standby is near if it is at most this far behind the best. */
-#define PAUSE_US    3000000u   /* A pause is given up after this long. */
-#define STRAGGLE_US 1500000u   /* The end of the mode waits this long for a standby to catch up. */
-#define REST_US     3000000u   /* between a map and a pause that nobody has asked for */
-#define STEADY_US   2000000u   /* A link counts as cut when no report has changed for this long. */
-#define STUCK_US    5000000u   /* A takeover that lasts longer is stuck. */
-#define HOPELESS_US 30000000u  /* Then even a standby that has no more data may try. */
+#define NEAR_MS     2000u     /* A standby is near if it is at most this far behind the best. */
+#define PAUSE_US    3000000u  /* A pause is given up after this long. */
+#define STRAGGLE_US 1500000u  /* The end of the mode waits this long for a standby to catch up. */
+#define REST_US     3000000u  /* between a map and a pause that nobody has asked for */
+#define STEADY_US   2000000u  /* A link counts as cut when no report has changed for this long. */
+#define STUCK_US    5000000u  /* A takeover that lasts longer is stuck. */
+#define HOPELESS_US 30000000u /* Then even a standby that has no more data may try. */
 
 static const struct map_placement *placement_of(const struct coordinator *c, int placement)
 {
@@ -25,7 +24,8 @@ static const struct map_placement *placement_of(const struct coordinator *c, int
 
 static bool has_map(const struct coordinator *c, node_id node)
 {
-    return !leases_lost(c, node) && c->maps.has_map[node] == c->maps.map->number;
+    return !leases_lost(c, node) && !rollbacks_in_quarantine(c, node) &&
+           c->maps.has_map[node] == c->maps.map->number;
 }
 
 static struct copied report_of(const struct coordinator *c, int placement, node_id node)
@@ -127,6 +127,12 @@ void majority_depose(struct map *next, int placement, int successor, struct node
     end_writes(primary, term, close);
     p->replica[successor].state = REPLICA_FULL;
     begin_term(next, &p->majority, false);
+}
+
+bool majority_is_cleared(const struct coordinator *c, int placement)
+{
+    const struct map_replica *primary = map_primary(placement_of(c, placement));
+    return primary != NULL && report_of(c, placement, primary->node).stage == COPY_WHOLE;
 }
 
 bool majority_is_stuck(const struct coordinator *c, int placement)

@@ -26,6 +26,8 @@ int majority_rescuer(const struct coordinator *c, int placement);
  * that is NULL. */
 void majority_plan(const struct coordinator *c, int placement, struct map **next,
                    struct node_set *close);
+/* Whether the primary reports the last change of the set as cleared (M2). */
+bool majority_is_cleared(const struct coordinator *c, int placement);
 /* Ends the mode without changing the state of any replica. */
 void majority_end(struct map_placement *p);
 /* Fills in the timestamps that depend on the ceiling, once the map has one. */

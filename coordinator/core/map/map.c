@@ -392,6 +392,7 @@ static void adopted(struct coordinator *c)
     drive_end(c);
     tell_all(c, before, s->map);
     carry_out(c);
+    rollbacks_map_adopted(c);
     members_changed(c);
     order_map_came(c);
     failover_map_came(c);
@@ -407,9 +408,9 @@ void maps_learn(struct coordinator *c, const struct map *m, bool oldest)
     const char *fault = NULL;
     if (s->adopting != NULL || m->number <= s->map->number)
         return;
-    if (m->number == s->map->number + 1 && c->member)
+    if (m->number == s->map->number + 1 && c->seated)
         fault = map_follow_fault(s->map, m);
-    else if (!oldest && c->member)
+    else if (!oldest && c->seated)
         return;
     if (fault != NULL) {
         effect_halt(c->effects, "map %u cannot follow map %u: %s", m->number, s->map->number,
@@ -438,7 +439,7 @@ static void on_chosen(struct coordinator *c, const struct msg *msg, node_id from
         s->more_from = (struct node_set){0};
     if (s->adopting != NULL && m->number > s->adopting->number)
         node_set_add(&s->more_from, from);
-    else if (s->adopting == NULL && m->number > s->map->number + 1 && !msg->map.oldest && c->member)
+    else if (s->adopting == NULL && m->number > s->map->number + 1 && !msg->map.oldest && c->seated)
         get_maps(c, from);
     else
         maps_learn(c, m, msg->map.oldest);
@@ -516,6 +517,13 @@ bool maps_restore(struct coordinator *c, const struct record *record)
     return true;
 }
 
+void maps_begin_listening(struct coordinator *c)
+{
+    c->maps.started_us = c->maps.promised_us = c->now_us;
+    for (int i = 0; i <= NODES_MAX; i++)
+        c->maps.heard_us[i] = c->now_us;
+}
+
 /* Promises and acceptances are of the next map, or as good as none. */
 void maps_start(struct coordinator *c)
 {
@@ -535,9 +543,7 @@ void maps_start(struct coordinator *c)
     s->freezes = !node_set_empty(&s->frozen);
     if (s->map->ceiling > s->ceiling)
         s->ceiling = s->map->ceiling;
-    s->started_us = s->promised_us = c->now_us;
-    for (int i = 0; i <= NODES_MAX; i++)
-        s->heard_us[i] = c->now_us;
+    maps_begin_listening(c);
     const struct kept_map *k;
     TAILQ_FOREACH (k, &s->kept, link)
         take_list(c, k->map);
@@ -583,7 +589,7 @@ void maps_timer(struct coordinator *c)
 bool maps_is_message(enum msg_type type)
 {
     return (type >= MSG_MAP_ASK && type <= MSG_LEASE_ASK) || type == MSG_MAP_ORDER ||
-           type == MSG_FAILOVER || type == MSG_ROLL;
+           type == MSG_FAILOVER || type == MSG_ROLL || type == MSG_ROLLED_BACK;
 }
 
 void maps_message(struct coordinator *c, const struct event *e)
@@ -599,6 +605,9 @@ void maps_message(struct coordinator *c, const struct event *e)
     switch (m->type) {
     case MSG_LEASE_ASK:
         leases_ask(c, e);
+        break;
+    case MSG_ROLLED_BACK:
+        rollbacks_report(c, e);
         break;
     case MSG_ROLL:
         leases_roll(c, e);

@@ -23,6 +23,8 @@
 
 #define LEASE_LOST_US 1200000u /* a participant that is not heard for this long is lost */
 
+#define AT_CEILING UINT64_MAX /* stands for the ceiling of a map until the map is built */
+
 struct coordinator;
 struct txn;
 
@@ -60,6 +62,7 @@ struct drive {
     struct ballot ballot;
     struct map *want;            /* the change, as it looked when it began */
     struct node_set close;       /* whom it closes */
+    struct node_set readmits;    /* These had reported a rollback when it began. */
     bool evicts;                 /* as in struct map_ask */
     uint64_t wanted_us;          /* since when there is something to change; 0: nothing */
     uint64_t until_us;           /* the end of this state */
@@ -178,6 +181,8 @@ uint64_t maps_age_us(const struct coordinator *c);
 /* MAP_CHOSEN, MAP_PROMISE and MAP_ACCEPT records. False: damaged. */
 bool maps_restore(struct coordinator *c, const struct record *record);
 void maps_start(struct coordinator *c);
+/* Assumes that every participant has just been heard, and may hold a lease. */
+void maps_begin_listening(struct coordinator *c);
 void maps_message(struct coordinator *c, const struct event *e);
 bool maps_is_message(enum msg_type type);
 bool maps_is_record(enum record_kind kind);
@@ -237,6 +242,8 @@ bool wanted_has_returned(const struct coordinator *c, node_id node, uint32_t par
 /* Stops the writes to replica i in `next`, a copy of the active map. A follower that is being
  * promoted follows again, so that it can still take over. Any other replica is dropped. */
 void wanted_evict(const struct coordinator *c, struct map *next, int placement, int i);
+/* Adds all participants, so that a map fences every transaction. */
+void wanted_close_participants(const struct coordinator *c, struct node_set *close);
 /* Whether the prefix with this index is a multi-master prefix. */
 bool maps_has_masters(const struct coordinator *c, int placement);
 

@@ -8,6 +8,9 @@
 
 #include <string.h>
 
+#define QUARANTINED                                                                                \
+    "the disk of this coordinator was restored to an earlier state, so it takes no requests: see " \
+    "'assent status'"
 #define NOWHERE COORDINATORS_MAX /* the place of who is none of them */
 
 /* from[i]: the place that coordinator i had before, or NOWHERE. */
@@ -58,7 +61,8 @@ void coordinator_members(struct coordinator *c, const struct coordinator_members
     if (coordinators_moved(c->config.coordinator, c->config.coordinators, m->coordinator,
                            m->coordinators, from))
         sit(c, m, from);
-    c->member = m->self;
+    c->seated = m->self;
+    c->member = c->seated && c->rollbacks.own.stage == ROLLBACK_OVER;
     memset(c->is_participant, 0, sizeof c->is_participant);
     for (int i = 0; i < m->participants; i++) {
         c->is_participant[m->participant[i]] = true;
@@ -101,7 +105,7 @@ bool hears_majority(const struct coordinator *c)
 
 static bool has_left(const struct coordinator *c)
 {
-    return !c->member && c->maps.map->described != 0;
+    return !c->seated && c->maps.map->described != 0;
 }
 
 /* Whoever waits here must ask another coordinator; who is told by the map's list has his answer. It
@@ -122,16 +126,17 @@ static void refuse(struct coordinator *c, const struct event *e)
     bool is_new = e->msg->type == MSG_COMMIT && head->home.node == c->config.self &&
                   head->home.incarnation == c->config.incarnation &&
                   txn_find(c, &head->txid) == NULL && txid_ms(&head->txid) >= c->evicted_floor_ms;
-    if (!has_left(c) && !is_new)
+    if (!has_left(c) && !c->seated && !is_new)
         return;
     struct msg *m = msg_new(MSG_RESULT, head);
-    m->result.status = !has_left(c) ? ASSENT_STOPPING
-                       : is_new     ? ASSENT_MAP_CHANGED
-                                    : ASSENT_PENDING;
+    m->result.status = !is_new       ? ASSENT_PENDING
+                       : has_left(c) ? ASSENT_MAP_CHANGED
+                                     : ASSENT_STOPPING;
     if (is_new)
-        m->result.detail =
-            blob_new(bytes_of_text("this node is not currently a member of the coordinator set; "
-                                   "nothing was sent: use another coordinator"));
+        m->result.detail = blob_new(
+            bytes_of_text(c->seated ? QUARANTINED
+                                    : "this node is not currently a member of the coordinator set; "
+                                      "nothing was sent: use another coordinator"));
     maps_tell_client(c, e->from);
     effect_send(c->effects, e->from, m);
 }
@@ -147,6 +152,14 @@ bool members_listen(struct coordinator *c, const struct event *e)
     case MSG_MAP_GET:
     case MSG_LEASE_ASK:
         return has_left(c);
+    case MSG_MAP_ORDER:
+    case MSG_FAILOVER:
+        if (c->seated)
+            order_answer(c, e->from,
+                         e->msg->type == MSG_FAILOVER ? e->msg->failover.request
+                                                      : e->msg->map_order.request,
+                         ASSENT_STOPPING, QUARANTINED);
+        return false;
     case MSG_COMMIT:
     case MSG_OUTCOME:
         if (e->from.node == 0)

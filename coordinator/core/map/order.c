@@ -15,6 +15,7 @@
 
 /* Nodes that one sentence names: with the longest names they fit a detail. */
 #define OUTDATED_NAMED 8
+#define CONNECTING_US  3000000u
 #define NAMES_BYTES    (OUTDATED_NAMED * (NAME_BYTES_MAX + 5) + 24)
 
 void order_answer(struct coordinator *c, struct addr to, uint64_t request, assent_status status,
@@ -131,6 +132,13 @@ bool order_is_unready(const struct coordinator *c, char *why, size_t why_size)
     return true;
 }
 
+/* Whether the participants of a new cluster may still be connecting, so the client should retry. */
+static bool is_connecting(const struct coordinator *c)
+{
+    const struct node_set unleased = coordinator_unleased(c);
+    return !node_set_empty(&unleased) && c->now_us - c->maps.started_us < CONNECTING_US;
+}
+
 void order_message(struct coordinator *c, const struct event *e)
 {
     char why[DETAIL_BYTES_MAX];
@@ -146,7 +154,8 @@ void order_message(struct coordinator *c, const struct event *e)
                      "the cluster has majority prefixes, which this version of the assent command "
                      "does not know and would convert back: upgrade it, and apply the file again");
     } else if (order_is_unready(c, why, sizeof why)) {
-        order_answer(c, e->from, m->request, ASSENT_CONFIG, why);
+        order_answer(c, e->from, m->request, is_connecting(c) ? ASSENT_STOPPING : ASSENT_CONFIG,
+                     why);
     } else if (m->described > map->number) { /* This coordinator is behind: ask another one. */
         order_answer(c, e->from, m->request, ASSENT_STOPPING, NULL);
     } else if (m->described != map->described) {

@@ -24,7 +24,8 @@ static bool may_go(const struct coordinator *c, const struct map_placement *p, i
     int stay = 0;
     for (int i = 0; i < p->replicas; i++)
         stay += i != which && p->replica[i].state == REPLICA_FULL &&
-                !leases_lost(c, p->replica[i].node);
+                !leases_lost(c, p->replica[i].node) &&
+                !rollbacks_in_quarantine(c, p->replica[i].node);
     return stay >= (p->least == 0 ? 1 : p->least);
 }
 
@@ -258,6 +259,8 @@ static bool is_calm(struct coordinator *c)
 static bool may_decide(const struct coordinator *c, int placement, const struct map_replica *r,
                        enum replica_state state)
 {
+    if (rollbacks_in_quarantine(c, r->node))
+        return false;
     if (leases_lost(c, r->node) && !leases_starting(c, r->node))
         return false; /* Other coordinators hear it, and have its latest state. */
     bool returns =
@@ -351,14 +354,19 @@ static bool close_dropped(const struct coordinator *c, const struct map *next,
     return heard;
 }
 
+/* A database or service participant need not hold any prefix. */
+void wanted_close_participants(const struct coordinator *c, struct node_set *close)
+{
+    for (node_id node = 1; node <= NODES_MAX; node++)
+        if (c->is_participant[node])
+            node_set_add(close, node);
+}
+
 /* With the coordinators, if they change: the ids of those that go are then known, and not given
  * again. */
 static void close_all(const struct coordinator *c, const struct map *next, struct node_set *close)
 {
-    const struct map *m = c->maps.map;
-    for (int p = 0; p < m->placements; p++)
-        for (int i = 0; i < m->placement[p].replicas; i++)
-            node_set_add(close, m->placement[p].replica[i].node);
+    wanted_close_participants(c, close);
     for (int i = 0; next->set.at == next->described && i < c->config.coordinators; i++)
         node_set_add(close, c->config.coordinator[i]);
 }
@@ -370,9 +378,13 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     *evicts = false;
     *close = (struct node_set){0};
     struct map *m = calm ? NULL : change_of(c, true, close);
+    if (m == NULL)
+        m = rollbacks_plan_coordinators(c, close);
     if (m != NULL)
         return m;
-    m = replicas_evict(c, close);
+    m = rollbacks_plan_replicas(c, close);
+    if (m == NULL)
+        m = replicas_evict(c, close);
     if (m == NULL && !calm)
         m = replace_stuck_primaries(c, close);
     *evicts = m != NULL;

@@ -144,11 +144,15 @@ void contact_failed(struct conn *c, const char *why)
     dial_failed(dial, channel_was_refused(c->channel), why);
 }
 
-/* Incarnations of a node only grow: an old copy of it must not speak for it again. */
+/* Incarnations of a node only grow: an old copy of it must not speak for it again. A node
+ * admits such a copy if it has no rival and will learn from its mark that it is outdated. */
 static bool contact_is_outdated(struct contact *s, const struct hello *peer)
 {
     uint32_t seen = s->t->incarnation[peer->node];
-    if (peer->incarnation >= seen)
+    const struct hello *self = &s->t->config.self;
+    const bool checks = (peer->understands & self->understands & UNDERSTANDS_MARKS) != 0 &&
+                        self->role != ROLE_CLIENT && s->t->by_node[peer->node] == NULL;
+    if (peer->incarnation >= seen || checks)
         return false;
     snprintf(s->refusal, sizeof s->refusal,
              "incarnation of '%s' went back: this node has seen %" PRIu32 ", the peer has %" PRIu32

@@ -366,6 +366,11 @@ void log_store_node(const struct log_store *s, struct store_node *out)
     *out = s->tip.node;
 }
 
+uint64_t log_store_seq(const struct log_store *s)
+{
+    return s->durable.seq;
+}
+
 void log_store_stats(const struct log_store *s, struct store_stats *out)
 {
     *out = s->stats;

@@ -176,6 +176,8 @@ struct store_node {
     hlc_ts newest; /* greatest ts of any record but WATERMARK, of the role's kinds too */
 };
 void log_store_node(const struct log_store *s, struct store_node *out);
+/* The last durable row. */
+uint64_t log_store_seq(const struct log_store *s);
 void log_store_stats(const struct log_store *s, struct store_stats *out);
 /* The last SQLite error, for messages. */
 const char *log_store_error(const struct log_store *s);

@@ -101,7 +101,7 @@ assent_status store_file_survey(const struct disk *disk, const struct store_path
 
 assent_status store_file_format(const char *where, uint32_t format, char *why, size_t why_size)
 {
-    if (format >= STORE_FORMAT && format <= STORE_FORMAT_MAJORITY)
+    if (format >= STORE_FORMAT && format <= STORE_FORMAT_ROLLBACK)
         return ASSENT_OK;
     if (format < STORE_FORMAT)
         return store_file_refuse(
@@ -113,7 +113,7 @@ assent_status store_file_format(const char *where, uint32_t format, char *why, s
         ASSENT_FOREIGN, why, why_size,
         "the database in %s has format %lu, and this program reads up to %d: use the newer program "
         "that wrote it",
-        where, (unsigned long)format, STORE_FORMAT_MAJORITY);
+        where, (unsigned long)format, STORE_FORMAT_ROLLBACK);
 }
 
 int store_file_format_get(struct sqlite3 *db, int *format)
@@ -128,6 +128,10 @@ int store_file_format_get(struct sqlite3 *db, int *format)
 int store_file_format_set(struct sqlite3 *db, int format)
 {
     char sql[40];
+    int now;
+    const int rc = store_file_format_get(db, &now);
+    if (rc != SQLITE_OK || now >= format) /* A format includes all earlier ones. */
+        return rc;
     snprintf(sql, sizeof sql, "PRAGMA user_version=%d", format);
     return sqlite3_exec(db, sql, NULL, NULL, NULL);
 }

@@ -17,6 +17,8 @@
 #define STORE_FORMAT_VALUES 4
 /* The node has stored a map with a majority prefix. A participant has the tables of format 4. */
 #define STORE_FORMAT_MAJORITY 5
+/* The node has a ROLLBACK record, without which it would give false answers. */
+#define STORE_FORMAT_ROLLBACK 6
 
 struct store_paths {
     char dir[STORE_PATH_BYTES];

@@ -93,7 +93,11 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(COLLECT, members)                                                                            \
     X(COLLECTED, members)                                                                          \
     X(SECURE, members)                                                                             \
-    X(SECURED, members)
+    X(SECURED, members)                                                                            \
+    X(MARK, members)                                                                               \
+    X(ROLLED_BACK, members)                                                                        \
+    X(READMIT, members)                                                                            \
+    X(ACCEPT_LOSS, doubt_ask)
 
 #define BODY_FUNCTIONS(type, functions)                                                            \
     void functions##_pack(struct pack *p, const struct msg *m);                                    \

@@ -112,7 +112,9 @@ static hlc_ts majority_position(const struct participant *p, const struct replic
         needed = 1;
     for (int i = 0; i < REPLICAS_MAX; i++) {
         const struct set_peer *peer = &s->peer[i];
-        if (peer->node != 0 && peer->term == s->term && set_member(p, s, peer->node) != NULL)
+        const struct map_replica *member = set_member(p, s, peer->node);
+        /* A member that is out may have been rolled back since its report. */
+        if (member != NULL && member->state != REPLICA_OUT && peer->term == s->term)
             position[n++] = peer->position;
     }
     for (int i = 0; i < n; i++) {

@@ -57,12 +57,21 @@ static bool stays(const struct map_replica *r)
     return r->state == REPLICA_FULL && !r->going;
 }
 
+/* A master that goes is needed if a rollback has taken the last one that stays. */
+static bool may_give(const struct map_placement *m, const struct map_replica *r)
+{
+    for (int k = 0; k < m->replicas; k++)
+        if (stays(&m->replica[k]))
+            return stays(r);
+    return r->state == REPLICA_FULL;
+}
+
 /* B2. */
 static bool all_have_answered(const struct participant *p, int placement)
 {
     const struct map_placement *m = &p->map->placement[placement];
     for (int k = 0; k < m->replicas; k++)
-        if (stays(&m->replica[k]) && !merge_has_answered(p, m->replica[k].node))
+        if (may_give(m, &m->replica[k]) && !merge_has_answered(p, m->replica[k].node))
             return false;
     return true;
 }
@@ -70,11 +79,11 @@ static bool all_have_answered(const struct participant *p, int placement)
 node_id base_donor(const struct participant *p, int placement)
 {
     const struct map_placement *m = &p->map->placement[placement];
-    if (!all_have_answered(p, placement))
+    if (!all_have_answered(p, placement) || merge_awaits_own_writes(p))
         return 0;
     for (uint32_t k = 0; k < (uint32_t)m->replicas; k++) {
         const struct map_replica *r = &m->replica[(p->base.turn + k) % (uint32_t)m->replicas];
-        if (stays(r) && p->up[r->node] != 0)
+        if (may_give(m, r) && p->up[r->node] != 0)
             return r->node;
     }
     return 0;
@@ -157,10 +166,30 @@ static void store(struct participant *p)
     base_free(p);
 }
 
+/* The piece covers no keys, and counts as the last one of the prefix. */
+void base_skip_numbers(struct participant *p, int placement)
+{
+    uint64_t number[NODES_MAX + 1] = {0};
+    struct writer head = {0};
+    number[p->config.self] = (uint64_t)p->quarantine.rollback.incarnation << 31;
+    base_head_write(&head, bytes_of(NULL, 0), number);
+    const struct filled_record record = {.placement = (uint16_t)placement,
+                                         .map = p->map->number,
+                                         .base = true,
+                                         .to = issue_ts(p),
+                                         .rows = writer_view(&head)};
+    const struct txid id = record_id((uint32_t)placement);
+    effect_persist(p->effects, RECORD_FILLED, &id, record.to, filled_record_encode(&record));
+    writer_free(&head);
+    p->fills.prefix[placement].storing++;
+}
+
 /* The map that makes it full says from when on it has all versions: that is above its lease's
  * ceiling, and must be above the pieces. */
 static void say_whole(struct participant *p, struct fill *f)
 {
+    if (p->base.last == 0 && p->quarantine.rollback.incarnation != 0)
+        base_skip_numbers(p, (int)(f - p->fills.prefix));
     if (p->base.last == 0)
         p->base.last = p->clock.last;
     if (f->storing > 0 || p->fills.moved > 0 || lease_ceiling(p) < p->base.last)

@@ -20,6 +20,8 @@ struct base {
 
 /* Forgets the question that is out, and the piece that is held. */
 void base_free(struct participant *p);
+/* After a rollback, moves this master's sequence beyond all numbers that it may have used. */
+void base_skip_numbers(struct participant *p, int placement);
 /* Stores the piece that is held, and asks for the next one, as far as that can be. */
 void base_go(struct participant *p);
 void base_message(struct participant *p, const struct event *e);

@@ -18,6 +18,7 @@ static bool may_give(const struct participant *p, node_id to, const struct msg_b
         return false;
     const struct map_replica *own = map_replica(p->map, ask->placement, p->config.self);
     return own != NULL && own->state == REPLICA_FULL &&
+           participant_distrusts(p, own, false) == NULL &&
            map_replica(p->map, ask->placement, to) != NULL;
 }
 

@@ -398,6 +398,8 @@ static void promoted_map_came(const struct participant *p, struct fill *f)
 void fill_map_came(struct participant *p)
 {
     bool any = false;
+    if (quarantine_holds(p))
+        return;
     for (int i = 0; i < p->map->placements; i++) {
         const struct map_replica *r = map_replica(p->map, i, p->config.self);
         struct fill *f = &p->fills.prefix[i];
@@ -673,6 +675,8 @@ bool fill_restore(struct participant *p, const struct record *record)
         return false;
     if (r.placement >= p->map->placements || r.map < p->map->described)
         return true; /* a prefix of another cluster file */
+    if (quarantine_holds(p) || r.map <= p->quarantine.rollback.reset_map)
+        return true; /* R9 in quarantine.c. */
     struct fill *f = &p->fills.prefix[r.placement];
     begin_round(f, r.from);
     if (r.from == 0)

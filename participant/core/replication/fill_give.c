@@ -209,7 +209,8 @@ static bool may_give(const struct participant *p, const struct donation *d)
     if (fill_follows(p, ask->placement))
         return standby_position(p, d) != 0;
     const struct map_replica *own = map_replica(p->map, ask->placement, p->config.self);
-    return own == NULL || own->state == REPLICA_FULL;
+    return own == NULL ||
+           (own->state == REPLICA_FULL && participant_distrusts(p, own, false) == NULL);
 }
 
 static void read_piece(struct participant *p, struct donation *d)

@@ -151,8 +151,12 @@ void lease_ask(struct participant *p)
     p->leases.by_roll = false;
     for (int i = 0; i < p->config.coordinators; i++) {
         node_id node = p->config.coordinator[i];
-        if (p->up[node] == 0 || !vitals_report(p, i))
+        const bool misleads =
+            quarantine_holds(p) && !node_set_has(&p->quarantine.understood_by, node);
+        if (p->up[node] == 0 || misleads || !vitals_report(p, i))
             continue;
+        if (p->quarantine.rollback.stage != ROLLBACK_OVER)
+            participant_send(p, node, rollback_msg(MSG_ROLLED_BACK, &p->quarantine.rollback));
         struct msg *m = msg_new(MSG_LEASE_ASK, NULL);
         m->lease_ask.map = p->map->number;
         m->lease_ask.sent_us = p->now_us;
@@ -241,7 +245,7 @@ void lease_set_map(struct participant *p, struct map *m)
     map_free(p->map);
     p->map = m;
     p->holds = 0;
-    for (int i = 0; i < m->placements; i++)
+    for (int i = 0; i < m->placements && !quarantine_holds(p); i++)
         if (map_replica(m, i, p->config.self) != NULL)
             p->held[p->holds++] = (uint16_t)i;
     sets_attach(p);

@@ -120,6 +120,16 @@ static bool goes(const struct map_replica *r)
     return r->going;
 }
 
+bool merge_awaits_own_writes(const struct participant *p)
+{
+    const struct master *m;
+    TAILQ_FOREACH (m, &p->merges.masters, link)
+        if (m->of == p->config.self && m->covers && !m->drained &&
+            (p->up[m->node] != 0 || !is_everywhere(p, m->node, goes)))
+            return true;
+    return false;
+}
+
 /* M5. */
 static bool any_is_new(const struct participant *p)
 {
@@ -385,7 +395,7 @@ void merge_ask_message(struct participant *p, const struct event *e)
 {
     const struct msg_merge_ask *question = &e->msg->merge_ask;
     struct master *m = master_of(p, e->from.node, 0);
-    if (m == NULL)
+    if (m == NULL || p->quarantine.unconfirmed || (question->of == 0 && merge_awaits_own_writes(p)))
         return;
     m->heard = question->heard;
     if (question->of != 0)
@@ -532,9 +542,13 @@ static bool is_going(const struct participant *p, node_id node)
  * map. */
 static void open_relays(struct participant *p, const struct master *by, const struct blob *own)
 {
+    const bool lacks_own = !by->left && quarantine_lacks_own_writes(p),
+               going = is_going(p, by->node);
     for (node_id of = 1; of <= NODES_MAX; of++) {
         const struct master *third = master_of(p, of, 0);
-        if (of == by->node || of == p->config.self || (third == NULL && p->map->closed_at[of] == 0))
+        const bool relays =
+            of != by->node && !going && (third != NULL || p->map->closed_at[of] != 0);
+        if (!(of == p->config.self ? lacks_own : relays))
             continue;
         struct master *relay = master_open(p, by->node, of, by->ranges);
         const bool has_all = same_ranges(by->ranges, own);
@@ -547,7 +561,7 @@ static void open_relays(struct participant *p, const struct master *by, const st
 void merge_map_came(struct participant *p)
 {
     struct master *m, *next;
-    if (p->resource->merged_with == NULL)
+    if (p->resource->merged_with == NULL || quarantine_holds(p))
         return;
     base_free(p);
     p->merges.master_is_new = any_is_new(p);
@@ -571,7 +585,7 @@ void merge_map_came(struct participant *p)
         alone &= m->of != 0 || m->left;
     }
     TAILQ_FOREACH (m, &p->merges.masters, link)
-        if (m->of == 0 && !is_going(p, m->node))
+        if (m->of == 0)
             open_relays(p, m, own);
     blob_unref(p->merges.alone);
     p->merges.alone = alone ? blob_ref(own) : NULL;

@@ -76,6 +76,8 @@ bool merge_has_masters(const struct participant *p, int placement);
 /* NULL: it is none of those that share a prefix with this one. */
 struct master *merge_master(const struct participant *p, node_id node);
 bool merge_has_answered(const struct participant *p, node_id node);
+/* Whether another master may still have writes of this one that a rollback has removed here. */
+bool merge_awaits_own_writes(const struct participant *p);
 /* Whether writes of that node are asked for, of itself or of others. */
 bool merge_asks_for(const struct participant *p, node_id node);
 

@@ -29,10 +29,16 @@ void reached_note(struct participant *p, bool at_once)
     writer_free(&w);
 }
 
+void reached_forget(struct participant *p)
+{
+    p->reached.sum = UINT64_MAX;
+    reached_note(p, true);
+}
+
 bool reached_restore(struct participant *p, const struct record *record)
 {
     struct reader r = reader_of(blob_bytes(record->body));
-    bool same = reader_u32(&r) == p->map->described;
+    bool same = reader_u32(&r) == p->map->described && !quarantine_holds(p);
     while (r.rest.len > 0 && !r.bad) {
         uint16_t i = reader_u16(&r);
         hlc_ts reached = reader_u64(&r);

@@ -13,6 +13,8 @@ struct reached {
 
 /* Writes down how far followed prefixes are, if they have gone on: once a second, or at once. */
 void reached_note(struct participant *p, bool at_once);
+/* Replaces the stored progress, which a participant in quarantine has not loaded. */
+void reached_forget(struct participant *p);
 bool reached_restore(struct participant *p, const struct record *record);
 
 #endif

@@ -303,7 +303,7 @@ void finish_asked(struct liaison *l, const struct txid *txid, const struct sql_i
                            ? ASSENT_UNKNOWN
                            : ASSENT_SQL_FAILED,
                        NULL);
-    else if (p != NULL || !witnesses_may_have_lost(l, txid))
+    else if (p != NULL || (!witnesses_may_have_lost(l, txid) && txid_ms(txid) > l->rollback.to_ms))
         liaison_answer(l, asker, ASSENT_OK, NULL);
     else if (*id->hash != '\0')
         ids_asked(l, id, txid, asker);

@@ -92,6 +92,7 @@ void ids_start(struct liaison *l)
 {
     const uint64_t noted_ms = l->ids.blind_noted_ms;
     ids_blind(l, noted_ms == 0 ? l->wall_ms : MIN(noted_ms, l->wall_ms));
+    ids_blind(l, l->rollback.to_ms);
     if (MUTANT(SQL_BLINDNESS_FORGOTTEN))
         l->ids.blind_ms = 0;
     /* A participant that restarts often must not always sweep the same rows. */

@@ -86,7 +86,9 @@ void intent_start(struct liaison *l)
     HASH_ITER (hh, l->parts, p, next) {
         if (p->state != PART_NEW)
             continue;
-        if (!MUTANT(SERVICE_INTENT_FORGOTTEN))
+        if (txid_ms(&p->head.txid) <= l->rollback.to_ms) /* It may have voted and committed. */
+            l->host.warn(l->host.arg, "service.reservation_unknown", p->piece[0].name.text);
+        else if (!MUTANT(SERVICE_INTENT_FORGOTTEN))
             p->piece[0].prepared = true;
         finish_unvoted(l, p);
     }

@@ -49,6 +49,8 @@ bool liaison_restore(struct liaison *l, const struct record *record)
 {
     if (record->kind == RECORD_PREPARED)
         return part_restore(l, record);
+    if (record->kind == RECORD_ROLLBACK)
+        return rollback_decode(blob_bytes(record->body), &l->rollback);
     if (record->kind != RECORD_DATABASE)
         return true;
     if (record_id_number(&record->txid) == NOTE_DIVERGED)
@@ -65,6 +67,11 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return is_service(l) && intent_restore(l, record);
     l->noted = blob_ref(record->body);
     return true;
+}
+
+bool liaison_may_have_lost(const struct liaison *l, const struct txid *id)
+{
+    return rollback_may_have_lost(&l->rollback, id, l->config.txid_skew_ms);
 }
 
 void liaison_tell_core(struct liaison *l, struct event e)
@@ -131,7 +138,11 @@ static bool on_read(struct liaison *l, const struct event *e)
     char why[DETAIL_BYTES_MAX];
     const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
                      ops.n == 1 && is_own_read(l, ops.op);
-    if (own)
+    if (own && !l->confirmed)
+        liaison_answer(
+            l, (struct asker){.from = e->from, .request = e->msg->read.request}, ASSENT_PENDING,
+            "this participant has not reached a majority of the coordinators since it started");
+    else if (own)
         answer_read(l, ops.op, e->client->text,
                     (struct asker){.from = e->from, .request = e->msg->read.request});
     ops_free(&ops);
@@ -292,9 +303,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     ids_start(l);
     take_effects(l);
     finish_restored(l);
-    if (is_service(l))
-        intent_start(l);
-    else
+    if (!is_service(l))
         survey_timer(l);
     step_ends(l);
 }
@@ -305,6 +314,9 @@ void liaison_step(struct liaison *l, const struct event *e, struct effects *effe
     l->wall_ms = e->wall_ms;
     l->effects = effects;
     l->hears_decision = e->kind == EVENT_MESSAGE && e->msg->type == MSG_DECIDE;
+    if (!l->confirmed && !e->unconfirmed && is_service(l))
+        intent_start(l);
+    l->confirmed = !e->unconfirmed;
     if (!on_event(l, e))
         liaison_tell_core(l, *e);
     step_ends(l);

@@ -44,6 +44,7 @@
 
 #include "lib/base/mutant.h"
 #include "lib/base/timers.h"
+#include "lib/protocol/rollback.h"
 #include "participant/database/adapter/liaison.h"
 #include "participant/core/record.h"
 
@@ -195,8 +196,10 @@ struct liaison {
     struct effects asked;    /* by the core, and not looked at yet */
     struct effects *effects; /* for the driver */
     struct timers timers;
-    hlc_ts floor;  /* the last that was emitted */
-    hlc_ts newest; /* prepare_ts */
+    hlc_ts floor;             /* the last that was emitted */
+    struct rollback rollback; /* As of this start. */
+    bool confirmed;           /* The peers have checked this start for a restored disk. */
+    hlc_ts newest;            /* prepare_ts */
     struct part *parts;
     struct piece *pieces;
     struct turns turns;
@@ -237,6 +240,8 @@ static inline bool is_service(const struct liaison *l)
 /* liaison.c */
 /* An event of the liaison's own making. */
 void liaison_tell_core(struct liaison *l, struct event e);
+/* Whether a restore of the disk may have removed records of this transaction or branch. */
+bool liaison_may_have_lost(const struct liaison *l, const struct txid *id);
 void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
                     const char *detail);
 /* Takes over the reference. */

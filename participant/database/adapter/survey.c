@@ -102,7 +102,9 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
     bool forgotten = outcome == NULL && txid_ms(&s->id) < hlc_to_ms(l->floor);
     if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
         forgotten = false;
-    if (forgotten) {
+    if (!committed && liaison_may_have_lost(l, &s->id)) {
+        stray_list(l, s, "the participant's disk was restored, so it may have lost its vote");
+    } else if (forgotten) {
         stray_list(l, s, "it is older than the retention time, so its outcome is not known");
     } else if (committed && sql_is_branch(&s->id)) {
         stray_list(l, s,
@@ -171,7 +173,7 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
     } else if (!own) {
         if (l->now_us - s->since_us >= wait_us)
             list_misplaced(l, s, owner);
-    } else if (s->state == STRAY_WAITING && l->now_us - s->since_us >= wait_us) {
+    } else if (s->state == STRAY_WAITING && l->confirmed && l->now_us - s->since_us >= wait_us) {
         s->state = STRAY_LOOKING;
         effect_lookup(l->effects, id);
     } else if (s->state == STRAY_JUDGED && s->job == NULL) {

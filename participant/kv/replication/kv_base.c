@@ -196,5 +196,5 @@ int kv_base_compute(struct kv_merge *m, struct kv_entry *entry, const struct kv_
     base_head_read(&b.rows, &head);
     b.next = head.place.next;
     raise_numbers(&b, head.numbers);
-    return write_keys(&b, view, f->ops);
+    return f->ops.len == 0 ? SQLITE_OK : write_keys(&b, view, f->ops);
 }

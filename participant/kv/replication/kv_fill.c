@@ -342,10 +342,14 @@ static bool is_apart(const struct filled_record *f, hlc_ts ts)
 }
 
 /* The donor has all up to `to`. So a later version than its own was lost by a failover, even where
- * the map does not say so: this replica had copied it, or has left the prefix since. */
+ * the map does not say so: this replica had copied it, or has left the prefix since. A replica
+ * that was rolled back may also have the donor's timestamp, but lack an add below it. */
 static bool is_unknown_there(const struct filled_record *f, const struct kv_cell *here,
                              const struct kv_cell *there)
 {
+    if (f->from == 0 && there->version.ts == here->version.ts)
+        return here->version.applies != there->version.applies ||
+               (here->value_id == 0 && !bytes_equal(here->value, there->value));
     return f->from == 0 && there->version.ts < here->version.ts && here->version.ts <= f->to;
 }
 

@@ -159,8 +159,9 @@ int store_apply(void *arg, const struct record *record)
         rc = store_notes_apply(kv->db, &note);
         blob_unref(note.body);
     }
-    if (rc == SQLITE_OK && store_notes_need_majority(record))
-        rc = kv_values_raise_format(store_values(kv), STORE_FORMAT_MAJORITY);
+    const int format = store_notes_format(record);
+    if (rc == SQLITE_OK && format != 0)
+        rc = kv_values_raise_format(store_values(kv), format);
     if (rc == SQLITE_OK && kv_kept_owns(record->kind))
         rc = kv_kept_apply(&kv->kept, record);
     return rc;

@@ -64,7 +64,7 @@ static inline bool is_note(enum record_kind kind)
 {
     return kind == RECORD_FILLED || kind == RECORD_REACHED || kind == RECORD_MAP_CHOSEN ||
            kind == RECORD_LEASED || kind == RECORD_FORCED || kind == RECORD_DATABASE ||
-           kind == RECORD_STANDING;
+           kind == RECORD_STANDING || kind == RECORD_ROLLBACK;
 }
 
 /* Whether applying the entry will set versions aside in kv_left. */

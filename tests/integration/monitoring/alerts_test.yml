@@ -81,6 +81,8 @@ tests:
     input_series:
       - {series: 'assent_disk_full{node="good"}', values: 1 0x19}
       - {series: 'assent_disk_full{node="bad"}', values: 0x18 1 0}
+      - {series: 'assent_node_rolled_back{node="good"}', values: 1 0x19}
+      - {series: 'assent_node_rolled_back{node="bad"}', values: 0x18 1 2}
       - {series: 'assent_storage_stalled_seconds{node="good"}', values: 1x20}
       - {series: 'assent_storage_stalled_seconds{node="bad"}', values: 0+60x20}
       - {series: 'assent_disk_size_bytes{node="good"}', values: 100x20}
@@ -92,6 +94,7 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="AssentDiskFull", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentDiskRestored", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDiskHangs", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDiskLow", node="bad"}', value: 1}
 

@@ -33,6 +33,7 @@ struct txn {
     struct outcome outcome;
     struct blob *kept[IDS_MAX]; /* the writes that a standby has stored */
     uint32_t secured;           /* the standbys that have stored the outcome */
+    uint32_t restored;          /* the nodes that may have lost their records of it */
     bool cleared;               /* It was still undecided when the members gave it up. */
 };
 
@@ -43,6 +44,8 @@ struct prefix {
     hlc_ts stored[IDS_MAX];   /* It has no commit after this time durably. */
     hlc_ts noted[IDS_MAX];    /* the position in its last durable STANDING record */
     uint32_t cleared;
+    hlc_ts lost[IDS_MAX]; /* its position before its disk was restored */
+    bool absent[IDS_MAX]; /* It has reported no position since then. */
 };
 
 struct standbys {
@@ -107,6 +110,19 @@ static struct prefix *prefix_of(struct standbys *s, uint64_t id)
     if (i == s->prefixes)
         s->prefix[s->prefixes++].id = id;
     return &s->prefix[i];
+}
+
+void standbys_restored(struct standbys *s, node_id node)
+{
+    for (struct txn *t = s->txns; t != NULL; t = t->hh.next) {
+        t->restored |= (uint32_t)(t->kept[node] != NULL) << node;
+        for (struct write *w = t->writes; w != NULL; w = w->next_of_txn)
+            w->settled |= w->primary == node;
+    }
+    for (struct prefix *p = s->prefix; p < s->prefix + s->prefixes; p++) {
+        p->lost[node] = p->reported[node];
+        p->absent[node] = true;
+    }
 }
 
 /* ---- maps ---- */
@@ -291,7 +307,8 @@ static void check_copied(struct standbys *s, const struct machine *m, const stru
 {
     const struct txn *t = find(s, txid);
     const node_id node = m->self->id;
-    if (t == NULL || t->outcome.kind != OUTCOME_COMMITTED)
+    if (t == NULL || t->outcome.kind != OUTCOME_COMMITTED ||
+        (releases && (t->restored >> node & 1) != 0))
         return;
     for (const struct write *w = t->writes; w != NULL; w = w->next_of_txn)
         if ((releases ? keeps_all(s, w, node) : w->primary == node) &&
@@ -312,12 +329,26 @@ static const struct txn *commit_between(const struct prefix *p, hlc_ts from, hlc
     return NULL;
 }
 
+/* R5. A restored standby takes part again only when no commit needs the writes that it had kept. */
+static void check_return(struct standbys *s, const struct machine *m, const struct prefix *p)
+{
+    const node_id node = m->self->id;
+    for (const struct write *w = p->writes; w != NULL; w = w->next_of_prefix)
+        if ((w->txn->restored >> node & 1) != 0 && w->txn->outcome.kind == OUTCOME_COMMITTED &&
+            !is_copied(s, w, 0, node, 0))
+            sim_fail(s->sim, "R5", "%s returns, but %s is not copied", m->self->name,
+                     sim_txid(&w->txn->txid).text);
+}
+
 static void sent_position(struct standbys *s, const struct machine *m, struct prefix *p,
                           hlc_ts position)
 {
     const node_id node = m->self->id;
     const struct txn *lacks = commit_between(p, MAX(p->stored[node], p->reported[node]), position);
-    const struct txn *loses = commit_between(p, position, p->reported[node]);
+    const struct txn *loses = commit_between(p, MAX(position, p->lost[node]), p->reported[node]);
+    if (p->absent[node])
+        check_return(s, m, p);
+    p->absent[node] = false;
     if (lacks != NULL)
         sim_fail(s->sim, "durable", "%s reports a position past %s, which it has not stored",
                  m->self->name, sim_txid(&lacks->txid).text);

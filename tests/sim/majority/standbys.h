@@ -10,6 +10,8 @@ struct standbys;
 /* Both arguments are borrowed. */
 struct standbys *standbys_new(const struct net *net, const struct chosen *chosen);
 void standbys_free(struct standbys *s);
+/* The node's disk has returned to an earlier state. */
+void standbys_restored(struct standbys *s, node_id node);
 
 /* Call it for every durable record. `replaying` says that the record may have been seen before. */
 void standbys_durable(struct standbys *s, const struct machine *m, const struct record *record,

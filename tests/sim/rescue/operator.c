@@ -253,7 +253,7 @@ static struct map *plan(struct sim_operator *o, const struct rescue_order *order
     if (in_doubt > 0)
         return NULL;
     struct map *m =
-        cluster_plan_rescue(order->before, s->newest, order->next, now_ms, why, sizeof why);
+        cluster_plan_rescue(order->before, s->newest, order->next, NULL, now_ms, why, sizeof why);
     if (m == NULL) {
         sim_fail(o->sim, "rescue", "no map can be made: %s", why);
         return NULL;

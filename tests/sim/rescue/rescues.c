@@ -198,7 +198,7 @@ static void write_next_file(struct disaster *d)
 static void act_too_early(struct disaster *d)
 {
     char why[DETAIL_BYTES_MAX];
-    struct map *m = cluster_plan_rescue(d->cluster, client_view(&d->client)->map, d->next,
+    struct map *m = cluster_plan_rescue(d->cluster, client_view(&d->client)->map, d->next, NULL,
                                         client_wall_ms(&d->client), why, sizeof why);
     m->text = blob_ref(d->order.text);
     operator_send(&d->operator, MSG_RESCUE, map_encode(m, true), 0);

@@ -28,6 +28,8 @@
 struct guest {
     struct node_role role;
     struct driver driver;
+    struct node_start start;
+    char dir[NAME_BYTES_MAX + 2];
     struct storage *storage;
     struct transport *transport;
     uv_timer_t timer;
@@ -57,7 +59,7 @@ static void on_timer(uv_timer_t *timer)
 static void arm(void *arg)
 {
     struct guest *g = arg;
-    uint64_t core = g->role.deadline(g->role.arg), disk = storage_due_us(g->storage);
+    uint64_t core = driver_deadline(&g->driver), disk = storage_due_us(g->storage);
     uint64_t at = core < disk ? core : disk, now = now_us(g);
     uv_timer_start(&g->timer, on_timer, at > now ? (at - now + 999) / 1000 : 1, 0);
 }
@@ -127,16 +129,17 @@ static void guest_start(struct guest *g, const struct cluster *cluster,
 {
     struct node_start start = {.cluster = cluster, .self = self};
     struct store_identity id = driver_identity(cluster, self, self->key[0]);
-    char dir[NAME_BYTES_MAX + 2], why[512];
+    char *dir = g->dir, why[512];
     uint32_t in_doubt;
     uint16_t port;
-    snprintf(dir, sizeof dir, "/%s", self->name);
+    snprintf(dir, sizeof g->dir, "/%s", self->name);
     g->role = participant_node_role(participant_node_new());
     struct store_role store = g->role.store_role(g->role.arg);
     if (log_store_create(disk, dir, &id, &store, DISKS_TAIL_BYTES, why, sizeof why) != ASSENT_OK ||
         driver_open(&g->role, disk, dir, self->key[0], false, &start, &in_doubt, why, sizeof why) !=
             ASSENT_OK)
         errx(1, "%s", why);
+    g->start = start;
     g->storage = storage_new(
         start.store,
         &(struct storage_host){.arg = g, .wake = wake, .now_us = now_us, .broken = halt});
@@ -171,7 +174,7 @@ static void guest_start(struct guest *g, const struct cluster *cluster,
 static void guest_join(struct guest *g, node_id self)
 {
     const struct node_set dials = driver_dials(&g->driver, self);
-    driver_start(&g->driver);
+    driver_start(&g->driver, &g->start);
     for (node_id node = self; node <= NODES_MAX; node++)
         if (node_set_has(&dials, node))
             transport_dial(g->transport, node);

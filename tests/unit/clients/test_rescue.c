@@ -190,7 +190,7 @@ static struct map *rescue(uint32_t from, int lost, const char *holders, uint64_t
     struct map *map = cluster_map(now);
     map->number = from;
     map->placement[0].replica[1].state = REPLICA_OUT;
-    struct map *m = cluster_plan_rescue(now, map, next, ms, why, sizeof why);
+    struct map *m = cluster_plan_rescue(now, map, next, NULL, ms, why, sizeof why);
     if (m != NULL)
         m->text = blob_new(bytes_of_text("the file"));
     map_free(map);

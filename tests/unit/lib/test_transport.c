@@ -391,6 +391,7 @@ static void a_dialler_refuses_a_lower_incarnation(void **state)
     transport_dial(a->t, NODE_B);
     WAIT_FOR(f, a->ups == 1);
     party_close(b, 0);
+    b->config.self.understands &= ~UNDERSTANDS_MARKS;
     b->config.self.incarnation = 0; /* lower than the 1 that a0 has seen */
     party_start(b);
     party_listen(b);
@@ -471,6 +472,21 @@ static void a_released_node_costs_one_connection_more_until_it_is_upgraded(void 
     WAIT_FOR(f, b->messages == 2);
 }
 
+static void a_lower_incarnation_may_connect_to_learn_its_mark(void **state)
+{
+    struct fixture *f = *state;
+    struct party *b = node_listening(f, NODE_B, 1), *a = node_start(f, NODE_A, 7);
+    transport_dial(a->t, NODE_B);
+    WAIT_FOR(f, b->ups == 1);
+    party_close(a, 0);
+    WAIT_FOR(f, b->downs == 1);
+    a->config.self.incarnation = 6;
+    party_start(a);
+    transport_dial(a->t, NODE_B);
+    WAIT_FOR(f, b->ups == 2);
+    assert_int_equal(b->peer.incarnation, 6);
+}
+
 static void a_lower_incarnation_is_refused(void **state)
 {
     struct fixture *f = *state;
@@ -480,6 +496,7 @@ static void a_lower_incarnation_is_refused(void **state)
     party_close(a, 0);
     WAIT_FOR(f, b->downs == 1);
     a->config.self.incarnation = 6;
+    a->config.self.understands &= ~UNDERSTANDS_MARKS;
     a->ups = 0;
     assert_refused(f, a, b, "incarnation of 'a0' went back: this node has seen 7, the peer has 6");
 }
@@ -1044,6 +1061,7 @@ int main(void)
         TRANSPORT_TEST(a_peer_that_comes_back_with_a_higher_incarnation_is_dialled_again),
         TRANSPORT_TEST(a_released_node_costs_one_connection_more_until_it_is_upgraded),
         TRANSPORT_TEST(a_lower_incarnation_is_refused),
+        TRANSPORT_TEST(a_lower_incarnation_may_connect_to_learn_its_mark),
         TRANSPORT_TEST(a_newer_connection_of_a_node_replaces_the_older),
         TRANSPORT_TEST(nodes_that_dial_each_other_end_up_with_one_connection),
         TRANSPORT_TEST(hanging_up_stops_dialling_and_dialling_again_resumes),

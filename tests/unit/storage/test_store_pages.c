@@ -179,13 +179,14 @@ static void a_flipped_bit_anywhere_keeps_the_node_from_serving(void **state)
     create_full(f);
     size_t size = file_bytes(f->dir), refused = 0;
     for (size_t at = 0; at < size; at += at < 100 ? 1 : 1361) {
-        flip(f->dir, at, 4);
+        const uint8_t bit = at == 63 ? 8 : 4; /* 4 would turn format 2 into the known format 6. */
+        flip(f->dir, at, bit);
         snprintf(words, sizeof words, "page %zu of ", at / PAGE + 1);
         if (told_apart_first(at))
             assert_refused(f, f->dir, ASSENT_FOREIGN, "");
         else
             assert_refused(f, f->dir, ASSENT_CORRUPT, words);
-        flip(f->dir, at, 4);
+        flip(f->dir, at, bit);
         refused++;
     }
     assert_true(refused > 250);

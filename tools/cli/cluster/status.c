@@ -22,6 +22,7 @@
 #include "tools/status/impairment_text.h"
 #include "tools/status/node_status.h"
 #include "tools/status/own_file.h"
+#include "tools/status/rollbacks.h"
 #include "tools/status/waits.h"
 
 /* Long enough for handshakes across the world; `status` is asked when something is wrong. */
@@ -156,6 +157,16 @@ static void print_failovers(const struct view *view, const assent_node *nodes, s
     free(reviews);
 }
 
+static void print_rollbacks(const struct view *view, const assent_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct node_rollback r = node_rollback_of(view, nodes, n, nodes[i].name);
+        if (r.text != NULL)
+            command_print_line(stdout, "WARNING: %s", r.text);
+        node_rollback_free(&r);
+    }
+}
+
 static void show(const struct command_call *call, const struct view *view, const assent_node *nodes,
                  size_t n)
 {
@@ -167,6 +178,7 @@ static void show(const struct command_call *call, const struct view *view, const
     char misfit[OWN_FILE_TEXT];
     if (own_file_misfits(command_cluster_file(call), view, nodes, n, misfit))
         command_print_line(stdout, "WARNING: %s", misfit);
+    print_rollbacks(view, nodes, n);
     print_impairments(view, nodes, n);
     status_away_print(view, nodes, n);
     status_majority_print(view, nodes, n);

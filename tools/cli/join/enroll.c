@@ -114,8 +114,8 @@ static json_t *answer_keys(struct enrollment *e, const json_t *names)
 
 static json_t *install(struct enrollment *e, const struct cluster *cluster, const char *name)
 {
-    static const char *const files[] = {"node.db", "node.db-wal", "node.db-shm", "node.db.tail",
-                                        "node.db-journal"};
+    static const char *const files[] = {"node.db",      "node.db-wal",     "node.db-shm",
+                                        "node.db.tail", "node.db-journal", "node.db.marks"};
     struct local_node local = local_node_read(e->dir, name);
     const struct path data = path_of(e, name, "");
     if (local.state == LOCAL_JOINED)

@@ -16,6 +16,7 @@
 #include "tools/status/impairment_text.h"
 #include "tools/status/majority_text.h"
 #include "tools/cli/cluster/status_doubt.h"
+#include "tools/status/rollbacks.h"
 #include "tools/status/waits.h"
 
 #define RECEIPTS "_txn/"
@@ -75,6 +76,16 @@ static void look_at_work(const struct checkup *c)
                      "status' shows that all replicas have caught up",
                      map_away(c->view->map),
                      map_away(c->view->map) == 1 ? "replica is" : "replicas are");
+}
+
+static void look_at_rollbacks(const struct checkup *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        struct node_rollback r = node_rollback_of(c->view, c->nodes, c->n, c->nodes[i].name);
+        if (r.text != NULL)
+            findings_add(c->findings, true, "disks", "%s", r.text);
+        node_rollback_free(&r);
+    }
 }
 
 static void look_at_failovers(const struct checkup *c)
@@ -160,6 +171,7 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     doctor_look_at_unanswered(c, &impairments, command_cluster_file(call));
     look_at_work(c);
     look_at_failovers(c);
+    look_at_rollbacks(c);
     look_at_majorities(c);
     findings_of_nodes(c->findings, cluster, figures, &impairments);
     impairments_free(&impairments);

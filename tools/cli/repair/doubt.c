@@ -41,6 +41,22 @@ int doubt_txid(const struct command_call *call, const char *text, struct txid *o
                         call->command->name, text);
 }
 
+int doubt_accept_loss(const struct command_call *call, assent *db, node_id node, uint32_t map)
+{
+    struct node_answers nodes;
+    struct writer w = {0};
+    writer_u32(&w, map);
+    const struct nodes_question question = {MSG_ACCEPT_LOSS, writer_blob(&w), node};
+    const assent_status status = admin_ask(db, &question, doubt_timeout_ms(call), &nodes);
+    int rc = status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
+    for (size_t i = 0; rc == 0 && i < nodes.n; i++)
+        if (nodes.cluster->node[i].id == node && nodes.answer[i].status != ASSENT_OK)
+            rc = command_fail_status(call, nodes.answer[i].status, nodes.node[i].why);
+    blob_unref(question.body);
+    admin_answers_free(&nodes);
+    return rc;
+}
+
 int doubt_confirm(const struct command_call *call, const char *what, const char *word,
                   const char *given)
 {

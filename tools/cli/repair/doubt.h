@@ -15,6 +15,8 @@ int doubt_txid(const struct command_call *call, const char *text, struct txid *o
 /* Has `word` typed on the terminal, unless `given` (of --confirm, or NULL) is that. */
 int doubt_confirm(const struct command_call *call, const char *what, const char *word,
                   const char *given);
+/* Sends ACCEPT_LOSS to the node. `map` is the rescue that readmits a coordinator, or 0. */
+int doubt_accept_loss(const struct command_call *call, assent *db, node_id node, uint32_t map);
 
 const char *doubt_node_name(const struct doubts *d, node_id node);
 /* "committed", "aborted"; NULL for none. */

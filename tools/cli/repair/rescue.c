@@ -13,6 +13,7 @@
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
+#include "tools/status/rollbacks.h"
 #include "tools/status/waits.h"
 #include "lib/protocol/map_history.h"
 #include "lib/system/file.h"
@@ -30,6 +31,7 @@ struct rescue_call {
     const struct admin_login *next_login; /* The client that connects with the new one. */
     const char *file;                     /* The name of the new one, for messages. */
     bool quiet;                           /* Another command asks, and reports the result. */
+    struct node_set restored;             /* These coordinators were rolled back. */
     struct writer text;
     assent *before;            /* by the cluster file that was in use */
     assent *next;              /* by the new one: it reaches the new coordinators */
@@ -134,7 +136,8 @@ static int majority_is_lost(const struct command_call *call)
     if (status != ASSENT_OK)
         return command_fail_status(call, status, assent_error());
     for (size_t i = 0; i < n; i++)
-        there += nodes[i].reachable && strcmp(nodes[i].role, "coordinator") == 0;
+        there += nodes[i].reachable && !node_is_rolled_back(&nodes[i]) &&
+                 strcmp(nodes[i].role, "coordinator") == 0;
     assent_nodes_free(nodes);
     if (there > admin_view(own->before)->cluster->coordinators / 2)
         return command_fail(EXIT_ABORTED,
@@ -185,8 +188,9 @@ static int all_still_answer(const struct rescue_call *own, const struct doubts *
     for (size_t i = 0; i < own->nodes.n; i++) {
         const struct cluster_node *node = &own->nodes.cluster->node[i];
         const struct cluster_node *asked = cluster_node(d->cluster, node->id);
-        if (own->nodes.answer[i].status != ASSENT_OK || !cluster_share_key(node, asked) ||
-            asked->port != node->port || strcmp(asked->host, node->host) != 0)
+        if (own->nodes.answer[i].status != ASSENT_OK || node_set_has(&own->restored, node->id) ||
+            !cluster_share_key(node, asked) || asked->port != node->port ||
+            strcmp(asked->host, node->host) != 0)
             continue;
         const char *why = d->node[asked - d->cluster->node].why;
         if (why[0] != '\0')
@@ -261,7 +265,7 @@ static int plan(const struct command_call *call)
         hlc_to_ms(own->clock) > clock_wall_ms() ? hlc_to_ms(own->clock) : clock_wall_ms();
     own->map = now == NULL ? NULL
                            : cluster_plan_rescue(now, own->newest, admin_opened(own->next).cluster,
-                                                 now_ms, why, sizeof why);
+                                                 &own->restored, now_ms, why, sizeof why);
     if (own->map == NULL)
         return command_fail(EX_CONFIG, "rescue: %s: %s", own->file, why);
     sign(own, now);
@@ -333,6 +337,9 @@ static int finish(const struct command_call *call)
     const struct rescue_call *own = call->own;
     uint64_t end_us = clock_now_us() + WAIT_US;
     int rc = hand_over(call, 0);
+    for (node_id node = 1; node <= NODES_MAX && rc == 0; node++)
+        if (node_set_has(&own->restored, node))
+            rc = doubt_accept_loss(call, own->next, node, own->map->number);
     while (rc == 0 && (rc = look(call)) == 0 && own->unready != NULL) {
         if (clock_now_us() > end_us)
             return command_fail(
@@ -356,6 +363,19 @@ static int finish(const struct command_call *call)
     return rc;
 }
 
+/* The restored coordinators may have an older cluster file than the participants. */
+static int take_newest_file(const struct command_call *call)
+{
+    struct rescue_call *own = call->own;
+    own->text.len = 0;
+    writer_raw(&own->text, own->newest->text->data, own->newest->text->len);
+    admin_answers_free(&own->nodes);
+    assent_close(own->next);
+    own->next = NULL;
+    const int rc = open_next(call, &own->next);
+    return rc == 0 ? look_first(call) : rc;
+}
+
 static int rescue(const struct command_call *call)
 {
     struct rescue_call *own = call->own;
@@ -364,9 +384,12 @@ static int rescue(const struct command_call *call)
         rc = open_next(call, &own->next);
     if (rc == 0)
         rc = look_first(call);
+    const bool in_place = !node_set_empty(&own->restored);
+    if (rc == 0 && in_place && own->newest->text != NULL)
+        rc = take_newest_file(call);
     if (rc != 0)
         return rc;
-    if (map_era(own->newest->number) > 0 &&
+    if (!in_place && map_era(own->newest->number) > 0 &&
         bytes_equal(blob_bytes(own->newest->text), writer_view(&own->text)))
         own->map = map_copy(own->newest);
     else if ((rc = begin(call)) == 0)
@@ -385,17 +408,32 @@ static void rescue_free(struct rescue_call *own)
     assent_close(own->before);
 }
 
-int rescue_perform(const struct command_call *call, const struct admin_login *login,
-                   struct bytes next)
+static int perform(const struct command_call *call, const struct admin_login *login,
+                   struct bytes next, const struct node_set *restored)
 {
-    struct rescue_call own = {
-        .login = login, .next_login = login, .file = "the new configuration", .quiet = true};
+    struct rescue_call own = {.login = login,
+                              .next_login = login,
+                              .file = "the new configuration",
+                              .quiet = true,
+                              .restored = *restored};
     struct command_call inner = *call;
     inner.own = &own;
     writer_raw(&own.text, next.data, next.len);
     const int rc = rescue(&inner);
     rescue_free(&own);
     return rc;
+}
+
+int rescue_perform(const struct command_call *call, const struct admin_login *login,
+                   struct bytes next)
+{
+    return perform(call, login, next, &(struct node_set){0});
+}
+
+int rescue_restored(const struct command_call *call, const struct admin_login *login,
+                    const struct node_set *restored)
+{
+    return perform(call, login, blob_bytes(login->text), restored);
 }
 
 /* With a key file, the client's key is looked for next to the new file. */

@@ -10,5 +10,8 @@
  * error. */
 int rescue_perform(const struct command_call *call, const struct admin_login *login,
                    struct bytes next);
+/* Does the same for a majority of coordinators whose disks were restored. They keep their keys. */
+int rescue_restored(const struct command_call *call, const struct admin_login *login,
+                    const struct node_set *restored);
 
 #endif

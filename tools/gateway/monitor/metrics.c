@@ -84,6 +84,8 @@ static const struct plain {
     {"disk_available_bytes", "disk_free_bytes", 1,
      "Free space in the data directory's file system."},
     {"disk_full", "disk_full", 1, "1 while the node refuses writes for lack of space."},
+    {"node_rolled_back", "rolled_back", 1,
+     "1 while a node with a restored disk is in quarantine, 2 while it repairs, and otherwise 0."},
     {"connections", "connections", 1, "Authenticated connections with nodes and clients."},
     {"connections_refused_total", "connections_refused", 1, "Connections that the node refused."},
     {"network_received_bytes_total", "bytes_in", 1, "Bytes received."},

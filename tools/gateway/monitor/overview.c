@@ -56,10 +56,10 @@ static json_t *led_json(const struct census *c, node_id node)
 static json_t *node_json(const struct census *c, int index)
 {
     static const char *const shown[] = {
-        "incarnation",         "uptime_ms",         "in_doubt_oldest_ms", "mixed",
-        "has_lease",           "disk_full",         "disk_bytes",         "disk_free_bytes",
-        "storage_stalled_ms",  "follows_behind_ms", "database_up",        "database_diverged",
-        "service_unconfirmed", "service_abandoned", "service_failing"};
+        "incarnation",       "uptime_ms",           "in_doubt_oldest_ms", "mixed",
+        "has_lease",         "disk_full",           "rolled_back",        "disk_bytes",
+        "disk_free_bytes",   "storage_stalled_ms",  "follows_behind_ms",  "database_up",
+        "database_diverged", "service_unconfirmed", "service_abandoned",  "service_failing"};
     const assent_node *node = &c->node[index];
     node_id id = c->view->cluster->node[index].id;
     int64_t value;

@@ -31,6 +31,11 @@ const FAULTS = [
     has: (n, o) => (n.in_doubt_oldest_ms ?? 0) >= o.doubt_ms,
   },
   {
+    word: 'disk restored', level: 'critical', title: 'A disk was restored to an earlier state',
+    text: "The node does not serve data that may be outdated. Run 'assent status' to see whether it can recover automatically.",
+    has: (n) => (n.rolled_back ?? 0) > 0,
+  },
+  {
     word: 'disk full', level: 'critical', title: 'A disk is full',
     text: 'Writes are refused until you free disk space.',
     has: (n, o) => n.disk_full === 1 && !suffers(n, o, 'full_disk'),

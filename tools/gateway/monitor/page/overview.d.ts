@@ -47,6 +47,7 @@ interface ClusterNode {
   mixed?: number;
   has_lease?: number;
   disk_full?: number;
+  rolled_back?: number;
   disk_bytes?: number;
   disk_free_bytes?: number;
   storage_stalled_ms?: number;

@@ -1,0 +1,172 @@
+#include "tests/sim/restores.h"
+
+#include <stdlib.h>
+
+#define RETURN_US 10000000u
+#define LOOK_US   100000u
+
+struct restores {
+    struct sim *sim;
+    const struct sim_config *config;
+    struct oracle *oracle;
+    struct machine *machine;
+    int machines;
+    struct sim_timer timer;
+    struct machine *copied, *restored;
+    struct disks_copy *snapshot;
+    uint64_t seq;              /* The last row in the snapshot. */
+    uint32_t lost_incarnation; /* The last one before the restore. */
+    uint32_t map;              /* The newest one in the snapshot. */
+    bool has_struck_coordinator;
+};
+
+static bool runs(const struct machine *m)
+{
+    return m->state == MACHINE_RUNNING && !m->dying;
+}
+
+bool restores_pending(const struct restores *r)
+{
+    const struct machine *m = r->restored;
+    if (m == NULL || !runs(m))
+        return m != NULL;
+    const struct rollback *rollback = m->role.rollback(m->role.arg);
+    return rollback->stage != ROLLBACK_OVER || rollback->incarnation <= r->lost_incarnation;
+}
+
+/* Like the loss of a coordinator, its restore needs all the others. */
+static bool may_strike(const struct restores *r, const struct machine *m)
+{
+    /* A transaction that outlasts the retention time can then be stranded, and needs an admin. */
+    const bool resolves =
+        r->config->order_every_us > 0 ||
+        r->config->retention_ms * UINT64_C(1000) > r->config->duration_us + RETURN_US;
+    if (machine_is_coordinator(m))
+        return r->config->coordinators > 1 && resolves && r->config->spares == 0 &&
+               !r->has_struck_coordinator;
+    if (r->config->doomed && r->config->first_masters == 1)
+        return false; /* Both masters could be lost. */
+    return m->self->id != sim_config_doomed(r->config);
+}
+
+static void take_snapshot(struct restores *r)
+{
+    struct machine *m = &r->machine[sim_below(r->sim, (uint64_t)r->machines)];
+    if (!runs(m) || !may_strike(r, m) || disks_unmended(m->disks, m->dir))
+        return;
+    sim_say(r->sim, "%s's disk is copied", m->self->name);
+    r->restored = NULL;
+    r->copied = m;
+    r->snapshot = disks_save(m->disks, m->dir);
+    r->map = chosen_held(oracle_chosen(r->oracle), m->self->id);
+    r->seq = log_store_seq(m->start.store);
+}
+
+static bool peers_remember(const struct restores *r)
+{
+    /* A node that knows none of the present coordinators would need a new cluster file. */
+    bool all = chosen_newest(oracle_chosen(r->oracle))->set.at <= r->map;
+    for (const struct machine *m = r->machine; all && m < r->machine + r->machines; m++) {
+        if (m == r->copied || m->absent)
+            continue;
+        struct marks *marks = marks_open(disks_disk(m->disks), m->dir, NULL);
+        all = marks->peer[r->copied->self->id].seq > r->seq;
+        marks_free(marks);
+    }
+    return all;
+}
+
+static void restore(struct restores *r)
+{
+    struct machine *m = r->copied;
+    sim_say(r->sim, "%s's disk is restored", m->self->name);
+    sim_fault(r->sim, SIM_DISK_RESTORED);
+    disks_load(m->disks, m->dir, r->snapshot);
+    disks_crash(m->disks, m->dir, sim_one_in(r->sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
+    disks_copy_free(r->snapshot);
+    r->snapshot = NULL;
+    r->restored = m;
+    r->lost_incarnation = m->incarnation_max;
+    r->has_struck_coordinator |= machine_is_coordinator(m);
+    m->restored_us = r->sim->now_us;
+    chosen_restored(oracle_chosen(r->oracle), m->self->id, r->map);
+    oracle_restored(r->oracle, m->self->id);
+}
+
+static void on_timer(void *arg)
+{
+    struct restores *r = arg;
+    uint64_t wait_us = LOOK_US;
+    if (r->snapshot == NULL && !restores_pending(r)) {
+        take_snapshot(r);
+        wait_us = sim_below(r->sim, r->snapshot == NULL ? LOOK_US : r->config->duration_us / 2);
+    } else if (r->snapshot != NULL && peers_remember(r)) {
+        if (r->copied->state == MACHINE_DOWN)
+            restore(r);
+        else
+            machine_crash(r->copied, DISKS_LOSE_PROCESS);
+        wait_us = 1;
+    }
+    sim_at(r->sim, &r->timer, r->sim->now_us + wait_us);
+}
+
+static bool has_last_copy(const struct restores *r, const struct machine *m)
+{
+    const struct map *map = chosen_newest(oracle_chosen(r->oracle));
+    for (int p = 0; p < map->placements; p++) {
+        const struct map_replica *own = map_replica(map, p, m->self->id);
+        int full = 0;
+        for (int i = 0; i < map->placement[p].replicas; i++)
+            full += map->placement[p].replica[i].state == REPLICA_FULL;
+        if (own != NULL && own->state == REPLICA_FULL && full == 1 && !own->member)
+            return true;
+    }
+    return false;
+}
+
+void restores_check_marks(const struct restores *r)
+{
+    const struct machine *first = r->machine, *peer = &r->machine[r->config->coordinators];
+    if (!r->config->restores || r->config->spares > 0)
+        return;
+    struct marks *marks = marks_open(disks_disk(first->disks), first->dir, NULL);
+    if (marks->peer[peer->self->id].incarnation == 0)
+        sim_fail(r->sim, "R1", "%s has stored no mark of %s", first->self->name, peer->self->name);
+    marks_free(marks);
+}
+
+bool restores_accept_loss(struct restores *r)
+{
+    static const struct client_name admin = {"k1"};
+    if (!restores_pending(r) || !runs(r->restored) || !has_last_copy(r, r->restored))
+        return false;
+    struct msg *request = msg_new(MSG_ACCEPT_LOSS, NULL);
+    sim_say(r->sim, "the loss of %s is accepted", r->restored->self->name);
+    sim_fault(r->sim, SIM_LOSS_ACCEPTED);
+    driver_step(&r->restored->driver,
+                &(struct event){.kind = EVENT_MESSAGE, .client = &admin, .msg = request});
+    msg_unref(request);
+    return true;
+}
+
+struct restores *restores_new(const struct sim_config *config, struct oracle *oracle,
+                              struct machine *machine, int machines)
+{
+    struct restores *r = xmalloc(sizeof *r);
+    *r = (struct restores){machine->sim, config,   oracle,
+                           machine,      machines, .timer = {.fire = on_timer, .arg = r}};
+    if (config->restores)
+        sim_at(r->sim, &r->timer, sim_below(r->sim, config->duration_us / 3));
+    return r;
+}
+
+void restores_stop(struct restores *r)
+{
+    sim_clear(r->sim, &r->timer);
+}
+
+void restores_free(struct restores *r)
+{
+    disks_copy_free(r->snapshot);
+    free(r);
+}

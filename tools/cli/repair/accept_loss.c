@@ -1,0 +1,181 @@
+/* `assent accept-loss`: a node continues with a disk that was restored to an earlier state. */
+#include <stdlib.h>
+#include <uv.h>
+
+#include "lib/cluster/loss.h"
+#include "lib/system/clock.h"
+#include "tools/cli/repair/doubt.h"
+#include "tools/cli/repair/rescue.h"
+#include "tools/cli/subcommands.h"
+#include "tools/common/show.h"
+#include "tools/status/rollbacks.h"
+#include "tools/status/waits.h"
+
+#define TURN_MS   200u
+#define RECORD_MS 20000u
+#define WAIT_US   60000000u
+
+enum { OPTION_CONFIRM = 0x100 };
+
+struct accept_call {
+    const char *confirm;
+    struct admin_login login;
+    assent *db;
+    struct node_rollback found;
+    struct node_set coordinators; /* All that are rolled back. */
+    bool answers;
+};
+
+static const struct argp_option options[] = {
+    {"confirm", OPTION_CONFIRM, "NODE", 0, "Confirm with the node's name, instead of at the prompt",
+     0},
+    {0},
+};
+
+static int option(struct command_call *call, int key, char *arg)
+{
+    if (key == OPTION_CONFIRM)
+        ((struct accept_call *)call->own)->confirm = arg;
+    return 0;
+}
+
+static int look(const struct command_call *call)
+{
+    struct accept_call *own = call->own;
+    assent_node *nodes;
+    size_t n;
+    const assent_status status = waits_ask(own->db, doubt_timeout_ms(call), &nodes, &n);
+    if (status != ASSENT_OK)
+        return command_fail_status(call, status, assent_error());
+    const struct view *view = admin_view(own->db);
+    node_rollback_free(&own->found);
+    own->found = node_rollback_of(view, nodes, n, call->word[0]);
+    for (size_t i = 0; i < n; i++) {
+        const struct cluster_node *node = cluster_node_named(view->cluster, nodes[i].name);
+        if (node == own->found.node)
+            own->answers = nodes[i].reachable;
+        if (node != NULL && node->role == ROLE_COORDINATOR)
+            node_set_put(&own->coordinators, node->id, node_is_rolled_back(&nodes[i]));
+    }
+    assent_nodes_free(nodes);
+    if (own->found.node == NULL)
+        return command_fail(
+            EX_USAGE, "accept-loss: the cluster has no node '%s': 'assent status' lists the nodes",
+            call->word[0]);
+    if (!own->answers)
+        return command_fail(EX_UNAVAILABLE,
+                            "accept-loss: %s does not answer: start it, and run the command again",
+                            call->word[0]);
+    return 0;
+}
+
+/* The gateways must know of the loss before they can read the older receipts. */
+static int record_loss(const struct accept_call *own)
+{
+    const struct view *view = admin_view(own->db);
+    const uint64_t from_ms = own->found.rollback.from_ms, skew_ms = view->cluster->clock_ahead_ms;
+    struct writer lines = {0};
+    if (own->found.prefixes == 0 || view->cluster->lease_ms == 0)
+        return 0;
+    loss_write_possible(&lines, own->found.prefix, own->found.prefixes,
+                        from_ms > skew_ms ? from_ms - skew_ms : 0);
+    const assent_status status =
+        admin_order(own->db, writer_view(&lines), view->map->described, RECORD_MS, NULL);
+    writer_free(&lines);
+    if (status == ASSENT_OK)
+        return 0;
+    return command_fail(status == ASSENT_DENIED ? command_exit_of(status) : EX_UNAVAILABLE,
+                        "accept-loss: nothing was changed, because the coordinators have not "
+                        "recorded the loss: %s",
+                        assent_error());
+}
+
+/* Without maps, the coordinator would tell the participants in doubt to abort. */
+static int check_no_doubts(const struct command_call *call, assent *db)
+{
+    struct doubts d;
+    const struct doubts_query query = {.topic = DOUBT_IN_DOUBT, .limit = 1, .age_ms_min = 1000};
+    int rc = doubt_ask(call, db, query, &d);
+    if (rc == 0 && d.n > 0)
+        rc = command_fail(EXIT_ABORTED, "accept-loss: refused: transactions are in doubt: resolve "
+                                        "them first with 'assent indoubt' and 'assent force'");
+    admin_doubts_free(&d);
+    return rc;
+}
+
+static int accept_at_node(const struct command_call *call)
+{
+    const struct accept_call *own = call->own;
+    const bool coordinator = own->found.node->role == ROLE_COORDINATOR;
+    if (coordinator && admin_view(own->db)->cluster->lease_ms > 0)
+        return rescue_restored(call, &own->login, &own->coordinators);
+    const int rc = coordinator ? check_no_doubts(call, own->db) : record_loss(own);
+    return rc != 0 ? rc : doubt_accept_loss(call, own->db, own->found.node->id, 0);
+}
+
+static bool waits(const struct node_rollback *r)
+{
+    return r->needs_operator || (r->unconfirmed && r->rollback.stage == ROLLBACK_OVER);
+}
+
+static int accept_and_wait(const struct command_call *call)
+{
+    const struct accept_call *own = call->own;
+    if (call->output != OUTPUT_JSON)
+        command_print_line(stdout, "%s", own->found.text);
+    int rc = doubt_confirm(call, "the node's name", call->word[0], own->confirm);
+    if (rc == 0)
+        rc = accept_at_node(call);
+    const uint64_t end_us = clock_now_us() + WAIT_US;
+    while (rc == 0 && (rc = look(call)) == 0 && waits(&own->found)) {
+        if (clock_now_us() > end_us)
+            return command_fail(
+                EX_UNAVAILABLE,
+                "accept-loss: the loss is accepted, but %s does not serve yet: see 'assent status'",
+                call->word[0]);
+        uv_sleep(TURN_MS);
+    }
+    return rc;
+}
+
+static int run(struct command_call *call)
+{
+    struct accept_call *own = call->own;
+    int rc = command_login(call, &own->login);
+    if (rc == 0)
+        rc = command_open(call, &own->db);
+    if (rc == 0)
+        rc = look(call);
+    const bool needed = rc == 0 && waits(&own->found);
+    if (needed)
+        rc = accept_and_wait(call);
+    if (rc == 0 && call->output == OUTPUT_JSON)
+        command_json_print(json_pack("{s:s, s:b}", "node", call->word[0], "accepted", needed));
+    else if (rc == 0 && needed)
+        printf("done: %s continues with the data that it has\n", call->word[0]);
+    else if (rc == 0)
+        command_print_line(stdout, "nothing to accept: %s",
+                           own->found.text != NULL ? own->found.text : "the node reports no loss");
+    node_rollback_free(&own->found);
+    assent_close(own->db);
+    admin_login_free(&own->login);
+    return rc;
+}
+
+const struct command command_accept_loss = {
+    .name = "accept-loss",
+    .words = "NODE",
+    .words_min = 1,
+    .words_max = 1,
+    .summary = "Let a node continue with a disk that was restored from a snapshot",
+    .detail = "A node refuses to serve if its data directory is older than its peers remember. If "
+              "no other node has the missing records, this command shows what is missing and lets "
+              "the node continue without it. Transactions from that time may remain half applied. "
+              "The command changes nothing if the node can recover by itself. It requires an "
+              "admin client.",
+    .connects = true,
+    .options = options,
+    .option = option,
+    .own_size = sizeof(struct accept_call),
+    .run = run,
+};

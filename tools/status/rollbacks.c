@@ -1,0 +1,160 @@
+#include "tools/status/rollbacks.h"
+
+#include <stdlib.h>
+
+#include "lib/cluster/write.h"
+#include "lib/system/utc.h"
+#include "tools/status/node_status.h"
+
+#define PREFIXES_NAMED 8
+
+struct answers {
+    const struct view *view;
+    const assent_node *node;
+    size_t n;
+};
+
+static uint64_t number(const assent_node *node, const char *name)
+{
+    uint64_t value = 0;
+    if (node != NULL && node->reachable)
+        node_status_number(node->text, name, &value);
+    return value;
+}
+
+bool node_is_rolled_back(const assent_node *node)
+{
+    return number(node, "rolled_back") != 0;
+}
+
+static struct rollback rollback_of(const assent_node *node)
+{
+    return (struct rollback){.stage = (enum rollback_stage)number(node, "rolled_back"),
+                             .map = (uint32_t)number(node, "rolled_back_map"),
+                             .from_ms = number(node, "rolled_back_from_ms"),
+                             .to_ms = number(node, "rolled_back_to_ms")};
+}
+
+/* Returns NULL unless the node has answered. */
+static const assent_node *answer_of(const struct answers *a, const struct cluster_node *node)
+{
+    for (size_t i = 0; node != NULL && i < a->n; i++)
+        if (a->node[i].reachable && strcmp(a->node[i].name, node->name) == 0)
+            return &a->node[i];
+    return NULL;
+}
+
+static bool is_intact(const void *answers, const struct map_replica *r)
+{
+    const struct answers *a = answers;
+    const assent_node *node = answer_of(a, cluster_node(a->view->cluster, r->node));
+    const struct rollback rollback = rollback_of(node);
+    return node != NULL && rollback.stage != ROLLBACK_QUARANTINED && !rollback_spoils(&rollback, r);
+}
+
+static void find_prefixes(const struct answers *a, struct node_rollback *r)
+{
+    const struct cluster *cluster = a->view->cluster;
+    r->prefix = xcalloc((size_t)cluster->placements + 1, sizeof *r->prefix);
+    for (int i = 0; i < cluster->placements; i++) {
+        const struct map_placement *p = &a->view->map->placement[i];
+        const struct map_replica *own = map_replica(a->view->map, i, r->node->id);
+        if (own == NULL || !rollback_spoils(&r->rollback, own) ||
+            (cluster->lease_ms > 0 && rollback_has_intact_copy(p, is_intact, a)))
+            continue;
+        r->prefix[r->prefixes++] = cluster->placement[i].prefix;
+        for (int k = 0; k < p->replicas; k++)
+            r->has_others |= &p->replica[k] != own && !replica_has_left(&p->replica[k]);
+    }
+}
+
+static void say_participant(const struct answers *a, struct node_rollback *r, struct writer *text)
+{
+    const bool leases = a->view->cluster->lease_ms > 0;
+    const bool external = r->node->database.dialect != SQL_NONE;
+    find_prefixes(a, r);
+    r->needs_operator = r->prefixes > 0 || external || !leases;
+    if (!r->needs_operator)
+        writer_format(text,
+                      "It copies its prefixes from the other replicas, and returns automatically");
+    for (int i = 0; i < r->prefixes && i < PREFIXES_NAMED; i++)
+        writer_format(text, "%s%s", i == 0 ? "It refuses " : ", ",
+                      cluster_word_prefix(r->prefix[i]).text);
+    if (r->prefixes > PREFIXES_NAMED)
+        writer_format(text, " and %d more prefixes", r->prefixes - PREFIXES_NAMED);
+    if (r->prefixes > 0)
+        writer_format(text, ", because %s. ",
+                      leases ? "no other responding replica has those commits"
+                             : "replicas cannot catch up without 'times.lease'");
+    if (r->has_others && leases)
+        writer_format(text,
+                      "Other replicas may have more: first start them, or run 'assent failover'. ");
+    if (external)
+        writer_format(text,
+                      "It refuses transactions, because it may have lost votes and outcomes. ");
+}
+
+static void say_coordinator(const struct answers *a, struct node_rollback *r, struct writer *text)
+{
+    const struct cluster *cluster = a->view->cluster;
+    int others = 0;
+    for (int i = 0; i < cluster->coordinators; i++)
+        others +=
+            !node_is_rolled_back(answer_of(a, cluster_node(cluster, cluster->coordinator[i])));
+    r->needs_operator = cluster->lease_ms == 0 || others <= cluster->coordinators / 2;
+    if (r->needs_operator)
+        writer_format(text, "It counts toward no quorum, and %s. ",
+                      cluster->lease_ms == 0 ? "cannot be readmitted without 'times.lease'"
+                                             : "no intact majority is left to readmit it");
+    else
+        writer_format(text,
+                      "It counts toward no quorum, and returns automatically when %d intact "
+                      "coordinators are running",
+                      cluster->coordinators / 2 + 1);
+}
+
+static void say_rolled_back(const struct answers *a, struct node_rollback *r, struct writer *text)
+{
+    char time[UTC_TEXT];
+    writer_format(text, "the disk of %s was restored to an older state, and is missing records ",
+                  r->node->name);
+    if (r->rollback.from_ms != 0)
+        writer_format(text, "from %s ", utc_text(r->rollback.from_ms, time));
+    writer_format(text, "up to %s. ", utc_text(r->rollback.to_ms, time));
+    (r->node->role == ROLE_COORDINATOR ? say_coordinator : say_participant)(a, r, text);
+    if (r->needs_operator)
+        writer_format(text, "To continue without those records, run 'assent accept-loss %s'",
+                      r->node->name);
+}
+
+struct node_rollback node_rollback_of(const struct view *view, const assent_node *nodes, size_t n,
+                                      const char *name)
+{
+    const struct answers a = {view, nodes, n};
+    struct node_rollback r = {.node = cluster_node_named(view->cluster, name)};
+    struct writer text = {0};
+    const assent_node *own = answer_of(&a, r.node);
+    if (r.node == NULL || own == NULL)
+        return r;
+    r.rollback = rollback_of(own);
+    r.unconfirmed = r.node->role == ROLE_PARTICIPANT && number(own, "unconfirmed") != 0;
+    if (r.rollback.stage != ROLLBACK_OVER)
+        say_rolled_back(&a, &r, &text);
+    else if (r.unconfirmed)
+        writer_format(&text,
+                      "%s serves only eventual reads, because it has not reached a majority of the "
+                      "coordinators since it started. Start them, or, if you know that its data "
+                      "directory is current, run 'assent accept-loss %s'",
+                      name, name);
+    if (text.len > 0)
+        writer_u8(&text, 0);
+    r.text = (char *)text.data;
+    return r;
+}
+
+void node_rollback_free(struct node_rollback *r)
+{
+    free(r->prefix);
+    free(r->text);
+    *r = (struct node_rollback){0};
+}

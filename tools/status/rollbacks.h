@@ -1,0 +1,29 @@
+/* What the tools say about a node whose disk was restored, or that cannot rule that out. */
+#ifndef TOOLS_STATUS_ROLLBACKS_H
+#define TOOLS_STATUS_ROLLBACKS_H
+
+#include <assent/assent.h>
+
+#include "lib/cluster/view.h"
+#include "lib/protocol/rollback.h"
+
+struct node_rollback {
+    const struct cluster_node *node;
+    struct rollback rollback;
+    bool unconfirmed;
+    bool needs_operator; /* It cannot return without `assent accept-loss`. */
+    bool has_others;     /* One of the prefixes below has other replicas. */
+    int prefixes;
+    struct bytes *prefix; /* No responding replica has these completely. */
+    char *text;           /* A report for people, or NULL if the node is fine or unreachable. */
+};
+
+/* Describes the node with this name, given the answers of all nodes. The result borrows from the
+ * view; release it with node_rollback_free(). */
+struct node_rollback node_rollback_of(const struct view *view, const assent_node *nodes, size_t n,
+                                      const char *name);
+void node_rollback_free(struct node_rollback *r);
+/* Whether the node has answered, and is recovering from a restored disk. */
+bool node_is_rolled_back(const assent_node *node);
+
+#endif
