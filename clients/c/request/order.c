@@ -69,6 +69,16 @@ static struct msg *question(const struct order *o, uint32_t timeout_ms)
     return m;
 }
 
+/* A request for the history often has a short timeout, which one unresponsive coordinator must not
+ * use up. */
+static uint64_t patience_us(const struct order *o, const struct call_event *e)
+{
+    const uint64_t share_us =
+        (o->config.deadline_us - e->now_us) / (uint64_t)e->roster->coordinators;
+    const bool only_reads = o->config.text == NULL && o->config.to == NULL;
+    return only_reads && share_us < ORDER_PATIENCE_US ? share_us : ORDER_PATIENCE_US;
+}
+
 /* The nearest coordinator that this round has not asked. */
 static void order_ask(struct order *o, const struct call_event *e, struct call_effects *out)
 {
@@ -83,7 +93,7 @@ static void order_ask(struct order *o, const struct call_event *e, struct call_e
     o->asked = to;
     o->asked_round |= UINT64_C(1) << number;
     o->sent++;
-    o->wake_us = e->now_us + ORDER_PATIENCE_US;
+    o->wake_us = e->now_us + patience_us(o, e);
     out->to = to;
     out->msg =
         question(o, time_for_node(e->now_us, o->config.deadline_us, e->roster->node[to].rtt_us));

@@ -172,4 +172,29 @@ for db in "${databases[@]}"; do
 done
 gateway_stop
 ok 'all stop cleanly' stop_all
+
+# ---- unresponsive coordinators after a restore ----
+
+# The long lease keeps the receipts readable without coordinators.
+leases=1 cluster_make silent
+sed -i 's/^  lease: .*/  lease: 10s/' "$ASSENT_CLUSTER"
+ok 'a cluster with three coordinators starts' start_all || finish
+"$ASSENT" put dc1/before 1 >/dev/null
+ok 'one of its prefixes is backed up' "$ASSENT" backup "$WORK/prefix" --prefix dc1/
+# repeat_without ID COORDINATOR...: commits, restores, and repeats the request while these coordinators are suspended.
+repeat_without() {
+    local node
+    gateway_start --dc dc1 --timeout "${DEADLINE}s"
+    is "$1: a key commits" "$(request PUT "$1" "$(add "dc1/$1")")" committed
+    ok "$1: a restore discards it" "$ASSENT" restore --replace "$WORK/prefix"
+    for node in "${@:2}"; do kill -STOP "${pid[$node]}"; done
+    said=$(curl -sS -X PUT "$gateway_url/v1/txn/$1?timeout=8s" -H 'Idempotency-Age: 1' --json "{\"ops\": [$(add "dc1/$1")]}")
+    for node in "${@:2}"; do kill -CONT "${pid[$node]}"; done
+    gateway_stop
+}
+repeat_without all dc{1,2,3}-c
+is 'without any coordinator, the outcome is unknown' "$(jq -r .status <<<"$said")" unknown
+repeat_without nearest dc1-c
+is 'another coordinator reports the loss' "$(jq -r .status <<<"$said")" mixed
+ok 'that cluster stops cleanly' stop_all
 finish

@@ -14,8 +14,7 @@ struct update {
 
 static bool are_known(const struct gateway *g)
 {
-    const uint32_t newest = admin_view(g->db)->map->number;
-    return newest == 1 || g->losses_map >= newest;
+    return g->losses_map >= admin_view(g->db)->map->number;
 }
 
 static void on_history(uint32_t number, struct bytes history, void *arg)
@@ -27,14 +26,16 @@ static void on_history(uint32_t number, struct bytes history, void *arg)
         g->losses = loss_read_all(history);
         g->losses_map = number;
     }
-    u->done(are_known(g), u->arg);
+    if (number != 0)
+        g->losses_due_us = clock_now_us() + KEPT_US;
+    u->done(number != 0 && are_known(g), u->arg);
     free(u);
 }
 
 void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
                    void (*done)(bool known, void *arg), void *arg)
 {
-    fresh |= g->losses_map == 0 || clock_now_us() >= g->losses_due_us;
+    fresh |= clock_now_us() >= g->losses_due_us;
     /* Without leases, the map never changes. */
     if (admin_view(g->db)->cluster->lease_ms == 0 || (!fresh && are_known(g))) {
         done(true, arg);
@@ -42,7 +43,6 @@ void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
     }
     struct update *u = xmalloc(sizeof *u);
     *u = (struct update){g, done, arg};
-    g->losses_due_us = clock_now_us() + KEPT_US;
     admin_history_uv(g->db, timeout_ms, on_history, u);
 }
 
@@ -52,8 +52,7 @@ static void list(bool known, void *arg)
     const struct losses_recorded *all = &r->gateway->losses;
     const struct bytes key = target_get(&r->target, "key");
     struct refusal no;
-    if (!known ||
-        (r->gateway->losses_map == 0 && admin_view(r->gateway->db)->cluster->lease_ms != 0)) {
+    if (!known) {
         refuse_status(&no, ASSENT_UNREACHABLE, LOSSES_UNKNOWN);
         request_refuse(r, &no);
         return;

@@ -8,7 +8,7 @@
 
 /* Brings g->losses up to the newest map that the gateway has heard of. With `fresh`, and otherwise
  * once a second, it also asks for a newer one. done() can be called at once, and gets false if they
- * are still out of date. */
+ * are still out of date, or if no coordinator has answered. */
 void losses_update(struct gateway *g, bool fresh, uint32_t timeout_ms,
                    void (*done)(bool known, void *arg), void *arg);
 /* Handles GET /v1/losses. */
