@@ -7,6 +7,10 @@
 
 #include "lib/cluster/view.h"
 
+/* Gateways store the result of background verification here as JSON, for `assent doctor`. The grant
+ * for the default receipts covers this key, and no receipt has it, because an id is never empty. */
+#define VERIFY_RESULT_KEY "_txn/"
+
 struct verify_copy {
     const struct cluster_node *node;
     bool follower;

@@ -119,7 +119,8 @@ like 'who forced it is kept' "$(step 'assent indoubt --forced')" "^$moved  commi
 like 'nothing is mixed' "$(step 'assent indoubt --mixed')" 'nothing is mixed'
 like 'the history has it' "$(assent map --history)" 'adds client guest' 'map 1000000, .* by app' 'replaces coordinator dc3-c'
 is_well() { # the disk of a test is what it is
-    assent doctor -o json | jq -e '[.findings[] | select(.topic | test("disks|syncs|file systems|limits") | not)] == []'
+    assent doctor -o json | jq -e '[.findings[] | select(.topic | test("disks|syncs|file systems|limits") | not)
+        | select(.text | startswith("no gateway has recently reported") | not)] == []'
 }
 ok 'the doctor is content' eventually is_well
 ok 'all settles' settled

@@ -93,12 +93,22 @@ tamper dc3-p "INSERT INTO kv SELECT CAST(key || 'x' AS BLOB), value, ts, txid, a
 start dc3-p
 both_differ() { [ "$(verify -o json | keys_in)" = 'followed/1x majority/1x' ]; }
 ok 'their differences are found' eventually both_differ
+doctor_says() { [[ $("$ASSENT" doctor | grep ' verification: ') =~ $1 ]]; }
+ok 'doctor advises background verification' eventually doctor_says '^advice .*no gateway has'
 gateway_start --verify-every 200ms
 metric 'the gateway finds them in the background' verify_differing_keys 'x == 2'
 ok 'and logs the keys' grep -q 'replicas_differ.*followed/1x' "$gateway_log"
+ok 'doctor reports them' eventually doctor_says '^PROBLEM .*of 2 keys differed'
 ok 'they are repaired' eventually verify --repair
 ok 'and are equal afterwards' eventually in_sync
 metric 'the metric returns to zero' verify_differing_keys 'x == 0'
+ok 'doctor has no more findings' eventually doctor_says '^$'
 gateway_stop
+ok 'a backup is taken' "$ASSENT" backup "$WORK/backups"
+txn --timeout 1m put _txn/ '{"differing": 0, "unverified": 1, "overdue_ms": 9000000000000}'
+ok 'doctor notices an incomplete pass' eventually doctor_says '^advice .*could not read every replica'
+txn --timeout 1m put _txn/ '{"differing": 0, "unverified": 0, "overdue_ms": 1}'
+ok 'a newer result does not obstruct a restore' "$ASSENT" restore "$WORK/backups"
+ok 'doctor notices that the passes have stopped' eventually doctor_says '^advice .*no gateway has'
 ok 'the nodes stop' stop_all
 finish

@@ -28,6 +28,7 @@
 #include "tools/common/range.h"
 #include "lib/system/progress.h"
 #include "tools/common/show.h"
+#include "tools/status/verify.h"
 
 enum { OPTION_PREFIX = 256, OPTION_AS, OPTION_REPLACE, OPTION_SETTINGS, OPTION_TOKEN_DIR };
 
@@ -258,7 +259,7 @@ static struct compare *compare_begin(struct restore_call *own)
 }
 
 /* A restore takes back no rows and no calls of services, so it leaves the receipts of transactions
- * that had any (tools/gateway/api/receipt.h). */
+ * that had any (tools/gateway/api/receipt.h). It also leaves the result of verification. */
 static enum compare_result next_row(struct compare *c, struct compared *row, char *why,
                                     size_t why_size, assent_status *status)
 {
@@ -267,6 +268,8 @@ static enum compare_result next_row(struct compare *c, struct compared *row, cha
         char text[96] = "", node;
         if ((got != COMPARE_MORE && got != COMPARE_OTHER) || row->cluster.len == 0)
             return got;
+        if (bytes_equal(row->key, bytes_of_text(VERIFY_RESULT_KEY)))
+            continue;
         memcpy(text, row->cluster.data, MIN(row->cluster.len, sizeof text - 1));
         if (sscanf(text, "receipt %*32[0-9a-f] %*10[0-9] OK %*8[0-9a-f] SQL %c", &node) != 1)
             return got;

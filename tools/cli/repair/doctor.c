@@ -7,6 +7,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/cluster/write.h"
+#include "lib/system/clock.h"
 #include "tools/cli/repair/doctor_nodes.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
@@ -17,6 +18,7 @@
 #include "tools/status/majority_text.h"
 #include "tools/cli/cluster/status_doubt.h"
 #include "tools/status/rollbacks.h"
+#include "tools/status/verify.h"
 #include "tools/status/waits.h"
 
 #define RECEIPTS "_txn/"
@@ -145,6 +147,55 @@ static void look_at_majorities(const struct checkup *c)
     look_at_receipts(c);
 }
 
+/* `stored` is the result of background verification, or NULL. */
+static void report_verification(const struct checkup *c, const assent_entry *stored)
+{
+    char time[COMMAND_TIME_TEXT];
+    json_int_t differing = 0, unverified = 0, overdue_ms = 0;
+    json_t *json = stored == NULL ? NULL : json_loadb(stored->value, stored->value_len, 0, NULL);
+    json_unpack(json, "{s:I, s:I, s:I}", "differing", &differing, "unverified", &unverified,
+                "overdue_ms", &overdue_ms);
+    json_decref(json);
+    if (stored != NULL && differing > 0)
+        findings_add(c->findings, true, "verification",
+                     "the replicas of %lld key%s differed at %s: run 'assent verify' to list the "
+                     "differences, and 'assent verify --repair' to repair them",
+                     differing, differing == 1 ? "" : "s",
+                     command_time_text(stored->version.ts, time));
+    if (overdue_ms < (json_int_t)clock_wall_ms())
+        findings_add(c->findings, false, "verification",
+                     "no gateway has recently reported verifying the replicas in the background: "
+                     "keep a gateway running, or run 'assent verify' regularly");
+    else if (unverified > 0)
+        findings_add(c->findings, false, "verification",
+                     "background verification could not read every replica: see "
+                     "gateway.not_verified in the gateway's log");
+}
+
+static void look_at_verification(const struct checkup *c, uint32_t timeout_ms)
+{
+    const assent_read_options options = {.level = ASSENT_EVENTUAL, .timeout_ms = timeout_ms};
+    assent_list *list = NULL;
+    bool replicated = false, reachable = false;
+    for (int i = 0; i < c->view->map->placements; i++)
+        replicated |= c->view->map->placement[i].replicas > 1;
+    for (size_t i = 0; i < c->n; i++)
+        reachable |= c->nodes[i].reachable;
+    if (!replicated || !reachable)
+        return;
+    const assent_status status =
+        assent_get_with(c->db, VERIFY_RESULT_KEY, strlen(VERIFY_RESULT_KEY), &options, &list);
+    if (status == ASSENT_OK || status == ASSENT_NOT_FOUND)
+        report_verification(c, status == ASSENT_OK ? assent_list_entry(list, 0) : NULL);
+    else
+        findings_add(
+            c->findings, false, "verification",
+            "the result of background verification cannot be read from the key '" VERIFY_RESULT_KEY
+            "' (%s): run 'assent verify' instead",
+            assent_status_name(status));
+    assent_list_free(list);
+}
+
 int doctor_look(const struct command_call *call, struct checkup *c)
 {
     *c = (struct checkup){0};
@@ -173,6 +224,7 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     look_at_failovers(c);
     look_at_rollbacks(c);
     look_at_majorities(c);
+    look_at_verification(c, doubt_timeout_ms(call));
     findings_of_nodes(c->findings, cluster, figures, &impairments);
     impairments_free(&impairments);
     look_at_files(c, command_cluster_file(call));
@@ -226,7 +278,7 @@ const struct command command_doctor = {
     .words = "",
     .summary = "Check a cluster for problems, and suggest fixes",
     .detail = "The command checks nodes, in-doubt transactions, unreviewed failovers, "
-              "replicas, clocks, disk space, "
+              "replicas, background verification, clocks, disk space, "
               "fsync latency, file systems, resource limits, round-trip times, versions, key file "
               "permissions, the placement of coordinators and the choice of each primary. The exit "
               "status is 1 if it finds a "

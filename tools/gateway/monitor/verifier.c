@@ -1,5 +1,6 @@
 #include "tools/gateway/monitor/verifier.h"
 
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -48,8 +49,27 @@ static bool proceed(struct verify *pass)
     return !v->stopping;
 }
 
+/* The result is overdue once two more passes should have finished. */
+static void store_result(const struct verifier *v, uint64_t took_ms)
+{
+    const struct verify_counts *c = &v->pass.counts;
+    struct writer json = {0};
+    writer_format(
+        &json, "{\"differing\":%" PRIu64 ",\"unverified\":%" PRIu64 ",\"overdue_ms\":%" PRIu64 "}",
+        c->differing, c->unverified,
+        clock_wall_ms() + 2 * (v->options->verify_every_ms + took_ms) + SOON_MS);
+    assent_txn *t = assent_txn_new(v->pass.db);
+    if (assent_put(t, VERIFY_RESULT_KEY, strlen(VERIFY_RESULT_KEY), json.data, json.len) !=
+            ASSENT_OK ||
+        assent_commit(t, NULL) != ASSENT_OK)
+        LOG(LOGGER_WARN, "gateway.verification_not_stored", assent_error());
+    assent_txn_free(t);
+    writer_free(&json);
+}
+
 static void run_pass(uv_work_t *work)
 {
+    const uint64_t began_us = clock_now_us();
     struct verifier *v = work->data;
     v->finished = false;
     v->pass = (struct verify){.rate = RATE,
@@ -63,6 +83,9 @@ static void run_pass(uv_work_t *work)
         return;
     }
     v->finished = verify_run(&v->pass);
+    /* A pass that missed a replica must not erase a difference that an earlier one has found. */
+    if (v->finished && (v->pass.counts.differing > 0 || !v->pass.counts.unavailable))
+        store_result(v, (clock_now_us() - began_us) / 1000);
     assent_close(v->pass.db);
 }
 
