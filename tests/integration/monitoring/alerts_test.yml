@@ -239,7 +239,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'assent_verify_differing_keys{job="good"}', values: 2 0}
-      - {series: 'assent_verify_differing_keys{job="bad"}', values: 0 2}
+      - {series: 'assent_verify_differing_keys{job="bad"}', values: 0 1}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 1m
