@@ -25,6 +25,7 @@ struct fact {
 struct books {
     const char *const *dir; /* NULL: it was lost; "": it is no part of the cluster */
     const enum role *role;
+    const uint64_t *restored_ms;
     int dirs;
     uint64_t forgotten_ms[DIRS_MAX]; /* transactions before may have been forgotten there */
     size_t n, cap;
@@ -224,7 +225,7 @@ static int missing_at(const struct books *b, size_t first, size_t end)
     for (int i = 0; told != NULL && i < b->dirs; i++)
         if ((told->participants >> i & 1) != 0 && has_books(b, i) &&
             b->role[i] == ROLE_PARTICIPANT && txid_ms(&b->fact[first].txid) >= b->forgotten_ms[i] &&
-            !committed_at(b, first, end, i))
+            txid_ms(&b->fact[first].txid) >= b->restored_ms[i] && !committed_at(b, first, end, i))
             return i;
     return -1;
 }
@@ -313,11 +314,13 @@ static void judge_open(struct books *b, enum role role, const char *sql, const c
 }
 
 /* `dir` with NULL for those that are gone. */
-static void judge_books(const char *const *dir, const enum role *role, int dirs,
-                        const struct told *told, size_t n, const char *planted,
-                        struct judgements *out)
+void atomicity_judge_dirs(const char *const *dir, const enum role *role,
+                          const uint64_t *restored_ms, int dirs, const struct told *told, size_t n,
+                          const char *planted, struct judgements *out)
 {
-    struct books b = {.dir = dir, .role = role, .dirs = dirs};
+    if (dirs > DIRS_MAX)
+        abort();
+    struct books b = {.dir = dir, .role = role, .restored_ms = restored_ms, .dirs = dirs};
     bool all_there = true;
     for (int i = 0; i < dirs; i++)
         all_there = all_there && dir[i] != NULL;
@@ -343,15 +346,6 @@ static void judge_books(const char *const *dir, const enum role *role, int dirs,
     free(b.told);
 }
 
-void atomicity_judge_dirs(const char *const *dir, const enum role *role, int dirs,
-                          const struct told *told, size_t n, const char *planted,
-                          struct judgements *out)
-{
-    if (dirs > DIRS_MAX)
-        abort();
-    judge_books(dir, role, dirs, told, n, planted, out);
-}
-
 void atomicity_judge(const struct site *site, const struct told *told, size_t n,
                      const char *planted, struct judgements *out)
 {
@@ -366,5 +360,5 @@ void atomicity_judge(const struct site *site, const struct told *told, size_t n,
         /* One that has left must not contradict the others, but is told no outcomes any more. */
         role[i] = presence == NODE_LEFT ? ROLE_NONE : site->process[i].role;
     }
-    atomicity_judge_dirs(dir, role, site->nodes, told, n, planted, out);
+    atomicity_judge_dirs(dir, role, site->restored_ms, site->nodes, told, n, planted, out);
 }

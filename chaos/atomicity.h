@@ -15,9 +15,10 @@
  */
 void atomicity_judge(const struct site *site, const struct told *told, size_t n,
                      const char *planted, struct judgements *out);
-/* The same over data directories alone: for tests. roles: of each; ROLE_NONE: it has left. */
-void atomicity_judge_dirs(const char *const *dir, const enum role *role, int dirs,
-                          const struct told *told, size_t n, const char *planted,
-                          struct judgements *out);
+/* The same over data directories alone: for tests. roles: of each; ROLE_NONE: it has left.
+ * A participant may lack the records of transactions that began before its `restored_ms`. */
+void atomicity_judge_dirs(const char *const *dir, const enum role *role,
+                          const uint64_t *restored_ms, int dirs, const struct told *told, size_t n,
+                          const char *planted, struct judgements *out);
 
 #endif

@@ -129,6 +129,15 @@ static void choose_writes(const struct cluster *c, const struct scenario *s, con
     memcpy(p->ranked, p->replica, sizeof p->ranked);
 }
 
+static bool is_restored(const struct scenario *s, const struct cluster_node *node)
+{
+    for (int i = 0; i < s->faults; i++)
+        if (s->fault[i].kind == FAULT_SNAPSHOT_RESTORE &&
+            strcmp(s->fault[i].target, node->name) == 0)
+            return true;
+    return false;
+}
+
 /* Adds "all/", on one participant of every datacenter, and "p/<name>/" on each. `text` keeps the
  * prefixes. Where nodes are lost for good two always have all: if a second one falls silent, too,
  * it is waited for. */
@@ -155,6 +164,10 @@ static void add_placements(struct cluster *c, const struct scenario *s,
             all.follower[all.followers++] = keeper(c, s, dc);
     }
     for (int i = 0; i < c->placements; i++) {
+        /* A node that will be restored gives up the unused prefix that `assent init` gave it. */
+        if (c->placement[i].replicas == 1 &&
+            is_restored(s, cluster_node(c, c->placement[i].replica[0])))
+            continue;
         bool alone = false;
         for (int k = 0; k < all.replicas; k++)
             alone |= c->placement[i].replicas == 1 && c->placement[i].replica[0] == all.replica[k];

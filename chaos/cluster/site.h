@@ -37,6 +37,7 @@ struct site {
     _Atomic int64_t *clock[SITE_NODES_MAX]; /* us ahead of the true clock, mapped by the node too */
     struct slow_disk *disk[SITE_NODES_MAX]; /* NULL unless the plan has a disk fault. */
     _Atomic uint32_t lost;                  /* mask of datacenters that never come back */
+    uint64_t restored_ms[SITE_NODES_MAX];   /* The Unix time of each node's last restore, or 0. */
     struct ports ports;
     bool ended_badly; /* a node ended by itself where no fault made it: nemesis.h notices */
 };

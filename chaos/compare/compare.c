@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 
 #include "chaos/compare/compare_table.h"
 #include "chaos/report/report.h"
@@ -91,6 +92,15 @@ int compare_main(int argc, char **argv)
     int rc = run_args_scenario(&args, &scenario);
     if (rc != 0)
         return rc;
+    for (int i = 0; i < TECHNIQUES; i++) {
+        char why[512];
+        struct scenario variant = scenario;
+        variant.coordinators = techniques[i].coordinators;
+        if (!scenario_check(&variant, why, sizeof why)) {
+            fprintf(stderr, "assent-chaos: %s: %s\n", techniques[i].name, why);
+            return EX_USAGE;
+        }
+    }
     if (args.dry)
         return run_args_show(&scenario);
     if (args.options.dir == NULL) {

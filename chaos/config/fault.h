@@ -42,6 +42,7 @@
     X(STUTTER, "stutter", "a node is suspended for 0.9 s of every second")                         \
     X(SLOW_DISK, "slow-disk", "each disk sync takes 500 ms longer")                                \
     X(DISK_HANG, "disk-hang", "disk syncs do not return")                                          \
+    X(SNAPSHOT_RESTORE, "snapshot-restore", "a node returns to an earlier copy of its data")       \
     X(LOST, "lost", "a datacenter fails permanently")
 /* clang-format on */
 

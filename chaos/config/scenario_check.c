@@ -15,6 +15,7 @@
 #define KEYS_MAX        10000
 #define TIMEOUT_MS_MIN  100u
 #define FAULT_MS_MIN    100u
+#define CATCH_UP_MS     10000u
 
 bool complain(struct complaint *c, enum scenario_key key, int index, const char *format, ...)
 {
@@ -340,8 +341,8 @@ uint64_t scenario_mixable(const struct scenario *s)
     uint64_t mask = 0;
     for (int i = 0; i < FAULT_KINDS; i++) {
         enum fault_kind kind = (enum fault_kind)i;
-        if (kind != FAULT_LOST && s->datacenters >= least_datacenters(kind) &&
-            (!fault_changes(kind) || can_change(s)))
+        if (kind != FAULT_LOST && kind != FAULT_SNAPSHOT_RESTORE &&
+            s->datacenters >= least_datacenters(kind) && (!fault_changes(kind) || can_change(s)))
             mask |= FAULT_BIT(kind);
     }
     return mask;
@@ -354,12 +355,57 @@ static uint32_t window_of(const struct scenario *s)
     return s->duration_ms > taken_ms ? s->duration_ms - taken_ms : 0;
 }
 
+static uint64_t duration_ms(const struct scenario *s, const struct scenario_fault *f)
+{
+    const uint32_t least_ms = plan_least_ms(s, f->kind);
+    return least_ms > f->for_ms ? least_ms : f->for_ms;
+}
+
+static bool ends_well_before(const struct scenario *s, const struct scenario_fault *first,
+                             const struct scenario_fault *second)
+{
+    return first->kind != FAULT_LOST &&
+           first->at_ms + duration_ms(s, first) + CATCH_UP_MS <= second->at_ms;
+}
+
+static bool prefix_exists(const struct scenario *s, const char *prefix);
+
+/* A restored node waits for an operator unless other nodes have everything that it has lost. */
+static bool check_restore(const struct scenario *s, int i, struct complaint *c)
+{
+    const struct scenario_fault *f = &s->fault[i];
+    const char *kind = fault_text(f->kind);
+    char prefix[sizeof f->target + sizeof "p//"];
+    enum role role;
+    snprintf(prefix, sizeof prefix, "p/%s/", f->target);
+    if (!find_node(s, f->target, &role))
+        return complain(c, KEY_FAULTS, i, "%s: name one node as the target", kind);
+    if (s->lease_ms == 0 || (role == ROLE_COORDINATOR && s->coordinators < 3))
+        return complain(
+            c, KEY_FAULTS, i,
+            "%s: it needs times.lease, and at least 3 coordinators to restore one of them", kind);
+    if (role == ROLE_PARTICIPANT && !(prefix_exists(s, prefix) && scenario_is_majority(s, prefix)))
+        return complain(c, KEY_FAULTS, i,
+                        "%s: %s holds data that no other node has: name a participant whose prefix "
+                        "p/NODE/ has 'writes: majority'",
+                        kind, f->target);
+    if (s->mix != 0)
+        return complain(c, KEY_FAULTS, i, "%s: random faults could overlap it: remove the mix",
+                        kind);
+    for (const struct scenario_fault *other = s->fault; other < s->fault + s->faults; other++)
+        if (other != f && !ends_well_before(s, f, other) && !ends_well_before(s, other, f))
+            return complain(
+                c, KEY_FAULTS, i,
+                "%s: the other nodes must be in sync: keep it %u ms away from every other fault",
+                kind, CATCH_UP_MS);
+    return true;
+}
+
 static bool check_fault(const struct scenario *s, int i, struct complaint *c)
 {
     const struct scenario_fault *f = &s->fault[i];
     const char *kind = fault_text(f->kind);
-    uint64_t least_ms = plan_least_ms(s, f->kind);
-    uint64_t lasts_ms = least_ms > f->for_ms ? least_ms : f->for_ms;
+    uint64_t lasts_ms = duration_ms(s, f);
     if (s->datacenters < least_datacenters(f->kind))
         return complain(c, KEY_FAULTS, i, "%s: it needs %d datacenters", kind,
                         least_datacenters(f->kind));
@@ -386,7 +432,8 @@ static bool check_fault(const struct scenario *s, int i, struct complaint *c)
                         "final %u ms for recovery, there are %u ms",
                         kind, f->at_ms, (unsigned long long)lasts_ms, PLAN_RECOVERY_MS,
                         window_of(s));
-    return check_target(s, i, c) && check_peer(s, i, c);
+    return check_target(s, i, c) && check_peer(s, i, c) &&
+           (f->kind != FAULT_SNAPSHOT_RESTORE || check_restore(s, i, c));
 }
 
 static bool check_mix(const struct scenario *s, struct complaint *c)
@@ -397,12 +444,14 @@ static bool check_mix(const struct scenario *s, struct complaint *c)
         return true;
     for (int kind = 0; kind < FAULT_KINDS; kind++) {
         if ((strange >> kind & 1) != 0)
-            return complain(c, KEY_MIX, -1, "\"%s\" %s", fault_text((enum fault_kind)kind),
-                            kind == FAULT_LOST
-                                ? "never ends, so it can be used only under \"faults\""
-                            : s->datacenters < least_datacenters((enum fault_kind)kind)
-                                ? "needs more datacenters than the scenario has: remove it"
-                                : change_needs);
+            return complain(
+                c, KEY_MIX, -1, "\"%s\" %s", fault_text((enum fault_kind)kind),
+                kind == FAULT_LOST ? "never ends, so it can be used only under \"faults\""
+                : kind == FAULT_SNAPSHOT_RESTORE
+                    ? "must not overlap other faults, so it can be used only under \"faults\""
+                : s->datacenters < least_datacenters((enum fault_kind)kind)
+                    ? "needs more datacenters than the scenario has: remove it"
+                    : change_needs);
         uint64_t least_ms = plan_least_ms(s, (enum fault_kind)kind);
         if ((s->mix >> kind & 1) != 0 && least_ms > 0 &&
             least_ms + 2 * (uint64_t)s->every_ms > needed_ms)

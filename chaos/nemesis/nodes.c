@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include "chaos/nemesis/nemesis_run.h"
+#include "lib/system/clock.h"
 
 #define STORM_MS_MIN     20 /* a start takes about 50 ms: some are killed in it, some after it */
 #define STORM_MS_MAX     400
@@ -312,6 +313,56 @@ static void full_end(struct nemesis *n, struct active *a)
     }
 }
 
+/* ---- restored from a snapshot ---- */
+
+/* A run must not pass without the fault that it was meant to test. */
+static void snapshot_failed(struct nemesis *n, struct active *a, const char *action)
+{
+    fprintf(stderr, "\nassent-chaos: cannot %s the snapshot of %s\n", action,
+            n->site->process[a->p.node].data_dir);
+    nemesis_say(n, a, ": cannot %s the snapshot", action);
+    n->site->ended_badly = true;
+    a->over = true;
+}
+
+static void snapshot_begin(struct nemesis *n, struct active *a)
+{
+    struct process *p = &n->site->process[a->p.node];
+    char copy[4200];
+    siginfo_t info;
+    snprintf(copy, sizeof copy, "%s.snapshot", p->data_dir);
+    suspend(n, a);
+    /* The kernel reports the stop when the last thread has stopped. */
+    while (p->pid != 0 && waitid(P_PID, (id_t)p->pid, &info, WSTOPPED | WEXITED | WNOWAIT) < 0 &&
+           errno == EINTR)
+        ;
+    if (process_run((char *[]){(char[]){"/bin/cp"}, (char[]){"-aT"}, (char[]){"--"}, p->data_dir,
+                               copy, NULL}) != 0)
+        snapshot_failed(n, a, "take");
+    pause_end(n, a);
+}
+
+/* Only the file with the node's output keeps its newer contents. */
+static void snapshot_end(struct nemesis *n, struct active *a)
+{
+    struct process *p = &n->site->process[a->p.node];
+    char copy[4200], log[4200], copied_log[4300];
+    if (a->over)
+        return;
+    snprintf(copy, sizeof copy, "%s.snapshot", p->data_dir);
+    snprintf(log, sizeof log, "%s/log", p->data_dir);
+    snprintf(copied_log, sizeof copied_log, "%s/log", copy);
+    char *remove_data[] = {(char[]){"/bin/rm"}, (char[]){"-rf"}, (char[]){"--"}, p->data_dir, NULL};
+    node_hold(n, a->p.node);
+    n->site->restored_ms[a->p.node] = clock_wall_ms();
+    if (rename(log, copied_log) == 0 && process_run(remove_data) == 0 &&
+        rename(copy, p->data_dir) == 0)
+        nemesis_say(n, a, ": restored");
+    else
+        snapshot_failed(n, a, "restore");
+    node_release(n, a->p.node);
+}
+
 /* ---- with a wrong clock ---- */
 
 static void set_clocks(struct nemesis *n, const struct active *a, int64_t ahead_ms)
@@ -364,5 +415,6 @@ const struct deed node_deeds[FAULT_KINDS] = {
     [FAULT_STUTTER] = {stutter_begin, stutter_tick, stutter_end},
     [FAULT_SLOW_DISK] = {disk_begin, NULL, disk_end},
     [FAULT_DISK_HANG] = {disk_begin, NULL, disk_end},
+    [FAULT_SNAPSHOT_RESTORE] = {snapshot_begin, NULL, snapshot_end},
     [FAULT_LOST] = {lost_begin, NULL, NULL},
 };

@@ -32,6 +32,7 @@ struct books {
     char path[NODES][300];
     const char *dir[NODES];
     enum role role[NODES];
+    uint64_t restored_ms[NODES];
     struct judgements out;
 };
 
@@ -186,7 +187,7 @@ static struct told told(uint64_t ms, enum answer answer)
 static void judge(struct books *b, const struct told *answers, size_t n, const char *planted)
 {
     b->out.n = 0;
-    atomicity_judge_dirs(b->dir, b->role, NODES, answers, n, planted, &b->out);
+    atomicity_judge_dirs(b->dir, b->role, b->restored_ms, NODES, answers, n, planted, &b->out);
 }
 
 static const struct judgement *named(const struct books *b, const char *name)
@@ -312,6 +313,24 @@ static void what_is_forgotten_is_not_missed(void **state)
     KEEP(b, P2, watermark(6));
     judge(b, answers, 1, NULL);
     expect(b, "atomicity", VERDICT_HELD, "");
+}
+
+static void a_restore_excuses_only_missing_records_from_before_it(void **state)
+{
+    struct books *b = *state;
+    const struct told answers[] = {told(5, ANSWER_COMMITTED), told(4, ANSWER_COMMITTED)};
+    KEEP(b, C, finished(5, OUTCOME_COMMITTED));
+    KEEP(b, P1, prepared(5), committed(5));
+    KEEP(b, P2, prepared(4), aborted(4));
+    b->restored_ms[P1] = 6;
+    b->restored_ms[P2] = 5;
+    judge(b, answers, 1, NULL);
+    expect_disagreement(b, 5, "p2 took part, has no record of it");
+    b->restored_ms[P2] = 6;
+    judge(b, answers, 1, NULL);
+    expect(b, "atomicity", VERDICT_HELD, "");
+    judge(b, answers, 2, NULL);
+    expect_disagreement(b, 4, "p2 aborted");
 }
 
 static void who_is_in_doubt_is_found(void **state)
@@ -493,6 +512,7 @@ int main(void)
         TEST(a_commit_that_a_participant_lacks_is_found),
         TEST(a_commit_that_nobody_told_the_client_is_looked_for_too),
         TEST(what_is_forgotten_is_not_missed),
+        TEST(a_restore_excuses_only_missing_records_from_before_it),
         TEST(who_is_in_doubt_is_found),
         TEST(an_open_record_is_found),
         TEST(nodes_that_are_gone_are_left_out),

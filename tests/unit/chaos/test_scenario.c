@@ -143,8 +143,8 @@ static void a_whole_file_is_read_as_it_is_written(void **state)
 static void the_scenarios_that_come_with_it_can_be_run(void **state)
 {
     struct fixture *f = *state;
-    static const char *const names[] = {"mix",    "long", "lost-leader", "multihoming",
-                                        "outage", "calm", "partial",     "services"};
+    static const char *const names[] = {"mix",  "long",    "lost-leader", "multihoming", "outage",
+                                        "calm", "partial", "services",    "snapshots"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char path[128];
         snprintf(path, sizeof path, SHIPPED "%s.yaml", names[i]);
@@ -152,10 +152,11 @@ static void the_scenarios_that_come_with_it_can_be_run(void **state)
             fail_msg("%s", f->why);
         assert_string_equal(f->s.name, names[i]);
     }
+    const uint64_t scripted = FAULT_BIT(FAULT_LOST) | FAULT_BIT(FAULT_SNAPSHOT_RESTORE);
     assert_true(scenario_load(&f->s, SHIPPED "mix.yaml", NULL, f->why, sizeof f->why));
-    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - FAULT_BIT(FAULT_LOST) - FAULTS_PARTIAL);
+    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - scripted - FAULTS_PARTIAL);
     assert_true(scenario_load(&f->s, SHIPPED "long.yaml", NULL, f->why, sizeof f->why));
-    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - FAULT_BIT(FAULT_LOST));
+    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - scripted);
 }
 
 /* Each is one line of the good file gone wrong: the message names that line, what, what to do. */
