@@ -94,10 +94,20 @@ static bool plan_has_branch(const struct plan *plan, const struct txid *id)
 
 /* ---- losses ---- */
 
+static struct bytes key_of(const struct step *s)
+{
+    return s->kind == STEP_EVENT ? bytes_of_text(s->topic) : s->key;
+}
+
 static bool discards(const struct inquiry *q, const struct loss *loss, const struct step *s)
 {
-    return loss_covers(loss, cluster_of(q),
-                       s->kind == STEP_EVENT ? bytes_of_text(s->topic) : s->key);
+    return loss_covers(loss, cluster_of(q), key_of(s));
+}
+
+/* The time of a disk's snapshot is not known exactly. */
+static bool may_discard(const struct inquiry *q, const struct loss *loss, const struct step *s)
+{
+    return loss->cause == LOSS_RESTORE ? loss_may_cover(loss, key_of(s)) : discards(q, loss, s);
 }
 
 static bool writes_keys(const struct step *s)
@@ -117,7 +127,7 @@ const struct loss *inquiry_discarded(const struct inquiry *q, const assent_versi
         if (q->plan->steps == 0)
             return loss;
         for (size_t i = 0; i < q->plan->steps; i++)
-            if (writes_keys(&q->plan->step[i]) && discards(q, loss, &q->plan->step[i]))
+            if (writes_keys(&q->plan->step[i]) && may_discard(q, loss, &q->plan->step[i]))
                 return loss;
     }
     return NULL;
