@@ -369,6 +369,12 @@ static bool idle(void *arg)
     return stats.leading == 0 && stats.forgetting == 0;
 }
 
+/* Such a node counts as failed, but explains that itself. */
+static bool is_quarantined(const struct coordinator_node *n, node_id node)
+{
+    return coordinator_rollback(n->core, node)->stage == ROLLBACK_QUARANTINED;
+}
+
 /* "silent.NODE MS" for each participant that is not heard. */
 static void say_silent(const struct coordinator_node *n, uint64_t now_us, struct writer *text)
 {
@@ -378,7 +384,7 @@ static void say_silent(const struct coordinator_node *n, uint64_t now_us, struct
         uint64_t silent_us = n->cluster->node[i].role == ROLE_PARTICIPANT
                                  ? coordinator_silent_us(n->core, id, now_us)
                                  : 0;
-        if (silent_us == 0)
+        if (silent_us == 0 || is_quarantined(n, id))
             continue;
         int len = snprintf(line, sizeof line, "silent.%u %llu\n", (unsigned)id,
                            (unsigned long long)(silent_us / 1000));
@@ -409,7 +415,7 @@ static void say_troubles(const struct coordinator_node *n, uint64_t now_us, stru
         const struct node_trouble trouble = coordinator_trouble(n->core, node->id, now_us);
         if (coordinator_hears_no_room(n->core, node->id))
             writer_format(text, "full_disk.%u 1\n", (unsigned)node->id);
-        if (trouble.kind != TROUBLE_NONE &&
+        if (trouble.kind != TROUBLE_NONE && !is_quarantined(n, node->id) &&
             (trouble.kind != TROUBLE_UNHEARD || node->role == ROLE_COORDINATOR))
             writer_format(text, "%s.%u %u\n", names[trouble.kind], (unsigned)node->id,
                           trouble.delay_ms);
@@ -440,6 +446,8 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
     writer_raw(text, line, (size_t)n);
     writer_format(text, "detours %llu\nvotes_asked %llu\n", (unsigned long long)s.detours,
                   (unsigned long long)s.votes_asked);
+    if (rollback(arg)->stage != ROLLBACK_OVER) /* It listens to no other node. */
+        return;
     say_abandoned(arg, text);
     say_silent(arg, now_us, text);
     say_troubles(arg, now_us, text);

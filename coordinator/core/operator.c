@@ -44,7 +44,7 @@ void operator_ask(struct coordinator *c, const struct event *e)
     const bool of_txns =
         doubt_ask_decode(blob_bytes(e->msg->doubt_ask.body), &ask) && ask.topic != DOUBT_MAP;
     if (of_txns && c->rollbacks.own.stage != ROLLBACK_OVER) {
-        inquest_say(c->effects, e, ASSENT_STOPPING, "its disk was restored to an earlier state");
+        inquest_say(c->effects, e, ASSENT_CORRUPT, "its disk was restored to an earlier state");
         return;
     }
     /* Who asks for the map itself goes by a cluster file that is not in force yet. */

@@ -115,6 +115,8 @@ static void save_later(struct continuity *c)
         c->save_us = now_us(c) + (c->stopping ? 0 : SAVE_US);
 }
 
+static void save_now(struct continuity *c);
+
 static void job_done(struct storage_job *job)
 {
     struct own_job *own = (struct own_job *)job;
@@ -122,6 +124,8 @@ static void job_done(struct storage_job *job)
     const struct driver_host *host = &c->driver->host;
     blob_unref(own->body);
     own->body = NULL;
+    if (own == &c->save && c->stopping) /* No tick may follow. */
+        save_now(c);
     if (c->driver->closing)
         return;
     if (own == &c->verdict) {
@@ -136,10 +140,9 @@ static void job_done(struct storage_job *job)
 
 static void submit(struct continuity *c, struct own_job *own, struct blob *body)
 {
-    const bool saves = own == &c->save;
-    *own = (struct own_job){
-        {.run = job_run, .done = job_done, .refusable = saves, .reads_only = saves}, c, body};
-    c->driver->host.submit(c->driver->host.arg, &own->job);
+    const struct driver_host *host = &c->driver->host;
+    *own = (struct own_job){{.run = job_run, .done = job_done}, c, body};
+    (own == &c->save ? host->run_aside : host->submit)(host->arg, &own->job);
 }
 
 static void save_now(struct continuity *c)

@@ -71,6 +71,7 @@ struct daemon {
     struct storage *storage;
     uv_async_t stored;
     uv_poll_t database;
+    uv_work_t aside;
     uv_prepare_t turn;
     uv_timer_t deadline, beat, stopping, crash, follow;
     struct signals signals;
@@ -185,6 +186,26 @@ static void send_message(void *arg, struct addr to, struct msg *m)
 static void submit(void *arg, struct storage_job *job)
 {
     storage_queue(((struct daemon *)arg)->storage, job);
+}
+
+static void aside_run(uv_work_t *work)
+{
+    struct storage_job *job = work->data;
+    job->status = job->run(job, NULL);
+}
+
+static void aside_done(uv_work_t *work, int status)
+{
+    struct storage_job *job = work->data;
+    (void)status;
+    job->done(job);
+}
+
+static void run_aside(void *arg, struct storage_job *job)
+{
+    struct daemon *d = arg;
+    d->aside.data = job;
+    uv_queue_work(&d->loop, &d->aside, aside_run, aside_done);
 }
 
 static bool disk_full(void *arg)
@@ -770,6 +791,7 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
                                          .wall_ms = host_wall_ms,
                                          .send = send_message,
                                          .submit = submit,
+                                         .run_aside = run_aside,
                                          .stepped = arm_deadline,
                                          .halt = halt,
                                          .disk_full = disk_full,

@@ -14,6 +14,9 @@ struct driver_host {
     /* Borrows m; it may be lost. */
     void (*send)(void *arg, struct addr to, struct msg *m);
     void (*submit)(void *arg, struct storage_job *job);
+    /* Calls the job's run() without a store, on a thread for which no commit waits, and then its
+     * done() on this one. Only one such job is under way at a time. */
+    void (*run_aside)(void *arg, struct storage_job *job);
     /* A record is durable; on the storage thread. For observers; may be NULL. */
     void (*durable)(void *arg, const struct record *record);
     /* After every step: the core's deadline may have changed. */

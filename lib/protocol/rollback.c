@@ -48,6 +48,14 @@ bool rollback_spoils(const struct rollback *r, const struct map_replica *own)
            (r->map == 0 || own->since <= r->map);
 }
 
+uint64_t rollback_complete_ms(const struct rollback *r, const struct map_placement *p,
+                              const struct map_replica *own)
+{
+    const hlc_ts from = hlc_from_ms(r->from_ms);
+    return own->state == REPLICA_FULL && own->ts < from && p->majority.begins < from ? r->from_ms
+                                                                                     : 0;
+}
+
 bool rollback_has_reset(const struct rollback *r, const struct map_replica *own)
 {
     return own->state == REPLICA_OUT && own->since > r->map && (own->ts == 0 || own->apart != 0);

@@ -40,6 +40,10 @@ static inline bool rollback_may_have_lost(const struct rollback *r, const struct
 
 /* Whether the map takes this replica of the node to be complete, although it may lack commits. */
 bool rollback_spoils(const struct rollback *r, const struct map_replica *own);
+/* The Unix time up to which such a replica has all commits. It is 0 if the replica came into sync
+ * after the snapshot, which may then have none of its keys. */
+uint64_t rollback_complete_ms(const struct rollback *r, const struct map_placement *p,
+                              const struct map_replica *own);
 /* Whether a map has reset the replica since the rollback, so that nothing relies on it. */
 bool rollback_has_reset(const struct rollback *r, const struct map_replica *own);
 /* Whether the intact replicas together have every commit of the prefix. */

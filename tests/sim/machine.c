@@ -109,6 +109,15 @@ static void host_submit(void *arg, struct storage_job *job)
     arm_turn(m);
 }
 
+static void host_run_aside(void *arg, struct storage_job *job)
+{
+    struct machine *m = arg;
+    job->status = job->run(job, NULL);
+    if (disks_dead(m->disks, m->dir))
+        machine_crash(m, DISKS_LOSE_POWER);
+    job->done(job);
+}
+
 static void host_stepped(void *arg)
 {
     struct machine *m = arg;
@@ -487,6 +496,7 @@ static void begin(struct machine *m)
                                          .wall_ms = host_wall_ms,
                                          .send = host_send,
                                          .submit = host_submit,
+                                         .run_aside = host_run_aside,
                                          .durable = host_durable,
                                          .stepped = host_stepped,
                                          .halt = host_halt,

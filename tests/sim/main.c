@@ -22,7 +22,7 @@ struct options {
     bool one;
     bool worlds;
     bool calm;
-    bool majority, restores;
+    bool majority, restores, no_restores;
     int scale;
     int jobs;
     int seconds; /* 0: as long as it takes */
@@ -37,6 +37,7 @@ static const struct argp_option argp_options[] = {
     {"worlds", 'w', NULL, 0, "Every crash of small worlds, singly and in pairs", 0},
     {"calm", 'c', NULL, 0, "A fixed load without faults", 0},
     {"restores", 'R', NULL, 0, "Skip the seeds in which no disk can be restored", 0},
+    {"no-restores", 'N', NULL, 0, "Skip the seeds in which a disk can be restored", 0},
     {"majority", 'M', NULL, 0, "Skip the seeds that have no majority prefix", 0},
     {"scale", 'S', "S", 0, "Runs last S times as long", 0},
     {"jobs", 'j', "J", 0, "Processes (default: one a processor)", 0},
@@ -70,6 +71,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'R':
         o->restores = true;
+        return 0;
+    case 'N':
+        o->no_restores = true;
         return 0;
     case 'M':
         o->majority = true;
@@ -218,7 +222,7 @@ static void seeds_share(const struct options *o, int job, void *own)
         if ((o->until_failed && t->failed > 0) || (o->seconds > 0 && now_s() - began > o->seconds))
             break;
         seed_now = o->from + i;
-        if (o->restores && !sim_config_restores(seed_now))
+        if (sim_config_restores(seed_now) ? o->no_restores : o->restores)
             continue;
         if (o->majority && seed_now % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
             continue;

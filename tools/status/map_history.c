@@ -42,7 +42,8 @@ static const char *specific_cause(const struct map_change *c, const char *cause)
 {
     if (c->cause == MAP_LOST && bytes_has_prefix(c->text, bytes_of_text(MAP_FULL_DISK_WORDS)))
         return "the disk of a replica was full";
-    return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup was restored" : cause;
+    return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup or a disk was restored"
+                                                          : cause;
 }
 
 static void print_change(const struct map_change *c)

@@ -52,6 +52,16 @@ static bool is_intact(const void *answers, const struct map_replica *r)
     return node != NULL && rollback.stage != ROLLBACK_QUARANTINED && !rollback_spoils(&rollback, r);
 }
 
+/* Whether the primary is intact, but cannot let a standby return. */
+static bool lacks_majority(const struct answers *a, const struct map_placement *p)
+{
+    const struct map_replica *primary = map_primary(p);
+    int intact = 0;
+    for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++)
+        intact += r->member && is_intact(a, r);
+    return primary != NULL && is_intact(a, primary) && intact <= map_members(p) / 2;
+}
+
 static void find_prefixes(const struct answers *a, struct node_rollback *r)
 {
     const struct cluster *cluster = a->view->cluster;
@@ -59,10 +69,14 @@ static void find_prefixes(const struct answers *a, struct node_rollback *r)
     for (int i = 0; i < cluster->placements; i++) {
         const struct map_placement *p = &a->view->map->placement[i];
         const struct map_replica *own = map_replica(a->view->map, i, r->node->id);
+        if (own != NULL && own->member && r->rollback.stage == ROLLBACK_QUARANTINED &&
+            lacks_majority(a, p))
+            r->minority = &cluster->placement[i];
         if (own == NULL || !rollback_spoils(&r->rollback, own) ||
             (cluster->lease_ms > 0 && rollback_has_intact_copy(p, is_intact, a)))
             continue;
         r->prefix[r->prefixes++] = cluster->placement[i].prefix;
+        r->lacks_older |= rollback_complete_ms(&r->rollback, p, own) < r->rollback.from_ms;
         for (int k = 0; k < p->replicas; k++)
             r->has_others |= &p->replica[k] != own && !replica_has_left(&p->replica[k]);
     }
@@ -74,7 +88,12 @@ static void say_participant(const struct answers *a, struct node_rollback *r, st
     const bool external = r->node->database.dialect != SQL_NONE;
     find_prefixes(a, r);
     r->needs_operator = r->prefixes > 0 || external || !leases;
-    if (!r->needs_operator)
+    if (r->minority != NULL)
+        writer_format(text,
+                      "It cannot return while %s has no intact majority: start the other members, "
+                      "or convert the prefix with 'assent prefix set --writes all'%s",
+                      cluster_word_prefix(r->minority->prefix).text, r->needs_operator ? ". " : "");
+    else if (!r->needs_operator)
         writer_format(text,
                       "It copies its prefixes from the other replicas, and returns automatically");
     for (int i = 0; i < r->prefixes && i < PREFIXES_NAMED; i++)
@@ -86,9 +105,12 @@ static void say_participant(const struct answers *a, struct node_rollback *r, st
         writer_format(text, ", because %s. ",
                       leases ? "no other responding replica has those commits"
                              : "replicas cannot catch up without 'times.lease'");
+    if (r->lacks_older)
+        writer_format(text, "It came into sync only after the snapshot, so older commits, and even "
+                            "all keys, may be missing too. ");
     if (r->has_others && leases)
-        writer_format(text,
-                      "Other replicas may have more: first start them, or run 'assent failover'. ");
+        writer_format(text, "Other replicas may have more: first start them, and promote a "
+                            "follower or standby with 'assent failover'. ");
     if (external)
         writer_format(text,
                       "It refuses transactions, because it may have lost votes and outcomes. ");
@@ -122,6 +144,7 @@ static void say_rolled_back(const struct answers *a, struct node_rollback *r, st
         writer_format(text, "from %s ", utc_text(r->rollback.from_ms, time));
     writer_format(text, "up to %s. ", utc_text(r->rollback.to_ms, time));
     (r->node->role == ROLE_COORDINATOR ? say_coordinator : say_participant)(a, r, text);
+    r->facts = (int)text->len;
     if (r->needs_operator)
         writer_format(text, "To continue without those records, run 'assent accept-loss %s'",
                       r->node->name);

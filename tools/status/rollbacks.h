@@ -11,8 +11,11 @@ struct node_rollback {
     const struct cluster_node *node;
     struct rollback rollback;
     bool unconfirmed;
-    bool needs_operator; /* It cannot return without `assent accept-loss`. */
-    bool has_others;     /* One of the prefixes below has other replicas. */
+    bool needs_operator;              /* It cannot return without `assent accept-loss`. */
+    bool has_others;                  /* One of the prefixes below has other replicas. */
+    bool lacks_older;                 /* It came into sync for one of them after the snapshot. */
+    const struct placement *minority; /* It is a standby of this prefix, which lacks a majority. */
+    int facts; /* The length of `text` without the advice to accept the loss, or 0. */
     int prefixes;
     struct bytes *prefix; /* No responding replica has these completely. */
     char *text;           /* A report for people, or NULL if the node is fine or unreachable. */

@@ -15,6 +15,7 @@
 #include "tools/common/unanswered.h"
 #include "tools/status/majority_text.h"
 #include "tools/status/node_status.h"
+#include "tools/status/rollbacks.h"
 
 #define DOUBT_MS       2000u /* before that it is nothing to speak of */
 #define PREFIXES_NAMED 3
@@ -81,13 +82,14 @@ static const char *repair_of(const struct seen *s, node_id node)
 static void look_at_silence(struct seen *s)
 {
     const struct cluster *c = s->view->cluster;
-    int silent[NODES_MAX + 1] = {0};
+    int silent[NODES_MAX + 1] = {0}, listening = 0;
     char name[32];
     uint64_t ms;
     for (int i = 0; i < c->coordinators; i++) {
         if (!is_reachable(s, c->coordinator[i]))
             continue;
         s->coordinators++;
+        listening += !node_is_rolled_back(s->by_id[c->coordinator[i]]);
         for (int k = 0; k < c->nodes; k++) {
             node_id id = c->node[k].id;
             snprintf(name, sizeof name, "silent.%u", (unsigned)id);
@@ -102,7 +104,7 @@ static void look_at_silence(struct seen *s)
         }
     }
     for (int id = 1; id <= NODES_MAX; id++)
-        if (silent[id] < s->coordinators)
+        if (silent[id] < listening)
             s->silent_ms[id] = 0;
 }
 

@@ -48,21 +48,44 @@ static bool is_intact(const void *coordinator, const struct map_replica *r)
            !rollbacks_in_quarantine(c, r->node) && !rollback_spoils(&c->rollbacks.of[r->node], r);
 }
 
-/* R6. The other masters of a prefix keep their own writes. */
-static void accept_loss(struct map *next, int placement, int chosen, hlc_ts cut, bool masters,
-                        struct node_set *close)
+/* Returns the responsive replica that was dropped last, if that was after *cut, and moves *cut to
+ * that time. Otherwise it returns `own`. */
+static struct map_replica *best_copy(const struct coordinator *c, struct map_placement *p,
+                                     struct map_replica *own, hlc_ts *cut)
+{
+    struct map_replica *best = own;
+    for (struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
+        if (r->state <= REPLICA_COPYING && r->ts > *cut && r->apart == 0 && !r->going &&
+            !r->follows && is_intact(c, r)) {
+            best = r;
+            *cut = r->ts;
+        }
+    }
+    return best;
+}
+
+/* R6. If another replica is chosen, the next maps reset `own`. The other masters of a prefix keep
+ * their own writes. */
+static void accept_loss(const struct coordinator *c, struct map *next, int placement,
+                        struct map_replica *own, struct node_set *close)
 {
     struct map_placement *p = &next->placement[placement];
+    const bool masters = maps_has_masters(c, placement);
+    const hlc_ts synced = own->ts;
+    hlc_ts cut = hlc_from_ms(rollback_complete_ms(&c->rollbacks.of[own->node], p, own)) + 1;
+    const struct map_replica *best = masters || own->member ? own : best_copy(c, p, own, &cut);
     majority_end(p);
     for (struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
         node_set_add(close, r->node);
-        if (r == &p->replica[chosen]) {
+        if (r == best) {
             r->state = REPLICA_FULL;
             r->since = next->number + 1;
             r->ts = AT_CEILING;
-        } else if (!masters) {
+        } else if (!masters && r != own) {
+            /* This map is repeated until its number is beyond the reach of the lost incarnations. */
+            const bool has_cut = r->apart != 0 && (r->ts < cut || r->apart == synced);
             r->state = REPLICA_OUT;
-            r->ts = r->apart != 0 && r->ts < cut ? r->ts : cut;
+            r->ts = has_cut ? r->ts : cut;
             r->apart = AT_CEILING;
         }
     }
@@ -107,8 +130,7 @@ static bool plan_replica(const struct coordinator *c, struct map *next, int plac
         return false;
     if (spoiled && !rollback_has_intact_copy(p, is_intact, c)) {
         if (report->accepted)
-            accept_loss(next, placement, i, hlc_from_ms(report->from_ms) + 1,
-                        maps_has_masters(c, placement), close);
+            accept_loss(c, next, placement, r, close);
         return report->accepted;
     }
     if (report->stage != ROLLBACK_QUARANTINED || rollback_has_reset(report, r) ||

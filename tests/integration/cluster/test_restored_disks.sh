@@ -61,8 +61,22 @@ write put f/k 3
 eventually reads 3 f/k --at dc3-p --level eventual
 roll_back dc1-p
 ok 'status suggests a failover' eventually says "refuses.*'f/'.*assent failover" status
+is 'it does not call the node silent' "$(grep -cE 'silent|is cut' "$WORK/said")" 0
 accept_loss dc1-p
 ok 'the follower returns to the accepted state' eventually reads 2 f/k --at dc3-p --level eventual
+
+# The snapshot is older than the replica, and a dropped replica has more.
+write put dc1/old 1
+snapshot dc2-p
+eventually "$ASSENT" prefix set dc1/ --participants dc1-p,dc2-p --yes >/dev/null
+kill9 dc1-p
+write put dc1/new 1
+roll_back dc2-p
+start dc1-p
+connected
+ok 'status warns that older commits may be missing' eventually says "refuses.*'dc1/'.*even all keys" status
+accept_loss dc2-p
+ok 'the dropped replica supplies the keys' eventually reads 1 dc1/old --at dc2-p
 stop_all
 
 leases=1 cluster_make coordinators
@@ -83,7 +97,20 @@ is 'that raises no alarm' "$(log_of dc1-p | grep -c daemon.rolled_back)" 0
 start dc3-c
 ok 'the cluster file changes' eventually "$ASSENT" prefix set n/ --participants dc1-p --yes
 settled
+kill9 dc2-p
+start dc2-p ASSENT_CRASH_AT=before-store:COMMITTED
+connected
+write put dc1/doubt 1 , put dc2/doubt 1
+reap dc2-p
+kill9 dc3-c
 roll_back dc{1,2}-c
+start dc2-p
+connected
+eventually says '"txid"' indoubt -o json
+txid=$(jq -r '.transactions[0].txid' "$WORK/said")
+ok 'a transaction in doubt can be forced' eventually "$ASSENT" force "$txid" commit --confirm "$txid"
+start dc3-c
+connected
 accept_loss dc1-c
 ok 'that readmits the whole majority' eventually has_recovered dc2-c
 ok 'the cluster commits again' write put k 3 , put n/k 3

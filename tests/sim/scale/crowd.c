@@ -80,6 +80,13 @@ static void submit(void *arg, struct storage_job *job)
     storage_submit(((struct guest *)arg)->storage, job);
 }
 
+static void run_aside(void *arg, struct storage_job *job)
+{
+    (void)arg;
+    job->status = job->run(job, NULL);
+    job->done(job);
+}
+
 static void halt(void *arg, const char *why)
 {
     (void)arg;
@@ -149,6 +156,7 @@ static void guest_start(struct guest *g, const struct cluster *cluster,
                                          .wall_ms = wall_ms,
                                          .send = send_message,
                                          .submit = submit,
+                                         .run_aside = run_aside,
                                          .stepped = arm,
                                          .halt = halt}};
     struct transport_config config = {.cluster = cluster,

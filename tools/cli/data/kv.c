@@ -275,7 +275,8 @@ static bool is_mixed(assent *db, const assent_txid *id, assent_status status, as
         admin_history(db, OUTCOME_ASK_MS, &history);
     const struct losses_recorded all = loss_read_all(blob_bytes(history));
     for (size_t i = 0; i < all.n; i++)
-        if ((all.loss[i].exact || all.loss[i].cause == LOSS_RESTORE) && loss_spans(&all.loss[i], &query.txid, ts))
+        if ((all.loss[i].exact || all.loss[i].cause == LOSS_RESTORE) &&
+            loss_spans(&all.loss[i], &query.txid, ts))
             command_fail(0, "outcome: %s, so check its keys", loss_describe(&all.loss[i]).text);
     free(all.loss);
     blob_unref(history);

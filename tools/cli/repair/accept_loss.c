@@ -78,7 +78,7 @@ static int record_loss(const struct accept_call *own)
     if (own->found.prefixes == 0 || view->cluster->lease_ms == 0)
         return 0;
     loss_write_possible(&lines, own->found.prefix, own->found.prefixes,
-                        from_ms > skew_ms ? from_ms - skew_ms : 0);
+                        from_ms > skew_ms && !own->found.lacks_older ? from_ms - skew_ms : 0);
     const assent_status status =
         admin_order(own->db, writer_view(&lines), view->map->described, RECORD_MS, NULL);
     writer_free(&lines);
@@ -118,11 +118,36 @@ static bool waits(const struct node_rollback *r)
     return r->needs_operator || (r->unconfirmed && r->rollback.stage == ROLLBACK_OVER);
 }
 
+static void print_plan(const struct node_rollback *r)
+{
+    if (r->facts == 0)
+        printf("%s will serve its data directory without a check by its peers.\n", r->node->name);
+    else
+        command_print_line(stdout, "%.*s%s", r->facts, r->text,
+                           r->node->role == ROLE_COORDINATOR
+                               ? "The outcomes of earlier transactions may be unknown afterwards."
+                               : "Transactions from that time may remain half applied.");
+}
+
+static json_t *result_json(const struct node_rollback *r, bool accepted)
+{
+    json_t *json = json_pack("{s:s, s:b}", "node", r->node->name, "accepted", accepted);
+    if (accepted && r->facts > 0) {
+        json_object_set_new(json, "from_ms",
+                            json_integer(r->lacks_older ? 0 : (json_int_t)r->rollback.from_ms));
+        json_object_set_new(json, "to_ms", json_integer((json_int_t)r->rollback.to_ms));
+    }
+    return json;
+}
+
 static int accept_and_wait(const struct command_call *call)
 {
     const struct accept_call *own = call->own;
     if (call->output != OUTPUT_JSON)
-        command_print_line(stdout, "%s", own->found.text);
+        print_plan(&own->found);
+    if (!cluster_is_admin(admin_view(own->db)->cluster, admin_opened(own->db).client))
+        return command_fail_status(call, ASSENT_DENIED,
+                                   "only a client with 'admin: true' may do this");
     int rc = doubt_confirm(call, "the node's name", call->word[0], own->confirm);
     if (rc == 0)
         rc = accept_at_node(call);
@@ -147,15 +172,20 @@ static int run(struct command_call *call)
     if (rc == 0)
         rc = look(call);
     const bool needed = rc == 0 && waits(&own->found);
+    const struct node_rollback before = own->found; /* Its arrays do not last. */
     if (needed)
         rc = accept_and_wait(call);
     if (rc == 0 && call->output == OUTPUT_JSON)
-        command_json_print(json_pack("{s:s, s:b}", "node", call->word[0], "accepted", needed));
+        command_json_print(result_json(&before, needed));
     else if (rc == 0 && needed)
-        printf("done: %s continues with the data that it has\n", call->word[0]);
+        printf("done: %s continues without the missing records\n", call->word[0]);
     else if (rc == 0)
         command_print_line(stdout, "nothing to accept: %s",
                            own->found.text != NULL ? own->found.text : "the node reports no loss");
+    if (rc == 0 && before.has_others && admin_view(own->db)->cluster->lease_ms == 0)
+        command_fail(
+            0,
+            "accept-loss: its replicas serve older values until you run 'assent verify --repair'");
     node_rollback_free(&own->found);
     assent_close(own->db);
     admin_login_free(&own->login);

@@ -59,6 +59,7 @@ static int judge(const struct command_call *call, const struct doubts *d, const 
         const struct cluster_node *node = &d->cluster->node[i];
         bool witness =
             node->role == ROLE_COORDINATOR || participants_index(&e->participants, node->id) >= 0;
+        witness &= d->answer[i].status != ASSENT_CORRUPT; /* Its disk was restored. */
         if (witness && d->node[i].reachable && d->node[i].why[0] != '\0')
             return command_fail(EX_UNAVAILABLE,
                                 "%s: refused: %s runs and may know the outcome, but did not "
