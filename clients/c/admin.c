@@ -5,7 +5,7 @@
 
 #include "clients/c/blocking.h"
 #include "clients/c/worker.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* ---- reads ---- */
 

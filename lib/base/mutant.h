@@ -27,7 +27,7 @@
     X(SERVES_UNCONFIRMED, "a node serves before its peers have checked its log")                   \
     X(ROLLED_BACK_SERVES, "a replica serves although its disk was restored")                       \
     X(ROLLED_BACK_NOT_RESET, "a restored replica catches up from the map that dropped it")         \
-    X(STANDBY_RESET_EARLY, "a restored standby returns while its receipts count")                   \
+    X(STANDBY_RESET_EARLY, "a restored standby returns while its receipts count")                  \
     X(VOTES_FOR_LOST_INCARNATION, "a restored participant refuses what it had prepared")           \
     X(LOST_RECORD_IS_ABORT, "a restored participant reports a lost commit as aborted")             \
     X(MASTER_SKIPS_OWN_WRITES, "a restored master does not fetch its own lost writes")             \

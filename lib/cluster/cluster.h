@@ -3,7 +3,7 @@
 #define LIB_CLUSTER_CLUSTER_H
 
 #include "lib/protocol/protocol.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 #include "lib/wire/channel.h"
 
 #define CLUSTER_PORT_DEFAULT 7100 /* of the first node on a machine */

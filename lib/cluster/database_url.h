@@ -3,7 +3,7 @@
 #ifndef LIB_CLUSTER_DATABASE_URL_H
 #define LIB_CLUSTER_DATABASE_URL_H
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* NULL if it may stand in a cluster file; else a sentence that goes on after "its database". It
  * contains no value from the URL, and is valid until the calling thread's next call. */

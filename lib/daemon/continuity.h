@@ -5,7 +5,7 @@
 
 #include "lib/daemon/driver.h"
 
-/* Enters the start in the file of marks. deliver() passes an event that was held back to the core. */
+/* Enters the start in the file of marks. deliver() passes a deferred event to the core. */
 struct continuity *continuity_new(struct driver *d, const struct node_start *start,
                                   void (*deliver)(struct driver *d, struct event *e));
 /* Call it when the storage has stopped. NULL is allowed. */

@@ -267,6 +267,8 @@ static void on_up(void *arg, const struct peer *peer)
                                .understands = peer->understands}};
     if (peer->node == 0)
         return;
+    /* A peer sends marks only to a node that announces that it understands them. */
+    e.peer.understands &= understands() | ~(uint32_t)UNDERSTANDS_MARKS;
     driver_step(&((struct daemon *)arg)->driver, &e);
 }
 

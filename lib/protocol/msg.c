@@ -2,12 +2,13 @@
 
 #include <stdlib.h>
 
-static size_t msg_size(enum msg_type type)
-{
-    switch (type) {
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \
         return offsetof(struct msg, field) + sizeof(((struct msg *)NULL)->field)
+
+static size_t msg_size(enum msg_type type)
+{
+    switch (type) {
         PART(COMMIT, commit);
         PART(PREPARE, prepare);
         PART(VOTE, vote);
@@ -77,7 +78,6 @@ static size_t msg_size(enum msg_type type)
         PART(DOUBTS, doubts);
         PART(MAP_ORDER, map_order);
         PART(MAP_ORDERED, map_ordered);
-#undef PART
     }
     return sizeof(struct msg);
 }

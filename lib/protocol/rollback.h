@@ -17,8 +17,8 @@ struct rollback {
     bool accepted;        /* An operator has accepted the loss. */
     node_id peer;         /* The node whose mark revealed it. */
     uint32_t incarnation; /* The records of incarnations up to this one may be missing. */
-    /* At a participant, no later map rests on a report of a lost incarnation. At a coordinator, this map
-     * readmits it. It is 0 until that is known. */
+    /* At a participant, no later map rests on a report of a lost incarnation. At a coordinator,
+     * this map readmits it. It is 0 until that is known. */
     uint32_t map;
     uint32_t reset_map;      /* The map under which a participant's quarantine ended. */
     uint64_t from_ms, to_ms; /* The missing records lie between these Unix times; 0 is unknown. */

@@ -28,7 +28,8 @@ struct marks {
 void mark_write(struct writer *w, const struct mark *m);
 struct mark mark_read(struct reader *r);
 
-/* Reads the file in `dir`, and durably adds `start` unless it is NULL. The caller frees the result. */
+/* Reads the file in `dir`, and durably adds `start` unless it is NULL. The caller frees the
+ * result. */
 struct marks *marks_open(const struct disk *disk, const char *dir, const struct mark *start);
 void marks_free(struct marks *m);
 /* Encodes `peer` and `good_ms`. The caller owns the result. */

@@ -3,7 +3,7 @@
 #ifndef LIB_WIRE_SQL_ID_H
 #define LIB_WIRE_SQL_ID_H
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 #define SQL_ID_HASH_DIGITS 32
 #define SQL_ID_BODY_DIGITS 16

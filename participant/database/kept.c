@@ -1,6 +1,6 @@
 #include "participant/database/kept.h"
 
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 
 #define TEXT_BYTES_MAX  4096u
 #define TURNED_AWAY_MAX 1024u

@@ -8,7 +8,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "lib/system/clock.h"
 #include "participant/database/slot.h"
 

@@ -4,7 +4,7 @@
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/loss.h"
 #include "lib/wire/sql_id.h"
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "participant/database/adapter/row_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

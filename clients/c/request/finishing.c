@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "lib/cluster/loss.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 #include "lib/wire/ops_codec.h"
 
 struct question {

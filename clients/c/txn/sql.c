@@ -5,7 +5,7 @@
 #include "clients/c/list.h"
 #include "lib/base/text.h"
 #include "lib/wire/sql_id.h"
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "lib/wire/random.h"
 
 /* NULL, with a sentence for ASSENT_INVALID: there is none. */

@@ -5,7 +5,7 @@
 #include "clients/c/request/clock.h"
 #include "clients/c/request/pursuit.h"
 #include "clients/c/txn/txn.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* Keeps what the finished call says of databases, for assent_txn_sqlstate() and _finished(). */
 void sql_committed(assent_txn *t, const struct pursuit *s, uint64_t unfinished, uint64_t undone);

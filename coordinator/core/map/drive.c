@@ -201,6 +201,16 @@ static bool awaits_another_loss(const struct coordinator *c)
     return false;
 }
 
+/* The number of coordinators whose turns come before this one's. An eviction rests on their
+ * reports, which also show who is too slow to take a turn. */
+static uint64_t turns_before(const struct coordinator *c, bool evicts)
+{
+    uint64_t n = 0;
+    for (int i = 0; i < c->self_index; i++)
+        n += !evicts || health_can_lead(c, i);
+    return n;
+}
+
 /* Whether the time has come for this coordinator to propose the map. */
 static bool is_due(const struct coordinator *c, const struct map *want, bool evicts)
 {
@@ -211,7 +221,7 @@ static bool is_due(const struct coordinator *c, const struct map *want, bool evi
         return false;
     bool urgent = want->cause == MAP_LOST || completes_takeover(s->map, want) ||
                   has_paused_prefix(s->map) || (want->cause == MAP_AGAIN && s->freezes);
-    uint64_t turn_us = (urgent ? TURN_US : CALM_TURN_US) * (uint64_t)c->self_index;
+    uint64_t turn_us = (urgent ? TURN_US : CALM_TURN_US) * turns_before(c, evicts);
     if (health_is_shared(c) && !health_can_lead(c, c->self_index))
         turn_us += IMPAIRED_US;
     return c->now_us - s->drive.wanted_us >= turn_us && !must_stand_back(c);

@@ -82,7 +82,7 @@ static void accept_loss(const struct coordinator *c, struct map *next, int place
             r->since = next->number + 1;
             r->ts = AT_CEILING;
         } else if (!masters && r != own) {
-            /* This map is repeated until its number is beyond the reach of the lost incarnations. */
+            /* This map repeats until its number is beyond the reach of the lost incarnations. */
             const bool has_cut = r->apart != 0 && (r->ts < cut || r->apart == synced);
             r->state = REPLICA_OUT;
             r->ts = has_cut ? r->ts : cut;

@@ -88,8 +88,10 @@ void intent_start(struct liaison *l)
             continue;
         if (txid_ms(&p->head.txid) <= l->rollback.to_ms) /* It may have voted and committed. */
             l->host.warn(l->host.arg, "service.reservation_unknown", p->piece[0].name.text);
-        else if (!MUTANT(SERVICE_INTENT_FORGOTTEN))
+        else
             p->piece[0].prepared = true;
+        if (MUTANT(SERVICE_INTENT_FORGOTTEN))
+            p->piece[0].prepared = false;
         finish_unvoted(l, p);
     }
 }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/protocol/sm.h"
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "lib/wire/ops_codec.h"
 
 /* For statements whose transaction has aborted: cutting them off costs their connection. */

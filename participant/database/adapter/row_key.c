@@ -1,6 +1,6 @@
 #include "participant/database/adapter/row_key.h"
 
-#include "lib/protocol/sql_lexer.h"
+#include "lib/protocol/sql/sql_lexer.h"
 
 struct reading {
     struct sql_lexer lexer;

@@ -3,7 +3,7 @@
 #ifndef PARTICIPANT_DATABASE_ADAPTER_ROW_KEY_H
 #define PARTICIPANT_DATABASE_ADAPTER_ROW_KEY_H
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* Both are hashes, and 0 means that there is none. */
 struct row_key {

@@ -2,7 +2,7 @@
  * answers each statement when it has run, and leaves the message at the first error. */
 #include <mysqld_error.h>
 
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "participant/database/mariadb/session.h"
 
 enum step {

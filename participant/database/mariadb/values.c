@@ -3,7 +3,7 @@
  * with a literal in place of each placeholder. */
 #include <stdio.h>
 
-#include "lib/protocol/sql_lexer.h"
+#include "lib/protocol/sql/sql_lexer.h"
 #include "participant/database/mariadb/session.h"
 
 #define BINARY_CHARSET 63

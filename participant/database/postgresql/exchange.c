@@ -2,7 +2,7 @@
  * comes first, so it never waits for the transaction's locks. */
 #include <stdio.h>
 
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "participant/database/postgresql/session.h"
 
 /* At most this much is sent and not answered. That is no more than a socket takes, because libpq

@@ -1,7 +1,7 @@
 #include <stdio.h>
 
 #include "lib/base/number.h"
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 #include "participant/database/postgresql/session.h"
 
 /* As in the catalogue pg_type; they never change. */

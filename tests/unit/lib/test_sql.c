@@ -1,4 +1,4 @@
-/* lib/protocol/sql, lib/protocol/sql_text and lib/cluster/database_url. */
+/* lib/protocol/sql/sql, lib/protocol/sql/sql_text and lib/cluster/database_url. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "lib/cluster/database_url.h"
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 
 static void statements_are_read_as_each_server_reads_them(void **state)
 {

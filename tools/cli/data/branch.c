@@ -1,7 +1,7 @@
 /* `assent branch`: a name under which a program prepares its own work. `assent mended`: the end of
  * the warning about a part that somebody else has finished. */
 #include "clients/c/admin.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/branch.h"
 #include "tools/common/show.h"

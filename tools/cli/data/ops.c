@@ -6,7 +6,7 @@
 
 #include <assent/service.h>
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* What an operation takes: its words after the name, `optional` more of them at most. */
 static const struct grammar {

@@ -5,7 +5,7 @@
 #include <assent/service.h>
 
 #include "clients/c/admin.h"
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 #include "tools/common/show.h"
 
 static void print_row(const assent_value *value, size_t columns)

@@ -1,9 +1,9 @@
 /* Which statements may run inside a transaction that is not theirs to end. This reads words,
  * quotes and comments, and no grammar. */
-#ifndef LIB_PROTOCOL_SQL_TEXT_H
-#define LIB_PROTOCOL_SQL_TEXT_H
+#ifndef LIB_PROTOCOL_SQL_SQL_TEXT_H
+#define LIB_PROTOCOL_SQL_SQL_TEXT_H
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* NULL if the statement may run with these parameters; else a constant sentence. */
 const char *sql_text_refusal(enum sql_dialect dialect, struct bytes text,

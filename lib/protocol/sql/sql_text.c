@@ -1,8 +1,8 @@
-#include "lib/protocol/sql_text.h"
+#include "lib/protocol/sql/sql_text.h"
 
 #include <time.h>
 
-#include "lib/protocol/sql_lexer.h"
+#include "lib/protocol/sql/sql_lexer.h"
 
 static bool is_word(struct sql_token token, const char *text)
 {

@@ -1,4 +1,4 @@
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 #include <stdio.h>
 

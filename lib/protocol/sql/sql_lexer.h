@@ -1,9 +1,9 @@
 /* Splits the text of an SQL statement into words, quoted names, strings and marks, as the server
  * would. It skips comments and knows no grammar. Tokens point into the text. */
-#ifndef LIB_PROTOCOL_SQL_LEXER_H
-#define LIB_PROTOCOL_SQL_LEXER_H
+#ifndef LIB_PROTOCOL_SQL_SQL_LEXER_H
+#define LIB_PROTOCOL_SQL_SQL_LEXER_H
 
-#include "lib/protocol/sql.h"
+#include "lib/protocol/sql/sql.h"
 
 /* TOKEN_HIDDEN begins a comment whose text MariaDB and MySQL execute. */
 enum sql_token_kind { TOKEN_END, TOKEN_WORD, TOKEN_NAME, TOKEN_STRING, TOKEN_MARK, TOKEN_HIDDEN };

@@ -1,4 +1,4 @@
-#include "lib/protocol/sql_lexer.h"
+#include "lib/protocol/sql/sql_lexer.h"
 
 /* 0 behind the end. */
 static uint8_t peek(const struct sql_lexer *x, size_t ahead)

@@ -1,8 +1,8 @@
 /* What clients and participants with a database have in common: the values of SQL operations and of
  * their results (docs/internals/wire-format.md, "Databases"), and the names of prepared
  * transactions. */
-#ifndef LIB_PROTOCOL_SQL_H
-#define LIB_PROTOCOL_SQL_H
+#ifndef LIB_PROTOCOL_SQL_SQL_H
+#define LIB_PROTOCOL_SQL_SQL_H
 
 #include <assent/sql.h>
 
