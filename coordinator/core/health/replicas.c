@@ -183,7 +183,13 @@ static int successor_of(const struct coordinator *c, int placement)
     const uint32_t staying = usable_by_clique(c, p, members);
     if ((staying >> primary & 1) != 0 || !may_drop(c, p, primary, staying))
         return -1;
-    return majority_successor(c, placement, staying);
+    /* A standby that became slow with the primary may be a second short of being listed. */
+    uint32_t punctual = staying;
+    for (int i = 0; i < p->replicas; i++)
+        if (health_late_seconds(c, p->replica[i].node) != 0)
+            punctual &= ~(UINT32_C(1) << i);
+    const int preferred = majority_successor(c, placement, punctual);
+    return preferred >= 0 ? preferred : majority_successor(c, placement, staying);
 }
 
 struct map *replicas_evict(struct coordinator *c, struct node_set *close)
