@@ -17,6 +17,7 @@ struct restores {
     uint64_t seq;              /* The last row in the snapshot. */
     uint32_t lost_incarnation; /* The last one before the restore. */
     uint32_t map;              /* The newest one in the snapshot. */
+    uint32_t lost_map;         /* The newest one at the time of the restore. */
     bool has_struck_coordinator;
 };
 
@@ -86,6 +87,7 @@ static void restore(struct restores *r)
     disks_copy_free(r->snapshot);
     r->snapshot = NULL;
     r->restored = m;
+    r->lost_map = chosen_newest(oracle_chosen(r->oracle))->number;
     r->lost_incarnation = m->incarnation_max;
     r->has_struck_coordinator |= machine_is_coordinator(m);
     m->restored_us = r->sim->now_us;
@@ -93,10 +95,25 @@ static void restore(struct restores *r)
     oracle_restored(r->oracle, m->self->id);
 }
 
+/* Every peer remembers a later mark, so none of them can have confirmed the node. */
+static void check_restored(const struct restores *r)
+{
+    const struct machine *m = r->restored;
+    if (m == NULL || !runs(m) || r->config->spares > 0)
+        return;
+    if (m->role.rollback(m->role.arg)->incarnation <= r->lost_incarnation && !m->driver.unconfirmed)
+        sim_fail(r->sim, "R3", "%s trusts its restored disk", m->self->name);
+    const struct map_born *born = map_born(chosen_newest(oracle_chosen(r->oracle)), m->self->id);
+    if (machine_is_coordinator(m) && !restores_pending(r) &&
+        (born == NULL || born->at <= r->lost_map))
+        sim_fail(r->sim, "R7", "%s has returned although no map readmits it", m->self->name);
+}
+
 static void on_timer(void *arg)
 {
     struct restores *r = arg;
     uint64_t wait_us = LOOK_US;
+    check_restored(r);
     if (r->snapshot == NULL && !restores_pending(r)) {
         take_snapshot(r);
         wait_us = sim_below(r->sim, r->snapshot == NULL ? LOOK_US : r->config->duration_us / 2);

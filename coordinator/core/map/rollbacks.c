@@ -64,8 +64,8 @@ static struct map_replica *best_copy(const struct coordinator *c, struct map_pla
     return best;
 }
 
-/* R6. If another replica is chosen, the next maps reset `own`. The other masters of a prefix keep
- * their own writes. */
+/* R6. If another replica is chosen, the next maps reset `own`, which is possible only in
+ * quarantine. The other masters of a prefix keep their own writes. */
 static void accept_loss(const struct coordinator *c, struct map *next, int placement,
                         struct map_replica *own, struct node_set *close)
 {
@@ -73,7 +73,8 @@ static void accept_loss(const struct coordinator *c, struct map *next, int place
     const bool masters = maps_has_masters(c, placement);
     const hlc_ts synced = own->ts;
     hlc_ts cut = hlc_from_ms(rollback_complete_ms(&c->rollbacks.of[own->node], p, own)) + 1;
-    const struct map_replica *best = masters || own->member ? own : best_copy(c, p, own, &cut);
+    const bool stays = masters || own->member || !rollbacks_in_quarantine(c, own->node);
+    const struct map_replica *best = stays ? own : best_copy(c, p, own, &cut);
     majority_end(p);
     for (struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
         node_set_add(close, r->node);

@@ -32,6 +32,7 @@ static struct {
     uint64_t now_us;
     bool locked;                  /* somebody in doubt has the keys */
     bool misplaced;               /* the keys are not placed here any more */
+    struct blob *rollback;        /* The body of a ROLLBACK record in the log, or NULL. */
     hlc_ts oldest;                /* of the writes in an answer */
     const char *ranges[GONE + 1]; /* that are shared with each node */
 } r;
@@ -214,6 +215,8 @@ static int begin_with(struct map_placement shared, node_id gone)
     r.p = participant_new(&config, &resource);
     r.now_us = SECOND;
     r.ranges[SELF] = r.ranges[OTHER] = "ranges";
+    if (r.rollback != NULL)
+        participant_restore(r.p, &(struct record){.kind = RECORD_ROLLBACK, .body = r.rollback});
     participant_restored(r.p, hlc_from_ms(BASE_MS), WATERMARK, 0);
     participant_merged(r.p, OTHER, 7);
     participant_start(r.p, r.now_us, BASE_MS, &r.effects);
@@ -252,6 +255,7 @@ static int teardown(void **state)
     (void)state;
     effects_free(&r.effects);
     participant_free(r.p);
+    blob_unref(r.rollback);
     memset(&r, 0, sizeof r);
     return 0;
 }
@@ -657,12 +661,32 @@ static void writes_to_a_prefix_that_has_moved_away_do_not_block_the_rest(void **
     expect_question(7);
 }
 
+/* THIRD may have writes of the lost incarnation that the source of the initial copy lacks. */
+static void a_restored_master_fetches_its_own_writes_from_every_other(void **state)
+{
+    (void)state;
+    r.ranges[THIRD] = "ranges";
+    r.rollback = rollback_encode(
+        &(struct rollback){.stage = ROLLBACK_REPAIRING, .incarnation = INCARNATION - 1, .map = 1});
+    begin_with((struct map_placement){.replicas = 3,
+                                      .replica = {{SELF, .state = REPLICA_COPYING},
+                                                  {OTHER, .state = REPLICA_FULL},
+                                                  {THIRD, .state = REPLICA_FULL}}},
+               0);
+    third_connects();
+    wait_us(100000);
+    assert_int_not_equal(asked(OTHER, SELF), 0);
+    assert_int_not_equal(asked(THIRD, SELF), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define MERGE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         MERGE_TEST(what_comes_counts_when_it_is_durable),
         MERGE_TEST(an_answer_counts_once),
+        cmocka_unit_test_teardown(a_restored_master_fetches_its_own_writes_from_every_other,
+                                  teardown),
         MERGE_TEST(what_is_refused_is_tried_again),
         MERGE_TEST(a_question_without_an_answer_is_put_again),
         MERGE_TEST(a_question_waits_for_something_new),
