@@ -88,6 +88,8 @@ static void accept_loss(const struct coordinator *c, struct map *next, int place
             r->state = REPLICA_OUT;
             r->ts = has_cut ? r->ts : cut;
             r->apart = AT_CEILING;
+        } else if (r->state <= REPLICA_COPYING && r->since <= next->number) {
+            r->since = next->number + 1; /* A new master begins its initial copy again. */
         }
     }
 }

@@ -50,6 +50,12 @@ static bool copies(const struct participant *p, int placement)
     return own != NULL && own->state == REPLICA_COPYING && merge_has_masters(p, placement);
 }
 
+bool base_is_void(const struct participant *p, int placement)
+{
+    const struct map_replica *own = map_replica(p->map, placement, p->config.self);
+    return own != NULL && copies(p, placement) && p->fills.prefix[placement].since != own->since;
+}
+
 /* ---- asking ---- */
 
 static bool stays(const struct map_replica *r)

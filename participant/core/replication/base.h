@@ -20,6 +20,8 @@ struct base {
 
 /* Forgets the question that is out, and the piece that is held. */
 void base_free(struct participant *p);
+/* Whether the pieces so far may contain writes whose loss an operator has since accepted. */
+bool base_is_void(const struct participant *p, int placement);
 /* After a rollback, moves this master's sequence beyond all numbers that it may have used. */
 void base_skip_numbers(struct participant *p, int placement);
 /* Stores the piece that is held, and asks for the next one, as far as that can be. */

@@ -96,6 +96,8 @@ static enum copy_stage stage_told(const struct participant *p, int placement)
 {
     const struct fill *f = &p->fills.prefix[placement];
     enum replica_state state = own_state(p, placement);
+    if (base_is_void(p, placement))
+        return COPY_FAR;
     if (state == REPLICA_JOINING && f->stage == COPY_WHOLE)
         return COPY_WHOLE;
     return fill_has_versions(f) ? COPY_FOLLOWS : f->stage;
@@ -418,6 +420,11 @@ void fill_map_came(struct participant *p)
             f->bytes = 0;
             continue;
         }
+        if (base_is_void(p, i)) {
+            begin_round(f, 0);
+            f->stage = COPY_FAR;
+            f->since = r->since;
+        }
         if (merge_has_masters(p, i))
             continue; /* base.c copies it */
         if (r->state == REPLICA_FOLLOWING) {
@@ -678,6 +685,9 @@ bool fill_restore(struct participant *p, const struct record *record)
     if (quarantine_holds(p) || r.map <= p->quarantine.rollback.reset_map)
         return true; /* R9 in quarantine.c. */
     struct fill *f = &p->fills.prefix[r.placement];
+    const struct map_replica *own = map_replica(p->map, r.placement, p->config.self);
+    if (own != NULL && r.map >= own->since)
+        f->since = own->since;
     begin_round(f, r.from);
     if (r.from == 0)
         watch_copied_all(p, r.to);

@@ -31,6 +31,7 @@ struct fill {
     uint64_t heard_us; /* when it asked, or had the last one */
     uint32_t pieces;   /* of this request that have come */
     uint32_t storing;  /* of all that have come: not durable yet */
+    uint32_t since; /* A new master copies again when the map changes this field of its replica. */
     /* of a follower */
     hlc_ts reached;    /* it is complete up to then, durably */
     uint64_t fresh_us; /* and has all that any client was told of before; 0: not known */

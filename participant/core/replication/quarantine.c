@@ -8,6 +8,8 @@
  *   R10  It never votes for a lost incarnation, and never takes a missing record for an abort. */
 #include "participant/core/replication/quarantine.h"
 
+#include <sys/param.h>
+
 #include "participant/core/decide.h"
 #include "participant/core/participant.h"
 
@@ -31,7 +33,8 @@ bool quarantine_restore(struct participant *p, const struct record *record)
 
 bool quarantine_may_have_lost(const struct participant *p, const struct txid *txid)
 {
-    return rollback_may_have_lost(&p->quarantine.rollback, txid, p->config.txid_skew_ms);
+    return p->quarantine.rollback.stage != ROLLBACK_OVER ||
+           rollback_may_have_lost(&p->quarantine.rollback, txid, p->config.txid_skew_ms);
 }
 
 static const struct map_replica *own_replica(const struct participant *p, int placement)
@@ -165,6 +168,8 @@ static void review(struct participant *p)
     if (ends)
         end_quarantine(p);
     if (r->stage == ROLLBACK_REPAIRING && is_repaired(p)) {
+        /* The clocks that dated the rollback may be behind, but no lost commit is above this. */
+        r->to_ms = MAX(r->to_ms, hlc_to_ms(p->map->ceiling));
         r->stage = ROLLBACK_OVER;
         note(p);
     }
