@@ -679,12 +679,44 @@ static void a_restored_master_fetches_its_own_writes_from_every_other(void **sta
     assert_int_not_equal(asked(THIRD, SELF), 0);
 }
 
+static void a_new_master_copies_again_after_a_loss_was_accepted(void **state)
+{
+    (void)state;
+    wait_us(100000);
+    answer(expect_question(7), 7, 1, NULL);
+    wait_us(100000);
+    give_piece(expect(EFFECT_SEND, MSG_BASE_ASK)->msg->base_ask.request, 7);
+    store();
+    wait_us(100000);
+    assert_true(participant_is_whole(r.p, 0));
+    struct map *map = map_copy(participant_map(r.p));
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    map->number = map->placement[0].replica[0].since = 2;
+    m->map.body = map_encode(map, false);
+    map_free(map);
+    receive(HOME, m);
+    assert_false(participant_is_whole(r.p, 0));
+}
+
+static void a_rollback_that_slow_clocks_have_dated_aborts_nothing(void **state)
+{
+    (void)state;
+    r.rollback = rollback_encode(&(struct rollback){
+        .stage = ROLLBACK_QUARANTINED, .incarnation = INCARNATION - 1, .to_ms = BASE_MS - 600000});
+    begin(REPLICA_FULL, REPLICA_FULL);
+    receive(HOME, msg_new(MSG_OUTCOME, &(struct tx_head){.txid = txid_make(BASE_MS, SELF, 1)}));
+    assert_int_equal(expect(EFFECT_SEND, MSG_RESULT)->msg->result.status, ASSENT_EXPIRED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define MERGE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         MERGE_TEST(what_comes_counts_when_it_is_durable),
         MERGE_TEST(an_answer_counts_once),
+        cmocka_unit_test_setup_teardown(a_new_master_copies_again_after_a_loss_was_accepted,
+                                        setup_new, teardown),
+        cmocka_unit_test_teardown(a_rollback_that_slow_clocks_have_dated_aborts_nothing, teardown),
         cmocka_unit_test_teardown(a_restored_master_fetches_its_own_writes_from_every_other,
                                   teardown),
         MERGE_TEST(what_is_refused_is_tried_again),
