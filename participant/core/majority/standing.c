@@ -75,6 +75,8 @@ void standing_send(struct participant *p)
 {
     const struct replica_set *s;
     struct node_set told = {0};
+    if (p->quarantine.unconfirmed)
+        return; /* These may be the positions of a restored disk. */
     node_set_add(&told, p->config.self);
     TAILQ_FOREACH (s, &p->sets.all, link) {
         for (int i = 0; s->placement >= 0 && i < set_placement(p, s)->replicas; i++) {

@@ -198,13 +198,13 @@ struct liaison {
     struct timers timers;
     hlc_ts floor;             /* the last that was emitted */
     struct rollback rollback; /* As of this start. */
-    bool confirmed;           /* The peers have checked this start for a restored disk. */
     hlc_ts newest;            /* prepare_ts */
     struct part *parts;
     struct piece *pieces;
     struct turns turns;
     struct ids ids;
     struct witnesses witnesses;
+    bool confirmed;      /* The peers have checked this start for a restored disk. */
     bool hears_decision; /* The event of this step is a coordinator's DECIDE. */
 
     TAILQ_HEAD(, part) decided; /* DECIDED to FINISHING, the newest first */
