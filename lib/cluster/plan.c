@@ -392,8 +392,13 @@ static bool join(struct plan *p, int placement)
     for (int i = 0; i < made->replicas; i++) {
         struct map_replica *into = &made->replica[i];
         const struct map_replica *r = map_replica(p->map, placement, into->node);
-        if (r != NULL && r->since > into->since)
-            into->since = r->since;
+        if (r != NULL && r->since != into->since) {
+            into->since = r->since > into->since ? r->since : into->since;
+            if (into->state == REPLICA_FULL)
+                node_set_add(&p->made->mixing, into->node);
+            if (into->since > p->made->mixing_since)
+                p->made->mixing_since = into->since;
+        }
         if (r != NULL && r->ts > into->ts)
             into->ts = r->ts;
     }

@@ -173,6 +173,10 @@ struct map {
     uint32_t closed_at[NODES_MAX + 1];
     uint32_t listed;
     struct map_listed *list; /* ascending by txid */
+    /* Only in a plan, and not encoded: the nodes at which it merges replicas of different ages, and
+     * the greatest `since` among those. */
+    struct node_set mixing;
+    uint32_t mixing_since;
 };
 
 /* A rescue goes on at the next multiple of this: above whatever the lost coordinators have decided

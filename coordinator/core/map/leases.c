@@ -229,7 +229,7 @@ void leases_ask(struct coordinator *c, const struct event *e)
     struct maps *s = &c->maps;
     const struct msg_lease_ask *ask = &e->msg->lease_ask;
     node_id node = e->from.node;
-    const bool intact = rollbacks_lease_asked(c, node);
+    const bool intact = rollbacks_lease_asked(c, node, ask->map);
     bool working = health_lease_asked(c, node) && intact;
     if (s->since_us[node] == 0 || (working && leases_lost(c, node)))
         s->since_us[node] = c->now_us;

@@ -214,6 +214,35 @@ static bool outdates(const struct coordinator *c, const struct map *m, char *why
     return true;
 }
 
+/* A merged replica counts as copied when its newer part was, which would hide that the older part
+ * comes from a restored disk. */
+static bool hides_rollback(const struct coordinator *c, const struct map *m, char *why,
+                           size_t why_size)
+{
+    struct node_set restored = {0};
+    char names[NAMES_BYTES];
+    for (node_id node = 1; node <= NODES_MAX; node++)
+        if (node_set_has(&m->mixing, node) && c->rollbacks.of[node].stage != ROLLBACK_OVER)
+            node_set_add(&restored, node);
+    if (!say_names(c, &restored, names, sizeof names))
+        return false;
+    snprintf(why, why_size,
+             "cannot merge prefixes until the restored disk of %s is repaired; see 'assent status'",
+             names);
+    return true;
+}
+
+/* Whether such a node has not reported since its newer copy, so its rollback may be unknown. */
+static bool awaits_report(const struct coordinator *c, const struct map *m)
+{
+    const uint32_t needed =
+        m->mixing_since < c->maps.map->number ? m->mixing_since : c->maps.map->number;
+    for (node_id node = 1; node <= NODES_MAX; node++)
+        if (node_set_has(&m->mixing, node) && c->rollbacks.intact_map[node] < needed)
+            return true;
+    return false;
+}
+
 struct map *order_plan(struct coordinator *c)
 {
     const struct coordinator_files *files = c->config.files;
@@ -237,13 +266,17 @@ struct map *order_plan(struct coordinator *c)
     }
     struct map *m =
         files->plan(files->arg, &o->by, now, blob_bytes(o->text), &status, why, sizeof why);
-    if (m != NULL && outdates(c, m, why, sizeof why)) {
+    if (m != NULL && (outdates(c, m, why, sizeof why) || hides_rollback(c, m, why, sizeof why))) {
         map_free(m);
         m = NULL;
         status = ASSENT_CONFIG;
     }
     if (m == NULL) {
         finish(c, status, why);
+        return NULL;
+    }
+    if (awaits_report(c, m)) {
+        map_free(m);
         return NULL;
     }
     memcpy(m->closed_at, now->closed_at, sizeof m->closed_at);

@@ -31,10 +31,12 @@ bool rollbacks_in_quarantine(const struct coordinator *c, node_id node)
     return c->rollbacks.of[node].stage == ROLLBACK_QUARANTINED;
 }
 
-bool rollbacks_lease_asked(struct coordinator *c, node_id node)
+bool rollbacks_lease_asked(struct coordinator *c, node_id node, uint32_t map)
 {
-    if (!node_set_has(&c->rollbacks.announced, node))
+    if (!node_set_has(&c->rollbacks.announced, node)) {
         rollbacks_forget(c, node);
+        c->rollbacks.intact_map[node] = map;
+    }
     node_set_drop(&c->rollbacks.announced, node);
     return !rollbacks_in_quarantine(c, node);
 }

@@ -10,6 +10,7 @@
 struct coordinator;
 
 struct rollbacks {
+    uint32_t intact_map[NODES_MAX + 1]; /* The last map that a node reported without a rollback. */
     struct rollback own;
     bool unconfirmed;                  /* As in struct event. */
     struct rollback of[NODES_MAX + 1]; /* The last reports. They are zero for intact nodes. */
@@ -21,7 +22,7 @@ struct rollbacks {
 void rollbacks_report(struct coordinator *c, const struct event *e);
 void rollbacks_forget(struct coordinator *c, node_id node);
 /* Call it for each LEASE_ASK. Returns whether the request counts as a sign of life. */
-bool rollbacks_lease_asked(struct coordinator *c, node_id node);
+bool rollbacks_lease_asked(struct coordinator *c, node_id node, uint32_t map);
 bool rollbacks_in_quarantine(const struct coordinator *c, node_id node);
 /* Return the next map, which the caller owns, and the nodes that it fences; or NULL. The first is
  * an eviction. */
