@@ -7,7 +7,7 @@
     <version>0.3.0</version>
   </parent>
   <artifactId>assent-spring-boot-starter</artifactId>
-  <description>Makes Assent the transaction manager of a Spring Boot 3 application</description>
+  <description>Makes Assent the transaction manager of a Spring Boot application</description>
 
   <dependencyManagement>
     <dependencies>

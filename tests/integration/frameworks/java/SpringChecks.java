@@ -91,12 +91,16 @@ final class SpringChecks {
                     () -> start("--assent.data-sources.other=shop", "--assent.data-sources.typo=ledger"));
             start("--assent.excluded-data-sources=other");
         });
-        Checks.check("a nested transaction and an isolation level are rejected", () -> {
+        Checks.check("a nested transaction is rejected", () -> {
             TransactionTemplate other = new TransactionTemplate(manager);
             other.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
             Checks.fails(TransactionException.class, "nested", () -> required.execute(outer -> other.execute(s -> 0)));
-            other.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
-            Checks.fails(TransactionException.class, "isolation", () -> other.execute(s -> 0));
+        });
+        Checks.check("an isolation level applies in both databases, and only to its transaction", () -> {
+            TransactionTemplate strict = new TransactionTemplate(manager);
+            strict.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
+            Checks.equal(strict.execute(status -> isolation(context)), "serializable, reads lock");
+            Checks.equal(required.execute(status -> isolation(context)), "read committed, reads do not lock");
         });
         Checks.check("Spring Boot's own data source commits with a key, through TLS and a token", () -> {
             try (ConfigurableApplicationContext single = new SpringApplicationBuilder(Defaults.class)
@@ -134,6 +138,17 @@ final class SpringChecks {
         applications.forEach(SpringSteps::halt);
         applications.get(0).haltWithMessages();
         System.out.println("HALTED");
+    }
+
+    /** In MariaDB and MySQL, a plain read locks its rows only at SERIALIZABLE. */
+    private static String isolation(ConfigurableApplicationContext context) {
+        String read = "SELECT balance FROM account WHERE name = 'carol'";
+        new JdbcTemplate(context.getBean("shopDataSource", DataSource.class)).queryForList(read);
+        boolean locks =
+                new JdbcTemplate(Bank.POOLS.get(second)).queryForList(read + " FOR UPDATE SKIP LOCKED").isEmpty();
+        return new JdbcTemplate(context.getBean("ledgerDataSource", DataSource.class))
+                .queryForObject("SHOW transaction_isolation", String.class)
+                + (locks ? ", reads lock" : ", reads do not lock");
     }
 
     /** Adds options to a command line, and removes those that they replace. */

@@ -56,6 +56,7 @@ final class AssentTransaction implements Transaction {
     private final Future<?> timeout;
     private volatile int status = STATUS_ACTIVE;
     private volatile Throwable rollbackCause;
+    private volatile Isolation isolation;
     private volatile String chosenId;
     private volatile String finalId;
     private boolean hasOperations;
@@ -86,6 +87,19 @@ final class AssentTransaction implements Transaction {
     /** Returns the idempotency key, which is fixed when the prepare begins. */
     String id() {
         return finalId;
+    }
+
+    /** Returns null if each connection keeps the level of its pool. */
+    Isolation isolation() {
+        return isolation;
+    }
+
+    void setIsolation(Isolation level) {
+        requireOpen();
+        if (!branches.isEmpty()) {
+            throw new IllegalStateException("set the isolation level before the transaction obtains a connection");
+        }
+        isolation = level;
     }
 
     void setId(String id) {

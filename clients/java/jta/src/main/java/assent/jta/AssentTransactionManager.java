@@ -111,6 +111,16 @@ public final class AssentTransactionManager
         required().setId(Objects.requireNonNull(id));
     }
 
+    /**
+     * Sets the isolation level of the current transaction in each database.
+     *
+     * @param level one of the levels that {@link java.sql.Connection} defines
+     * @throws IllegalStateException if the transaction has already obtained a connection
+     */
+    public void setTransactionIsolation(int level) {
+        required().setIsolation(Isolation.of(level));
+    }
+
     @Override
     public void begin() throws NotSupportedException {
         if (current.get() != null) {

@@ -107,6 +107,7 @@ final class DatabaseBranch {
         if (xa) {
             // XA START fails if the connection is already in a transaction.
             connection.setAutoCommit(false);
+            applyIsolation();
             execute(branch.begin());
             return;
         }
@@ -118,6 +119,18 @@ final class DatabaseBranch {
                     e.getSQLState(), e);
         }
         connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
+        applyIsolation();
+    }
+
+    /** Unlike the driver's method, the statement leaves no setting in a pooled session. */
+    private void applyIsolation() throws SQLException {
+        if (transaction.isolation() != null) {
+            execute(List.of(transaction.isolation().statement()));
+        }
+    }
+
+    int isolationLevel() throws SQLException {
+        return transaction.isolation() == null ? connection.getTransactionIsolation() : transaction.isolation().level();
     }
 
     /**

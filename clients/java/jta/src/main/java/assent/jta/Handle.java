@@ -116,8 +116,10 @@ final class Handle {
                 branch.watchForEnd();
             }
             return branch.use(target instanceof Statement statement ? statement : null, () -> {
-                if (name.equals("setTransactionIsolation")) {
-                    if (!first.equals(connection.getTransactionIsolation())) {
+                if (name.equals("getTransactionIsolation")) {
+                    return branch.isolationLevel();
+                } else if (name.equals("setTransactionIsolation")) {
+                    if (!first.equals(branch.isolationLevel())) {
                         throw new SQLException("the branch has already begun; set the isolation level on the pool",
                                 "25001");
                     }

@@ -3,13 +3,13 @@ package assent.spring;
 import assent.client.AssentClient;
 import assent.jta.AssentTransactionManager;
 import assent.jta.XaRecovery;
+import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
-import org.springframework.boot.autoconfigure.transaction.TransactionManagerCustomizers;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
@@ -17,17 +17,28 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.jta.JtaTransactionManager;
+import org.springframework.util.ClassUtils;
 
-/** Makes Assent the application's transaction manager. */
+/** Makes Assent the application's transaction manager. Spring Boot 3 and 4 use different package names. */
 @AutoConfiguration(beforeName = {
     "org.springframework.boot.autoconfigure.jdbc.DataSourceTransactionManagerAutoConfiguration",
     "org.springframework.boot.autoconfigure.jms.activemq.ActiveMQAutoConfiguration",
     "org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration",
     "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
     "org.springframework.boot.autoconfigure.transaction.TransactionAutoConfiguration",
-    "org.springframework.boot.autoconfigure.transaction.jta.JtaAutoConfiguration"})
+    "org.springframework.boot.autoconfigure.transaction.jta.JtaAutoConfiguration",
+    "org.springframework.boot.activemq.autoconfigure.ActiveMQAutoConfiguration",
+    "org.springframework.boot.artemis.autoconfigure.ArtemisAutoConfiguration",
+    "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration",
+    "org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration",
+    "org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration",
+    "org.springframework.boot.transaction.jta.autoconfigure.JtaAutoConfiguration"})
 @EnableConfigurationProperties(AssentProperties.class)
 public class AssentAutoConfiguration {
+    private static final List<String> CUSTOMIZERS = List.of(
+            "org.springframework.boot.autoconfigure.transaction.TransactionManagerCustomizers",
+            "org.springframework.boot.transaction.autoconfigure.TransactionManagerCustomizers");
+
     @Bean
     @ConditionalOnMissingBean
     AssentClient assentClient(AssentProperties properties, ObjectProvider<SslBundles> bundles) {
@@ -52,11 +63,19 @@ public class AssentAutoConfiguration {
     /** This bean is unconditional: if a local manager replaced it, each database would commit separately. */
     @Bean
     @Primary
-    JtaTransactionManager transactionManager(AssentTransactionManager manager,
-            ObjectProvider<TransactionManagerCustomizers> customizers) {
-        JtaTransactionManager adapter = new JtaTransactionManager(manager, manager);
+    JtaTransactionManager transactionManager(AssentTransactionManager manager, ListableBeanFactory beans)
+            throws ReflectiveOperationException {
+        JtaTransactionManager adapter = new SpringTransactionManager(manager);
+        adapter.setAllowCustomIsolationLevels(true);
         adapter.setTransactionSynchronizationRegistry(manager);
-        customizers.ifAvailable(all -> all.customize((TransactionManager) adapter));
+        for (String name : CUSTOMIZERS) {
+            if (ClassUtils.isPresent(name, getClass().getClassLoader())) {
+                Class<?> type = Class.forName(name);
+                for (Object customizers : beans.getBeanProvider(type)) {
+                    type.getMethod("customize", TransactionManager.class).invoke(customizers, adapter);
+                }
+            }
+        }
         return adapter;
     }
 

@@ -1,14 +1,16 @@
 package assent.spring;
 
 import assent.jta.AssentDataSource;
+import assent.jta.AssentTransactionManager;
+import jakarta.transaction.TransactionManager;
+import jakarta.transaction.UserTransaction;
 import java.sql.SQLException;
 import javax.sql.DataSource;
+import org.hibernate.engine.transaction.jta.platform.internal.AbstractJtaPlatform;
 import org.springframework.beans.factory.BeanInitializationException;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.BeanPostProcessor;
-import org.springframework.boot.orm.jpa.hibernate.SpringJtaPlatform;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
-import org.springframework.transaction.jta.JtaTransactionManager;
 
 /** Switches a persistence unit to JTA if it uses an Assent data source. Otherwise Hibernate would not flush it. */
 final class HibernateEnlister implements BeanPostProcessor {
@@ -23,9 +25,30 @@ final class HibernateEnlister implements BeanPostProcessor {
         if (bean instanceof LocalContainerEntityManagerFactoryBean factory && isAssent(factory.getDataSource())) {
             factory.setJtaDataSource(factory.getDataSource());
             factory.getJpaPropertyMap().put("hibernate.transaction.jta.platform",
-                    new SpringJtaPlatform(beans.getBean(JtaTransactionManager.class)));
+                    new Platform(beans.getBean(AssentTransactionManager.class)));
         }
         return bean;
+    }
+
+    /** Spring Boot has such a class, but its name depends on the version. */
+    private static final class Platform extends AbstractJtaPlatform {
+        private static final long serialVersionUID = 1;
+
+        private final transient AssentTransactionManager manager;
+
+        Platform(AssentTransactionManager manager) {
+            this.manager = manager;
+        }
+
+        @Override
+        protected TransactionManager locateTransactionManager() {
+            return manager;
+        }
+
+        @Override
+        protected UserTransaction locateUserTransaction() {
+            return manager;
+        }
     }
 
     private static boolean isAssent(DataSource source) {

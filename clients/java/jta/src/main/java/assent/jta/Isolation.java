@@ -1,0 +1,17 @@
+package assent.jta;
+
+import java.sql.Connection;
+
+/** An isolation level of JDBC, and the statement that sets it for one transaction. */
+record Isolation(int level, String statement) {
+    static Isolation of(int level) {
+        String name = switch (level) {
+            case Connection.TRANSACTION_READ_UNCOMMITTED -> "READ UNCOMMITTED";
+            case Connection.TRANSACTION_READ_COMMITTED -> "READ COMMITTED";
+            case Connection.TRANSACTION_REPEATABLE_READ -> "REPEATABLE READ";
+            case Connection.TRANSACTION_SERIALIZABLE -> "SERIALIZABLE";
+            default -> throw new IllegalArgumentException(level + " is not an isolation level");
+        };
+        return new Isolation(level, "SET TRANSACTION ISOLATION LEVEL " + name);
+    }
+}
