@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import os
 from contextlib import ExitStack, contextmanager
-from typing import Any, Iterator, Mapping
+from functools import cache
+from operator import attrgetter
+from typing import Any, Iterable, Iterator, Mapping
 
 from django.db import Error, connections, transaction
 
@@ -35,8 +37,10 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
                 raise RuntimeError(f"the database {wrapper.alias!r} is already in a transaction; "
                                    "assent.django.atomic() must be the outermost atomic block")
             blocks.enter_context(block_of(wrapper))
-        with client.atomic({name: each.connection for name, each in wrappers.items()}, id=id, within=within) as txn:
+        drivers = {name: each.connection for name, each in wrappers.items()}
+        with ExitStack() as translation, client.atomic(drivers, id=id, within=within) as txn:
             yield txn
+            translation.enter_context(django_errors(wrappers.values()))  # It covers only the commit.
             for wrapper in wrappers.values():
                 if wrapper.needs_rollback:
                     raise Aborted({"reason": "SQL_FAILED",
@@ -46,6 +50,33 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
             wrapper.run_on_commit = []
     for alias, function, robust in hooks:
         transaction.on_commit(function, using=alias, robust=robust)
+
+
+@cache
+def error_type(of_django: type[Error], of_driver: type[Exception]) -> Any:
+    """Returns a subclass of both types. Its instances show the attributes of their cause, which the driver raised."""
+    members: dict[str, Any] = {name: property(attrgetter(f"__cause__.{name}"))
+                               for name in ("pgcode", "pgerror", "cursor", "diag", "pgconn", "pgresult")
+                               if hasattr(of_driver, name)}
+    members["__module__"] = of_django.__module__
+    members["__reduce__"] = lambda self: (of_django, self.args)  # Pickle cannot find this class by its name.
+    return type(of_django.__name__, (of_driver, of_django), members)
+
+
+@contextmanager
+def django_errors(wrappers: Iterable[Any]) -> Iterator[None]:
+    """Gives a driver's error the type that Django would raise, in addition to its own."""
+    try:
+        yield
+    except Exception as error:
+        for wrapper in wrappers:
+            try:
+                wrapper.wrap_database_errors.__exit__(type(error), error, None)
+            except Error as translated:
+                both = error_type(type(translated), type(error))(*error.args)
+                vars(both).update(vars(error))
+                raise both from error
+        raise
 
 
 @contextmanager

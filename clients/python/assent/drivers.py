@@ -233,7 +233,8 @@ class PostgresqlBranch(OpenBranch):
 
     def detach(self) -> None:
         with self.bracket.preparing(self.branch) as statements:
-            self.execute(statements)
+            # Psycopg 2 sends ROLLBACK in leave(), and the server logs a warning if no transaction is open then.
+            self.execute(statements + "; BEGIN" * (not hasattr(self.connection, "pgconn")))
         self.leave()
         self.connection.autocommit = self.autocommit
 

@@ -29,6 +29,15 @@ class Drivers(Case):
             execute(connection, insert(self.id_))
         t.put(f"dc1/item/{self.id_}", "")
 
+    def test_a_commit_causes_no_warning_in_postgresql(self):
+        for c in self.each():
+            notices = getattr(c["ledger"], "notices", [])
+            if hasattr(c["ledger"], "add_notice_handler"):
+                c["ledger"].add_notice_handler(notices.append)
+            with db.atomic(**c, within=DEADLINE) as t:
+                self.work(t)
+            self.assertEqual(notices, [])
+
     def test_an_event_is_published_with_the_rows(self):
         for c in self.each():
             with closing(db.watch("dc1/orders")) as watch:

@@ -1,9 +1,12 @@
 """SQLAlchemy's sessions and Django's atomic blocks."""
 
+import pickle
 from contextlib import suppress
 
 import assent.django
 import assent.sqlalchemy
+import django.db
+import psycopg
 from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, Case, db, engine, execute, insert, places, prepared
 from django.db import connections, transaction
 from harness import eventually
@@ -141,6 +144,16 @@ class Django(Case):
             execute(connections[name], insert(self.id_))
             transaction.on_commit(self.look, using=name)
         return t.put(f"dc1/item/{self.id_}", "")
+
+    def test_django_errors_at_the_commit_have_the_types_of_django_and_of_the_driver(self):
+        with self.assertRaises(django.db.IntegrityError) as caught, self.atomic() as t:
+            self.work(t)
+            execute(connections["ledger"], "INSERT INTO trial_deferred VALUES (1), (1)")
+        self.assertIsInstance(caught.exception, psycopg.errors.UniqueViolation)
+        self.assertEqual((caught.exception.diag.table_name, caught.exception.__cause__.sqlstate),
+                         ("trial_deferred", "23505"))
+        self.assertIsInstance(pickle.loads(pickle.dumps(caught.exception)), django.db.IntegrityError)
+        self.nowhere()
 
     def look(self):
         self.seen.append((places(self.id_), [connections[name].in_atomic_block for name in DATABASES]))
