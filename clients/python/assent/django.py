@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 from contextlib import ExitStack, contextmanager
-from functools import cache
 from operator import attrgetter
 from typing import Any, Iterable, Iterator, Mapping
 
@@ -52,7 +51,6 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
         transaction.on_commit(function, using=alias, robust=robust)
 
 
-@cache
 def error_type(of_django: type[Error], of_driver: type[Exception]) -> Any:
     """Returns a subclass of both types. Its instances show the attributes of their cause, which the driver raised."""
     members: dict[str, Any] = {name: property(attrgetter(f"__cause__.{name}"))

@@ -12,6 +12,7 @@ leases=1 cluster_make modes
 cat >"$WORK/prefixes" <<'END'
   - {prefix: "q/", participants: [dc3-p, dc1-p, dc2-p], writes: majority}
   - {prefix: "m/", participants: [dc1-p, dc2-p, dc3-p], merge: last-write}
+  - {prefix: "dc3/x/", participants: [dc1-p, dc3-p]}
   - {prefix: "f/", participants: [dc1-p], followers: [dc3-p]}
 END
 sed -i "/^placement:/r $WORK/prefixes" "$cluster/cluster.yaml"
@@ -47,6 +48,8 @@ start dc3-p
 ok 'even after a restart, it refuses the prefix that it alone holds' eventually says 'restored to an earlier state' get --timeout 1s dc3/k
 is 'a lost commit is not reported as aborted' "$(outcome_of "$txid")" expired
 ok 'doctor says what is missing' eventually says "dc3-p was restored.*missing records from 20" doctor
+eventually "$ASSENT" prefix set dc3/x/ --participants dc3-p --yes >/dev/null
+fails 'a merge with a fresh copy cannot hide the loss' 78 'restored disk of dc3-p' "$ASSENT" prefix remove dc3/x/ --yes
 fails 'the command needs a confirmation' 64 'confirm dc3-p' "$ASSENT" accept-loss dc3-p
 fails 'it needs a node' 64 'no node' "$ASSENT" accept-loss dc9-p
 ok 'it leaves an intact node alone' says '^nothing to accept' accept-loss dc1-p
