@@ -152,10 +152,54 @@ void restores_check_marks(const struct restores *r)
     marks_free(marks);
 }
 
+static const struct client_name admin = {"k1"};
+
+/* A takeover cannot finish if the restored member and those that copy anew leave no majority. An
+ * operator then fails over to the successor. */
+static bool fail_over(struct restores *r, const struct map *map, int placement)
+{
+    const struct map_placement *p = &map->placement[placement];
+    const struct map_replica *own = map_replica(map, placement, r->restored->self->id);
+    const struct map_replica *primary = map_primary(p);
+    struct machine *successor = NULL, *coordinator = NULL;
+    int complete = 0;
+    for (int i = 0; i < p->replicas; i++)
+        complete += p->replica[i].member && p->replica[i].state > REPLICA_COPYING;
+    if (own == NULL || !own->member || primary == NULL || complete > map_members(p) / 2)
+        return false;
+    for (struct machine *m = r->machine; m < r->machine + r->machines; m++) {
+        if (runs(m) && m->self->id == primary->node)
+            successor = m;
+        if (runs(m) && machine_is_coordinator(m) && coordinator == NULL)
+            coordinator = m;
+    }
+    if (successor == NULL || coordinator == NULL)
+        return false;
+    struct writer to = {0}, prefixes = {0};
+    writer_u16(&to, primary->node);
+    writer_u16(&prefixes, (uint16_t)placement);
+    struct msg *request = msg_new(MSG_FAILOVER, NULL);
+    request->failover = (struct msg_failover){.map = map->number,
+                                              .timeout_ms = 60000,
+                                              .cut = machine_status(successor, "follows_upto"),
+                                              .to = writer_blob(&to),
+                                              .prefixes = writer_blob(&prefixes)};
+    sim_say(r->sim, "a failover to %s is ordered", successor->self->name);
+    driver_step(&coordinator->driver,
+                &(struct event){.kind = EVENT_MESSAGE, .client = &admin, .msg = request});
+    msg_unref(request);
+    return true;
+}
+
 bool restores_accept_loss(struct restores *r)
 {
-    static const struct client_name admin = {"k1"};
-    if (!restores_pending(r) || !runs(r->restored) || !has_last_copy(r, r->restored))
+    const struct map *map = chosen_newest(oracle_chosen(r->oracle));
+    if (!restores_pending(r) || !runs(r->restored))
+        return false;
+    for (int p = 0; p < map->placements; p++)
+        if (fail_over(r, map, p))
+            return true;
+    if (!has_last_copy(r, r->restored))
         return false;
     struct msg *request = msg_new(MSG_ACCEPT_LOSS, NULL);
     sim_say(r->sim, "the loss of %s is accepted", r->restored->self->name);

@@ -16,8 +16,8 @@ void restores_free(struct restores *r);
 void restores_stop(struct restores *r);
 /* Whether a restored node has not recovered yet. */
 bool restores_pending(const struct restores *r);
-/* Accepts the loss as an operator would, if the restored node has the last copy of a prefix.
- * Returns whether it has done so. */
+/* Accepts the loss as an operator would, if the restored node has the last copy of a prefix, or
+ * if a takeover cannot finish without it. Returns whether it has done so. */
 bool restores_accept_loss(struct restores *r);
 /* Call it at the end. The fault would never strike if no marks were stored. */
 void restores_check_marks(const struct restores *r);

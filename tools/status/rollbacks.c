@@ -4,6 +4,7 @@
 
 #include "lib/cluster/write.h"
 #include "lib/system/utc.h"
+#include "tools/status/majority.h"
 #include "tools/status/node_status.h"
 
 #define PREFIXES_NAMED 8
@@ -62,6 +63,20 @@ static bool lacks_majority(const struct answers *a, const struct map_placement *
     return primary != NULL && is_intact(a, primary) && intact <= map_members(p) / 2;
 }
 
+/* Whether a takeover is under way, and too few intact members have a complete copy. */
+static bool is_stuck(const struct answers *a, int placement)
+{
+    const struct map_placement *p = &a->view->map->placement[placement];
+    const struct map_replica *primary = map_primary(p);
+    const assent_node *answer =
+        primary == NULL ? NULL : answer_of(a, cluster_node(a->view->cluster, primary->node));
+    int complete = 0;
+    for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++)
+        complete += r->member && r->state > REPLICA_COPYING && is_intact(a, r);
+    return answer != NULL && majority_is_taking_over(answer->text, placement) &&
+           complete <= map_members(p) / 2;
+}
+
 static void find_prefixes(const struct answers *a, struct node_rollback *r)
 {
     const struct cluster *cluster = a->view->cluster;
@@ -72,6 +87,8 @@ static void find_prefixes(const struct answers *a, struct node_rollback *r)
         if (own != NULL && own->member && r->rollback.stage == ROLLBACK_QUARANTINED &&
             lacks_majority(a, p))
             r->minority = &cluster->placement[i];
+        if (own != NULL && own->member && is_stuck(a, i))
+            r->stuck = &cluster->placement[i];
         if (own == NULL || !rollback_spoils(&r->rollback, own) ||
             (cluster->lease_ms > 0 && rollback_has_intact_copy(p, is_intact, a)))
             continue;
@@ -88,7 +105,12 @@ static void say_participant(const struct answers *a, struct node_rollback *r, st
     const bool external = r->node->database.dialect != SQL_NONE;
     find_prefixes(a, r);
     r->needs_operator = r->prefixes > 0 || external || !leases;
-    if (r->minority != NULL)
+    if (r->stuck != NULL)
+        writer_format(text,
+                      "The takeover of %s may need commits that it has lost: start the other "
+                      "members, and if the takeover does not finish, run 'assent failover'%s",
+                      cluster_word_prefix(r->stuck->prefix).text, r->needs_operator ? ". " : "");
+    else if (r->minority != NULL)
         writer_format(text,
                       "It cannot return while %s has no intact majority: start the other members, "
                       "or convert the prefix with 'assent prefix set --writes all'%s",

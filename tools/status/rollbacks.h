@@ -15,6 +15,7 @@ struct node_rollback {
     bool has_others;                  /* One of the prefixes below has other replicas. */
     bool lacks_older;                 /* It came into sync for one of them after the snapshot. */
     const struct placement *minority; /* It is a standby of this prefix, which lacks a majority. */
+    const struct placement *stuck;    /* The takeover of this prefix may need what it has lost. */
     int facts; /* The length of `text` without the advice to accept the loss, or 0. */
     int prefixes;
     struct bytes *prefix; /* No responding replica has these completely. */
