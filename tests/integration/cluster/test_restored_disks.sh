@@ -7,6 +7,12 @@
 reads() { [ "$("$ASSENT" get --timeout 1s "${@:2}")" = "$1" ]; }
 write() { eventually "$ASSENT" txn "$@" >/dev/null; }
 in_sync() { "$ASSENT" map >"$WORK/map" && ! grep -qE ' (out|copying|joining|leaving)' "$WORK/map"; }
+# The marks file has the time at which the log was complete: see docs/internals/disk-format.md.
+log_is_dated() { od -An -tu8 -j $((128 * 32 + 16)) -N 8 "$cluster/$1/node.db.marks" | grep -q '[1-9]'; }
+# A restored participant learns this map from the answers to its report.
+has_reported() {
+    "$ASSENT" status -o json | jq -e --arg node "$1" '.nodes[] | select(.name == $node).counters.rolled_back_map > 0' >/dev/null
+}
 
 leases=1 cluster_make modes
 cat >"$WORK/prefixes" <<'END'
@@ -19,6 +25,7 @@ sed -i "/^placement:/r $WORK/prefixes" "$cluster/cluster.yaml"
 start_all
 eventually says "^'q/'.*primary" map
 write put k 1 , put q/k 1 , put f/k 1 , put dc3/k 1 , put gone 1
+eventually log_is_dated dc3-p
 snapshot dc3-p
 write put k 2 , put q/k 2 , put f/k 2 , put dc3/k 2 , del gone
 write --dc dc3 put m/k 2
@@ -63,6 +70,8 @@ snapshot dc1-p
 write put f/k 3
 eventually reads 3 f/k --at dc3-p --level eventual
 roll_back dc1-p
+connected
+eventually has_reported dc1-p
 ok 'status suggests a failover' eventually says "refuses.*'f/'.*assent failover" status
 is 'it does not call the node silent' "$(grep -cE 'silent|is cut' "$WORK/said")" 0
 accept_loss dc1-p
