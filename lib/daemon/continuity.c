@@ -83,6 +83,11 @@ static bool is_coordinator(const struct continuity *c)
     return c->driver->role->role == ROLE_COORDINATOR;
 }
 
+static bool is_known_intact(const struct continuity *c)
+{
+    return !c->driver->unconfirmed && c->rollback->stage == ROLLBACK_OVER;
+}
+
 static void arm(struct continuity *c)
 {
     const uint64_t save_us = c->save.body == NULL ? c->save_us : UINT64_MAX;
@@ -153,7 +158,7 @@ static void save_now(struct continuity *c)
     if (c->save.body != NULL)
         return;
     c->save_us = UINT64_MAX;
-    if (!c->driver->unconfirmed && c->rollback->stage == ROLLBACK_OVER)
+    if (is_known_intact(c))
         c->marks->good_ms = MIN(wall_ms(c), c->peer_epoch_ms + now_us(c) / 1000);
     submit(c, &c->save, marks_encode(c->marks));
 }
@@ -180,7 +185,7 @@ static struct msg *mark_msg(const struct continuity *c, const struct mark *mark)
     struct msg *m = msg_new(MSG_MARK, NULL);
     struct writer w = {0};
     const bool withdrawn = is_coordinator(c) && c->rollback->stage != ROLLBACK_OVER;
-    const bool confirmed = !c->driver->unconfirmed && c->rollback->stage == ROLLBACK_OVER;
+    const bool confirmed = is_known_intact(c);
     mark_write(&w, mark);
     writer_u64(&w, wall_ms(c));
     writer_u8(&w, (uint8_t)((confirmed ? FLAG_CONFIRMED : 0) | (withdrawn ? FLAG_WITHDRAWN : 0)));

@@ -458,7 +458,7 @@ static void note_apart(const struct map *before, struct map *m)
         for (int i = 0; i < m->placement[p].replicas; i++) {
             struct map_replica *r = &m->placement[p].replica[i];
             enum replica_state was = before->placement[p].replica[i].state;
-            if (r->apart == UINT64_MAX)
+            if (r->apart == AT_CEILING)
                 r->apart = m->ceiling;
             else if (r->state != REPLICA_OUT && r->state != REPLICA_COPYING &&
                      (r->state != REPLICA_JOINING || was == REPLICA_COPYING))

@@ -207,7 +207,7 @@ static void take_over(const struct coordinator *c, const struct who *who, int pl
         r->ts = cut;
         if (MUTANT(FAILOVER_CUTS_EACH) && joins)
             r->ts = complete_to(c, who, placement, &c->maps.map->placement[placement].replica[i]);
-        r->apart = UINT64_MAX; /* up to the map's ceiling, when that is known */
+        r->apart = AT_CEILING;
     }
     majority_end(p);
 }

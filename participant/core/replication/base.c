@@ -145,6 +145,21 @@ static bool lacks_any(const struct participant *p)
     return false;
 }
 
+static void persist_piece(struct participant *p, int placement, struct bytes key,
+                          struct bytes covers, struct bytes rows)
+{
+    const struct filled_record record = {.placement = (uint16_t)placement,
+                                         .map = p->map->number,
+                                         .base = true,
+                                         .to = issue_ts(p),
+                                         .key = key,
+                                         .ops = covers,
+                                         .rows = rows};
+    const struct txid id = record_id((uint32_t)placement);
+    effect_persist(p->effects, RECORD_FILLED, &id, record.to, filled_record_encode(&record));
+    p->fills.prefix[placement].storing++;
+}
+
 static void store(struct participant *p)
 {
     struct base *b = &p->base;
@@ -152,20 +167,11 @@ static void store(struct participant *p)
     struct reader rows = reader_of(blob_bytes(b->piece));
     struct base_head head;
     struct blob *covers = p->resource->part(p->resource->arg, b->placement, blob_bytes(f->at.key));
-    const struct filled_record record = {.placement = (uint16_t)b->placement,
-                                         .map = p->map->number,
-                                         .base = true,
-                                         .to = issue_ts(p),
-                                         .key = blob_bytes(f->at.key),
-                                         .ops = blob_bytes(covers),
-                                         .rows = rows.rest};
-    const struct txid id = record_id((uint32_t)b->placement);
-    effect_persist(p->effects, RECORD_FILLED, &id, record.to, filled_record_encode(&record));
+    persist_piece(p, b->placement, blob_bytes(f->at.key), blob_bytes(covers), rows.rest);
     blob_unref(covers);
     base_head_read(&rows, &head);
     fill_place_move(&f->at, &head.place, 0);
     f->to = 0; /* it is no round: fill_stored() only counts */
-    f->storing++;
     f->bytes += b->piece->len;
     p->stats.copied_bytes += b->piece->len;
     b->last = 0;
@@ -179,15 +185,8 @@ void base_skip_numbers(struct participant *p, int placement)
     struct writer head = {0};
     number[p->config.self] = (uint64_t)p->quarantine.rollback.incarnation << 31;
     base_head_write(&head, bytes_of(NULL, 0), number);
-    const struct filled_record record = {.placement = (uint16_t)placement,
-                                         .map = p->map->number,
-                                         .base = true,
-                                         .to = issue_ts(p),
-                                         .rows = writer_view(&head)};
-    const struct txid id = record_id((uint32_t)placement);
-    effect_persist(p->effects, RECORD_FILLED, &id, record.to, filled_record_encode(&record));
+    persist_piece(p, placement, bytes_of(NULL, 0), bytes_of(NULL, 0), writer_view(&head));
     writer_free(&head);
-    p->fills.prefix[placement].storing++;
 }
 
 /* The map that makes it full says from when on it has all versions: that is above its lease's

@@ -244,6 +244,12 @@ void lease_set_map(struct participant *p, struct map *m)
 {
     map_free(p->map);
     p->map = m;
+    lease_list_held(p);
+}
+
+void lease_list_held(struct participant *p)
+{
+    const struct map *m = p->map;
     p->holds = 0;
     for (int i = 0; i < m->placements && !quarantine_holds(p); i++)
         if (map_replica(m, i, p->config.self) != NULL)

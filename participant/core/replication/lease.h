@@ -46,6 +46,8 @@ void lease_call_message(struct participant *p, const struct event *e);
 void lease_await_roll(struct participant *p);
 /* Takes over the map in the place of the present one, and no more than that. */
 void lease_set_map(struct participant *p, struct map *m);
+/* Lists the prefixes that it holds under its map. In quarantine, it holds none. */
+void lease_list_held(struct participant *p);
 void lease_delta_message(struct participant *p, const struct event *e);
 /* -1: it is none. */
 int participant_coordinator_index(const struct participant *p, node_id node);

@@ -27,7 +27,7 @@ bool quarantine_restore(struct participant *p, const struct record *record)
 {
     if (!rollback_decode(blob_bytes(record->body), &p->quarantine.rollback))
         return false;
-    lease_set_map(p, map_copy(p->map));
+    lease_list_held(p);
     return true;
 }
 
@@ -122,7 +122,7 @@ static void end_quarantine(struct participant *p)
     r->stage = p->config.lease_ms > 0 ? ROLLBACK_REPAIRING : ROLLBACK_OVER;
     r->reset_map = p->map->number;
     note(p);
-    lease_set_map(p, map_copy(p->map));
+    lease_list_held(p);
     sets_map_came(p);
     lease_ask(p);
     fill_map_came(p);

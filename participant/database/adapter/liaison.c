@@ -69,11 +69,6 @@ bool liaison_restore(struct liaison *l, const struct record *record)
     return true;
 }
 
-bool liaison_may_have_lost(const struct liaison *l, const struct txid *id)
-{
-    return rollback_may_have_lost(&l->rollback, id, l->config.txid_skew_ms);
-}
-
 void liaison_tell_core(struct liaison *l, struct event e)
 {
     e.now_us = l->now_us;

@@ -240,8 +240,6 @@ static inline bool is_service(const struct liaison *l)
 /* liaison.c */
 /* An event of the liaison's own making. */
 void liaison_tell_core(struct liaison *l, struct event e);
-/* Whether a restore of the disk may have removed records of this transaction or branch. */
-bool liaison_may_have_lost(const struct liaison *l, const struct txid *id);
 void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
                     const char *detail);
 /* Takes over the reference. */

@@ -102,7 +102,7 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
     bool forgotten = outcome == NULL && txid_ms(&s->id) < hlc_to_ms(l->floor);
     if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
         forgotten = false;
-    if (!committed && liaison_may_have_lost(l, &s->id)) {
+    if (!committed && rollback_may_have_lost(&l->rollback, &s->id, l->config.txid_skew_ms)) {
         stray_list(l, s, "the participant's disk was restored, so it may have lost its vote");
     } else if (forgotten) {
         stray_list(l, s, "it is older than the retention time, so its outcome is not known");
