@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordinator/node.h"
+#include "lib/storage/log/log_store_inner.h"
 #include "participant/kv/store.h"
 #include "participant/node.h"
 #include "tests/sim/trace.h"
@@ -462,6 +463,7 @@ static void on_death(void *arg)
     if (m->state == MACHINE_RUNNING || m->state == MACHINE_STOPPING) {
         net_stop(&m->end, m->loss == DISKS_LOSE_POWER);
         disks_crash(m->disks, m->dir, m->loss);
+        m->needs_wal = m->start.store->in_file < m->start.store->bypassed;
         storage_drop(m->storage, driver_drop);
         log_store_abandon(m->start.store);
         process_gone(m);
@@ -489,6 +491,7 @@ static void begin(struct machine *m)
     if (m->start.incarnation > m->incarnation_max)
         m->incarnation_max = m->start.incarnation;
     disks_mended(m->disks, m->dir);
+    m->needs_wal = false;
     m->storage = storage_new(m->start.store, &host);
     m->driver = (struct driver){.role = &m->role,
                                 .host = {.arg = m,

@@ -37,6 +37,7 @@ struct machine {
     enum machine_state state;
     char why[512];     /* MACHINE_REFUSED: what the start said */
     bool damaged;      /* its disk, since the last start: the next may refuse */
+    bool needs_wal;    /* It has died before the checkpoint of a batch that bypassed the tail. */
     bool disk_trouble; /* a read error was armed: a start may fail */
     bool dying;        /* gone at the end of this event */
     enum disks_loss loss;

@@ -554,7 +554,7 @@ static bool lose_wal(struct nemesis *n, struct machine *m)
     disks_lose(n->disks, wal);
     sim_fault(n->sim, SIM_WRITE_AHEAD_LOG_LOST);
     sim_say(n->sim, "%s: its write-ahead log is lost", m->self->name);
-    m->damaged = m->disk_trouble || disks_unmended(n->disks, m->dir);
+    m->damaged = m->disk_trouble || m->needs_wal || disks_unmended(n->disks, m->dir);
     return true;
 }
 
