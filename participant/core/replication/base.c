@@ -63,8 +63,7 @@ static bool stays(const struct map_replica *r)
     return r->state == REPLICA_FULL && !r->going;
 }
 
-/* A master that goes is needed if a rollback has taken the last one that stays. */
-static bool may_give(const struct map_placement *m, const struct map_replica *r)
+bool base_may_give(const struct map_placement *m, const struct map_replica *r)
 {
     for (int k = 0; k < m->replicas; k++)
         if (stays(&m->replica[k]))
@@ -77,7 +76,7 @@ static bool all_have_answered(const struct participant *p, int placement)
 {
     const struct map_placement *m = &p->map->placement[placement];
     for (int k = 0; k < m->replicas; k++)
-        if (may_give(m, &m->replica[k]) && !merge_has_answered(p, m->replica[k].node))
+        if (base_may_give(m, &m->replica[k]) && !merge_has_answered(p, m->replica[k].node))
             return false;
     return true;
 }
@@ -89,7 +88,7 @@ node_id base_donor(const struct participant *p, int placement)
         return 0;
     for (uint32_t k = 0; k < (uint32_t)m->replicas; k++) {
         const struct map_replica *r = &m->replica[(p->base.turn + k) % (uint32_t)m->replicas];
-        if (may_give(m, r) && p->up[r->node] != 0)
+        if (base_may_give(m, r) && p->up[r->node] != 0)
             return r->node;
     }
     return 0;

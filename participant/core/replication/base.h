@@ -3,6 +3,7 @@
 #define PARTICIPANT_CORE_REPLICATION_BASE_H
 
 #include "lib/protocol/effects.h"
+#include "lib/protocol/map.h"
 
 struct participant;
 
@@ -30,6 +31,9 @@ void base_message(struct participant *p, const struct event *e);
 void base_peer_down(struct participant *p, node_id node);
 /* Whether the piece that is held waits for writes of that master. */
 bool base_lacks(const struct participant *p, node_id of);
+/* Whether this master can be a donor. One that is being removed can, if a rollback has taken the
+ * last one that stays. */
+bool base_may_give(const struct map_placement *m, const struct map_replica *r);
 /* Who would be asked; 0: nobody can be. */
 node_id base_donor(const struct participant *p, int placement);
 

@@ -376,10 +376,20 @@ static hlc_ts relayed_settled(const struct participant *p, node_id of, hlc_ts ow
     return third->closed > third->settled ? third->closed : third->settled;
 }
 
+/* R9. A restored master must also get those of its lost writes that still wait for a lock here. */
+static bool is_taking_from(const struct participant *p, node_id node)
+{
+    const struct master *m;
+    TAILQ_FOREACH (m, &p->merges.masters, link)
+        if (origin(m) == node && m->ops != NULL)
+            return true;
+    return false;
+}
+
 /* Looks, unless it is known that there is nothing new. */
 static void tell(struct participant *p, struct master *m)
 {
-    if (m->question == 0 || m->token != 0 || (!m->news && p->now_us < m->quiet_us))
+    if (m->question == 0 || m->token != 0 || (!m->news && p->now_us < m->quiet_us) || (m->of == m->node && is_taking_from(p, m->of)))
         return;
     struct read_point point = {.level = READ_EVENTUAL, .at = READ_NEWEST};
     const hlc_ts own = settled(p);
@@ -531,7 +541,7 @@ static bool is_going(const struct participant *p, node_id node)
     for (int k = 0; k < p->holds; k++) {
         const int i = p->held[k];
         const struct map_replica *r = map_replica(p->map, i, node);
-        if (r != NULL && r->going && merge_has_masters(p, i))
+        if (r != NULL && r->going && merge_has_masters(p, i) && !base_may_give(&p->map->placement[i], r))
             return true;
     }
     return false;

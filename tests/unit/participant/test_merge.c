@@ -708,6 +708,36 @@ static void a_rollback_that_slow_clocks_have_dated_aborts_nothing(void **state)
     assert_int_equal(expect(EFFECT_SEND, MSG_RESULT)->msg->result.status, ASSENT_EXPIRED);
 }
 
+static void a_restored_master_gets_its_writes_that_wait_for_a_lock(void **state)
+{
+    (void)state;
+    wait_us(100000);
+    r.locked = true;
+    answer(expect_question(7), 9, 1, "writes");
+    struct msg *m = msg_new(MSG_MERGE_ASK, NULL);
+    m->merge_ask = (struct msg_merge_ask){.request = 1, .of = OTHER};
+    receive(OTHER, m);
+    r.locked = false;
+    wait_us(SECOND);
+    assert_null(emitted(EFFECT_READ, 0));
+    store();
+    wait_us(100000);
+    expect(EFFECT_READ, 0);
+}
+
+static void the_last_full_master_relays_while_it_is_being_removed(void **state)
+{
+    (void)state;
+    r.ranges[THIRD] = "ranges";
+    begin_with((struct map_placement){.replicas = 3,
+                                      .replica = {{SELF, .state = REPLICA_COPYING},
+                                                  {OTHER, .state = REPLICA_FULL, .going = true},
+                                                  {THIRD, .state = REPLICA_OUT, .going = true}}},
+               0);
+    wait_us(100000);
+    assert_int_not_equal(asked(OTHER, THIRD), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -719,6 +749,8 @@ int main(void)
         cmocka_unit_test_teardown(a_rollback_that_slow_clocks_have_dated_aborts_nothing, teardown),
         cmocka_unit_test_teardown(a_restored_master_fetches_its_own_writes_from_every_other,
                                   teardown),
+        MERGE_TEST(a_restored_master_gets_its_writes_that_wait_for_a_lock),
+        cmocka_unit_test_teardown(the_last_full_master_relays_while_it_is_being_removed, teardown),
         MERGE_TEST(what_is_refused_is_tried_again),
         MERGE_TEST(a_question_without_an_answer_is_put_again),
         MERGE_TEST(a_question_waits_for_something_new),
