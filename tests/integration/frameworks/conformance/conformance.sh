@@ -20,6 +20,10 @@ conformance_tables() {
     for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_myisam (n int) ENGINE=MyISAM'; done
     shop 'CREATE TABLE trial_aria (n int) ENGINE=Aria'
     ledger 'CREATE TABLE trial_deferred (n int UNIQUE INITIALLY DEFERRED); GRANT ALL ON trial TO PUBLIC'
+    ledger "CREATE TABLE trial_fatal (n int); CREATE FUNCTION trial_die() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep($DEADLINE); END';
+        CREATE CONSTRAINT TRIGGER die AFTER INSERT ON trial_fatal INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION trial_die()"
+    for db in "${databases[@]:1}"; do "${db}_root" 'CREATE DATABASE trial_schema; GRANT ALL ON trial_schema.* TO app@localhost'; done
     ledger_root "CREATE ROLE \"trial's tenant\" ROLE app"
 }
 

@@ -41,12 +41,13 @@ class Handler(BaseHTTPRequestHandler):
         branch = json.loads(body)
         if status == 200 and branch["begin"][0].startswith("XA "):
             statements = branch.get("prepare_with_id", branch["prepare"])
-            branch["prepare_with_id"] = ["INSERT INTO trial VALUES ('{id}')", *statements]
+            branch["prepare_with_id"] = ["INSERT INTO bank.trial VALUES ('{id}')", *statements]
         self.answer(status, json.dumps(branch).encode())
 
     def do_PUT(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.commits.append((self.path.rpartition("/")[2], self.headers["Idempotency-Age"]))
+        self.server.branches = sum(op["op"] == "branch" for op in json.loads(body)["ops"])
         fault, *rest = self.server.faults.pop(0) if self.server.faults else [""]
         if fault == "cancelled":
             forward("DELETE", self.path)
@@ -66,9 +67,14 @@ class Relay(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.faults = []  # One for each of the next commit requests.
         self.commits = []  # The id and the age of each commit request.
+        self.branches = 0  # The number of branches in the last commit request.
+        self.down = False  # Whether each connection is closed without an answer.
         self.hurried = False  # Whether branches get a short timeout.
         self.step = lambda moment, request: None  # It is called before a request or its response is forwarded.
         background(self.serve_forever)
+
+    def verify_request(self, *_):
+        return not self.down
 
     def tap_databases(self, names):
         """Returns the environment with which an adapter's messages to the databases also count as steps."""

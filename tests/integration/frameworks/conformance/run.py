@@ -20,6 +20,7 @@ from relay import Relay
 
 WORK, DEADLINE = os.environ["WORK"], int(os.environ["DEADLINE"])
 DATABASES = os.environ["SERVERS"].split()
+LOG = Path(WORK, "ledger.log")
 
 # What a driver lets its package prevent at every isolation level:
 #   commit      a method that commits
@@ -45,6 +46,7 @@ DRIVERS = {
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe", "nodejs": "id probe", "go": "probe", "java": "id"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
+MODES = ["one-phase", "elsewhere"]  # These steps precede the block, and need the trait of the same name.
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
 
 relay = Relay()
@@ -52,6 +54,9 @@ db = assent.Client(os.environ["GATEWAY"], timeout=DEADLINE)
 observers = {name: psycopg.connect(os.environ["LEDGER"], autocommit=True) if name == "ledger" else
              pymysql.connect(unix_socket=f"{WORK}/{name}/socket", user="app", password="sesame", database="bank",
                              autocommit=True) for name in DATABASES}
+notifications = []
+observers["ledger"].add_notify_handler(lambda each: notifications.append(each.payload))
+observers["ledger"].execute("LISTEN trial")
 
 
 def query(name, statement):
@@ -138,6 +143,7 @@ class Trial:
         """A connection of asyncpg has none of the methods that the scenarios call."""
         words = [[*step.split(), ""][:2] for step in steps]
         return all((verb != "needs" or word in self.traits) and (verb != "call" or self.driver != "asyncpg")
+                   and (verb not in MODES or verb in self.traits)
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
 
     def expect(self, wanted, *fields):
@@ -149,27 +155,41 @@ class Trial:
     def run(self, steps):
         level = next((step[5:] for step in steps if step.startswith("open ")), "default")
         level = level.replace("default", "read committed").replace(" ", "\\ ")
-        if self.adapter.opened != (self.driver, level):
+        modes = [step for step in steps if step in MODES]
+        relay.down = "down" in steps
+        if self.adapter.opened != (self.driver, level, modes) or relay.down:
             self.expect(["ok"], "open", self.driver, f"-c default_transaction_isolation={level}")
-            self.adapter.opened = self.driver, level
+            for mode in modes:
+                self.expect(["ok"], mode)
+            self.adapter.opened = self.driver, level, modes
         self.earlier = prepared()
-        relay.faults, relay.commits = [], []
+        relay.faults, relay.commits, relay.branches = [], [], 0
+        self.logged = LOG.stat().st_size
         if self.expect(["ok"], "begin") == "ok":
             for step in steps:
                 self.step(*step.replace("ID", self.id).split(" ", 2))
-        if self.faults:
+        if self.faults or relay.down:
             self.adapter.opened = None
+        relay.down = False
         return self.faults
 
     def step(self, verb, *rest):
         match verb:
-            case "needs" | "open" | "kill":
+            case "needs" | "open" | "kill" | "one-phase" | "elsewhere" | "down":
                 pass
             case "write":
                 for name in self.databases:
-                    self.expect(["ok"], "sql", name, f"INSERT INTO trial VALUES ('{self.id}')")
-                    self.written.add((name, self.id))
+                    self.step("row", name)
                 self.step("put")
+            case "row":
+                self.expect(["ok"], "sql", *rest, f"INSERT INTO trial VALUES ('{self.id}')")
+                self.written.add((*rest, self.id))
+            case "use":
+                self.expect(["ok"], "sql", *rest, "USE trial_schema")
+                self.adapter.opened = None
+            case "branches" | "notified" | "warnings" | "says":
+                if (found := self.observe(verb)) != rest[0]:
+                    self.faults.append(f"{verb} {found} instead of {rest[0]}")
             case "put":
                 self.expect(["ok"], "put", f"dc1/trial/{self.id}")
                 self.written.add(("key", self.id))
@@ -194,13 +214,28 @@ class Trial:
             case _:
                 self.expect(["ok"], verb, *rest)
 
+    def observe(self, what):
+        match what:
+            case "branches":
+                return str(relay.branches) if relay.commits else "none"
+            case "notified":
+                query("ledger", "NOTIFY trial")  # Notifications arrive in the order of their commits.
+                return str(notifications.count(self.id))
+            case "warnings":
+                return str(LOG.read_bytes()[self.logged:].count(b"WARNING"))
+        return "".join(self.answer.split()[1:2])
+
     def end(self, verb, wanted):
         usual, _, trait = wanted.partition(", or mixed without ")
         answer = self.expect(usual.split(" or ") + ["mixed"] * (trait not in ["", *self.traits]), verb)
         if relay.hurried:
             return  # Kills.check() follows for all trials, after a single wait.
         self.await_branches()
-        committed = answer in ("committed", "hook-error") or answer == "unknown" and db.cancel(relay.commits[0][0])
+        committed = answer in ("committed", "hook-error")
+        if answer == "unknown" and relay.commits:
+            committed = db.cancel(relay.commits[0][0])
+        elif answer == "unknown":
+            self.adapter.opened = None  # It has lost a connection.
         if answer != "mixed":
             self.compare(self.written if committed else set())
         if relay.commits:
@@ -266,7 +301,7 @@ class Kills:
             if not self.adapter or self.adapter.killed:
                 self.restart()
             trials.append(trial := Trial(self.adapter, driver, traits))
-            trial.run(["write", "raise failed"])  # Logging in is not a step.
+            trial.run([*(step for step in steps if step in MODES), "write", "raise failed"])  # Logging in is not a step.
             self.arm(number)
             with suppress(Killed):
                 trial.run(steps)
@@ -310,7 +345,8 @@ def main(language, *command):
         traits = f"{own} {PACKAGES[language]}".split()
         for name, variants in (each for each in scenarios() if os.environ.get("SCENARIO", "") in each[0]):
             if driver != "clients":  # They send the same messages as pools.
-                deadly += [(driver, name, traits, steps) for steps in variants if "kill" in steps]
+                deadly += [(driver, name, traits, steps) for steps in variants
+                           if "kill" in steps and Trial(adapter, driver, traits).applies(steps)]
             trials = [(Trial(adapter, driver, traits), steps) for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
