@@ -273,6 +273,28 @@ static bool has_password_before_host(const char *url)
     return value == NULL || value > last || !has_only_ports(hosts, end);
 }
 
+char *database_url_take_password(char *url)
+{
+    char *user = strstr(url, "://");
+    if (user == NULL)
+        return NULL;
+    user += strlen("://");
+    char *end = memrchr(user, '@', strcspn(user, "/?"));
+    char *colon = end == NULL ? NULL : memchr(user, ':', (size_t)(end - user));
+    if (colon == NULL)
+        return NULL;
+    char *password = xstrdup(colon + 1);
+    password[end - colon - 1] = '\0';
+    if (!unescape(password)) {
+        free(password);
+        return NULL;
+    }
+    const size_t rest = strlen(end);
+    memmove(colon, end, rest);
+    memset(colon + rest, 0, (size_t)(end - colon));
+    return password;
+}
+
 const char *database_url_refusal(const char *url)
 {
     static _Thread_local char sentence[160];

@@ -18,6 +18,7 @@ static const struct command *const commands[] = {
     &command_init_node,
     &command_init_client,
     &command_up,
+    &command_sandbox,
     &command_cluster_create,
     &command_join,
     &command_health,

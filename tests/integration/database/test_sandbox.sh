@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# `assent sandbox` gives an application's tests a cluster, and leaves nothing behind.
+# shellcheck disable=SC1091,SC2016,SC2119,SC2154 # The sourced files set variables, and the sandbox sets ASSENT_URL.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+
+servers_make
+mkdir "$WORK/tmp"
+sandbox=(env "TMPDIR=$WORK/tmp" PGPASSFILE=/nonexistent ASSENT_CREDENTIALS=/nonexistent "$ASSENT" sandbox)
+both=(--database "ledger=${LEDGER/app@/app:s%65same@}" --database "shop=mariadb://app:sesame@/bank?socket=$WORK/shop/socket")
+answers() { curl -s -o /dev/null "$(<"$WORK/url")/v1/health"; }
+has_stopped() { ! answers && ! pgrep -f "$WORK/tmp" >/dev/null; }
+# Starts a sandbox without a command. Descriptor 7 is its input.
+serve() {
+    rm -f "$WORK/url"
+    exec 7> >(exec "${sandbox[@]}" >"$WORK/url")
+    served=$!
+    children+=("$served")
+    eventually test -s "$WORK/url"
+}
+
+ok 'a command commits in databases whose URLs have passwords' "${sandbox[@]}" "${both[@]}" -- "$ASSENT" txn --once \
+    sql ledger 'UPDATE account SET balance = 970' , sql shop 'UPDATE account SET balance = 1030'
+is 'both have the rows' "$(balance ledger alice) $(balance shop bob)" '970 1030'
+fails 'the next sandbox uses the same databases, and returns the status of its command' 7 'XA START' \
+    "${sandbox[@]}" "${both[@]}" -- sh -c 'curl -sf -X POST "$ASSENT_URL/v1/branches/shop" >&2; exit 7'
+fails 'a wrong password is reported' 69 'password authentication failed' \
+    "${sandbox[@]}" --database "${LEDGER/app@/app:wrong@}" -- true
+fails 'so is a wrong URL' 64 'is not a URL' "${sandbox[@]}" --database sqlite:///bank -- true
+fails 'and a missing command' 127 'cannot run no-such-program' "${sandbox[@]}" -- no-such-program
+
+serve
+ok 'without a command, the gateway answers at the printed URL' answers
+exec 7>&-
+wait "$served"
+ok 'the end of the input stops everything' has_stopped
+serve
+kill "$served"
+wait "$served"
+ok 'so does SIGTERM' has_stopped
+is 'no files remain' "$(ls "$WORK/tmp")" ''
+serve
+kill -9 "$served"
+ok 'the daemons also stop after SIGKILL' eventually has_stopped
+finish
