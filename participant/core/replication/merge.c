@@ -389,7 +389,8 @@ static bool is_taking_from(const struct participant *p, node_id node)
 /* Looks, unless it is known that there is nothing new. */
 static void tell(struct participant *p, struct master *m)
 {
-    if (m->question == 0 || m->token != 0 || (!m->news && p->now_us < m->quiet_us) || (m->of == m->node && is_taking_from(p, m->of)))
+    if (m->question == 0 || m->token != 0 || (!m->news && p->now_us < m->quiet_us) ||
+        (m->of == m->node && is_taking_from(p, m->of)))
         return;
     struct read_point point = {.level = READ_EVENTUAL, .at = READ_NEWEST};
     const hlc_ts own = settled(p);
@@ -541,7 +542,8 @@ static bool is_going(const struct participant *p, node_id node)
     for (int k = 0; k < p->holds; k++) {
         const int i = p->held[k];
         const struct map_replica *r = map_replica(p->map, i, node);
-        if (r != NULL && r->going && merge_has_masters(p, i) && !base_may_give(&p->map->placement[i], r))
+        if (r != NULL && r->going && merge_has_masters(p, i) &&
+            !base_may_give(&p->map->placement[i], r))
             return true;
     }
     return false;

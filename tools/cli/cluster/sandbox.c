@@ -255,7 +255,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
     return remove(path);
 }
 
-/* The coordinator stops last, so that the databases finish the transactions that are in progress. */
+/* The coordinator stops last, so that the databases can finish their transactions. */
 static void stop(struct sandbox *s)
 {
     while (s->daemons-- > 0) {
