@@ -18,6 +18,7 @@ maven() { MAVEN_OPTS="${JVM[*]} ${MAVEN_OPTS-}" mvn -B -q -Dmaven.repo.local="$R
 build() {
     local libraries
     libraries=$("$HERE/classpath") || return
+    "$HERE/classpath" "$HERE/boot3.xml" >/dev/null && "$HERE/classpath" "$HERE/boot4.xml" >/dev/null || return
     cp -r clients/java "$WORK/packages"
     maven -f "$WORK/packages" install || return
     cp -r examples/java "$WORK/example"
@@ -115,10 +116,15 @@ declare -A jdbc=(
 )
 export GATEWAY=$gateway_url DATABASES=
 for db in "${databases[@]}"; do
-    "$db" 'CREATE TABLE item (id varchar(40) PRIMARY KEY)'
+    "$db" 'CREATE TABLE item (id varchar(40) PRIMARY KEY); CREATE TABLE note (id varchar(40) PRIMARY KEY)'
     DATABASES+="$db=${jdbc[$db]} "
 done
 conforms java java "${JVM[@]}" Adapter
+ledger_root "CREATE EXTENSION postgres_fdw;
+    CREATE SERVER loop FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '$WORK/ledger', dbname 'bank');
+    CREATE USER MAPPING FOR app SERVER loop OPTIONS (user 'app', password 'sesame');
+    CREATE FOREIGN TABLE foreign_note (id text) SERVER loop OPTIONS (table_name 'note'); GRANT ALL ON foreign_note TO app"
+[ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT SESSION_VARIABLES_ADMIN ON *.* TO app@localhost' # for temporary tables
 checks ManagerChecks
 crashes Crashes
 all_agree
@@ -141,6 +147,10 @@ crashes BrokerCrashes
 
 # ---- Spring Boot ----
 
+for boot in 3 4; do
+    CLASSPATH=$(printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar)$("$HERE/classpath" "$HERE/boot$boot.xml") \
+        ASSENT_URL=$gateway_url checks Adoption
+done
 spring=("--ledger.jdbc-url=${jdbc[ledger]}" "--assent.url=$gateway_url" --assent.branch-timeout=90s
     --assent.request-timeout=15m --assent.transaction-timeout=15m)
 ok 'the example runs with PostgreSQL and MariaDB' timeout $((2 * DEADLINE)) java "${JVM[@]}" -jar "$WORK/example/target/bank.jar" \
@@ -148,12 +158,12 @@ ok 'the example runs with PostgreSQL and MariaDB' timeout $((2 * DEADLINE)) java
 is 'it has moved the money' "$(balance ledger alice) $(balance shop bob)" '970 1030'
 second=${databases[-1]}
 for db in ledger "$second"; do
-    "$db" "INSERT INTO account VALUES ('carol', 100); CREATE TABLE note (id varchar(40) PRIMARY KEY)"
+    "$db" "INSERT INTO account VALUES ('carol', 100)"
 done
 gateway_start "${tls[@]}"
 # The long interval keeps this process from recovering its own halted transactions.
 crashes SpringChecks "$second" "$gateway_url" "${credentials[@]}" "${spring[@]}" --logging.level.root=off \
-    --{ledger,shop}.maximum-pool-size=150 --{ledger,shop}.minimum-idle=0 \
+    --assent.one-phase=false --{ledger,shop}.maximum-pool-size=150 --{ledger,shop}.minimum-idle=0 \
     --spring.artemis.embedded.enabled=false "--spring.artemis.broker-url=$BROKER" \
     --assent.jms.recovery-prefix=dc1/jta/spring/ --assent.jms.recovery-interval=1h
 ok 'nothing stays prepared in the databases, although no JVM recovers' eventually nothing_prepared

@@ -6,24 +6,38 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Scanner;
 import org.postgresql.PGConnection;
+import org.postgresql.ds.PGSimpleDataSource;
 
 /** The adapter for the conformance suite. ../conformance/README.md describes the protocol. */
 public record Adapter(boolean isAfter) implements Synchronization {
     private static final Scanner LINES = new Scanner(System.in);
-    private static final Bank BANK = new Bank(Bank.CLIENT, Duration.ofMinutes(10));
+    private static Bank bank;
 
     public static void main(String[] args) throws Exception {
         Bank.POOLS.values().forEach(pool -> pool.setMaximumPoolSize(1));
         while (LINES.hasNextLine()) {
             String[] fields = read();
-            if (fields[0].equals("open")) {
-                BANK.sql("ledger", "SET " + fields[2].substring(3).replace("\\", "").replace("=", "='") + "'");
-                System.out.println("ok");
-            } else {
-                System.out.println(transaction().replace('\n', ' '));
+            switch (fields[0]) {
+                case "open" -> open(fields[2]);
+                case "one-phase" -> bank.manager.setOnePhase(true);
+                case "elsewhere" -> {
+                    PGSimpleDataSource other = new PGSimpleDataSource();
+                    other.setUrl(Bank.POOLS.get("ledger").getJdbcUrl().replace("/bank", "/postgres"));
+                    bank.sources.put("ledger", bank.manager.dataSource("ledger", other));
+                }
+                default -> { }
             }
+            System.out.println(fields[0].equals("begin") ? transaction().replace('\n', ' ') : "ok");
         }
         System.exit(0);
+    }
+
+    private static void open(String options) throws SQLException {
+        bank = new Bank(Bank.CLIENT, Duration.ofMinutes(10));
+        for (String name : Bank.POOLS.keySet()) {
+            bank.sql(name, !name.equals("ledger") ? "USE bank"
+                    : "SET " + options.substring(3).replace("\\", "").replace("=", "='") + "'");
+        }
     }
 
     private static String[] read() {
@@ -32,15 +46,15 @@ public record Adapter(boolean isAfter) implements Synchronization {
 
     private static String transaction() {
         try {
-            BANK.manager.begin();
+            bank.manager.begin();
             String end = block();
             if (end.equals("raise")) {
-                BANK.manager.rollback();
+                bank.manager.rollback();
                 return "failed";
             } else if (end.equals("hook")) {
-                BANK.manager.getTransaction().registerSynchronization(new Adapter(false));
+                bank.manager.getTransaction().registerSynchronization(new Adapter(false));
             }
-            BANK.manager.commit();
+            bank.manager.commit();
             return "committed";
         } catch (HeuristicMixedException e) {
             return "mixed " + e;
@@ -48,7 +62,9 @@ public record Adapter(boolean isAfter) implements Synchronization {
             // JTA allows rollback no other exception.
             return (e.getMessage().contains("a part of the transaction may have committed") ? "mixed " : "unknown ") + e;
         } catch (Exception | AssertionError e) {
-            return "failed " + e;
+            // JTA allows commit no other exception than RollbackException, whose cause is the driver's.
+            boolean violates = e.getCause() instanceof SQLException cause && "23505".equals(cause.getSQLState());
+            return (violates ? "failed integrity " : "failed ") + e;
         }
     }
 
@@ -71,16 +87,16 @@ public record Adapter(boolean isAfter) implements Synchronization {
 
     private static void step(String verb, String name, String text) throws SQLException {
         switch (verb.equals("call") ? text : verb) {
-            case "put" -> BANK.manager.operations().put(name, "");
-            case "check" -> BANK.manager.operations().checkValue(name, "");
-            case "id" -> BANK.manager.setTransactionId(name);
-            case "after" -> BANK.manager.registerInterposedSynchronization(new Adapter(true));
-            case "commit" -> BANK.sources.get(name).getConnection().commit();
-            case "rollback" -> BANK.sources.get(name).getConnection().rollback();
-            case "ping" -> BANK.sources.get(name).getConnection().isValid(0);
-            case "bypass" -> ((Connection) BANK.sources.get(name).getConnection().unwrap(PGConnection.class))
+            case "put" -> bank.manager.operations().put(name, "");
+            case "check" -> bank.manager.operations().checkValue(name, "");
+            case "id" -> bank.manager.setTransactionId(name);
+            case "after" -> bank.manager.registerInterposedSynchronization(new Adapter(true));
+            case "commit" -> bank.sources.get(name).getConnection().commit();
+            case "rollback" -> bank.sources.get(name).getConnection().rollback();
+            case "ping" -> bank.sources.get(name).getConnection().isValid(0);
+            case "bypass" -> ((Connection) bank.sources.get(name).getConnection().unwrap(PGConnection.class))
                     .createStatement().execute(text);
-            default -> BANK.sql(name, text);
+            default -> bank.sql(name, text);
         }
     }
 

@@ -52,6 +52,7 @@ final class ManagerChecks {
         postgresql();
         outcomes(new Relay(Bank.GATEWAY));
         load(new Relay(Bank.GATEWAY));
+        new OnePhaseChecks(new Relay(Bank.GATEWAY)).run();
         new OverlapChecks(new Relay(Bank.GATEWAY)).run();
         System.exit(0);
     }

@@ -30,7 +30,7 @@ final class XaChecks {
         manager.getTransaction().enlistResource(b);
     }
 
-    private static XaRecovery recovery(AssentClient client, String prefix, Map<String, FakeResource> fakes) {
+    static XaRecovery recovery(AssentClient client, String prefix, Map<String, FakeResource> fakes) {
         return register(new XaRecovery(client, prefix, Duration.ofMillis(1)), fakes);
     }
 

@@ -120,8 +120,17 @@ public final class AssentClient {
 
     /** Names from 1 to 256 branches with one request, as {@link #newBranch} does. Use them within a few seconds. */
     public List<Branch> newBranches(String database, Duration within, int count) {
+        return newBranches(database, within, count, true);
+    }
+
+    /** Names a branch as {@link #newBranch} does, but fails as soon as each gateway has failed once. */
+    public Branch tryNewBranch(String database, Duration within) {
+        return newBranches(database, within, 1, false).get(0);
+    }
+
+    private List<Branch> newBranches(String database, Duration within, int count, boolean persists) {
         JsonNode answer = transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
-                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null);
+                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, persists);
         Branch first = new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
                 Transport.list(answer.get("prepare"), JsonNode::asText),
                 Transport.list(answer.path("prepare_with_id"), JsonNode::asText));

@@ -17,7 +17,8 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
                 : replace(prepareWithId, "{id}", HexFormat.of().formatHex(id.getBytes(UTF_8)));
     }
 
-    Branch renamed(String other) {
+    /** Returns the same statements for another name. */
+    public Branch renamed(String other) {
         return new Branch(other, replace(begin, name, other), replace(prepare, name, other),
                 replace(prepareWithId, name, other));
     }

@@ -35,6 +35,17 @@ public sealed class Operations permits Transaction {
         return list.isEmpty();
     }
 
+    public int size() {
+        return list.size();
+    }
+
+    /** Removes the operations that were added since {@link #size} returned this number. */
+    public void truncate(int size) {
+        while (!list.isEmpty() && list.size() > size) {
+            list.remove(list.size() - 1);
+        }
+    }
+
     public Operations put(String key, String value) {
         return put(Bytes.of(key), Bytes.of(value));
     }

@@ -143,6 +143,11 @@ final class Transport {
 
     /** Returns the response, which may also say that a key or an outcome was not found. */
     JsonNode call(String method, String path, byte[] body, String id) {
+        return call(method, path, body, id, true);
+    }
+
+    /** A call that does not persist tries each gateway only once. */
+    JsonNode call(String method, String path, byte[] body, String id, boolean persists) {
         if (body.length > MAX_BODY_BYTES) {
             throw new RefusedException(failure("TOO_LARGE", "the transaction is too large; split it"), id);
         }
@@ -150,6 +155,7 @@ final class Transport {
         boolean mayHaveDecided = false;
         Attempts attempts = new Attempts(timeout);
         long firstNanos = System.nanoTime();
+        int untried = urls.size();
         JsonNode failure;
         do {
             String base = url;
@@ -196,7 +202,7 @@ final class Transport {
                 throw new UnknownException(failure("INTERRUPTED", "the thread was interrupted"), id);
             }
             passOver(base);
-        } while (attempts.pause());
+        } while ((persists || --untried > 0) && attempts.pause());
         throw new UnknownException(failure, id);
     }
 

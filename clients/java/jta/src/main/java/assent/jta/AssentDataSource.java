@@ -4,6 +4,7 @@ import java.io.PrintWriter;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.util.List;
 import java.util.Objects;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
@@ -14,14 +15,50 @@ public final class AssentDataSource implements DataSource {
     final DataSource pool;
     final BranchNames names;
     final Distance distance;
+    final Journal journal = new Journal();
     private final AssentTransactionManager manager;
+    private volatile Boolean readOnly;
+    private volatile Boolean maySwitchServers;
 
     AssentDataSource(AssentTransactionManager manager, String database, DataSource pool) {
         this.manager = manager;
         this.database = Objects.requireNonNull(database);
         this.pool = Objects.requireNonNull(pool);
-        this.names = new BranchNames(manager.client, database, manager.branchTimeout);
+        this.names = new BranchNames(manager, database);
         this.distance = new Distance(manager);
+    }
+
+    /** Returns whether the pool's connections are read-only. The answer is kept, because MySQL's driver runs a query. */
+    boolean isReadOnly(Connection sample) throws SQLException {
+        if (readOnly == null) {
+            readOnly = sample.isReadOnly();
+        }
+        return readOnly;
+    }
+
+    /** In auto-commit mode, a driver that knows several servers may move to another one between two statements. */
+    boolean maySwitchServers(Connection sample) throws SQLException {
+        if (maySwitchServers == null) {
+            maySwitchServers = !String.valueOf(sample.getMetaData().getURL())
+                    .matches("(?i)(?!.*reconnect)jdbc:(mariadb|mysql)://[^,/]*(/.*)?");
+        }
+        return maySwitchServers;
+    }
+
+    /** Returns the pool's JDBC URL. Spring Boot calls this if Flyway or Liquibase has a user of its own. */
+    public String getUrl() throws SQLException {
+        for (String getter : List.of("getJdbcUrl", "getUrl")) {
+            try {
+                if (pool.getClass().getMethod(getter).invoke(pool) instanceof String url) {
+                    return url;
+                }
+            } catch (ReflectiveOperationException e) {
+                // Pools have no common interface for their settings.
+            }
+        }
+        try (Connection connection = pool.getConnection()) {
+            return connection.getMetaData().getURL();
+        }
     }
 
     /** Within one transaction, all results of this method share one physical connection. */

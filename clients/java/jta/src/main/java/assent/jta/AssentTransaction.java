@@ -23,6 +23,7 @@ import jakarta.transaction.SystemException;
 import jakarta.transaction.Transaction;
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -41,14 +42,15 @@ import javax.transaction.xa.XAResource;
 
 /**
  * One transaction. The change to STATUS_COMMITTING is the point of no return: until then any failure rolls back
- * every branch, and afterwards only Assent decides what happens to them.
+ * every branch, and afterwards only Assent decides what happens to them, or the one database that has written.
  */
 final class AssentTransaction implements Transaction {
     final AssentTransactionManager manager;
-    final UUID key = BranchId.newTransaction();
     final Map<Object, Object> values = Collections.synchronizedMap(new HashMap<>());
+    final boolean onePhase;
+    final List<TransactionSavepoint> savepoints = new ArrayList<>();
     private final Operations operations = new Operations();
-    private final List<DatabaseBranch> branches = new CopyOnWriteArrayList<>();
+    private final DatabaseBranches databases = new DatabaseBranches(this);
     private final List<Synchronization> synchronizations = new CopyOnWriteArrayList<>();
     private final List<Synchronization> interposed = new CopyOnWriteArrayList<>();
     private final ResourceBranches resources;
@@ -57,14 +59,18 @@ final class AssentTransaction implements Transaction {
     private volatile int status = STATUS_ACTIVE;
     private volatile Throwable rollbackCause;
     private volatile Isolation isolation;
+    private volatile boolean readOnly;
     private volatile String chosenId;
     private volatile String finalId;
+    private UUID key;
     private boolean hasOperations;
+    private boolean usesCluster;
     private Thread completingThread;
 
     AssentTransaction(AssentTransactionManager manager, Duration limit) {
         this.manager = manager;
-        this.resources = new ResourceBranches(manager, key);
+        this.onePhase = manager.onePhase;
+        this.resources = new ResourceBranches(manager, this::key);
         this.limit = limit;
         this.timeout = manager.schedule(this::expire, limit);
     }
@@ -72,6 +78,14 @@ final class AssentTransaction implements Transaction {
     @Override
     public int getStatus() {
         return status;
+    }
+
+    /** Most transactions never need their key, and random numbers take time. */
+    synchronized UUID key() {
+        if (key == null) {
+            key = BranchId.newTransaction();
+        }
+        return key;
     }
 
     boolean isCompleted() {
@@ -95,11 +109,71 @@ final class AssentTransaction implements Transaction {
     }
 
     void setIsolation(Isolation level) {
-        requireOpen();
-        if (!branches.isEmpty()) {
-            throw new IllegalStateException("set the isolation level before the transaction obtains a connection");
-        }
+        requireNoConnection("the isolation level");
         isolation = level;
+    }
+
+    boolean isReadOnly() {
+        return readOnly;
+    }
+
+    void setReadOnly() {
+        requireNoConnection("the read-only mode");
+        readOnly = true;
+    }
+
+    private void requireNoConnection(String setting) {
+        requireOpen();
+        if (!databases.all.isEmpty()) {
+            throw new IllegalStateException("set " + setting + " before the transaction obtains a connection");
+        }
+    }
+
+    private boolean hasOnlyDatabases() {
+        return chosenId == null && operations.isEmpty() && resources.isEmpty();
+    }
+
+    boolean isEmpty() {
+        return hasOnlyDatabases() && databases.all.isEmpty();
+    }
+
+    boolean mayAvoidCluster() {
+        return (onePhase || readOnly) && hasOnlyDatabases();
+    }
+
+    /** Returns whether it is worth a round trip to find out that a branch has only read. */
+    boolean looksForReaders() {
+        return chosenId == null && (onePhase ? databases.all.size() > 1 || readOnly && !hasOnlyDatabases() : readOnly);
+    }
+
+    boolean supportsSavepoints() {
+        return resources.isEmpty() && synchronizations.isEmpty() && interposed.isEmpty();
+    }
+
+    TransactionSavepoint setSavepoint() throws SQLException {
+        if (!supportsSavepoints()) {
+            throw new SQLFeatureNotSupportedException(TransactionSavepoint.UNSUPPORTED);
+        } else if (status != STATUS_ACTIVE) {
+            throw inactive();
+        }
+        TransactionSavepoint savepoint = new TransactionSavepoint(this);
+        for (DatabaseBranch branch : databases.all) {
+            savepoint.setIn(branch);
+        }
+        savepoints.add(savepoint);
+        return savepoint;
+    }
+
+    /** Revokes the application's own mark, but not one that a failure has caused. */
+    synchronized void clearRollbackOnly() {
+        if (acceptsWork()) {
+            status = STATUS_ACTIVE;
+        }
+    }
+
+    synchronized boolean acceptsWork() {
+        return status == STATUS_ACTIVE
+                || status == STATUS_MARKED_ROLLBACK && rollbackCause == null && completingThread == null;
     }
 
     void setId(String id) {
@@ -169,30 +243,45 @@ final class AssentTransaction implements Transaction {
 
     /** Returns this transaction's branch in a data source, and begins it on first use. */
     DatabaseBranch branch(AssentDataSource source) throws SQLException {
-        for (DatabaseBranch branch : branches) {
+        reportTimeout();
+        for (DatabaseBranch branch : databases.all) {
             if (branch.source == source) {
                 branch.requireUsable();
                 return branch;
             }
         }
-        if (status != STATUS_ACTIVE) {
+        if (!acceptsWork()) {
             throw inactive();
         }
-        DatabaseBranch branch;
         try {
-            branch = DatabaseBranch.begin(this, source);
+            DatabaseBranch branch = new DatabaseBranch(this, source);
+            add(branch);
+            for (TransactionSavepoint savepoint : savepoints) {
+                savepoint.setIn(branch);
+            }
+            return branch;
         } catch (SQLException | RuntimeException | Error e) {
             markForRollback(e);
             throw e;
         }
+    }
+
+    private void add(DatabaseBranch branch) throws SQLException {
         synchronized (this) {
-            if (status == STATUS_ACTIVE) {
-                branches.add(branch);
-                return branch;
+            if (acceptsWork()) {
+                databases.all.add(branch);
+                return;
             }
         }
         branch.rollback();
         throw inactive();
+    }
+
+    /** Throws the framework's exception, if there is one and the transaction has timed out. */
+    void reportTimeout() {
+        if (rollbackCause instanceof TimeoutException && manager.timeoutException != null) {
+            throw manager.timeoutException.apply(rollbackCause.getMessage());
+        }
     }
 
     SQLException inactive() {
@@ -204,12 +293,15 @@ final class AssentTransaction implements Transaction {
             throws RollbackException, HeuristicMixedException, HeuristicRollbackException, SystemException {
         AssentTransaction outer = beginCompletion();
         try {
-            if (prepare()) {
+            if (!prepare()) {
+                reportRollback(rollbackBranches(), rollbackCause);
+            } else if (usesCluster) {
                 decide();
             } else {
-                reportRollback(rollbackBranches(), rollbackCause);
+                commitInOnePhase();
             }
         } finally {
+            databases.finishReaders(status == STATUS_COMMITTED);
             endCompletion(outer);
         }
     }
@@ -232,16 +324,12 @@ final class AssentTransaction implements Transaction {
         try {
             beforeCompletion();
             if (chosenId != null && status == STATUS_ACTIVE && manager.client.outcome(chosenId).isPresent()) {
-                throw new IllegalStateException("an earlier transaction has committed under the id " + chosenId);
+                throw new RollbackException("an earlier transaction has committed under the id " + chosenId);
             }
-            advance(STATUS_ACTIVE, STATUS_PREPARING);
-            finalId = chosenId == null ? resources.newId() : chosenId;
-            hasOperations = !operations.isEmpty();
-            if (status == STATUS_PREPARING) {
-                resources.prepare(operations);
+            if (advance(STATUS_ACTIVE, STATUS_PREPARING)) {
+                prepareBranches();
             }
-            prepareDatabases();
-            if (Thread.currentThread().isInterrupted()) {
+            if (usesCluster && Thread.currentThread().isInterrupted()) {
                 throw new InterruptedException("the thread was interrupted");
             }
         } catch (Exception | Error e) {
@@ -250,33 +338,39 @@ final class AssentTransaction implements Transaction {
         return advance(STATUS_PREPARING, STATUS_COMMITTING);
     }
 
-    /**
-     * If one database is far, the request waits for no prepare that it can overlap, not even for a near one. A chosen
-     * id rules that out, because a failed prepare would use up the id as aborted.
-     */
-    private void prepareDatabases() throws SQLException {
-        boolean overlaps = chosenId == null
-                && branches.stream().anyMatch(branch -> branch.source.distance.isFar() && branch.canOverlap());
-        List<DatabaseBranch> awaited = new ArrayList<>();
-        for (DatabaseBranch branch : branches) {
-            if (status == STATUS_PREPARING && overlaps && branch.canOverlap()) {
-                branch.prepareInBackground();
-            } else {
-                awaited.add(branch);
-            }
+    private void prepareBranches() throws SQLException, XAException {
+        boolean allowsOneWriter = onePhase && hasOnlyDatabases();
+        databases.separateReaders(allowsOneWriter);
+        usesCluster = !mayAvoidCluster() || databases.writers.size() > (allowsOneWriter ? 1 : 0);
+        if (usesCluster) {
+            finalId = chosenId == null ? resources.newId() : chosenId;
+            hasOperations = !operations.isEmpty();
+            resources.prepare(operations);
+            // If an overlapped prepare failed, it would use up a chosen id as aborted.
+            databases.prepareWriters(chosenId == null);
+        } else if (!databases.writers.isEmpty()) {
+            databases.writers.get(0).endWork();
         }
-        for (DatabaseBranch branch : awaited) {
-            if (status == STATUS_PREPARING) {
-                branch.prepare();
-            }
+    }
+
+    private void commitInOnePhase() throws RollbackException, HeuristicMixedException, SystemException {
+        SQLException refusal;
+        try {
+            refusal = databases.writers.isEmpty() ? null : databases.writers.get(0).commit();
+        } catch (SQLException | RuntimeException e) {
+            throw failure(SystemException::new, "the outcome of the transaction is unknown", e);
         }
+        if (refusal != null) {
+            reportRollback(rollbackBranches(), refusal);
+        }
+        status = STATUS_COMMITTED;
     }
 
     private void decide()
             throws RollbackException, HeuristicMixedException, HeuristicRollbackException, SystemException {
         MixedException mixed = null;
         try {
-            for (DatabaseBranch branch : branches) {
+            for (DatabaseBranch branch : databases.writers) {
                 branch.handOver();
                 operations.branch(branch.name());
             }
@@ -295,9 +389,9 @@ final class AssentTransaction implements Transaction {
         }
         Set<Outcome> outcomes = resources.commit();
         if (mixed != null) {
-            outcomes.add(branches.size() == 1 ? Outcome.ROLLED_BACK : Outcome.DAMAGED);
+            outcomes.add(databases.writers.size() == 1 ? Outcome.ROLLED_BACK : Outcome.DAMAGED);
         }
-        if (hasOperations || mixed == null && !branches.isEmpty()) {
+        if (hasOperations || mixed == null && !databases.writers.isEmpty()) {
             outcomes.add(Outcome.COMMITTED);
         }
         if (outcomes.equals(Set.of(Outcome.ROLLED_BACK))) {
@@ -313,12 +407,14 @@ final class AssentTransaction implements Transaction {
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
         // If another call decided the id before the only copy of this request, the branches can never commit.
         boolean lostId = !abort.isRepeated() && Set.of("ID_REUSED", "ROLLED_BACK").contains(abort.reason());
+        // A participant rejects a branch in another PostgreSQL database than its own, and cannot roll it back.
+        boolean rejected = !abort.isRepeated() && abort.reason().equals("SQL_FAILED") && abort.sqlState().isEmpty();
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         boolean complete = leavesToRecovery || resources.rollbackIfAborted();
         Throwable cause = abort;
-        for (DatabaseBranch branch : branches) {
+        for (DatabaseBranch branch : databases.writers) {
             Throwable error = branch.awaitHandOver();
-            if (lostId) {
+            if (lostId || rejected && error == null && branch.session instanceof PostgresqlSession) {
                 branch.takeBack();
             }
             complete &= !branch.outlastsRollback();
@@ -343,8 +439,8 @@ final class AssentTransaction implements Transaction {
         synchronized (this) {
             status = STATUS_ROLLING_BACK;
         }
-        branches.forEach(DatabaseBranch::rollback);
-        return resources.rollback() && branches.stream().noneMatch(DatabaseBranch::outlastsRollback);
+        databases.all.forEach(DatabaseBranch::rollback);
+        return resources.rollback() && databases.all.stream().noneMatch(DatabaseBranch::outlastsRollback);
     }
 
     /**
@@ -353,7 +449,7 @@ final class AssentTransaction implements Transaction {
      */
     private void expire() {
         if (markForRollback(new TimeoutException("the transaction timed out after " + limit.toMillis() + " ms"))) {
-            branches.forEach(DatabaseBranch::rollback);
+            databases.all.forEach(DatabaseBranch::rollback);
         }
     }
 

@@ -14,13 +14,16 @@ import jakarta.transaction.Transaction;
 import jakarta.transaction.TransactionManager;
 import jakarta.transaction.TransactionSynchronizationRegistry;
 import jakarta.transaction.UserTransaction;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import javax.sql.DataSource;
 
 /** A transaction manager that leaves the decision and its recovery to Assent, and so needs no log and no name. */
@@ -32,12 +35,15 @@ public final class AssentTransactionManager
     final Duration branchTimeout;
     final Executor background = Executors.newCachedThreadPool(this::daemon);
     volatile XaRecovery recovery;
+    volatile boolean onePhase;
+    volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
     volatile Duration overlapThreshold = Duration.ofMillis(5);
     private final Duration defaultTimeout;
     private final ThreadLocal<AssentTransaction> current = new ThreadLocal<>();
     private final ThreadLocal<Duration> threadTimeout = new ThreadLocal<>();
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1, this::daemon);
+    private volatile Future<?> tick = CompletableFuture.completedFuture(null);
 
     /** Creates a manager with a transaction timeout of 60 seconds and a branch timeout of 10 seconds. */
     public AssentTransactionManager(AssentClient client) {
@@ -81,6 +87,23 @@ public final class AssentTransactionManager
     }
 
     /**
+     * Sets whether a transaction commits without the cluster if it writes to at most one database, and has no
+     * operations, no other XAResource and no chosen id. Such a commit has no outcome that could be looked up.
+     */
+    public void setOnePhase(boolean onePhase) {
+        this.onePhase = onePhase;
+    }
+
+    public boolean isOnePhase() {
+        return onePhase;
+    }
+
+    /** Lets a framework replace the SQLException for a new connection or statement after the transaction's timeout. */
+    public void setTimeoutException(Function<String, RuntimeException> fromMessage) {
+        timeoutException = fromMessage;
+    }
+
+    /**
      * Sets whether {@code commit} waits until the databases have applied the outcome, which is the default. If it
      * does not wait, a read that follows may not see the transaction yet, and a mixed outcome is not reported.
      */
@@ -119,6 +142,36 @@ public final class AssentTransactionManager
      */
     public void setTransactionIsolation(int level) {
         required().setIsolation(Isolation.of(level));
+    }
+
+    /**
+     * Declares that the current transaction only reads. If that is true, it prepares nothing. With
+     * {@link #setOnePhase}, its connections also become read-only.
+     *
+     * @throws IllegalStateException if the transaction has already obtained a connection
+     */
+    public void setTransactionReadOnly() {
+        required().setReadOnly();
+    }
+
+    /**
+     * Sets a savepoint in the current transaction.
+     *
+     * @throws java.sql.SQLFeatureNotSupportedException if the transaction has an XAResource or a Synchronization
+     */
+    public TransactionSavepoint setSavepoint() throws SQLException {
+        return required().setSavepoint();
+    }
+
+    /** Returns whether the current transaction has no database, operation, XAResource or chosen id so far. */
+    public boolean isTransactionEmpty() {
+        return required().isEmpty();
+    }
+
+    /** Returns whether an error or a timeout, and not only {@link #setRollbackOnly}, has doomed the transaction. */
+    public boolean hasTransactionFailed() {
+        AssentTransaction transaction = current.get();
+        return transaction != null && !transaction.acceptsWork();
     }
 
     @Override
@@ -184,7 +237,7 @@ public final class AssentTransactionManager
     @Override
     public Object getTransactionKey() {
         AssentTransaction transaction = current.get();
-        return transaction == null ? null : transaction.key;
+        return transaction == null ? null : transaction.key();
     }
 
     @Override
@@ -225,6 +278,10 @@ public final class AssentTransactionManager
 
     /** Runs a task later on a thread of its own, so that a blocked task does not delay the others. */
     Future<?> schedule(Runnable task, Duration delay) {
+        if (tick.isDone()) {
+            // A task that becomes the earliest one wakes the timer's thread, which every transaction would pay for.
+            tick = timer.schedule(() -> { }, 1, TimeUnit.SECONDS);
+        }
         return timer.schedule(() -> background.execute(task), delay.toMillis(), TimeUnit.MILLISECONDS);
     }
 

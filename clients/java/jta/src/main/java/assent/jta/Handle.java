@@ -4,27 +4,29 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.math.BigDecimal;
 import java.sql.Array;
 import java.sql.Blob;
 import java.sql.Clob;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
+import java.sql.Date;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.sql.Timestamp;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 
 /**
  * The application's view of a connection, including its statements and result sets. It prevents work from
  * escaping the thread's transaction.
  */
 final class Handle {
-    private static final Pattern PLAIN_SQL = Pattern.compile("(?i)\\s*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH)\\s");
     private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "addBatch", "execute",
             "executeQuery", "executeUpdate", "executeLargeUpdate");
     private static final Set<String> WRITES_ROW = Set.of("insertRow", "updateRow", "deleteRow");
+    private static final Set<Class<?>> VALUES = Set.of(String.class, BigDecimal.class, Timestamp.class, Date.class);
 
     final Connection proxy;
     private final AssentTransactionManager manager;
@@ -45,6 +47,13 @@ final class Handle {
         return Proxy.newProxyInstance(Handle.class.getClassLoader(), new Class<?>[] {type}, new Calls(target, parent));
     }
 
+    /** These calls are the most frequent ones, and they do not use the connection. */
+    private static boolean readsFetchedValue(Method method) {
+        Class<?> type = method.getReturnType();
+        return method.getDeclaringClass() == ResultSet.class && (type.isPrimitive() || VALUES.contains(type))
+                && (method.getName().startsWith("get") || method.getName().equals("wasNull"));
+    }
+
     private final class Calls implements InvocationHandler {
         private final Object target;
         private final Object parent;
@@ -58,7 +67,11 @@ final class Handle {
         public Object invoke(Object self, Method method, Object[] arguments) throws SQLException {
             String name = method.getName();
             Object first = arguments == null ? null : arguments[0];
-            if (name.equals("equals")) {
+            if (readsFetchedValue(method)) {
+                return forward(method, arguments);
+            } else if (name.equals("next") && branch != null) {
+                return branch.use(null, ((ResultSet) target)::next);
+            } else if (name.equals("equals")) {
                 return self == first;
             } else if (method.getDeclaringClass() == Object.class) {
                 return forward(method, arguments);
@@ -78,7 +91,7 @@ final class Handle {
             boolean escapes = !leadsToConnection && (result instanceof ResultSet || result instanceof Array
                     || result instanceof Blob || result instanceof Clob);
             if (escapes && branch != null) {
-                branch.watchForEnd(); // These objects of the driver use the connection directly.
+                branch.watch(); // These objects of the driver use the connection directly.
             }
             return result != null && leadsToConnection ? wrap(type, result, self) : result;
         }
@@ -95,6 +108,11 @@ final class Handle {
 
         private Object inBranch(Method method, Object[] arguments, Object first) throws SQLException {
             String name = method.getName();
+            String command = first instanceof String sql && TAKES_SQL.contains(name) && !TransactionControl.isPlain(sql)
+                    ? sql : null;
+            if (target == connection && Statement.class.isAssignableFrom(method.getReturnType())) {
+                branch.transaction.reportTimeout();
+            }
             if (name.equals("close")) {
                 branch.close(() -> close(method));
                 return null;
@@ -105,18 +123,21 @@ final class Handle {
             } else if (name.equals("cancel")) {
                 branch.requireUsable();
                 return forward(method, null);
-            } else if (endsTransaction(name, first)) {
+            } else if (endsTransaction(name, first) || command != null && branch.session.wouldEndWith(command)) {
                 SQLException refusal = new SQLException("a connection cannot commit or roll back by itself inside a"
                         + " global transaction; use the transaction manager", "2D000");
                 branch.transaction.markForRollback(refusal);
                 throw refusal;
             } else if (name.equals("setReadOnly")) {
                 return null; // This is only a hint, and the servers cannot follow it once a branch has begun.
-            } else if (needsWatch(name, first)) {
-                branch.watchForEnd();
+            } else if (name.equals("unwrap") || name.equals("setSavepoint")
+                    || command != null && TransactionControl.needsWatch(command)) {
+                branch.watch();
             }
             return branch.use(target instanceof Statement statement ? statement : null, () -> {
-                if (name.equals("getTransactionIsolation")) {
+                if (name.equals("getAutoCommit") || name.equals("setAutoCommit")) {
+                    return false; // The driver may still be in auto-commit mode, which XA START has suspended.
+                } else if (name.equals("getTransactionIsolation")) {
                     return branch.isolationLevel();
                 } else if (name.equals("setTransactionIsolation")) {
                     if (!first.equals(branch.isolationLevel())) {
@@ -125,11 +146,7 @@ final class Handle {
                     }
                     return null;
                 }
-                long start = System.nanoTime();
-                Object result = forward(method, arguments);
-                if (name.startsWith("execute")) {
-                    branch.source.distance.noteStatement(start);
-                }
+                Object result = name.startsWith("execute") ? execute(method, arguments) : forward(method, arguments);
                 if (target == connection && result instanceof Statement statement) {
                     statements.add(statement);
                     branch.statements.add(statement);
@@ -140,15 +157,17 @@ final class Handle {
 
         private boolean endsTransaction(String name, Object first) {
             return name.equals("commit") || name.equals("rollback") && first == null
-                    || name.equals("setAutoCommit") && first.equals(true)
-                    || TAKES_SQL.contains(name) && first instanceof String sql && branch.wouldEndWith(sql);
+                    || name.equals("setAutoCommit") && first.equals(true);
         }
 
-        /** A single query or data change cannot end a transaction block, not even in a function that it calls. */
-        private boolean needsWatch(String name, Object first) {
-            return name.equals("unwrap") || name.equals("setSavepoint")
-                    || TAKES_SQL.contains(name) && first instanceof String sql
-                            && (sql.contains(";") || !PLAIN_SQL.matcher(sql).lookingAt());
+        private Object execute(Method method, Object[] arguments) throws SQLException {
+            long start = System.nanoTime();
+            Object result = branch.session.runStatement(method.getName(), () -> forward(method, arguments));
+            branch.source.distance.noteStatement(start);
+            if (result instanceof Number rows && rows.longValue() > 0) {
+                branch.changedRows = true;
+            }
+            return result;
         }
 
         /** Closing the connection closes only its statements, because the branch still needs it. */

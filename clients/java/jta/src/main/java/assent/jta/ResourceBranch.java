@@ -77,6 +77,33 @@ final class ResourceBranch {
         }
     }
 
+    /** Associates another resource with this branch. Returns null if it needs a branch of its own. */
+    ResourceBranch join(XAResource other) throws XAException {
+        try {
+            if (!other.isSameRM(resource)) {
+                return null;
+            }
+            other.start(id, XAResource.TMJOIN);
+        } catch (XAException e) {
+            if (isRollback(e.errorCode)) {
+                throw e;
+            }
+            return null;
+        }
+        ResourceBranch member = new ResourceBranch(name, other, id);
+        member.association = Association.STARTED;
+        return member;
+    }
+
+    /** Ends the association before a rollback, unless it has already ended. */
+    void abandon() {
+        try {
+            end(XAResource.TMFAIL);
+        } catch (XAException | RuntimeException | Error e) {
+            LOG.log(Level.DEBUG, "ignoring an error before a rollback", e);
+        }
+    }
+
     void end(int flag) throws XAException {
         if (!isEnded()) {
             association = flag == XAResource.TMSUSPEND ? Association.SUSPENDED : Association.ENDED;
@@ -115,11 +142,7 @@ final class ResourceBranch {
         if (outcome != null) {
             return outcome;
         }
-        try {
-            end(XAResource.TMFAIL);
-        } catch (XAException | RuntimeException | Error e) {
-            LOG.log(Level.DEBUG, "ignoring an error before a rollback", e);
-        }
+        abandon();
         try {
             if (commit) {
                 resource.commit(id, false);

@@ -6,12 +6,15 @@ import assent.jta.ResourceBranch.Outcome;
 import jakarta.transaction.SystemException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 
@@ -19,17 +22,23 @@ import javax.transaction.xa.XAResource;
 final class ResourceBranches {
     private final AssentTransactionManager manager;
     private final XaRecovery recovery;
-    private final UUID transaction;
+    private final Supplier<UUID> transaction;
     private final List<ResourceBranch> branches = new CopyOnWriteArrayList<>();
+    /** These share the id of a branch, so they are only ended, and not prepared or finished. */
+    private final List<ResourceBranch> joined = new ArrayList<>();
     private Decision decision;
 
-    ResourceBranches(AssentTransactionManager manager, UUID transaction) {
+    ResourceBranches(AssentTransactionManager manager, Supplier<UUID> transaction) {
         this.manager = manager;
         this.recovery = manager.recovery;
         this.transaction = transaction;
     }
 
-    /** A resource that was delisted gets a new branch, because many drivers cannot join an existing one. */
+    boolean isEmpty() {
+        return branches.isEmpty();
+    }
+
+    /** With the one-phase setting, a resource joins its resource manager's branch if it can. Many drivers cannot. */
     synchronized void enlist(XAResource resource, Duration timeout) throws SystemException, XAException {
         Optional<ResourceBranch> open = find(resource);
         if (open.isPresent()) {
@@ -39,7 +48,15 @@ final class ResourceBranches {
         String name = Optional.ofNullable(recovery).flatMap(known -> known.nameOf(resource))
                 .orElseThrow(() -> new SystemException("it matches no reachable resource manager that is registered"
                         + " with XaRecovery; for a database, use AssentTransactionManager.dataSource"));
-        ResourceBranch branch = new ResourceBranch(name, resource, recovery.branchId(transaction, branches.size()));
+        for (ResourceBranch branch : branches) {
+            ResourceBranch member = manager.onePhase && branch.name.equals(name) ? branch.join(resource) : null;
+            if (member != null) {
+                joined.add(member);
+                return;
+            }
+        }
+        ResourceBranch branch =
+                new ResourceBranch(name, resource, recovery.branchId(transaction.get(), branches.size()));
         // A resource need not support timeouts.
         XaRecovery.attempt("set the transaction timeout in " + name,
                 () -> resource.setTransactionTimeout((int) Math.min(timeout.toSeconds() + 1, Integer.MAX_VALUE)));
@@ -56,13 +73,14 @@ final class ResourceBranches {
     }
 
     private Optional<ResourceBranch> find(XAResource resource) {
-        return branches.stream().filter(branch -> branch.resource == resource && !branch.isEnded()).findFirst();
+        return Stream.concat(branches.stream(), joined.stream())
+                .filter(branch -> branch.resource == resource && !branch.isEnded()).findFirst();
     }
 
     /** Generates the transaction's id so that recovery can derive it from any branch. */
     String newId() {
         return branches.isEmpty() ? manager.client.newId()
-                : recovery.branchId(transaction, 0).transactionId(manager.client.idPrefix());
+                : recovery.branchId(transaction.get(), 0).transactionId(manager.client.idPrefix());
     }
 
     /** Prepares the resources, and adds the decision to the operations of the commit request. */
@@ -70,10 +88,13 @@ final class ResourceBranches {
         if (branches.isEmpty()) {
             return;
         }
+        for (ResourceBranch member : joined) {
+            member.end(XAResource.TMSUCCESS);
+        }
         for (ResourceBranch branch : branches) {
             branch.end(XAResource.TMSUCCESS);
         }
-        decision = recovery.decision(transaction, branches.stream().map(ResourceBranch::label).toList());
+        decision = recovery.decision(transaction.get(), branches.stream().map(ResourceBranch::label).toList());
         decision.create(manager.client);
         for (ResourceBranch branch : branches) {
             branch.prepare();
@@ -120,6 +141,7 @@ final class ResourceBranches {
 
     private Set<Outcome> finish(boolean commit) {
         Set<Outcome> outcomes = EnumSet.noneOf(Outcome.class);
+        joined.forEach(ResourceBranch::abandon);
         branches.forEach(branch -> outcomes.add(branch.finish(commit)));
         outcomes.remove(Outcome.READ_ONLY);
         return outcomes;

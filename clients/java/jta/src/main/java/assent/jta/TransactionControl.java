@@ -6,6 +6,8 @@ import java.util.regex.Pattern;
 
 /** Finds the commands in a string of SQL that would end a branch. */
 final class TransactionControl {
+    private static final Pattern PLAIN = Pattern.compile("(?i)\\s*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH)\\s");
+    private static final Pattern NEEDS_WATCH = Pattern.compile("(?i);\\s*\\S|SAVEPOINT");
     private static final Pattern MAY_END = Pattern.compile("(?i)\\b(COMMIT|END|ABORT|PREPARE|ROLLBACK)\\b");
     private static final Pattern ENDS = Pattern.compile("(?i)(^|;)\\s*(COMMIT|END|ABORT|XA"
             + "|PREPARE\\s+TRANSACTION|ROLLBACK(?!(\\s+WORK|\\s+TRANSACTION)?\\s+TO\\b))\\b");
@@ -20,8 +22,18 @@ final class TransactionControl {
     private TransactionControl() {
     }
 
-    /** The server rejects such a command in any position, so this only improves the usual error. */
-    static boolean inMysql(String sql) {
+    /** A single query or data change cannot end a transaction block, not even in a function that it calls. */
+    static boolean isPlain(String sql) {
+        return sql.indexOf(';') < 0 && PLAIN.matcher(sql).lookingAt();
+    }
+
+    /** Returns whether the string may set a savepoint, or may have several commands that the server splits otherwise. */
+    static boolean needsWatch(String sql) {
+        return NEEDS_WATCH.matcher(sql).find();
+    }
+
+    /** MariaDB and MySQL reject such a command in any position, so there this only improves the usual error. */
+    static boolean atStart(String sql) {
         return ENDS.matcher(sql).lookingAt();
     }
 

@@ -55,6 +55,7 @@ public class AssentAutoConfiguration {
     AssentTransactionManager assentTransactionManager(AssentClient client, AssentProperties properties) {
         AssentTransactionManager manager =
                 new AssentTransactionManager(client, properties.transactionTimeout(), properties.branchTimeout());
+        manager.setOnePhase(properties.onePhase());
         manager.setWaitForDatabases(properties.waitForDatabases());
         manager.setOverlapThreshold(properties.overlapThreshold());
         return manager;
@@ -65,7 +66,8 @@ public class AssentAutoConfiguration {
     @Primary
     JtaTransactionManager transactionManager(AssentTransactionManager manager, ListableBeanFactory beans)
             throws ReflectiveOperationException {
-        JtaTransactionManager adapter = new SpringTransactionManager(manager);
+        JtaTransactionManager adapter = new SpringTransactionManager(manager,
+                beans.containsBean("assentHibernateEnlister") ? beans.getBean(HibernateEnlister.class).units : List.of());
         adapter.setAllowCustomIsolationLevels(true);
         adapter.setTransactionSynchronizationRegistry(manager);
         for (String name : CUSTOMIZERS) {
@@ -82,6 +84,11 @@ public class AssentAutoConfiguration {
     @Bean
     static DataSourceEnlister assentDataSourceEnlister(ListableBeanFactory beans) {
         return new DataSourceEnlister(beans);
+    }
+
+    @Bean
+    static DeferredWorkCheck assentDeferredWorkCheck(ListableBeanFactory beans) {
+        return new DeferredWorkCheck(beans);
     }
 
     @Configuration(proxyBeanMethods = false)

@@ -11,6 +11,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * The settings under {@code assent}.
  *
  * @param url the gateways, which are tried in turn
+ * @param onePhase whether a transaction that writes to at most one database commits without the cluster
  * @param token the bearer token for the gateways
  * @param sslBundle the name of the SSL bundle that holds the trusted certificates
  * @param requestTimeout the time for which a request to the gateways is repeated
@@ -26,10 +27,11 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties(prefix = "assent")
 public record AssentProperties(
         @DefaultValue("http://127.0.0.1:7080") List<String> url,
+        boolean onePhase,
         String token,
         String sslBundle,
         @DefaultValue("30s") Duration requestTimeout,
-        @DefaultValue("60s") Duration transactionTimeout,
+        Duration transactionTimeout,
         @DefaultValue("10s") Duration branchTimeout,
         @DefaultValue("true") boolean waitForDatabases,
         @DefaultValue("5ms") Duration overlapThreshold,
@@ -37,6 +39,13 @@ public record AssentProperties(
         @DefaultValue Map<String, String> dataSources,
         @DefaultValue Set<String> excludedDataSources,
         @DefaultValue Jms jms) {
+    /** Spring's own managers have no default timeout, but a broker needs one to end the branch of a dead process. */
+    public AssentProperties {
+        if (transactionTimeout == null) {
+            transactionTimeout = onePhase && jms.recoveryPrefix() == null ? Duration.ofDays(7) : Duration.ofSeconds(60);
+        }
+    }
+
     /**
      * The settings under {@code assent.jms}.
      *

@@ -36,8 +36,10 @@ final class DataSourceEnlister implements BeanPostProcessor, SmartInitializingSi
 
     @Override
     public void afterSingletonsInstantiated() {
+        // A test may start a part of the application without any database, but with all of its properties.
+        boolean hasSources = beans.getBeanNamesForType(DataSource.class).length > 0;
         for (String name : beans.getBean(AssentProperties.class).dataSources().keySet()) {
-            if (!beans.containsBean(name) || !(beans.getBean(name) instanceof DataSource)) {
+            if (hasSources && !(beans.containsBean(name) && beans.getBean(name) instanceof DataSource)) {
                 throw new IllegalStateException("assent.data-sources." + name + " does not name a DataSource bean");
             }
         }

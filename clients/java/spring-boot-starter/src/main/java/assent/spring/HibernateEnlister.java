@@ -5,6 +5,8 @@ import assent.jta.AssentTransactionManager;
 import jakarta.transaction.TransactionManager;
 import jakarta.transaction.UserTransaction;
 import java.sql.SQLException;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
 import org.hibernate.engine.transaction.jta.platform.internal.AbstractJtaPlatform;
 import org.springframework.beans.factory.BeanInitializationException;
@@ -14,6 +16,7 @@ import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 
 /** Switches a persistence unit to JTA if it uses an Assent data source. Otherwise Hibernate would not flush it. */
 final class HibernateEnlister implements BeanPostProcessor {
+    final List<PersistenceUnit> units = new CopyOnWriteArrayList<>();
     private final ListableBeanFactory beans;
 
     HibernateEnlister(ListableBeanFactory beans) {
@@ -26,6 +29,14 @@ final class HibernateEnlister implements BeanPostProcessor {
             factory.setJtaDataSource(factory.getDataSource());
             factory.getJpaPropertyMap().put("hibernate.transaction.jta.platform",
                     new Platform(beans.getBean(AssentTransactionManager.class)));
+        }
+        return bean;
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        if (bean instanceof LocalContainerEntityManagerFactoryBean factory && isAssent(factory.getDataSource())) {
+            units.add(new PersistenceUnit(factory));
         }
         return bean;
     }

@@ -1,0 +1,155 @@
+package assent.jta;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.UUID;
+
+/** A branch's commands in PostgreSQL, which needs the branch's name only for the prepare. */
+final class PostgresqlSession extends Session {
+    private static final String ENDED = "the application has ended the transaction of this Assent branch";
+    private static final String MARKER = "current_setting('assent.branch', true)";
+    /** A write or a row lock assigns a transaction id, except in a foreign table. */
+    private static final String HAS_WRITTEN = "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL"
+            + " OR EXISTS (SELECT FROM pg_foreign_table) AND EXISTS (SELECT FROM pg_locks JOIN pg_foreign_table"
+            + " ON relation = ftrelid WHERE pid = pg_backend_pid() AND mode <> 'AccessShareLock')";
+    private static final int PING_SECONDS = 10;
+
+    /** This is null until the branch is watched. */
+    private String marker;
+    private boolean endSent;
+
+    PostgresqlSession(AssentTransaction transaction, AssentDataSource source, Connection connection)
+            throws SQLException {
+        super(transaction, source, connection);
+    }
+
+    @Override
+    void begin() throws SQLException {
+        // PostgreSQL accepts BEGIN inside a transaction, but its driver rejects this call there.
+        try {
+            connection.setReadOnly(connection.isReadOnly());
+        } catch (SQLException e) {
+            throw new SQLException("the connection to " + source.database + " is broken or already in a transaction",
+                    e.getSQLState(), e);
+        }
+        applyReadOnly();
+        connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
+        applyIsolation();
+    }
+
+    @Override
+    boolean wouldEndWith(String sql) {
+        return TransactionControl.inPostgresql(sql);
+    }
+
+    /** Makes it possible to find out later whether the application has ended the transaction. */
+    @Override
+    void watch() throws SQLException {
+        if (marker == null) {
+            String value = UUID.randomUUID().toString();
+            // The first value becomes visible only after a commit. The second lasts as long as the transaction.
+            execute("SET assent.branch = 'committed " + value + "'; SET LOCAL assent.branch = '" + value + "'");
+            marker = value;
+        }
+    }
+
+    @Override
+    boolean isUndoneBy(SQLException error) {
+        return false;
+    }
+
+    @Override
+    boolean hasWritten() throws SQLException {
+        if (marker != null) {
+            executeIfIntact("");
+        }
+        return !query(connection, HAS_WRITTEN).isEmpty();
+    }
+
+    @Override
+    void endWork() throws SQLException {
+        if (sawError) {
+            executeIfIntact("");
+        }
+    }
+
+    @Override
+    void commit() throws SQLException {
+        if (marker != null) {
+            executeIfIntact("COMMIT");
+        }
+        connection.commit();
+    }
+
+    /** A deferred trigger can raise any error. An error after the commit record ends the session. */
+    @Override
+    boolean provesRollback(SQLException error) throws SQLException {
+        return super.provesRollback(error)
+                || !state(error).matches("null|40003|(08|57P|58|XX).*") && connection.isValid(PING_SECONDS);
+    }
+
+    @Override
+    boolean canOverlap() {
+        return true;
+    }
+
+    @Override
+    void prepare(boolean overlapped) throws SQLException {
+        executeIfIntact(String.join("; ", named.prepare()));
+    }
+
+    /**
+     * PREPARE TRANSACTION and COMMIT report no error after a failed statement, and they would also apply to a new
+     * transaction that the driver began after a COMMIT. If either can have happened, a query comes first that fails in
+     * those cases, and the server then skips the command, which may be empty.
+     */
+    private void executeIfIntact(String end) throws SQLException {
+        String check = sawError ? "SELECT 1; " : "";
+        if (marker != null) {
+            check = "SELECT CAST(CASE " + MARKER + " WHEN '" + marker + "' THEN '0' ELSE '" + ENDED + "' END AS int); ";
+        }
+        endSent = !end.isEmpty();
+        try {
+            execute(check + end);
+        } catch (SQLException e) {
+            outlastsRollback = state(e).equals("22P02") && e.getMessage().contains(ENDED);
+            endSent &= !outlastsRollback && !state(e).equals("25P02");
+            throw !outlastsRollback ? e
+                    : new SQLException("the application ran COMMIT, ROLLBACK or RESET ALL in " + source.database,
+                            "2D000");
+        }
+    }
+
+    @Override
+    void rollback() throws SQLException {
+        connection.rollback();
+        connection.setAutoCommit(true);
+        // PREPARE TRANSACTION also makes the first value visible, even if its response was lost.
+        outlastsRollback |=
+                marker != null && !endSent && query(connection, "SELECT " + MARKER).contains("committed " + marker);
+    }
+
+    /** After SET LOCAL ROLE, the branch belongs to that role, and only that role can finish it. */
+    @Override
+    void rollbackPrepared(Connection through) throws SQLException {
+        String rollback = "ROLLBACK PREPARED '" + named.name() + "'";
+        try (Statement statement = through.createStatement()) {
+            try {
+                statement.execute(rollback);
+            } catch (SQLException e) {
+                if (!state(e).equals("42501")) {
+                    throw e;
+                }
+                String role = query(through, "SELECT quote_literal(current_setting('role'))").get(0);
+                statement.execute("SELECT set_config('role', owner, false) FROM pg_prepared_xacts WHERE gid = '"
+                        + named.name() + "'");
+                try {
+                    statement.execute(rollback);
+                } finally {
+                    statement.execute("SET ROLE " + role);
+                }
+            }
+        }
+    }
+}

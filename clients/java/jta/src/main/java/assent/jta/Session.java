@@ -1,0 +1,179 @@
+package assent.jta;
+
+import assent.client.Branch;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The commands with which a branch begins and ends in its server. This class uses only JDBC's own transactions, so it
+ * can commit any database in one phase. Its subclasses can also prepare. The branch's lock guards every command.
+ */
+class Session {
+    final AssentTransaction transaction;
+    final AssentDataSource source;
+    final Connection connection;
+    volatile Statement running;
+    /** Whether some work may last although the branch is rolled back. */
+    volatile boolean outlastsRollback;
+    /** The gateway's name and statements. A branch that may commit in one phase gets them only for its prepare. */
+    Branch named;
+    boolean sawError;
+    private boolean madeReadOnly;
+    private final boolean originalAutoCommit;
+    private Integer originalIsolation;
+
+    Session(AssentTransaction transaction, AssentDataSource source, Connection connection) throws SQLException {
+        this.transaction = transaction;
+        this.source = source;
+        this.connection = connection;
+        this.originalAutoCommit = connection.getAutoCommit();
+    }
+
+    static Session of(AssentTransaction transaction, AssentDataSource source, Connection connection)
+            throws SQLException {
+        return switch (connection.getMetaData().getDatabaseProductName()) {
+            case "PostgreSQL" -> new PostgresqlSession(transaction, source, connection);
+            case "MariaDB" -> new XaSession(transaction, source, connection, true);
+            case "MySQL" -> new XaSession(transaction, source, connection, false);
+            default -> new Session(transaction, source, connection);
+        };
+    }
+
+    static boolean isXa(Branch branch) {
+        return branch.begin().get(0).startsWith("XA ");
+    }
+
+    /** Takes the gateway's answer, unless it is meant for another kind of server. */
+    void setName(Branch answer) throws SQLException {
+        if (!(isXa(answer) ? this instanceof XaSession : this instanceof PostgresqlSession)) {
+            throw new SQLException("the participant " + source.database + " manages "
+                    + (isXa(answer) ? "MariaDB or MySQL" : "PostgreSQL") + ", but its data source connects to "
+                    + connection.getMetaData().getDatabaseProductName());
+        }
+        named = answer;
+    }
+
+    void begin() throws SQLException {
+        applyReadOnly();
+        if (transaction.isolation() != null) {
+            originalIsolation = connection.getTransactionIsolation();
+            connection.setTransactionIsolation(transaction.isolation().level());
+        }
+        connection.setAutoCommit(false);
+    }
+
+    final void applyReadOnly() throws SQLException {
+        if (transaction.onePhase && transaction.isReadOnly()) {
+            madeReadOnly = !source.isReadOnly(connection);
+            connection.setReadOnly(true);
+        }
+    }
+
+    /** Unlike the driver's method, the statement leaves no setting in a pooled session. */
+    final void applyIsolation() throws SQLException {
+        if (transaction.isolation() != null) {
+            execute(transaction.isolation().statement());
+        }
+    }
+
+    boolean wouldEndWith(String sql) {
+        return TransactionControl.atStart(sql);
+    }
+
+    /** Runs a statement for which the application has called this method of JDBC. */
+    <T> T runStatement(String method, DatabaseBranch.Call<T> call) throws SQLException {
+        return call.run();
+    }
+
+    /** Precedes each call after which the application could use the connection unobserved, and each savepoint. */
+    void watch() throws SQLException {
+    }
+
+    /** Returns whether the server has undone the whole branch, even if the application continues. */
+    boolean isUndoneBy(SQLException error) {
+        return state(error).startsWith("40");
+    }
+
+    /** Asks the server. If in doubt, the answer is true. */
+    boolean hasWritten() throws SQLException {
+        return true;
+    }
+
+    /** Ends the work of a branch that will not be prepared, and fails if the branch is known to be unable to commit. */
+    void endWork() throws SQLException {
+    }
+
+    void commit() throws SQLException {
+        connection.commit();
+    }
+
+    /** Returns whether an error from {@link #commit} proves that the branch has not committed. */
+    boolean provesRollback(SQLException error) throws SQLException {
+        return state(error).matches("23...|4000[012]|XA1..");
+    }
+
+    boolean canOverlap() {
+        return false;
+    }
+
+    void prepare(boolean overlapped) throws SQLException {
+        throw new SQLException("Assent cannot prepare a transaction in " + source.database);
+    }
+
+    /** Rolls back a branch that is not prepared. */
+    void rollback() throws SQLException {
+        connection.rollback();
+    }
+
+    /** Rolls back the prepared branch through a connection that is in auto-commit mode. */
+    void rollbackPrepared(Connection through) throws SQLException {
+        throw new SQLException("nothing is prepared in " + source.database);
+    }
+
+    /** Restores the connection's settings, and returns it to its pool. */
+    void close() throws SQLException {
+        if (connection.getAutoCommit() != originalAutoCommit) {
+            connection.setAutoCommit(originalAutoCommit);
+        }
+        if (originalIsolation != null) {
+            connection.setTransactionIsolation(originalIsolation);
+        }
+        if (madeReadOnly) {
+            connection.setReadOnly(false);
+        }
+        connection.close();
+    }
+
+    /** Returns whether the command has returned rows. */
+    final boolean execute(String command) throws SQLException {
+        Statement outer = running;
+        try (Statement statement = connection.createStatement()) {
+            running = statement;
+            long start = System.nanoTime();
+            boolean hasRows = statement.execute(command);
+            source.distance.noteStatement(start);
+            return hasRows;
+        } finally {
+            running = outer;
+        }
+    }
+
+    /** Returns the last column of each row. */
+    static List<String> query(Connection connection, String sql) throws SQLException {
+        List<String> values = new ArrayList<>();
+        try (Statement statement = connection.createStatement(); ResultSet rows = statement.executeQuery(sql)) {
+            while (rows.next()) {
+                values.add(rows.getString(rows.getMetaData().getColumnCount()));
+            }
+        }
+        return values;
+    }
+
+    static String state(SQLException error) {
+        return String.valueOf(error.getSQLState());
+    }
+}

@@ -1,0 +1,190 @@
+package assent.jta;
+
+import assent.client.Branch;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLWarning;
+import java.sql.Statement;
+import java.util.List;
+
+/** A branch's commands in MariaDB and MySQL, which need the branch's name before its first statement. */
+final class XaSession extends Session {
+    private static final int INCOMPLETE_ROLLBACK = 1196;
+    private static final int TEMPORARY_TABLE_IN_XA = 4091;
+    /** Returns a row if MariaDB warns of a write to a non-transactional table, or if Aria refuses the savepoint. */
+    private static final String PROBE = "BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SELECT 1;"
+            + " BEGIN SAVEPOINT assent_probe; ROLLBACK TO assent_probe; END; END; ";
+    private static final String WRITE_COUNTS =
+            "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
+    private static final String READ_ONLY =
+            "SHOW SESSION VARIABLES WHERE Variable_name IN ('tx_read_only', 'transaction_read_only')";
+
+    private final boolean mariadb;
+    private BranchNames.TimedName derived;
+    private String name;
+    private boolean hasRun;
+    private boolean idle;
+    private List<String> initialWriteCounts = List.of();
+    private boolean holdsUserLock;
+    private boolean allowsTemporaryTables;
+
+    XaSession(AssentTransaction transaction, AssentDataSource source, Connection connection, boolean mariadb)
+            throws SQLException {
+        super(transaction, source, connection);
+        this.mariadb = mariadb;
+    }
+
+    @Override
+    void setName(Branch answer) throws SQLException {
+        super.setName(answer);
+        if (allowsTemporaryTables) {
+            throw new SQLException("MySQL cannot prepare a transaction that has used a temporary table");
+        } else if (derived != null) {
+            named = source.names.confirm(derived, answer);
+        }
+    }
+
+    /** XA START suspends auto-commit by itself, and it fails if the connection is already in a transaction. */
+    @Override
+    void begin() throws SQLException {
+        derived = named == null ? source.names.derive() : null;
+        name = named == null ? derived.name() : named.name();
+        applyReadOnly();
+        if (!transaction.onePhase || source.maySwitchServers(connection)) {
+            connection.setAutoCommit(false);
+        }
+        applyIsolation();
+        execute("XA START '" + name + "'");
+    }
+
+    /**
+     * MySQL refuses temporary tables in a branch that another session could finish. That setting cannot change inside
+     * a transaction, so the branch can begin again without it only if it is still empty.
+     */
+    @Override
+    <T> T runStatement(String method, DatabaseBranch.Call<T> call) throws SQLException {
+        boolean isBatch = method.endsWith("Batch");
+        boolean mayBeginAgain = !hasRun && !isBatch && !mariadb && transaction.onePhase && derived != null;
+        hasRun |= isBatch || method.endsWith("Update");
+        watch();
+        try {
+            return call.run();
+        } catch (SQLException e) {
+            if (!mayBeginAgain || e.getErrorCode() != TEMPORARY_TABLE_IN_XA) {
+                throw e;
+            }
+        }
+        try {
+            rollback();
+            allowsTemporaryTables = true;
+            execute("SET xa_detach_on_prepare = OFF");
+            applyIsolation();
+            execute("XA START '" + name + "'");
+        } catch (SQLException | RuntimeException | Error e) {
+            throw new SQLException("cannot allow temporary tables in " + source.database + ": " + e.getMessage(),
+                    "25S03", e);
+        }
+        return call.run();
+    }
+
+    /** The server counts writes only for the whole session. Reading the counts costs a round trip. */
+    @Override
+    void watch() throws SQLException {
+        if (!hasRun && transaction.looksForReaders()) {
+            initialWriteCounts = query(connection, WRITE_COUNTS);
+        }
+        hasRun = true;
+    }
+
+    /** These states mean a deadlock, a lost connection, or a transaction that was rolled back on the client's side. */
+    @Override
+    boolean isUndoneBy(SQLException error) {
+        return state(error).matches("(40|08|25S).*");
+    }
+
+    @Override
+    boolean hasWritten() throws SQLException {
+        if (!hasRun || transaction.isReadOnly() && transaction.onePhase && query(connection, READ_ONLY).contains("ON")) {
+            return false;
+        }
+        return initialWriteCounts.isEmpty() || !initialWriteCounts.equals(query(connection, WRITE_COUNTS));
+    }
+
+    /** Unless there is a reason to check the branch first, MariaDB ends and commits it in one round trip. */
+    @Override
+    void endWork() throws SQLException {
+        if (!mariadb || sawError) {
+            execute("XA END '" + name + "'");
+            idle = true;
+        }
+    }
+
+    @Override
+    void commit() throws SQLException {
+        String commit = "XA COMMIT '" + name + "' ONE PHASE";
+        execute(idle ? commit : "BEGIN NOT ATOMIC XA END '" + name + "'; " + commit + "; END");
+    }
+
+    /** MySQL needs a round trip for each statement, and cannot tell its participant when the last has ended. */
+    @Override
+    boolean canOverlap() {
+        return mariadb;
+    }
+
+    @Override
+    void prepare(boolean overlapped) throws SQLException {
+        List<String> commands = source.journal.qualify(named.prepareFor(transaction.id()), name, connection);
+        try {
+            if (mariadb) {
+                prepareInMariadb(String.join("; ", commands), overlapped);
+            } else {
+                for (String command : commands) {
+                    execute(command);
+                }
+            }
+        } catch (SQLException e) {
+            source.journal.forget();
+            throw e;
+        }
+    }
+
+    /**
+     * A compound statement takes one round trip, and stops at the first error. MariaDB lists a branch shortly before
+     * another session can safely commit it, so a participant waits while a user lock has the branch's name.
+     */
+    private void prepareInMariadb(String commands, boolean overlapped) throws SQLException {
+        String body = !overlapped ? commands
+                : "DO GET_LOCK('" + name + "', 0); " + commands + "; DO RELEASE_LOCK('" + name + "')";
+        holdsUserLock = overlapped;
+        outlastsRollback = execute("BEGIN NOT ATOMIC " + PROBE + body + "; END");
+        holdsUserLock = false;
+    }
+
+    @Override
+    void rollback() throws SQLException {
+        // XA END fails if the branch is already idle or was undone. XA ROLLBACK is needed in any case.
+        DatabaseBranch.quietly(() -> execute("XA END '" + name + "'"));
+        rollbackPrepared(connection);
+        if (holdsUserLock) {
+            execute("DO RELEASE_LOCK('" + name + "')");
+        }
+    }
+
+    @Override
+    void rollbackPrepared(Connection through) throws SQLException {
+        try (Statement statement = through.createStatement()) {
+            statement.execute("XA ROLLBACK '" + name + "'");
+            for (SQLWarning each = statement.getWarnings(); each != null; each = each.getNextWarning()) {
+                outlastsRollback |= each.getErrorCode() == INCOMPLETE_ROLLBACK;
+            }
+        }
+    }
+
+    @Override
+    void close() throws SQLException {
+        if (allowsTemporaryTables) {
+            execute("SET xa_detach_on_prepare = ON");
+        }
+        super.close();
+    }
+}

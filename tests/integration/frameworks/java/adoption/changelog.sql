@@ -1,0 +1,3 @@
+--liquibase formatted sql
+--changeset test:1
+INSERT INTO entry VALUES ('migrated');
