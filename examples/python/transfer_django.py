@@ -17,6 +17,8 @@ gateway, ledger_host, shop_options, amount = *sys.argv[1:4], int(sys.argv[4])
 settings.configure(DATABASES={
     "default": {"ENGINE": "django.db.backends.postgresql", "HOST": ledger_host, "NAME": "bank", "USER": "app"},
     "shop": {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"read_default_file": shop_options}},
+}, INSTALLED_APPS=["assent.django"], ASSENT={
+    "URL": gateway, "DATABASES": {"ledger": "default", "shop": "shop"}, "ONE_PHASE": True,
 })
 django.setup()
 
@@ -30,9 +32,8 @@ class Account(models.Model):
         db_table = "account"
 
 
-db = assent.Client(gateway)
-with assent.django.atomic(db, ledger="default", shop="shop") as t:
+with transaction.atomic(), transaction.atomic(using="shop"):
     transaction.on_commit(lambda: print("committed"))
     Account.objects.using("shop").filter(name="bob").update(balance=models.F("balance") + amount)
     Account.objects.filter(name="alice").update(balance=models.F("balance") - amount)
-    t.add("dc1/transferred", amount)
+    assent.django.current().add("dc1/transferred", amount)

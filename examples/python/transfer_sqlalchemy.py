@@ -37,7 +37,7 @@ class ShopAccount(Columns, Shop):
 ledger, shop, amount = create_engine(sys.argv[2]), create_engine(sys.argv[3]), int(sys.argv[4])
 Session = sessionmaker(binds={Ledger: ledger, Shop: shop}, twophase=True)
 
-db = assent.Client(sys.argv[1])
+db = assent.Client(sys.argv[1], one_phase=True)
 assent.sqlalchemy.enlist(db, ledger=ledger, shop=shop)
 with Session.begin() as session:
     session.get_one(ShopAccount, "bob", with_for_update=True).balance += amount

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import os
 import ssl
 import threading
 import time
+from collections import defaultdict
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar
 
 from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on
-from .atomic import WITHIN_SECONDS, Block, lost_id, nothing_sent, refuse_reuse
+from .atomic import WITHIN_SECONDS, Block, lost_id, may_be_elsewhere, nothing_sent, refuse_reuse
 from .client import Client, Level
-from .drivers import report_mixed
-from .errors import Aborted, Error
+from .drivers import UNNAMED, report_mixed
+from .errors import Aborted, Error, Mixed
 from .transaction import Operations
 from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
@@ -45,7 +47,56 @@ class AsyncTransaction(Operations):
 
 
 class AsyncAtomic(Block, AsyncTransaction):
-    """The transaction that AsyncClient.atomic() gives to its block."""
+    """The transaction that AsyncClient.atomic() gives to its block. Its steps are those of Atomic."""
+
+    def __init__(self, client: AsyncClient, within: float) -> None:
+        super().__init__(client)
+        self._within = within
+        self._writers: list[AsyncBranch] = []
+        self._readers: list[AsyncBranch] = []
+
+    async def _request_branch(self, database: str) -> Branch:
+        with nothing_sent():
+            return await self._client.new_branch(database, within=self._within)
+
+    async def _choose_phases(self) -> None:
+        for open in self._writers:
+            await uninterrupted(open.verify())
+        for open in list(self._writers):
+            is_alone = len(self._writers) == 1 and self.empty
+            if not is_alone and not await uninterrupted(open.has_written()):
+                self._writers.remove(open)
+                self._readers.append(open)
+        self._local = not self._needs_assent and len(self._writers) <= 1
+        for open in [] if self._local else self._writers:
+            open.accept(await self._request_branch(open.database))
+
+    async def _commit_prepared(self) -> None:
+        for open in self._writers:
+            await uninterrupted(open.prepare())
+        body = self._seal(open.branch for open in self._writers)
+        # The shield keeps a request that still waits for a thread from being dropped.
+        sending = asyncio.shield(asyncio.wrap_future(self._client._threads.submit(self._send, body)))
+        await (uninterrupted(self._commit_readers(sending)) if self._readers else sending)
+        self._client._blocking._reached.update(open.database for open in self._writers)
+
+    async def _commit_readers(self, after: Awaitable[None]) -> None:
+        await after
+        for open in self._readers:
+            with suppress(Exception):
+                await open.commit()
+
+    async def _roll_back(self, error: BaseException) -> None:
+        is_ours = not self._sent or isinstance(error, Error) and lost_id(error)
+        steps: list[Awaitable[Mixed | None]] = [open.roll_back() for open in self._readers + self._writers * is_ours]
+        if not is_ours and isinstance(error, Error):
+            steps += [open.withdraw() for open in self._writers
+                      if may_be_elsewhere(self._client._blocking, open.database, error)]
+        rollbacks = asyncio.gather(*steps)
+        try:
+            await uninterrupted(rollbacks)
+        finally:
+            report_mixed(rollbacks.result())
 
 
 class AsyncClient:
@@ -53,9 +104,14 @@ class AsyncClient:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 concurrency: int = 64) -> None:
-        self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix)
-        self._threads = ThreadPoolExecutor(concurrency, "assent")
+                 concurrency: int = 64, one_phase: bool = False) -> None:
+        self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase)
+        self._pools: dict[int, ThreadPoolExecutor] = defaultdict(lambda: ThreadPoolExecutor(concurrency, "assent"))
+
+    @property
+    def _threads(self) -> ThreadPoolExecutor:
+        """A forked process has none of its parent's threads."""
+        return self._pools[os.getpid()]
 
     async def _call(self, function: Callable[[], T]) -> T:
         return await asyncio.wrap_future(self._threads.submit(function))
@@ -97,31 +153,25 @@ class AsyncClient:
         A task that is cancelled before the commit request rolls all branches back. If it is cancelled later, the
         commit continues, and cancel() with the transaction's id returns the outcome.
         """
-        txn = AsyncAtomic(self)
+        txn = AsyncAtomic(self, within)
         if id is not None:
             txn.id = id
             await self._call(partial(refuse_reuse, self._blocking, id))
-        branches: list[AsyncBranch] = []
+        connections, one_phase = {**(connections or {}), **named}, self._blocking._one_phase
         try:
-            for database, connection in {**(connections or {}), **named}.items():
-                with nothing_sent():
-                    branch = await self.new_branch(database, within=within)
-                branches.append(async_branch_on(database, connection, branch))
-                await uninterrupted(branches[-1].begin())
+            for database, connection in connections.items():
+                branch = UNNAMED if one_phase else await txn._request_branch(database)
+                txn._writers.append(async_branch_on(database, connection, branch))
+                await uninterrupted(txn._writers[-1].begin(bracketed=not one_phase or len(connections) > 1))
             yield txn
-            for open in branches:
-                await uninterrupted(open.prepare())
-            body = txn._seal(open.branch for open in branches)
-            # The shield keeps a request that still waits for a thread from being dropped.
-            await asyncio.shield(asyncio.wrap_future(self._threads.submit(txn._send, body)))
+            if one_phase:
+                await txn._choose_phases()
+            if not txn._local:
+                await txn._commit_prepared()
+            elif txn._writers:
+                await uninterrupted(txn._commit_readers(after=txn._writers[0].commit()))
         except BaseException as error:
-            if txn._sent and not (isinstance(error, Error) and lost_id(error)):
-                raise
-            rollbacks = asyncio.gather(*(open.roll_back() for open in branches))
-            try:
-                await uninterrupted(rollbacks)
-            finally:
-                report_mixed(rollbacks.result())
+            await txn._roll_back(error)
             raise
 
     async def outcome(self, id: str) -> Commit | None:
@@ -160,7 +210,7 @@ class AsyncClient:
         return updates_of(events)
 
 
-async def uninterrupted(step: Awaitable[object]) -> None:
+async def uninterrupted(step: Awaitable[T]) -> T:
     """Delays a cancellation until the step has ended. An interrupted driver could be left in an unknown state."""
     task = asyncio.ensure_future(step)
     cancellation = None
@@ -170,7 +220,7 @@ async def uninterrupted(step: Awaitable[object]) -> None:
         except asyncio.CancelledError as error:
             cancellation = error
     try:
-        task.result()
+        return task.result()
     finally:
         if cancellation is not None:
             raise cancellation

@@ -8,11 +8,13 @@ from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, Ty
 from urllib.parse import quote
 
 from .atomic import WITHIN_SECONDS, BlockManager, run_atomically
-from .drivers import Connection, ProbeNeeds
+from .drivers import Connection
 from .errors import Aborted
+from .names import Names
 from .transaction import Transaction
 from .transport import Transport, attempts
 from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
+from .xa import Surveys
 
 Level = Literal["strong", "snapshot", "session", "bounded", "eventual"]
 T = TypeVar("T")
@@ -24,13 +26,18 @@ class Client:
     url: http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH, or several of them.
     timeout: seconds until a call raises Unknown; one attempt gets a third of it.
     id_prefix: begins the ids that the client chooses, and so places their receipts.
+    one_phase: a block that writes to at most one database, and has no operations or id, commits there directly.
     """
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
-                 timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "") -> None:
-        self._probe_needs: ProbeNeeds = {}
+                 timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
+                 one_phase: bool = False) -> None:
+        self._one_phase = one_phase
+        self._reached: set[str] = set()  # The databases in which a branch of this client has committed.
+        self._surveys: Surveys = {}
         self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
         self._id_prefix = id_prefix
+        self._names = Names(self._transport)
 
     def close(self) -> None:
         """Closes the connections that are kept for later calls."""
@@ -94,9 +101,7 @@ class Client:
 
         The branch is rolled back unless a commit includes it `within` so many seconds after it is prepared.
         """
-        query = "" if within is None else f"?within={round(within * 1000)}ms"
-        answer = self._transport.call("POST", "/v1/branches/" + quote(database, safe="") + query)
-        return Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
+        return self._names.request(database, within)
 
     def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
             timestamp: int | None = None, at: str | None = None) -> Entry | None:

@@ -10,13 +10,14 @@ import time
 from collections import defaultdict
 from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
-from typing import Any, Generator, Iterator, Sequence
+from typing import Any, Callable, ClassVar, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
 from .errors import Aborted, Mixed, Refused, Unknown
 from .values import Json, as_bytes
 
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
+BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
 BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
 
 
@@ -94,6 +95,9 @@ def is_passing(status: int) -> bool:
 
 
 class Transport:
+    redirect: ClassVar[Callable[[], str] | None] = None
+    """During an application's tests, returns the URL that replaces those of all clients."""
+
     def __init__(self, urls: Sequence[str], token: str | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         if not urls or timeout <= 0:
             raise ValueError("a client needs at least one URL and a timeout greater than 0")
@@ -127,6 +131,7 @@ class Transport:
 
     def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float,
                  extra: dict[str, str]) -> tuple[int, bytes]:
+        url = Transport.redirect() if Transport.redirect else url
         idle = self.idle[os.getpid(), url]
         try:
             connection = idle.pop()
@@ -148,13 +153,14 @@ class Transport:
         idle.append(connection)
         return answer
 
-    def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None) -> Json:
-        """The answer, also that a key or an outcome was not found."""
+    def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None,
+             briefly: bool = False) -> Json:
+        """The answer, also that a key or an outcome was not found. With `briefly`, each gateway gets one short try."""
         failure: Json = {}
         tls_refused: set[str] = set()
         repeated = False  # Whether an earlier attempt may have reached a gateway.
         decides, first = method in ("PUT", "DELETE"), time.monotonic()
-        for left in attempts(self.timeout):
+        for left in [BRIEF_SECONDS] * len(self.urls) if briefly else attempts(self.timeout):
             url, age_ms = self.url, int((time.monotonic() - first) * 1000) + 1
             extra = {"Idempotency-Age": str(age_ms)} if repeated and method == "PUT" else {}
             try:
@@ -196,8 +202,8 @@ class Transport:
         if not isinstance(id, str):
             raise TypeError("the id must be a str")
         if body is not None and len(body) > BODY_BYTES_MAX:
-            raise Refused({"reason": "TOO_LARGE", "message": f"the transaction is too large ({len(body)} bytes); split it",
-                           "id": id})
+            raise Refused({"reason": "TOO_LARGE", "id": id,
+                           "message": f"the transaction is too large ({len(body)} bytes); split it"})
         return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id)
 
     def pages(self, **parameters: Any) -> Iterator[Json]:
@@ -209,6 +215,7 @@ class Transport:
 
     def stream(self, url: str, path: str) -> Iterator[Json]:
         """The data of server-sent events, until the connection ends."""
+        url = Transport.redirect() if Transport.redirect else url
         with closing(self.connection(url)) as connection:
             connection.timeout = SILENCE_SECONDS
             connection.request("GET", base_path(url) + path, headers=self.headers)

@@ -26,6 +26,8 @@ for db in "${databases[@]}"; do
     printf '[client]\nuser=app\npassword=sesame\ndatabase=bank\nsocket=%s\n' "$WORK/$db/socket" >"$WORK/$db.options"
 done
 [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT SESSION_VARIABLES_ADMIN ON *.* TO app@localhost'
+ledger_root 'ALTER ROLE app CREATEDB'
+shop_root 'GRANT ALL ON test_bank.* TO app@localhost'
 # The asyncio drivers are for PostgreSQL, so their tests need a second PostgreSQL database.
 ledger_root 'CREATE DATABASE books OWNER app' postgres
 ledger_root 'SET ROLE app; CREATE TABLE item (id varchar(80) PRIMARY KEY)' books
@@ -59,6 +61,7 @@ is 'both have moved the money' "$(balances)" '850 1150 90'
 
 conforms python /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
 python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step
+ASSENT_PROGRAM=$ASSENT python_tests test_one_phase test_django_settings test_tools
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''
 reports_mixed 'a mixed outcome raises Mixed' '^assent.errors.Mixed: MIXED' \

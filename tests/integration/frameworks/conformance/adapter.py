@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import os
 import sys
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 
 import assent.django
@@ -14,11 +14,16 @@ import bank
 import psycopg
 import psycopg2.extensions
 import pymysql
-from bank import DATABASES, LEDGER, WORK, db
+import sqlalchemy.exc
+from assent.django.config import config
+from bank import DATABASES, LEDGER, WORK
 from dbutils.pooled_db import PooledDB
-from django.db import connections, transaction
+from django.conf import settings
+from django.db import IntegrityError, connections, transaction
 from sqlalchemy import event
+from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
+from sqlalchemy.util import greenlet_spawn
 
 WITHIN = 600  # A branch that the package leaves prepared outlasts the scenario.
 PARENT = os.getpid()
@@ -50,6 +55,8 @@ def answering():
 
 
 class Driver:
+    integrity = psycopg.IntegrityError, psycopg2.IntegrityError, asyncpg.UniqueViolationError
+
     def __init__(self, kind):
         self.c = {name: self.connect(kind, name) for name in DATABASES}
 
@@ -57,7 +64,7 @@ class Driver:
         if kind != "dbutils":
             return bank.connect(name, bank.DRIVERS[kind != "psycopg+pymysql"])
         if name == "ledger":
-            return PooledDB(psycopg, conninfo=LEDGER).connection()
+            return PooledDB(psycopg, conninfo=bank.LEDGER).connection()
         return PooledDB(pymysql, read_default_file=f"{WORK}/{name}.options", autocommit=True).connection()
 
     def close(self):
@@ -113,6 +120,8 @@ class Driver:
 
 
 class Django(Driver):
+    integrity = IntegrityError
+
     def connect(self, kind, name):
         return connections[name]
 
@@ -127,7 +136,18 @@ class Django(Driver):
         transaction.on_commit(failing_hook, using="ledger", robust=how == "robust")
 
 
+class DjangoSettings(Django):
+    txn = property(lambda _: assent.django.current())
+
+    def run(self):
+        with ExitStack() as blocks:
+            for name in DATABASES:
+                blocks.enter_context(transaction.atomic(using=name))
+            self.block()
+
+
 class Sqlalchemy(Driver):
+    integrity = sqlalchemy.exc.IntegrityError
     txn = property(lambda self: assent.sqlalchemy.transaction(db, self.session))
 
     def connect(self, kind, name):
@@ -154,12 +174,34 @@ class Sqlalchemy(Driver):
         event.listen(self.session, "after_commit", failing_hook)
 
 
-class Asyncio(Driver):
-    client = assent.AsyncClient(bank.GATEWAY, timeout=bank.DEADLINE)
+class AsyncSqlalchemy(Sqlalchemy):
+    def connect(self, kind, name):
+        assent.sqlalchemy.enlist(db, {name: (engine := bank.async_engine(name, kind.split("+")[1:]))}, within=WITHIN)
+        return engine.sync_engine
 
+    def close(self):
+        loop.run_until_complete(greenlet_spawn(super().close))
+
+    def run(self):
+        loop.run_until_complete(self.in_session())
+
+    def sql(self, name, statement):
+        """With asyncpg, SQLAlchemy takes one command at a time."""
+        for each in statement.split("; ") if statement.startswith("SAVEPOINT") else [statement]:
+            super().sql(name, each)
+
+    async def in_session(self):
+        async with AsyncSession(twophase=True) as session, session.begin():
+            self.session = session.sync_session
+            event.listen(self.session, "before_commit", lambda _: self.hooked and self.block())
+            await session.run_sync(lambda _: self.block())
+
+
+class Asyncio(Driver):
     def __init__(self, kind):
-        opening = psycopg.AsyncConnection.connect(LEDGER) if kind != "asyncpg" else asyncpg.connect(
-            host=f"{WORK}/ledger", user="app", database="bank", server_settings={"options": os.environ["PGOPTIONS"]})
+        self.client = assent.AsyncClient(bank.GATEWAY, timeout=bank.DEADLINE, one_phase=settings.ASSENT["ONE_PHASE"])
+        opening = psycopg.AsyncConnection.connect(bank.LEDGER) if kind != "asyncpg" else asyncpg.connect(
+            bank.LEDGER, server_settings={"options": os.environ["PGOPTIONS"]})
         self.c = {"ledger": loop.run_until_complete(opening)}
 
     def close(self):
@@ -183,7 +225,17 @@ class Asyncio(Driver):
         return loop.create_future()
 
 
-KINDS = {"django": Django, "sqlalchemy": Sqlalchemy, "psycopg-async": Asyncio, "asyncpg": Asyncio}
+def configure(mode):
+    """Returns a new client for the line `open`, `one-phase` or `elsewhere`."""
+    database = connections["ledger"].settings_dict["NAME"] = "postgres" if mode == "elsewhere" else "bank"
+    bank.LEDGER = LEDGER.replace("/bank", f"/{database}")
+    settings.ASSENT["ONE_PHASE"] = mode == "one-phase"
+    config.cache_clear()
+    return assent.django.client()
+
+
+KINDS = {"django": Django, "django-settings": DjangoSettings, "sqlalchemy": Sqlalchemy, "session": AsyncSqlalchemy,
+         "psycopg-async": Asyncio, "asyncpg": Asyncio}
 driver = None
 while (fields := read()) != [""]:
     if fields[0] == "spawn":
@@ -194,9 +246,11 @@ while (fields := read()) != [""]:
         say("ok", PARENT)
         continue
     if fields[0] == "open":
-        os.environ["PGOPTIONS"] = fields[2]
+        kind, os.environ["PGOPTIONS"] = fields[1:]
+    if fields[0] != "begin":
         with answering():
-            previous, driver = driver, KINDS.get(fields[1], Driver)(fields[1])
+            db = configure(fields[0])
+            previous, driver = driver, KINDS.get(kind.split("+")[0], Driver)(kind)
             if previous:
                 previous.close()
         continue
@@ -205,4 +259,5 @@ while (fields := read()) != [""]:
         say("committed")
     except (Exception, asyncio.CancelledError) as error:
         answer = {assent.Mixed: "mixed", assent.Unknown: "unknown"}.get(type(error), "failed")
+        answer += " integrity" * isinstance(error, driver.integrity)
         say("hook-error" if error is HOOK_ERROR else answer, error)

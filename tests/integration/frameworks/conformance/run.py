@@ -27,24 +27,29 @@ LOG = Path(WORK, "ledger.log")
 #   methods     also one that rolls back
 #   strings     COMMIT in SQL
 #   statements  all transaction control in SQL
-# The other traits name optional steps.
+# A driver with no-calls lacks the methods that the scenarios call. One with no-kills sends the same messages as
+# another. The other traits name optional steps.
 STRICT = "commit methods strings statements"
 DRIVERS = {
     "python": {
-        "psycopg+pymysql": f"{STRICT} bypass fork",
-        "psycopg2+MySQLdb": "commit strings statements bypass fork",
+        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills",
+        "psycopg2+MySQLdb": "commit strings statements bypass fork xa-readers",
         "dbutils": STRICT,
-        "sqlalchemy": f"{STRICT} bypass hook after",
-        "django": f"{STRICT} bypass fork after robust",
+        "sqlalchemy": f"{STRICT} bypass hook after xa-readers",
+        "django": f"{STRICT} bypass fork after robust xa-readers",
+        "django-settings": f"{STRICT} fork after robust",
+        "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills",
+        "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills",
         "psycopg-async": f"{STRICT} cancel only-postgresql",
-        "asyncpg": "cancel only-postgresql",
+        "asyncpg": "cancel only-postgresql no-calls",
     },
     "nodejs": {"pools": f"{STRICT} cancel", "clients": f"{STRICT} bypass cancel", "knex": f"{STRICT} cancel"},
     "go": {"stdlib": "cancel", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
-    "java": {"jta": f"{STRICT} bypass hook robust"},
+    "java": {"jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere"},
 }
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
-PACKAGES = {"python": "id probe", "nodejs": "id probe", "go": "probe", "java": "id"}
+PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
+            "nodejs": "id probe", "go": "probe", "java": "id"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 MODES = ["one-phase", "elsewhere"]  # These steps precede the block, and need the trait of the same name.
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
@@ -140,9 +145,9 @@ class Trial:
         self.written, self.faults = set(), []
 
     def applies(self, steps):
-        """A connection of asyncpg has none of the methods that the scenarios call."""
         words = [[*step.split(), ""][:2] for step in steps]
-        return all((verb != "needs" or word in self.traits) and (verb != "call" or self.driver != "asyncpg")
+        return all((verb != "needs" or word in self.traits) and (verb != "call" or "no-calls" not in self.traits)
+                   and (verb != "kill" or "no-kills" not in self.traits)
                    and (verb not in MODES or verb in self.traits)
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
 
@@ -301,7 +306,8 @@ class Kills:
             if not self.adapter or self.adapter.killed:
                 self.restart()
             trials.append(trial := Trial(self.adapter, driver, traits))
-            trial.run([*(step for step in steps if step in MODES), "write", "raise failed"])  # Logging in is not a step.
+            modes = [step for step in steps if step in MODES]
+            trial.run([*modes, "write", "raise failed"])  # Logging in is not a step.
             self.arm(number)
             with suppress(Killed):
                 trial.run(steps)

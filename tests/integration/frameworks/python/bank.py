@@ -13,6 +13,7 @@ import psycopg2
 import pymysql
 import sqlalchemy
 from django.conf import settings
+from sqlalchemy.ext.asyncio import create_async_engine
 
 WORK, GATEWAY, LEDGER = (os.environ[name] for name in ("WORK", "GATEWAY", "LEDGER"))
 DATABASES = os.environ["DATABASES"].split()
@@ -24,7 +25,9 @@ settings.configure(DATABASES={"default": {}} | {
     name: {"ENGINE": "django.db.backends.postgresql", "HOST": f"{WORK}/ledger", "NAME": "bank", "USER": "app"}
     if name == "ledger" else
     {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"read_default_file": f"{WORK}/{name}.options"}}
-    for name in DATABASES})
+    for name in DATABASES}, INSTALLED_APPS=["assent.django"],
+    ASSENT={"URL": GATEWAY, "DATABASES": {name: name for name in DATABASES}, "TIMEOUT": DEADLINE, "WITHIN": 600,
+            "ONE_PHASE": True})
 django.setup()
 ALIASES = {name: name for name in DATABASES}
 
@@ -39,6 +42,13 @@ def engine(name, drivers=DRIVERS[0]):
     if name == "ledger":
         return sqlalchemy.create_engine(LEDGER.replace(":", f"+{drivers[0].__name__}:", 1))
     return sqlalchemy.create_engine(f"mysql+{drivers[1].__name__.lower()}://?read_default_file={WORK}/{name}.options")
+
+
+def async_engine(name, drivers):
+    if name != "ledger":
+        return create_async_engine(f"mysql+{drivers[1]}://app:sesame@/bank?unix_socket={WORK}/{name}/socket")
+    options = {"server_settings": {"options": os.environ.get("PGOPTIONS", "")}} if drivers[0] == "asyncpg" else {}
+    return create_async_engine(LEDGER.replace(":", f"+{drivers[0]}:", 1), connect_args=options)
 
 
 def execute(connection, statement):

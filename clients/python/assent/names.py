@@ -1,0 +1,69 @@
+"""Branch names for MariaDB and MySQL, which need one before it is known whether Assent will commit the branch."""
+
+from __future__ import annotations
+
+import os
+import time
+from typing import NamedTuple
+from urllib.parse import quote
+
+from .errors import Aborted, Error
+from .transport import Transport
+from .values import Branch
+
+ID_DIGITS = 32  # A name ends with these. The first 12 are the Unix time in milliseconds, and 17 to 27 are random.
+SKEW_MS_MAX = 5000
+PAUSE_FACTOR = 100  # A gateway that does not answer takes at most one part in so many of the application's time.
+
+
+class Name(NamedTuple):
+    text: str
+    made: float  # The reading of time.monotonic() that corresponds to the time in the text.
+
+    def now_ms(self) -> int:
+        return int(self.text[-ID_DIGITS:][:12], 16) + int((time.monotonic() - self.made) * 1000)
+
+
+class Names:
+    """Requests branches from the gateway, and derives further names from the last one for a database and timeout."""
+
+    def __init__(self, transport: Transport) -> None:
+        self.transport = transport
+        self.last: dict[tuple[str, float | None], Name] = {}
+        self.next_try: dict[str, float] = {}
+
+    def request(self, database: str, within: float | None, briefly: bool = False) -> Branch:
+        query = "" if within is None else f"?within={round(within * 1000)}ms"
+        answer = self.transport.call("POST", "/v1/branches/" + quote(database, safe="") + query, briefly=briefly)
+        self.last[database, within] = Name(answer["branch"], time.monotonic())
+        return Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
+
+    def derive(self, database: str, within: float) -> Name:
+        """Without any name from the gateway, returns one that participants ignore."""
+        now = time.monotonic()
+        if Transport.redirect is not None:  # A sandbox may have been replaced since the last name.
+            self.request(database, within)
+        elif (database, within) not in self.last and now >= self.next_try.get(database, 0):
+            try:
+                self.request(database, within, briefly=True)
+            except Error:
+                self.next_try[database] = now + max(1, PAUSE_FACTOR * (time.monotonic() - now))
+        last, random = self.last.get((database, within)), os.urandom(ID_DIGITS // 2).hex()
+        if last is None:
+            return Name("local-" + random, now)
+        stem, id = last.text[:-ID_DIGITS], last.text[-ID_DIGITS:]
+        return Name(f"{stem}{last.now_ms():012x}{id[12:17]}{random[:11]}{id[28:]}", time.monotonic())
+
+
+def renamed(database: str, fresh: Branch, own: Name) -> Branch:
+    """Returns the statements of a branch that the gateway has just named, with a derived name in them."""
+    if own.text[:-ID_DIGITS] != fresh.name[:-ID_DIGITS]:
+        why = "no gateway of this cluster had answered when it began"
+    elif abs(own.now_ms() - Name(fresh.name, time.monotonic()).now_ms()) > SKEW_MS_MAX:
+        why = "a clock has jumped since the last answer of a gateway"
+    else:
+        begin, prepare, with_id = ([each.replace(fresh.name, own.text) for each in statements or []]
+                                   for statements in (fresh.begin, fresh.prepare, fresh.prepare_with_id))
+        return Branch(own.text, begin, prepare, with_id)
+    raise Aborted({"reason": "SQL_FAILED",
+                   "message": f"{database}: the transaction cannot commit in two phases, because {why}; run it again"})

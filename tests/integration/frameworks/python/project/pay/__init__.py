@@ -1,0 +1,1 @@
+"""An application whose views, models and migrations do not mention Assent."""
