@@ -1,5 +1,5 @@
 # Benchmarks. docs/performance.md has their results.
-.PHONY: availability with-namespaces bench-majority bench-quick bench-peers bench-databases bench-managers bench-journal bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
+.PHONY: availability with-namespaces bench-majority bench-quick bench-peers bench-databases bench-managers bench-django bench-spring bench-journal bench-levels bench-scaling bench-gateway bench-feed bench-backup fill sim-scale
 
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
@@ -72,6 +72,13 @@ bench-managers: with-servers ## bench: Java transfers, compared with Narayana an
 	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \
 	  $(call pass,PORT,--base-port) $(PARTS)
+
+bench-django: with-servers ## bench: Django's transactions in one database, with and without Assent; SECONDS
+	bench/django/run "$(SECONDS)"
+
+bench-spring: with-servers ## bench: Spring's transactions in one database, with and without Assent; SECONDS
+	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
+	bench/spring/run $(SECONDS)
 
 bench-journal: with-servers ## bench: commits with 100,000 and with 1,000,000 ids in the journal; SECONDS ROUNDS
 	bench/journal $(BUILD) "$(SECONDS)" "$(ROUNDS)"
