@@ -136,6 +136,25 @@ final class ManagerChecks {
             Checks.fails(IllegalStateException.class, "already", first::rollback);
             Checks.fails(InvalidTransactionException.class, "completed", () -> TM.resume(first));
         });
+        check("a marked transaction skips beforeCompletion, leaves its thread, and keeps its final status", () -> {
+            List<String> calls = new ArrayList<>();
+            TM.begin();
+            Transaction marked = TM.getTransaction();
+            TM.registerInterposedSynchronization(recorder(calls, "s", () -> { }));
+            marked.setRollbackOnly();
+            Checks.fails(RollbackException.class, "", marked::commit);
+            Checks.equal(calls, List.of("s " + Status.STATUS_ROLLEDBACK));
+            Checks.equal(TM.getTransaction(), null);
+            Checks.equal(marked.getStatus(), Status.STATUS_ROLLEDBACK);
+        });
+        check("a thread's timeout also applies to its later transactions", () -> {
+            TM.setTransactionTimeout(1);
+            TM.begin();
+            TM.rollback();
+            TM.begin();
+            Checks.eventually(TM::getRollbackOnly);
+            Checks.fails(RollbackException.class, "after 1000 ms", TM::commit);
+        });
         check("a suspended transaction is independent, and resumes in another thread", () -> {
             String outer = BANK.begin();
             TM.putResource("a", "b");

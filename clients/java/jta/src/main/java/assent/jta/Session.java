@@ -67,8 +67,8 @@ class Session {
     }
 
     final void applyReadOnly() throws SQLException {
-        if (transaction.onePhase && transaction.isReadOnly()) {
-            madeReadOnly = !source.isReadOnly(connection);
+        if (transaction.onePhase && transaction.isReadOnly() && !source.isReadOnly(connection)) {
+            madeReadOnly = true;
             connection.setReadOnly(true);
         }
     }
