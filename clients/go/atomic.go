@@ -44,10 +44,18 @@ type Block struct {
 	id    string
 	conns map[string]BranchConn
 	over  atomic.Bool
+
+	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
+	branches  map[string]*Branch
+	undecided []string // the databases that Atomic rolls back before it returns
+	unknown   bool     // The commit request has no outcome yet.
 }
 
-// ID returns the id under which the block will be committed.
-func (b *Block) ID() string { return b.id }
+// ID returns the id under which the block will be committed. Calling it rules out a one-phase commit.
+func (b *Block) ID() string {
+	b.idKnown.Store(true)
+	return b.id
+}
 
 // Conn returns the adapter's connection to a database. It panics if the block has no such database.
 // Applications use [Block.Tx] or assentpgx.Tx instead.
@@ -60,10 +68,10 @@ func (b *Block) Conn(database string) BranchConn {
 }
 
 type atomicOptions struct {
-	id        *string
-	within    time.Duration
-	isolation sql.IsolationLevel
-	noWait    bool
+	sql.TxOptions
+	id     *string
+	within time.Duration
+	noWait bool
 }
 
 // AtomicOption is an option of [Client.Atomic].
@@ -79,8 +87,12 @@ func Within(d time.Duration) AtomicOption { return func(o *atomicOptions) { o.wi
 
 // WithIsolation sets the isolation level in every database of the block.
 func WithIsolation(level sql.IsolationLevel) AtomicOption {
-	return func(o *atomicOptions) { o.isolation = level }
+	return func(o *atomicOptions) { o.Isolation = level }
 }
+
+// ReadOnly makes the transaction read-only in every database, so that nothing is prepared. Unless the block has keys,
+// events or other operations, it has no outcome to look up.
+func ReadOnly() AtomicOption { return func(o *atomicOptions) { o.ReadOnly = true } }
 
 // NoWait makes Atomic return as soon as the commit is decided, before the databases have applied it.
 func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
@@ -106,65 +118,113 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	if err := checkBlock(ctx, databases, names, o); err != nil {
 		return nil, err
 	}
-	b := &Block{Ops: Ops{client: c}, id: c.newID(), conns: map[string]BranchConn{}}
+	b := &Block{Ops: Ops{client: c}, id: c.newID(), conns: map[string]BranchConn{}, branches: map[string]*Branch{}}
 	if o.id != nil {
 		b.id = *o.id
+		b.idKnown.Store(true)
 		if err := c.checkUnused(ctx, b.id); err != nil {
 			return nil, err
 		}
 	}
-	branches := make([]Branch, len(names))
-	for i, name := range names {
-		if branches[i], err = c.NewBranch(ctx, name, o.within); err != nil {
-			return nil, err
+	deferred := (c.OnePhase || o.ReadOnly) && databases.canDefer()
+	if !deferred {
+		for _, name := range names {
+			branch, err := c.NewBranch(ctx, name, o.within)
+			if err != nil {
+				return nil, err
+			}
+			b.setBranch(name, branch)
 		}
-		branches[i].Prepare = branches[i].PrepareFor(b.id)
 	}
 
-	mayRollBack := true
-	defer func() {
-		b.over.Store(true)
-		if mayRollBack {
-			err = b.rollBack(ctx, names, err)
+	defer func() { err = b.finish(ctx, err) }()
+	for _, name := range names {
+		var conn BranchConn
+		if deferred {
+			conn, err = c.beginDeferred(ctx, databases, name, o)
+		} else {
+			conn, err = databases[name].Begin(ctx, *b.branches[name], o.Isolation)
 		}
-		isUndone := err != nil && (mayRollBack || !errors.Is(err, ErrUnknown))
-		for name, conn := range b.conns {
-			if own, ok := conn.(*sqlConn); ok && own.keepsWrites && isUndone && !errors.Is(err, ErrMixed) {
-				err = b.mixed("NOT_TRANSACTIONAL", name, errKeptWrites, err)
-			}
-			conn.Release()
-		}
-	}()
-	for i, name := range names {
-		conn, err := databases[name].Begin(ctx, branches[i], o.isolation)
 		if err != nil {
 			return nil, b.failure(ErrRefused, "BEGIN_FAILED", "cannot begin a transaction in "+name, err)
 		}
-		b.conns[name] = conn
+		b.conns[name], b.undecided = conn, append(b.undecided, name)
 	}
 	if err := block(context.WithValue(ctx, insideBlock{}, b), b); err != nil {
 		return nil, err
 	}
-	own := len(b.ops)
-	for _, branch := range branches {
-		b.Branch(branch.Name)
+	b.sealed = c.OnePhase
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })()
+	if deferred {
+		return b.commitDeferred(ctx, patient, names, o)
 	}
-	r, err := b.request(b.id, o.noWait)
+	return b.commitPrepared(ctx, patient, names, o)
+}
+
+func (b *Block) setBranch(database string, branch Branch) {
+	branch.Prepare = branch.PrepareFor(b.id)
+	b.branches[database] = &branch
+}
+
+// leave exempts databases from the rollback.
+func (b *Block) leave(names ...string) {
+	b.undecided = slices.DeleteFunc(b.undecided, func(name string) bool { return slices.Contains(names, name) })
+}
+
+// commitPrepared commits in two phases. The context patient ends prepareGrace later than ctx.
+func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
+	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, err: b.err}
+	own := len(all.ops)
+	for _, name := range names {
+		all.Branch(b.branches[name].Name)
+	}
+	r, err := all.request(b.id, o.noWait)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.prepare(ctx, names); err != nil {
+	if err := b.prepare(ctx, patient, names); err != nil {
 		return nil, err
 	}
 
-	mayRollBack = false
-	if commit, err = c.callTxn(ctx, r); err != nil {
-		// If another call decided the id before the only copy of this request, the branches can never commit.
-		mayRollBack = !r.sent || !r.inDoubt && (hasReason(err, "ID_REUSED") || hasReason(err, "ROLLED_BACK"))
+	b.leave(names...)
+	commit, err := b.client.callTxn(ctx, r)
+	for _, name := range names {
+		if err == nil {
+			b.client.reached.Store(name, true)
+		} else if !r.sent || !r.inDoubt && b.isStranded(name, err) {
+			b.undecided = append(b.undecided, name)
+		}
+	}
+	if err != nil {
+		b.unknown = r.sent && errors.Is(err, ErrUnknown)
 		return nil, err
 	}
 	commit.Results = commit.Results[:min(len(commit.Results), own)]
 	return commit, nil
+}
+
+// isStranded reports whether a branch can never commit after this answer to the only copy of its request, and Assent
+// may not end it. Either another call has decided the id, or the branch may be in the wrong PostgreSQL database.
+func (b *Block) isStranded(name string, err error) bool {
+	_, reached := b.client.reached.Load(name)
+	return hasReason(err, "ID_REUSED") || hasReason(err, "ROLLED_BACK") ||
+		errors.Is(err, ErrAborted) && postgresql.Matches(b.branches[name].Begin) &&
+			(!reached || hasReason(err, "SQL_FAILED"))
+}
+
+// finish releases the connections, and returns the error for the caller.
+func (b *Block) finish(ctx context.Context, err error) error {
+	b.over.Store(true)
+	err = b.rollBack(ctx, err)
+	for name, conn := range b.conns {
+		if own, ok := conn.(*sqlConn); ok && own.keepsWrites && err != nil && !b.unknown && !errors.Is(err, ErrMixed) {
+			err = b.mixed("NOT_TRANSACTIONAL", name, errKeptWrites, err)
+		}
+		conn.Release()
+	}
+	return err
 }
 
 func checkBlock(ctx context.Context, databases Databases, names []string, o atomicOptions) error {
@@ -173,14 +233,16 @@ func checkBlock(ctx context.Context, databases Databases, names []string, o atom
 		return invalid("atomic blocks cannot be nested; pass the outer Block to the inner function")
 	case len(names) == 0:
 		return invalid("an atomic block needs a database; for keys alone, use Txn or Run")
+	case o.ReadOnly && !databases.canDefer():
+		return invalid("ReadOnly needs databases from DB or from the package assentpgx")
 	case o.within <= 0:
 		return invalid("the time given to Within must be positive")
 	}
-	switch o.isolation {
+	switch o.Isolation {
 	case sql.LevelDefault, sql.LevelReadUncommitted, sql.LevelReadCommitted, sql.LevelRepeatableRead,
 		sql.LevelSerializable:
 	default:
-		return invalid("the isolation level %v is not supported", o.isolation)
+		return invalid("the isolation level %v is not supported", o.Isolation)
 	}
 	for i, name := range names {
 		if databases[name] == nil {
@@ -216,41 +278,42 @@ func (b *Block) mixed(reason, database string, why, cause error) *Error {
 	return b.failure(ErrMixed, reason, message, nil)
 }
 
-func (b *Block) prepare(ctx context.Context, names []string) error {
-	for name, conn := range b.conns {
-		if own, ok := conn.(*sqlConn); ok {
-			shared, _ := b.client.probeNeeds.LoadOrStore(name, own.probeNeed)
-			own.probeNeed = shared.(*probeNeed)
-		}
+func (b *Block) prepareFailed(name string, err error) *Error {
+	if errors.Is(err, sql.ErrTxDone) {
+		err = fmt.Errorf("the block must not call Commit or Rollback: %w", err)
 	}
-	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })()
+	return b.failure(ErrAborted, "PREPARE_FAILED", "cannot prepare the transaction in "+name, err)
+}
+
+func (b *Block) cancelled(ctx context.Context) *Error {
+	return b.failure(ErrAborted, "CANCELLED", "the context ended before the commit", ctx.Err())
+}
+
+func (b *Block) prepare(ctx, patient context.Context, names []string) error {
 	for _, name := range names {
 		if ctx.Err() != nil {
 			break
 		}
+		if own, ok := b.conns[name].(*sqlConn); ok {
+			own.surveys = &b.client.surveys
+		}
 		if err := b.conns[name].Prepare(patient); err != nil && ctx.Err() == nil {
-			return b.failure(ErrAborted, "PREPARE_FAILED", "cannot prepare the transaction in "+name, err)
+			return b.prepareFailed(name, err)
 		}
 	}
 	if ctx.Err() != nil {
-		return b.failure(ErrAborted, "CANCELLED", "the context ended before the commit", ctx.Err())
+		return b.cancelled(ctx)
 	}
 	return nil
 }
 
-// rollBack rolls all branches back, and returns the error for the caller. A failed rollback is not reported: the
+// rollBack ends the undecided branches, and returns the caller's error. A failed rollback is not reported: the
 // server rolls back when the connection is discarded, and Assent rolls back a prepared branch after its timeout.
-func (b *Block) rollBack(ctx context.Context, names []string, cause error) error {
+func (b *Block) rollBack(ctx context.Context, cause error) error {
 	result := cause
-	for _, name := range names {
-		conn, ok := b.conns[name]
-		if !ok {
-			continue
-		}
+	for _, name := range b.undecided {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.client.timeout/3)
-		if err := conn.Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
+		if err := b.conns[name].Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
 			result = b.mixed("TRANSACTION_ENDED", name, err, cause)
 		}
 		cancel()

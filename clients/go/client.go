@@ -37,13 +37,22 @@ type Config struct {
 
 // Client sends requests to gateways. It is safe for concurrent use.
 type Client struct {
+	// OnePhase lets [Client.Atomic] commit without Assent if the block writes to at most one database, has no keys,
+	// events or other operations, and neither sets nor reads its id. Such a commit has no outcome to look up.
+	// Set the field before you use the client.
+	OnePhase bool
+
 	gateways []*gateway
 	current  atomic.Int32
 	token    string
 	timeout  time.Duration
 	idPrefix string
 
-	probeNeeds sync.Map // a *probeNeed for each database name
+	surveys   sync.Map // a survey for each stem of a branch name
+	dialects  sync.Map // a dialect for each database
+	lastNames sync.Map // the gateway's last branchName for each nameKey
+	nextTries sync.Map // for each database, the time.Time until which no first name is requested
+	reached   sync.Map // the databases in which Assent has committed a branch of this client
 }
 
 // NewClient returns a client for the gateway at http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH.
@@ -119,12 +128,16 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 // back unless a commit includes it within the given time; zero selects the participant's branch-timeout.
 // Most applications use [Client.Atomic] instead.
 func (c *Client) NewBranch(ctx context.Context, database string, within time.Duration) (Branch, error) {
+	return c.newBranch(ctx, database, within, false)
+}
+
+func (c *Client) newBranch(ctx context.Context, database string, within time.Duration, brief bool) (Branch, error) {
 	path := "/v1/branches/" + url.PathEscape(database)
 	if within != 0 {
 		path += "?within=" + milliseconds(within)
 	}
 	var branch Branch
-	if err := c.call(ctx, &request{method: http.MethodPost, path: path}, &branch); err != nil {
+	if err := c.call(ctx, &request{method: http.MethodPost, path: path, brief: brief}, &branch); err != nil {
 		return Branch{}, err
 	}
 	if len(branch.Begin) == 0 || len(branch.Prepare) == 0 {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"assent.example/assent/internal/postgresql"
 )
@@ -21,34 +20,6 @@ const (
 		"BEGIN */ SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; %s; " +
 		"SELECT @assent_kept; END */"
 )
-
-// needsProbe returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
-const needsProbe = "SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
-	"AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1"
-
-// probeNeed caches the result of needsProbe for one database.
-type probeNeed struct {
-	sync.Mutex
-	needed bool
-	expiry time.Time
-}
-
-func (n *probeNeed) get(ctx context.Context, tx *sql.Tx) (bool, error) {
-	n.Lock()
-	needed, expiry := n.needed, n.expiry
-	n.Unlock()
-	if time.Now().Before(expiry) {
-		return needed, nil
-	}
-	err := tx.QueryRowContext(ctx, needsProbe).Scan(new(int))
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return false, err
-	}
-	n.Lock()
-	defer n.Unlock()
-	n.needed, n.expiry = err == nil, time.Now().Add(time.Minute)
-	return n.needed, nil
-}
 
 var errKeptWrites = errors.New("writes to non-transactional tables cannot be rolled back")
 
@@ -82,32 +53,44 @@ type sqlConn struct {
 	clean     bool // The connection is known to be outside any transaction.
 	// The branch may have writes that a rollback does not undo.
 	keepsWrites bool
-	probeNeed   *probeNeed
+	prepared    bool
+	surveys     *sync.Map
+	options     sql.TxOptions
+
+	// These fields serve an XA branch that may commit in one phase.
+	derived      branchName
+	countsWrites bool
+	writesBefore []string
 }
 
 func (d sqlDatabase) Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
+	options := sql.TxOptions{Isolation: isolation}
+	return d.begin(ctx, sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: options})
+}
+
+func (d sqlDatabase) begin(ctx context.Context, settings sqlConn) (BranchConn, error) {
 	// As in sql.DB.BeginTx, a pooled connection that the server has closed is replaced.
 	for tries := d.pool.Stats().Idle + 1; ; tries-- {
-		conn, err := d.begin(ctx, branch, isolation)
+		conn, err := d.tryBegin(ctx, settings)
 		if tries == 0 || !errors.Is(err, driver.ErrBadConn) {
 			return conn, err
 		}
 	}
 }
 
-func (d sqlDatabase) begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
+func (d sqlDatabase) tryBegin(ctx context.Context, c sqlConn) (BranchConn, error) {
 	conn, err := d.pool.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := &sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), conn: conn, probeNeed: new(probeNeed)}
+	c.conn, c.surveys = conn, new(sync.Map)
 	txCtx, interrupt := context.WithCancel(context.WithoutCancel(ctx))
 	c.interrupt = interrupt
 	stop := context.AfterFunc(ctx, interrupt)
 	if c.xa {
-		err = c.beginXA(txCtx, isolation)
-	} else if c.tx, err = conn.BeginTx(txCtx, &sql.TxOptions{Isolation: isolation}); err == nil {
-		err = c.bracket.Open(c.counting(txCtx), isolation)
+		err = c.beginXA(txCtx)
+	} else if c.tx, err = conn.BeginTx(txCtx, &c.options); err == nil {
+		err = c.bracket.Open(c.counting(txCtx), c.options.Isolation)
 	}
 	if !stop() {
 		err = ctx.Err()
@@ -116,12 +99,12 @@ func (d sqlDatabase) begin(ctx context.Context, branch Branch, isolation sql.Iso
 		c.Release()
 		return nil, err
 	}
-	return c, nil
+	return &c, nil
 }
 
 // beginXA starts the branch inside a sql.Tx, so that the block can use code that requires that type. The driver's
 // own transaction must end first, because XA START fails inside it.
-func (c *sqlConn) beginXA(ctx context.Context, isolation sql.IsolationLevel) (err error) {
+func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 	// This statement fails in an open transaction, which BeginTx would commit implicitly.
 	if _, err = c.conn.ExecContext(ctx, "SET TRANSACTION READ WRITE"); err != nil {
 		return err
@@ -130,10 +113,16 @@ func (c *sqlConn) beginXA(ctx context.Context, isolation sql.IsolationLevel) (er
 		return err
 	}
 	statements := []string{"ROLLBACK AND NO CHAIN NO RELEASE"}
-	if isolation != sql.LevelDefault {
+	if isolation := c.options.Isolation; isolation != sql.LevelDefault {
 		statements = append(statements, "SET TRANSACTION ISOLATION LEVEL "+strings.ToUpper(isolation.String()))
 	}
-	return c.exec(ctx, append(statements, c.branch.Begin...)...)
+	if c.options.ReadOnly {
+		statements = append(statements, "SET TRANSACTION READ ONLY")
+	}
+	if err = c.exec(ctx, append(statements, c.branch.Begin...)...); err == nil && c.countsWrites {
+		c.writesBefore, err = c.values(ctx, countWrites)
+	}
+	return err
 }
 
 func (c *sqlConn) exec(ctx context.Context, statements ...string) error {
@@ -164,9 +153,7 @@ func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 	} else {
 		err = c.bracket.Prepare(c.counting(ctx), c.branch.Prepare)
 	}
-	if errors.Is(err, sql.ErrTxDone) {
-		return fmt.Errorf("the block must not call Commit or Rollback: %w", err)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	// The branch has left the connection, so this only ends the sql.Tx.
@@ -176,18 +163,20 @@ func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	c.clean = true
+	c.clean, c.prepared = true, true
 	return nil
 }
 
 func (c *sqlConn) prepareXA(ctx context.Context) error {
-	statements, last := c.branch.Prepare, len(c.branch.Prepare)-1
-	if needed, err := c.probeNeed.get(ctx, c.tx); err != nil {
+	s, err := c.survey(ctx)
+	if err != nil {
 		return err
-	} else if !needed {
+	}
+	statements, last := s.qualify(c.branch.Prepare), len(c.branch.Prepare)-1
+	if !s.needsProbe {
 		return c.exec(ctx, statements...)
 	}
-	err := c.tx.QueryRowContext(ctx, fmt.Sprintf(probe, strings.Join(statements[:last], "; "))).Scan(&c.keepsWrites)
+	err = c.tx.QueryRowContext(ctx, fmt.Sprintf(probe, strings.Join(statements[:last], "; "))).Scan(&c.keepsWrites)
 	if !errors.Is(err, sql.ErrNoRows) {
 		statements = statements[last:]
 	} else if err = c.exec(ctx, "ROLLBACK TO assent_probe"); err == nil {
@@ -217,12 +206,12 @@ func (c *sqlConn) Rollback(ctx context.Context) error {
 		return c.rollBackXA(ctx)
 	}
 	c.bracket.Verify(c.counting(ctx))
-	prepared := c.clean
 	err := c.tx.Rollback()
-	if prepared {
+	if c.prepared {
 		_, err = c.conn.ExecContext(ctx, postgresql.RollbackPrepared(c.branch.Name))
 	}
-	c.clean = err == nil
+	// The connection stays usable after a rejected COMMIT, and if Assent has already ended the branch.
+	c.clean = err == nil || c.clean && (!c.prepared || postgresql.IsRejection(err))
 	if c.bracket.Ended {
 		return postgresql.ErrEnded
 	}
@@ -231,20 +220,19 @@ func (c *sqlConn) Rollback(ctx context.Context) error {
 
 func (c *sqlConn) rollBackXA(ctx context.Context) error {
 	name := "'" + c.branch.Name + "'"
-	prepared := c.clean
-	if !prepared {
+	if !c.prepared {
 		// The server rejects ROLLBACK inside a branch, but the call ends the sql.Tx and closes its open rows.
 		// XA END fails if the branch has already ended or was rolled back after a deadlock.
 		_ = c.tx.Rollback()
 		_, _ = c.conn.ExecContext(ctx, "XA END "+name)
 	}
 	_, err := c.conn.ExecContext(ctx, "XA ROLLBACK "+name)
-	if err == nil && !prepared {
+	if err == nil && !c.prepared {
 		// The error of the rejected ROLLBACK has replaced any older warnings.
 		err = c.noteWarnings(c.conn.QueryContext(ctx, "SHOW WARNINGS"))
 	}
 	c.clean = err == nil
-	if err != nil && prepared {
+	if err != nil && c.prepared {
 		// A detached branch can be completed only in autocommit mode. The connection is discarded afterwards.
 		if _, err = c.conn.ExecContext(ctx, "SET autocommit = 1"); err == nil {
 			_, err = c.conn.ExecContext(ctx, "XA ROLLBACK "+name)

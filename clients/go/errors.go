@@ -14,7 +14,7 @@ var (
 	// ErrUnavailable means that the call had no effect, because it got no answer in time. It can be repeated.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrUnknown means that the transaction may have committed, or may still commit. Pass its id to
-	// [Client.Cancel] to get a final outcome.
+	// [Client.Cancel] to get a final outcome. A one-phase commit has no id, so check its tables instead.
 	ErrUnknown = errors.New("outcome unknown")
 	// ErrMixed means that only a part of the transaction may have been applied. Do not repeat the transaction.
 	// Check and correct the tables instead.

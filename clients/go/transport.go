@@ -85,6 +85,7 @@ type request struct {
 	body         []byte
 	id           string
 	untimed      bool      // The gateway takes no timeout for this path.
+	brief        bool      // Each gateway gets one short attempt.
 	sent         bool      // A copy has been given to a connection.
 	inDoubt      bool      // A copy may have had an effect, or may still have one.
 	first        time.Time // The time of the first attempt.
@@ -216,10 +217,13 @@ func (r *request) isAnswer(status int, body []byte) bool {
 // call repeats the request, from gateway to gateway, until it has an answer or the time is over.
 func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	failure := &Error{Kind: ErrUnavailable, Reason: "CANCELLED", Message: "the context has ended"}
-	tries := c.newRetry()
+	tries, attempts := c.newRetry(), 0
 	for more := ctx.Err() == nil; more; more = tries.wait(ctx) {
 		index := c.current.Load()
 		limit := max(min(time.Until(tries.end), c.timeout/3, 299*time.Second), time.Millisecond)
+		if r.brief {
+			limit = min(limit, time.Second)
+		}
 		if failure = c.attempt(ctx, c.gateways[index], r, limit, answer); failure == nil {
 			return nil
 		}
@@ -228,6 +232,9 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 		}
 		if ctx.Err() == nil {
 			c.passOver(index)
+		}
+		if attempts++; r.brief && attempts == len(c.gateways) {
+			break
 		}
 	}
 	if failure.Kind == ErrUnavailable && ctx.Err() != nil && !errors.Is(failure.Cause, ctx.Err()) {

@@ -22,12 +22,20 @@ type Ops struct {
 	written  []string
 	snapshot Timestamp
 	err      error
+	sealed   bool // No commit will send further operations.
+}
+
+func (o *Ops) add(members op) {
+	if o.sealed {
+		panic("assent: cannot add an operation, because the block has ended; wait for its goroutines before it returns")
+	}
+	o.ops = append(o.ops, members)
 }
 
 func (o *Ops) write(key string, members op) {
 	members["key"] = data(key)
 	o.written = append(o.written, key)
-	o.ops = append(o.ops, members)
+	o.add(members)
 }
 
 // Put writes a value.
@@ -80,18 +88,18 @@ func AtLeast(n int64) Condition { return Condition{"at_least", n} }
 
 // Check aborts the transaction with CHECK_FAILED unless the condition holds.
 func (o *Ops) Check(key string, condition Condition) {
-	o.ops = append(o.ops, op{"op": "check", "key": data(key), condition.name: condition.value})
+	o.add(op{"op": "check", "key": data(key), condition.name: condition.value})
 }
 
 // Unchanged aborts the transaction with CHANGED if one of the keys was written after a snapshot.
-func (o *Ops) Unchanged(keys Keys, since Timestamp) { o.ops = append(o.ops, unchanged(keys, since)) }
+func (o *Ops) Unchanged(keys Keys, since Timestamp) { o.add(unchanged(keys, since)) }
 
 func unchanged(keys Keys, since Timestamp) op {
 	return keys.addTo(op{"op": "unchanged", "since": since.String()})
 }
 
 // Read puts the key's state from before the transaction into the commit's results.
-func (o *Ops) Read(key string) { o.ops = append(o.ops, op{"op": "get", "key": data(key)}) }
+func (o *Ops) Read(key string) { o.add(op{"op": "get", "key": data(key)}) }
 
 // ReadRange does the same for a prefix or a range. A limit of 0 selects the gateway's default.
 func (o *Ops) ReadRange(keys Keys, limit int) {
@@ -99,13 +107,12 @@ func (o *Ops) ReadRange(keys Keys, limit int) {
 	if limit != 0 {
 		members["limit"] = limit
 	}
-	o.ops = append(o.ops, members)
+	o.add(members)
 }
 
 // Event publishes an event if the transaction commits.
 func (o *Ops) Event(topic, key, eventType string, payload []byte) {
-	o.ops = append(o.ops,
-		op{"op": "event", "topic": text(topic), "key": data(key), "type": text(eventType), "payload": data(payload)})
+	o.add(op{"op": "event", "topic": text(topic), "key": data(key), "type": text(eventType), "payload": data(payload)})
 }
 
 // Statement is an operation that [Ops.SQL] has added.
@@ -126,15 +133,15 @@ func (o *Ops) SQL(database, statement string, parameters ...any) Statement {
 		}
 	}
 	members := op{"op": "sql", "database": database, "statement": text(statement), "parameters": values}
-	o.ops = append(o.ops, members)
+	o.add(members)
 	return Statement{members}
 }
 
 // Guard locks a name in all databases in which [Ops.SQL] runs statements.
-func (o *Ops) Guard(name string) { o.ops = append(o.ops, op{"op": "guard", "name": data(name)}) }
+func (o *Ops) Guard(name string) { o.add(op{"op": "guard", "name": data(name)}) }
 
 // Branch includes a branch that was prepared under a name from [Client.NewBranch].
-func (o *Ops) Branch(name string) { o.ops = append(o.ops, op{"op": "branch", "name": name}) }
+func (o *Ops) Branch(name string) { o.add(op{"op": "branch", "name": name}) }
 
 // Call makes a service take part in the transaction. The payload is encoded with [json.Marshal] at once, and must
 // not exceed 64 KiB; pass JSON text as a [json.RawMessage]. A transaction can call each service once. If the service
@@ -144,7 +151,7 @@ func (o *Ops) Call(service string, payload any) {
 	if err != nil && o.err == nil {
 		o.err = invalid("cannot encode the payload for the service %s: %v", service, err)
 	}
-	o.ops = append(o.ops, op{"op": "call", "service": service, "payload": json.RawMessage(encoded)})
+	o.add(op{"op": "call", "service": service, "payload": json.RawMessage(encoded)})
 }
 
 // Get reads a key now, at the transaction's snapshot. The commit aborts with CHANGED if the key has been written

@@ -71,7 +71,7 @@ type Entry struct {
 	Session   string    // for [ReadOptions.Session]
 }
 
-// Commit describes a committed transaction.
+// Commit describes a committed transaction. After a one-phase commit, only Databases is set.
 type Commit struct {
 	ID        string
 	TxID      string

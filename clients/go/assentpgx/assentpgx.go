@@ -76,6 +76,8 @@ func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) 
 	return tag, err
 }
 
+var errNotPostgreSQL = errors.New("the participant's database is not PostgreSQL")
+
 type database struct {
 	pool *pgxpool.Pool
 	conn *pgx.Conn
@@ -87,14 +89,23 @@ type branchConn struct {
 	release  func()
 	tx       pgx.Tx
 	prepared bool
+	alone    bool // The bracket shares its round trips with BEGIN and COMMIT.
 	bracket  postgresql.Bracket
 }
 
 func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.IsolationLevel) (assent.BranchConn, error) {
 	if !postgresql.Matches(branch.Begin) {
-		return nil, errors.New("the participant's database is not PostgreSQL")
+		return nil, errNotPostgreSQL
 	}
-	c := &branchConn{branch: branch, conn: d.conn, release: func() {}}
+	return d.begin(ctx, &branchConn{branch: branch}, sql.TxOptions{Isolation: level})
+}
+
+func (d database) BeginDeferred(ctx context.Context, options sql.TxOptions, alone bool) (assent.BranchConn, error) {
+	return d.begin(ctx, &branchConn{alone: alone}, options)
+}
+
+func (d database) begin(ctx context.Context, c *branchConn, options sql.TxOptions) (assent.BranchConn, error) {
+	c.conn, c.release = d.conn, func() {}
 	if d.pool != nil {
 		pooled, err := d.pool.Acquire(ctx)
 		if err != nil {
@@ -106,12 +117,19 @@ func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.Iso
 		c.release()
 		return nil, errors.New("the connection is busy or already in a transaction")
 	}
-	begin := "BEGIN"
+	begin, level := "BEGIN", options.Isolation
 	if level != sql.LevelDefault {
 		begin += " ISOLATION LEVEL " + strings.ToUpper(level.String())
 	}
+	if options.ReadOnly {
+		begin += " READ ONLY"
+	}
+	queries := pgx.TxOptions{BeginQuery: begin}
+	if c.alone {
+		queries = pgx.TxOptions{BeginQuery: c.bracket.OpenWith(begin), CommitQuery: postgresql.Commit}
+	}
 	var err error
-	if c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin}); err == nil {
+	if c.tx, err = c.conn.BeginTx(ctx, queries); err == nil && !c.alone {
 		err = c.bracket.Open(c.counting(ctx), level)
 	}
 	if err != nil {
@@ -130,6 +148,35 @@ func (c *branchConn) counting(ctx context.Context) postgresql.Exec {
 		tag, err := c.tx.Exec(ctx, statements)
 		return tag.RowsAffected(), err
 	}
+}
+
+func (c *branchConn) HasWritten(ctx context.Context) (bool, error) {
+	written, err := c.bracket.HasWritten(c.counting(ctx))
+	if err == nil && !written && c.alone {
+		_, err = c.tx.Exec(ctx, c.bracket.OpenWith("")) // The commit releases the savepoint again.
+	}
+	return written, err
+}
+
+func (c *branchConn) End(ctx context.Context) error {
+	if pg := c.conn.PgConn(); c.alone && !pg.IsClosed() && !pg.IsBusy() && pg.TxStatus() == 'T' {
+		return nil
+	}
+	return c.bracket.Close(c.counting(ctx))
+}
+
+func (c *branchConn) Commit(ctx context.Context) (rejected bool, err error) {
+	err = c.tx.Commit(ctx)
+	c.bracket.Note(err)
+	return c.bracket.Ended || postgresql.IsRejection(err) && c.conn.Ping(ctx) == nil, err
+}
+
+func (c *branchConn) Adopt(fresh *assent.Branch) error {
+	if !postgresql.Matches(fresh.Begin) {
+		return errNotPostgreSQL
+	}
+	c.branch = *fresh
+	return nil
 }
 
 func (c *branchConn) Prepare(ctx context.Context) error {

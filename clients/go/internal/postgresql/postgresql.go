@@ -7,6 +7,7 @@ package postgresql
 import (
 	"database/sql"
 	"errors"
+	"regexp"
 	"strings"
 )
 
@@ -17,6 +18,13 @@ const (
 	// AllowCommit undoes ForbidCommit.
 	AllowCommit = "CLOSE assent_block"
 	savepoint   = "SAVEPOINT assent_block"
+	// Commit closes a bracket from OpenWith, and commits. Pass its error to Note.
+	Commit = "RELEASE " + savepoint + "; COMMIT"
+	// A write through a foreign table takes no transaction id.
+	hasOnlyRead = "SELECT 1 WHERE NOT (pg_catalog.txid_current_if_assigned() IS NOT NULL " +
+		"OR EXISTS (SELECT FROM pg_catalog.pg_foreign_table) AND EXISTS (" +
+		"SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_foreign_table ON ftrelid = relation " +
+		"WHERE pid = pg_catalog.pg_backend_pid() AND mode <> 'AccessShareLock'))"
 )
 
 // ErrEnded means that the block has ended the transaction itself.
@@ -30,8 +38,9 @@ type Bracket struct {
 	// ForbidsCommit says whether ForbidCommit is in force.
 	ForbidsCommit bool
 	// Ended says whether the block was found to have ended the transaction.
-	Ended bool
-	open  bool
+	Ended  bool
+	open   bool
+	closed bool
 }
 
 // Open follows BEGIN. Above READ COMMITTED, the snapshot must be left to the block's first query. If the session's
@@ -51,32 +60,69 @@ func (b *Bracket) Open(exec Exec, level sql.IsolationLevel) error {
 	return err
 }
 
+// OpenWith replaces Open. It extends the BEGIN statement, which saves a round trip but does not forbid a commit.
+func (b *Bracket) OpenWith(begin string) string {
+	b.open = true
+	return begin + "; " + savepoint
+}
+
+// closeWith closes the bracket if necessary, and runs the statements in the same round trip.
+func (b *Bracket) closeWith(exec Exec, statements string) (int64, error) {
+	if !b.closed {
+		if b.ForbidsCommit {
+			statements = AllowCommit + "; " + statements
+		}
+		statements = "RELEASE " + savepoint + "; " + statements
+	}
+	b.closed = true
+	count, err := exec(statements)
+	b.Note(err)
+	return count, err
+}
+
+// Close checks that the block's transaction is intact, and allows a commit.
+func (b *Bracket) Close(exec Exec) (err error) {
+	if !b.closed {
+		_, err = b.closeWith(exec, "SELECT 1")
+	}
+	return err
+}
+
+// HasWritten closes the bracket, and asks whether the transaction has written or locked a row.
+func (b *Bracket) HasWritten(exec Exec) (bool, error) {
+	count, err := b.closeWith(exec, hasOnlyRead)
+	return count != 1, err
+}
+
 // Prepare prepares the branch. It then begins an empty transaction, which the driver's own rollback ends. The driver
 // therefore never sees an unexpected state.
 func (b *Bracket) Prepare(exec Exec, statements []string) error {
-	closing := "RELEASE " + savepoint + "; "
-	if b.ForbidsCommit {
-		closing += AllowCommit + "; "
-	}
-	return b.note(exec(closing + strings.Join(statements, "; ") + "; BEGIN"))
+	_, err := b.closeWith(exec, strings.Join(statements, "; ")+"; BEGIN")
+	return err
 }
 
 // Verify precedes a rollback, and sets Ended. It also works in a transaction that has failed.
 func (b *Bracket) Verify(exec Exec) {
 	if b.open {
-		_ = b.note(exec("ROLLBACK TO " + savepoint))
+		_, err := exec("ROLLBACK TO " + savepoint)
+		b.Note(err)
 	}
 }
 
-func (b *Bracket) note(_ int64, err error) error {
+// Note records the result of a statement that refers to the savepoint.
+func (b *Bracket) Note(err error) {
 	const inFailedTransaction, noTransaction, noSavepoint = "25P02", "25P01", "3B001"
 	state := State(err)
 	b.open = state == inFailedTransaction
 	// A sql.Tx does not show whether it was committed or rolled back.
 	b.Ended = b.Ended || state == noTransaction || state == noSavepoint ||
 		!b.ForbidsCommit && errors.Is(err, sql.ErrTxDone)
-	return err
 }
+
+var inconclusive = regexp.MustCompile(`^($|08|57P|40003|XX)`)
+
+// IsRejection reports whether an error proves that its statement had no effect, provided that the session survives.
+func IsRejection(err error) bool { return !inconclusive.MatchString(State(err)) }
 
 // Matches reports whether these statements begin a branch in PostgreSQL.
 func Matches(begin []string) bool { return len(begin) == 1 && begin[0] == "BEGIN" }

@@ -8,6 +8,9 @@ import (
 	"os"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/lib/pq"
+
 	"assent.example/assent"
 	"assent.example/assent/assentpgx"
 )
@@ -35,26 +38,42 @@ func say(good, bad string, err error) {
 		bad = "mixed"
 	case errors.Is(err, assent.ErrUnknown):
 		bad = "unknown"
+	case isDuplicate(err):
+		bad += " integrity"
 	}
 	fmt.Printf("%s %q\n", bad, fmt.Sprint(err))
 }
 
+func isDuplicate(err error) bool {
+	var fromPgx *pgconn.PgError
+	var fromPq *pq.Error
+	return errors.As(err, &fromPgx) && fromPgx.Code == "23505" || errors.As(err, &fromPq) && fromPq.Code == "23505"
+}
+
 func adapt() {
-	a := &app{}
+	a, c, driver := &app{}, client, ""
 	for fields := readFields(); fields[0] != ""; fields = readFields() {
-		if fields[0] == "open" {
+		switch fields[0] {
+		case "open":
 			a.close()
-			err := os.Setenv("PGOPTIONS", fields[2])
-			a = open(fields[1])
-			say("ok", "error", err)
+			must(0, os.Setenv("PGOPTIONS", fields[2]))
+			a, c, driver = open(fields[1]), client, fields[1]
+		case "elsewhere":
+			a.close()
+			a = openIn("postgres", driver)
+		case "one-phase":
+			c = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
+			c.OnePhase = true
+		default:
+			ctx, cancel := context.WithCancel(ctx)
+			_, err := c.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
+				return a.follow(ctx, cancel, b)
+			}, patient)
+			cancel()
+			say("committed", "failed", err)
 			continue
 		}
-		ctx, cancel := context.WithCancel(ctx)
-		_, err := client.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
-			return a.follow(ctx, cancel, b)
-		}, patient)
-		cancel()
-		say("committed", "failed", err)
+		fmt.Println("ok")
 	}
 }
 

@@ -102,10 +102,13 @@ func (a *app) openMySQL(name, parameters string) *sql.DB {
 	return sql.OpenDB(must(mysql.NewConnector(config)))
 }
 
-func open(driver string, only ...string) *app {
+func open(driver string, only ...string) *app { return openIn("bank", driver, only...) }
+
+// openIn connects to the given database in PostgreSQL.
+func openIn(database, driver string, only ...string) *app {
 	a := &app{pools: map[string]*sql.DB{}, databases: assent.Databases{}}
 	config := must(pgxpool.ParseConfig(os.Getenv("LEDGER")))
-	config.MaxConns, config.ConnConfig.DialFunc = 1, a.dial
+	config.MaxConns, config.ConnConfig.DialFunc, config.ConnConfig.Database = 1, a.dial, database
 	for _, name := range names {
 		switch {
 		case only != nil && !slices.Contains(only, name):
@@ -115,7 +118,8 @@ func open(driver string, only ...string) *app {
 		case driver == "stdlib":
 			a.pools[name] = stdlib.OpenDB(*config.ConnConfig)
 		case driver == "pq":
-			connector := must(pq.NewConnector("user=app password=sesame dbname=bank host=" + os.Getenv("WORK") + "/ledger"))
+			connector := must(pq.NewConnector("user=app password=sesame dbname=" + database + " host=" +
+				os.Getenv("WORK") + "/ledger"))
 			connector.Dialer(a)
 			a.pools[name] = sql.OpenDB(connector)
 		default:

@@ -1,0 +1,100 @@
+package assent
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+
+	"assent.example/assent/internal/postgresql"
+)
+
+// Other ways to learn whether an XA branch has written need the PROCESS privilege.
+const countWrites = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"
+
+// After these errors of a commit, nothing has committed: a deadlock, a read-only server, and XA's own errors.
+var rejections = []int{1213, 1290, 1397, 1399, 1402, 1613, 1614}
+
+type dialect struct {
+	pool *sql.DB
+	xa   bool
+}
+
+// isXA asks the server, because the driver may be a wrapper and the gateway may be down.
+func (c *Client) isXA(ctx context.Context, database string, pool *sql.DB) (bool, error) {
+	if known, ok := c.dialects.Load(database); ok && known.(dialect).pool == pool {
+		return known.(dialect).xa, nil
+	}
+	var version string
+	if err := pool.QueryRowContext(ctx, "SELECT version()").Scan(&version); err != nil {
+		return false, err
+	}
+	xa := !strings.HasPrefix(version, "PostgreSQL")
+	c.dialects.Store(database, dialect{pool, xa})
+	return xa, nil
+}
+
+func (d sqlDatabase) beginDeferred(ctx context.Context, client *Client, key nameKey, options sql.TxOptions,
+	alone bool) (_ BranchConn, err error) {
+	c := sqlConn{options: options, countsWrites: !alone && !options.ReadOnly}
+	if c.xa, err = client.isXA(ctx, key.database, d.pool); c.xa {
+		c.derived, err = client.deriveName(ctx, key)
+		c.branch = Branch{Name: c.derived.String(), Begin: []string{"XA START '" + c.derived.String() + "'"}}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return d.begin(ctx, c)
+}
+
+func (c *sqlConn) HasWritten(ctx context.Context) (bool, error) {
+	defer context.AfterFunc(ctx, c.interrupt)()
+	if !c.xa {
+		return c.bracket.HasWritten(c.counting(ctx))
+	}
+	if !c.options.ReadOnly {
+		if len(c.writesBefore) == 0 {
+			return true, nil
+		}
+		if writes, err := c.values(ctx, countWrites); err != nil || !slices.Equal(writes, c.writesBefore) {
+			return true, err
+		}
+	}
+	return false, c.End(ctx)
+}
+
+func (c *sqlConn) End(ctx context.Context) error {
+	defer context.AfterFunc(ctx, c.interrupt)()
+	if c.xa {
+		return c.exec(ctx, "XA END '"+c.branch.Name+"'")
+	}
+	return c.bracket.Close(c.counting(ctx))
+}
+
+func (c *sqlConn) Commit(ctx context.Context) (rejected bool, err error) {
+	defer context.AfterFunc(ctx, c.interrupt)()
+	if c.xa {
+		if err = c.exec(ctx, "XA COMMIT '"+c.branch.Name+"' ONE PHASE"); err == nil {
+			c.clean = c.tx.Rollback() == nil // This only ends the sql.Tx.
+		}
+		return slices.Contains(rejections, errorNumber(err)), err
+	}
+	err = c.tx.Commit()
+	rejected = postgresql.IsRejection(err) && c.conn.PingContext(ctx) == nil
+	c.clean = err == nil || rejected
+	return rejected, err
+}
+
+func (c *sqlConn) Adopt(fresh *Branch) error {
+	if c.xa == postgresql.Matches(fresh.Begin) {
+		return errors.New("the pool and the participant have different kinds of database")
+	}
+	if c.xa {
+		if err := c.derived.substitute(fresh); err != nil {
+			return err
+		}
+	}
+	c.branch = *fresh
+	return nil
+}

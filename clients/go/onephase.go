@@ -1,0 +1,133 @@
+package assent
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+)
+
+// deferringDatabase begins a PostgreSQL branch without a name. Its connections implement deferredConn.
+type deferringDatabase interface {
+	BeginDeferred(ctx context.Context, options sql.TxOptions, alone bool) (BranchConn, error)
+}
+
+// deferredConn has a branch for which the choice between one and two phases is made after the block.
+type deferredConn interface {
+	// HasWritten asks the server. If in doubt, it returns true. If it returns false, it has done the work of End.
+	HasWritten(ctx context.Context) (bool, error)
+	// End checks that the transaction can commit. It keeps the locks.
+	End(ctx context.Context) error
+	// Commit follows End. If rejected is true, the error proves that nothing has committed.
+	Commit(ctx context.Context) (rejected bool, err error)
+	// Adopt precedes Prepare. It may replace the branch's name.
+	Adopt(fresh *Branch) error
+}
+
+// canDefer is false if the application has an adapter of its own, which knows only two phases.
+func (databases Databases) canDefer() bool {
+	for _, database := range databases {
+		switch database.(type) {
+		case sqlDatabase, deferringDatabase:
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Client) beginDeferred(ctx context.Context, all Databases, name string, o atomicOptions) (BranchConn, error) {
+	if own, ok := all[name].(sqlDatabase); ok {
+		return own.beginDeferred(ctx, c, nameKey{name, o.within}, o.TxOptions, len(all) == 1)
+	}
+	return all[name].(deferringDatabase).BeginDeferred(ctx, o.TxOptions, len(all) == 1)
+}
+
+func (b *Block) deferred(name string) deferredConn { return b.conns[name].(deferredConn) }
+
+// commitDeferred chooses between one and two phases. Readers end last, so that they keep their locks, and send their
+// notifications only after a commit. PostgreSQL reports a reader's serialization failure at a query, not at COMMIT.
+func (b *Block) commitDeferred(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
+	if ctx.Err() != nil {
+		return nil, b.cancelled(ctx)
+	}
+	hasOps := len(b.ops)+len(b.seen) > 0
+	var readers, writers []string
+	for _, name := range b.xaLast(names) {
+		written, err := true, error(nil)
+		// The last branch is not asked if it can commit alone anyway.
+		if hasOps || len(readers) < len(names)-1 {
+			written, err = b.deferred(name).HasWritten(patient)
+		}
+		if err != nil {
+			return nil, b.prepareFailed(name, err)
+		} else if written {
+			writers = append(writers, name)
+		} else {
+			readers = append(readers, name)
+		}
+	}
+	var commit *Commit
+	var err error
+	if !hasOps && len(writers) == 1 && (o.ReadOnly || !b.idKnown.Load()) {
+		commit, err = b.commitAlone(ctx, patient, writers[0])
+	} else if err = b.nameBranches(ctx, writers, o); err == nil {
+		commit, err = b.commitPrepared(ctx, patient, writers, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range readers {
+		_, _ = b.deferred(name).Commit(patient) // A failure here cannot change the outcome.
+	}
+	b.undecided = nil
+	return commit, nil
+}
+
+// xaLast orders the databases by the cost of asking whether they have written.
+func (b *Block) xaLast(names []string) []string {
+	var first, last []string
+	for _, name := range names {
+		if own, ok := b.conns[name].(*sqlConn); ok && own.xa {
+			last = append(last, name)
+		} else {
+			first = append(first, name)
+		}
+	}
+	return slices.Concat(first, last)
+}
+
+func (b *Block) commitAlone(ctx, patient context.Context, name string) (*Commit, error) {
+	b.id = "" // Assent would report that this id has not committed.
+	rejected, err := true, b.deferred(name).End(patient)
+	if ctx.Err() != nil {
+		return nil, b.cancelled(ctx)
+	}
+	if err == nil {
+		rejected, err = b.deferred(name).Commit(patient)
+	}
+	switch {
+	case err == nil:
+		return &Commit{Databases: "committed"}, nil
+	case rejected:
+		return nil, b.failure(ErrAborted, "PREPARE_FAILED", "cannot commit the transaction in "+name, err)
+	}
+	b.leave(name)
+	return nil, b.failure(ErrUnknown, "CONNECTION", name+" did not confirm the one-phase commit; check its tables", err)
+}
+
+func (b *Block) nameBranches(ctx context.Context, writers []string, o atomicOptions) error {
+	// All requests come first, so that one abort replaces all outdated names.
+	for _, name := range writers {
+		branch, err := b.client.requestName(ctx, nameKey{name, o.within}, false)
+		if err != nil {
+			return err
+		}
+		b.setBranch(name, branch)
+	}
+	for _, name := range writers {
+		if err := b.deferred(name).Adopt(b.branches[name]); err != nil {
+			return b.prepareFailed(name, err)
+		}
+	}
+	return nil
+}
