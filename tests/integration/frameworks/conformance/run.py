@@ -44,12 +44,13 @@ DRIVERS = {
         "asyncpg": "cancel only-postgresql no-calls",
     },
     "nodejs": {"pools": f"{STRICT} cancel", "clients": f"{STRICT} bypass cancel", "knex": f"{STRICT} cancel"},
-    "go": {"stdlib": "cancel", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
+    "go": {"stdlib": "cancel one-phase-kills", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
     "java": {"jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere"},
 }
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
-            "nodejs": "id probe", "go": "probe", "java": "id"}
+            "nodejs": "id probe",
+            "go": "probe one-phase native quiet elsewhere schema xa-readers", "java": "id"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 MODES = ["one-phase", "elsewhere"]  # These steps precede the block, and need the trait of the same name.
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
