@@ -147,10 +147,15 @@ crashes BrokerCrashes
 
 # ---- Spring Boot ----
 
+ledger 'CREATE SCHEMA fresh'
+for db in "${databases[@]:1}"; do
+    "${db}_root" 'CREATE DATABASE fresh; GRANT ALL ON fresh.* TO app@localhost'
+done
 for boot in 3 4; do
     CLASSPATH=$(printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar)$("$HERE/classpath" "$HERE/boot$boot.xml") \
         ASSENT_URL=$gateway_url checks Adoption
 done
+export SPRING_FLYWAY_ENABLED=false
 spring=("--ledger.jdbc-url=${jdbc[ledger]}" "--assent.url=$gateway_url" --assent.branch-timeout=90s
     --assent.request-timeout=15m --assent.transaction-timeout=15m)
 ok 'the example runs with PostgreSQL and MariaDB' timeout $((2 * DEADLINE)) java "${JVM[@]}" -jar "$WORK/example/target/bank.jar" \

@@ -86,6 +86,7 @@ final class Adoption {
         application.propagation();
         if (!plain) {
             application.starter();
+            FlywayChecks.run();
         }
         System.exit(0);
     }
