@@ -1,25 +1,36 @@
-// The statements that begin, prepare and roll back a branch in each kind of server.
+// The statements that begin, prepare, commit and roll back a branch in each kind of server.
+import { ID_DIGITS } from "./databases.js";
 import { Mixed, Refused } from "./errors.js";
+import { attempts } from "./transport.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
-/** @typedef {{needed: boolean, expiry: number}} ProbeNeed The cached result of NEEDS_PROBE for one database. */
+/** @typedef {{needsProbe: boolean, journalPrefix: string, expiry: number}} Survey Cached facts about a server. */
 /**
  * @typedef {object} Dialect
  * @property {string} server
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
- * @property {(query: Query, branch: Branch, isolationLevel?: string) => Promise<void>} begin
+ * @property {(query: Query, branch: Branch, isolationLevel?: string, isIdle?: boolean) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
- * @property {(query: Query, branch: Branch, kept: () => void, need: ProbeNeed) => Promise<void>} prepare
- * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void) => Promise<void>} rollBack
+ * @property {(query: Query, branch: Branch, kept: () => void, survey: Survey) => Promise<void>} prepare
+ * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
+ *   Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
+ * @property {(query: Query, branch: Branch) => Promise<void>} [withdraw] Rolls the branch back if it is prepared.
+ * @property {(query: Query) => Promise<string>} [countWrites]
+ * @property {(query: Query, countBefore?: string) => Promise<boolean>} hasWritten If in doubt, it has.
+ * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
+ * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
+ * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
  */
 
-const PG_IN_FAILED_TRANSACTION = "25P02";
+export const PG_IN_FAILED_TRANSACTION = "25P02";
 const PG_UNDEFINED_OBJECT = "42704";
+const PG_BUSY = "55000";
+const BUSY_MS_MAX = 5000;
 const ER_WARNING_NOT_COMPLETE_ROLLBACK = 1196;
 const ER_XAER_NOTA = 1397;
-const ER_XAER_RMFAIL = 1399;
+export const ER_XAER_RMFAIL = 1399;
 const ER_XAER_OUTSIDE = 1400;
 const ER_XA_RBROLLBACK = 1402;
 const ER_CANT_CHANGE_TX_CHARACTERISTICS = 1568;
@@ -29,15 +40,40 @@ const SERVER_STATUS_IN_TRANS = 1;
 const NEEDS_PROBE =
   "SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
   "AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1";
-const NEEDS_PROBE_MS = 60_000;
+const SURVEY_MS = 60_000;
+/** Matches the journal's name if it has no schema. */
+const JOURNAL = /(?<=^INSERT INTO )`?([\w-]+)`?(?= )/;
+/** A table or a column does not exist, or the user may not read it. */
+const UNREADABLE = [1054, 1142, 1143, 1146];
+/** A deadlock, a read-only server, and XA's own errors. */
+const XA_REJECTIONS = [1213, 1290, 1397, 1399, 1402, 1613, 1614];
+const COUNT_WRITES = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
+// A write through a foreign table takes no transaction id.
+const HAS_WRITTEN =
+  "SELECT WHERE pg_catalog.txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_foreign_table) " +
+  "AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_foreign_table ON ftrelid = relation " +
+  "WHERE pid = pg_catalog.pg_backend_pid() AND mode <> 'AccessShareLock')";
+
+/** @param {any} error @returns {string | undefined} */
+export function sqlstateOf(error) {
+  return error.sqlState ?? (error.severity && error.code);
+}
 
 function alreadyInTransaction() {
   const message = "a connection is already in a transaction; commit it or roll it back before you call atomic()";
   return new Refused({ reason: "INVALID", message });
 }
 
-function statementFailed() {
-  return new Error("a statement failed and the block continued; rethrow the error or roll back to a savepoint");
+export function statementFailed() {
+  const message = "a statement failed and the block continued; rethrow the error or roll back to a savepoint";
+  return Object.assign(new Error(message), { code: PG_IN_FAILED_TRANSACTION });
+}
+
+export function branchEnded() {
+  const message =
+    "the block ended its PostgreSQL transaction itself, so its work there may have committed; " +
+    "all other work was rolled back. Check the tables, and remove COMMIT, ROLLBACK and RESET ALL from the block";
+  return new Mixed({ reason: "BRANCH_ENDED", message });
 }
 
 /**
@@ -50,20 +86,34 @@ function ignoring(...codes) {
   };
 }
 
+/**
+ * The branch is busy while the participant rolls it back too.
+ * @param {Query} query @param {string} branch
+ */
+async function rollBackPrepared(query, branch) {
+  for (const tries = attempts(BUSY_MS_MAX); !(await tries.next()).done; ) {
+    try {
+      return void (await query(`ROLLBACK PREPARED '${branch}'`).catch(ignoring(PG_UNDEFINED_OBJECT)));
+    } catch (error) {
+      ignoring(PG_BUSY)(error);
+    }
+  }
+}
+
 /** @type {Dialect} */
 export const postgresql = {
   server: "PostgreSQL",
   canRun: (branch) => !mysql.canRun(branch),
 
-  async begin(query, { branch, begin }, isolationLevel) {
+  async begin(query, { branch, begin }, isolationLevel, isIdle) {
     // BEGIN only warns inside a transaction. The two times are equal only in a transaction's first statement.
     const idle = "SELECT (pg_catalog.now() = pg_catalog.statement_timestamp())::text AS idle";
-    const result = await query(idle).catch(ignoring(PG_IN_FAILED_TRANSACTION));
-    if (result?.rows[0].idle !== "true") throw alreadyInTransaction();
+    const result = isIdle || (await query(idle).catch(ignoring(PG_IN_FAILED_TRANSACTION)));
+    if (!isIdle && result?.rows[0].idle !== "true") throw alreadyInTransaction();
     const isolation = isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`] : [];
     // The first value becomes visible only after a commit. The second lasts as long as the transaction.
     const markers = [`SET assent.branch = 'committed ${branch}'`, `SET LOCAL assent.branch = '${branch}'`];
-    await query([...begin, ...isolation, ...markers].join("; "));
+    await query([...begin, ...isolation, ...(branch ? markers : [])].join("; "));
   },
 
   async verify(query, { branch }) {
@@ -73,10 +123,7 @@ export const postgresql = {
     if (result === undefined && (await query(`ROLLBACK; ${show}`))[1].rows[0].marker !== `committed ${branch}`) {
       throw statementFailed();
     }
-    const message =
-      "the block ended its PostgreSQL transaction itself, so its work there may have committed; " +
-      "all other work was rolled back. Check the tables, and remove COMMIT, ROLLBACK and RESET ALL from the block";
-    throw new Mixed({ reason: "BRANCH_ENDED", message });
+    throw branchEnded();
   },
 
   async prepare(query, { prepare }) {
@@ -86,10 +133,19 @@ export const postgresql = {
     if (result.command !== "PREPARE") throw statementFailed();
   },
 
-  async rollBack(query, { branch }, maybePrepared) {
-    await query("ROLLBACK");
-    if (maybePrepared) await query(`ROLLBACK PREPARED '${branch}'`).catch(ignoring(PG_UNDEFINED_OBJECT));
+  async rollBack(query, { branch }, maybePrepared, _, isIdle) {
+    if (!isIdle) await query("ROLLBACK");
+    if (maybePrepared) await rollBackPrepared(query, branch);
   },
+
+  async withdraw(query, { branch }) {
+    const { rowCount } = await query(`SELECT FROM pg_catalog.pg_prepared_xacts WHERE gid = '${branch}'`);
+    if (rowCount > 0) await rollBackPrepared(query, branch);
+  },
+
+  hasWritten: async (query) => (await query(HAS_WRITTEN)).rowCount !== 0,
+  commit: () => "COMMIT",
+  isRejection: (error) => !/FATAL|PANIC/.test(error.severity) && /^(?!08|57P|40003|XX)./.test(sqlstateOf(error) ?? ""),
 };
 
 /**
@@ -111,6 +167,24 @@ async function runRollback(query, statement, kept) {
   if (warnings.flatMap(Object.values).map(Number).includes(ER_WARNING_NOT_COMPLETE_ROLLBACK)) kept();
 }
 
+/**
+ * Returns the journal's schema and a dot. The connection may have another default schema than the participant, and
+ * even another journal there.
+ * @param {Query} query @param {Branch} branch
+ */
+async function findJournal(query, { branch, prepare }) {
+  const table = JOURNAL.exec(prepare.find((statement) => statement.includes(branch)) ?? "");
+  if (table === null) return "";
+  const schemas = await query(`SELECT table_schema FROM information_schema.tables WHERE table_name = '${table[1]}'`);
+  for (let schema of schemas) {
+    while (typeof schema === "object" && !ArrayBuffer.isView(schema)) [schema] = Object.values(schema);
+    const prefix = `\`${String(schema).replaceAll("`", "``")}\`.`;
+    const identity = `SELECT 1 FROM ${prefix}${table[0]} WHERE entry = '${branch.slice(0, -ID_DIGITS)}identity'`;
+    if (schemas.length === 1 || (await query(identity).catch(ignoring(...UNREADABLE)))?.length) return prefix;
+  }
+  return "";
+}
+
 /** @type {Dialect} */
 export const mysql = {
   server: "MariaDB or MySQL",
@@ -129,12 +203,20 @@ export const mysql = {
   // The server itself rejects every statement that would commit or roll back an XA transaction.
   async verify() {},
 
-  async prepare(query, { prepare }, kept, need) {
-    if (performance.now() >= need.expiry) {
-      need.needed = (await query(NEEDS_PROBE)).length > 0;
-      need.expiry = performance.now() + NEEDS_PROBE_MS;
+  countWrites: async (query) => JSON.stringify(await query(COUNT_WRITES)),
+  hasWritten: async (query, before) => !before || before === "[]" || before !== (await mysql.countWrites?.(query)),
+  end: (query, { branch }) => query(`XA END '${branch}'`),
+  commit: ({ branch }) => `XA COMMIT '${branch}' ONE PHASE`,
+  isRejection: (error) => XA_REJECTIONS.includes(error.errno),
+
+  async prepare(query, branch, kept, survey) {
+    if (performance.now() >= survey.expiry) {
+      survey.needsProbe = (await query(NEEDS_PROBE)).length > 0;
+      survey.journalPrefix = await findJournal(query, branch);
+      survey.expiry = performance.now() + SURVEY_MS;
     }
-    let result = need.needed ? await query(probe(prepare.slice(0, -1))) : undefined;
+    const prepare = branch.prepare.map((each) => each.replace(JOURNAL, (table) => survey.journalPrefix + table));
+    let result = survey.needsProbe ? await query(probe(prepare.slice(0, -1))) : undefined;
     const isMariadb = Array.isArray(result);
     if (isMariadb && result[0].length > 0) kept();
     if (result && !isMariadb) await runRollback(query, "ROLLBACK TO assent_probe", kept);

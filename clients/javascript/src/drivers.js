@@ -5,7 +5,8 @@ import { mysql, postgresql } from "./dialects.js";
 /**
  * @typedef {object} Session One connection for the duration of a block.
  * @property {any} connection The driver's underlying connection, which emits "error".
- * @property {import("./dialects.js").Query} query
+ * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
+ * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
  * @property {(guard: Guard) => Promise<{handle: any}>} expose Returns the object that the block receives.
  * @property {(failure?: {error: unknown}) => void} [settle] Reports the outcome to the driver.
  * @property {() => void} [release] Returns the connection to its pool, if it has one.
@@ -22,7 +23,8 @@ function has(object, ...methods) {
 function pgSession(client) {
   return {
     connection: client,
-    query: (sql) => client.query(sql),
+    query: client.query.bind(client),
+    isIdle: () => client.readyForQuery && client.getTransactionStatus?.() === "I",
     expose: async (guard) => ({ handle: guard.wrap(client) }),
     discard: () => void client.end().catch(() => {}),
   };
@@ -30,12 +32,24 @@ function pgSession(client) {
 
 /** @param {any} connection A connection of mysql2/promise. @returns {Session} */
 function mysqlSession(connection) {
+  const query = connection.connection.query.bind(connection.connection);
   return {
     connection: connection.connection,
-    query: async (sql) => (await connection.query(sql))[0],
+    query: (sql) =>
+      new Promise((resolve, reject) => {
+        query(sql, (/** @type {unknown} */ error, /** @type {unknown} */ result) =>
+          error ? reject(error) : resolve(result),
+        );
+      }),
     expose: async (guard) => ({ handle: guard.wrap(connection) }),
     discard: () => connection.destroy(),
   };
+}
+
+/** @param {any} connection One that an ORM has opened. @param {Driver["dialect"]} dialect */
+export function sessionOn(connection, dialect) {
+  // The ORM releases the connection itself.
+  return { ...(dialect === postgresql ? pgSession(connection) : mysqlSession(connection.promise())), release() {} };
 }
 
 /** @param {any} pool @returns {Promise<Session>} */
@@ -116,6 +130,7 @@ export function driverOf(database, source) {
   if (has(promised, "execute", "beginTransaction") && promised.connection) {
     return { dialect: mysql, identity: promised.connection, open: async () => mysqlSession(promised) };
   }
-  const hint = has(source, "then") ? "await it first" : "pass a pool or a connection of pg or mysql2, or a Knex instance";
+  const supported = "a pool or a connection of pg or mysql2, a Knex or Sequelize instance, or a TypeORM DataSource";
+  const hint = has(source, "then") ? "await it first" : `pass ${supported}`;
   throw new TypeError(`${database} is not a supported connection; ${hint}`);
 }

@@ -24,3 +24,18 @@ export class Unknown extends AssentError {}
 
 /** Only some parts of the transaction committed. Do not repeat it: the tables need repair. */
 export class Mixed extends AssentError {}
+
+/** @param {string} message */
+export function invalid(message) {
+  return new Refused({ reason: "INVALID", message });
+}
+
+/**
+ * Rethrows an error that occurred before any gateway received the commit request, when the outcome is not in doubt.
+ * @param {unknown} error @returns {never}
+ */
+export function withoutEffect(error) {
+  if (!(error instanceof Unknown)) throw error;
+  const message = `the commit request was not sent: ${error.message.slice(error.reason.length + 2)}`;
+  throw new Refused({ reason: error.reason, message, id: error.id }, { cause: error });
+}

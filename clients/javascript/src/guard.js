@@ -1,12 +1,13 @@
 // Keeps a block from ending its transaction, and from using a connection after the block has ended.
 import { controlInMysql, controlInPostgresql } from "./control.js";
-import { Refused } from "./errors.js";
+import { invalid } from "./errors.js";
+import { tap } from "./tap.js";
 
 const STATEMENT_METHODS = ["query", "execute", "prepare"];
 const FORBIDDEN_METHODS = ["beginTransaction", "commit", "rollback", "changeUser", "reset", "release"];
 
 /** @param {object} target A connection or a prepared statement. @param {any} argument That of its query method. */
-function transactionControlIn(target, argument) {
+export function transactionControlIn(target, argument) {
   const sql = argument?.text ?? argument?.sql ?? argument;
   if (typeof sql !== "string" || "statement" in target) return undefined;
   return "escapeIdentifier" in target ? controlInPostgresql(sql) : controlInMysql(sql);
@@ -15,26 +16,48 @@ function transactionControlIn(target, argument) {
 export class Guard {
   /** Whether the block is still running. */
   open = true;
-  /** @type {Refused | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
+  /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
   violation;
+  /** @type {(() => void)[]} */ #taps = [];
 
   /** @param {string} action */
   forbid(action) {
-    const message = `${action} is not allowed inside atomic(); return from the block to commit, or throw to roll back`;
-    const error = new Refused({ reason: "INVALID", message });
+    const message = `${action} is not allowed inside an atomic block; return from the block to commit, or throw to roll back`;
+    return this.#refuse(message);
+  }
+
+  /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
+  forbidLate() {
+    return this.#refuse("the block has ended; await all of its statements and inner transactions before it returns");
+  }
+
+  /** @param {string} message */
+  #refuse(message) {
+    const error = invalid(message);
     this.violation ??= error;
     return error;
   }
 
+  /**
+   * Refuses the transaction of a library that holds the original pg client, because its COMMIT would end the branch.
+   * @param {object} client @param {boolean} strict Whether to refuse a COMMIT or ROLLBACK even without a BEGIN.
+   */
+  watch(client, strict) {
+    const divert = (/** @type {string} */ sql) => {
+      const control = controlInPostgresql(sql);
+      strict ||= /^(BEGIN|START)/i.test(control ?? "");
+      return control && strict ? Promise.reject(this.forbid(control)) : undefined;
+    };
+    this.#taps.push(tap(client, divert));
+  }
+
+  unwatch() {
+    for (const remove of this.#taps) remove();
+  }
+
   /** @param {object} target @param {string} method @param {unknown} argument */
   #refusalOf(target, method, argument) {
-    if (!this.open) {
-      // When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves.
-      const message = "the atomic() block has ended; await all of its statements before it returns";
-      const error = new Refused({ reason: "INVALID", message });
-      this.violation ??= error;
-      return error;
-    }
+    if (!this.open) return this.forbidLate();
     const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, argument);
     return action === undefined ? undefined : this.forbid(action);
   }

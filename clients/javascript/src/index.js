@@ -1,6 +1,7 @@
 // A client of assent-gateway: atomic transactions across datacenters.
 import { atomic } from "./atomic.js";
 import { Aborted } from "./errors.js";
+import { adopt, txnOf } from "./orm/index.js";
 import { Transaction } from "./transaction.js";
 import { Transport, attempts, withQuery } from "./transport.js";
 import { changeOf, commitOf, entryOf } from "./values.js";
@@ -26,23 +27,26 @@ export { Transaction };
 /** Calls go from gateway to gateway until one answers. */
 export class Client {
   #transport;
-  #idPrefix;
+  #shared;
 
   /**
    * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
-   * the client chooses, and so places their receipts.
-   * @param {string | string[]} [url] @param {{token?: string, timeoutMs?: number, idPrefix?: string}} [options]
+   * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
+   * without the gateway, and a database's errors at the commit keep their own types.
+   * @param {string | string[]} [url]
+   * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean}} [options]
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    const { token, timeoutMs = 30_000, idPrefix = "", ...others } = options;
+    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, ...others } = options;
     const [unknown] = Object.keys(others);
-    if (unknown) throw new TypeError(`unknown option ${unknown}; the options are token, timeoutMs and idPrefix`);
+    if (unknown) throw new TypeError(`unknown option ${unknown}; the options are token, timeoutMs, idPrefix and onePhase`);
+    if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
     this.#transport = new Transport([url].flat(), token, timeoutMs);
-    this.#idPrefix = idPrefix;
+    this.#shared = { transport: this.#transport, idPrefix, onePhase, databases: new Map() };
   }
 
   txn() {
-    return new Transaction(this.#transport, this.#idPrefix);
+    return new Transaction(this.#transport, this.#shared.idPrefix);
   }
 
   /**
@@ -72,14 +76,32 @@ export class Client {
    * After the commit, `txn.committed` has the results of the block's operations, such as a service's reply.
    * @template {Record<string, object>} S
    * @template T
-   * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, or a Knex instance.
+   * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, a Knex or Sequelize
+   *   instance, or a TypeORM DataSource.
    * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: Transaction) =>
    *   T | Promise<T>} block
    * @param {AtomicOptions} [options]
    * @returns {Promise<T>} The block's result, after the commit.
    */
   atomic(databases, block, options = {}) {
-    return atomic(this, this.#transport, this.#idPrefix, databases, block, options);
+    return atomic(this, this.#shared, databases, block, options);
+  }
+
+  /**
+   * Takes charge of the ORMs' own transactions. A transaction() call inside the callback of another database's
+   * transaction() then commits together with it. The client needs `onePhase`.
+   * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
+   */
+  adopt(databases) {
+    adopt(this.#shared, databases);
+  }
+
+  /**
+   * Returns the keys and events that commit together with an adopted transaction.
+   * @param {object} handle The transaction's EntityManager in TypeORM, or its Transaction in Sequelize.
+   */
+  txnOf(handle) {
+    return txnOf(handle);
   }
 
   /**

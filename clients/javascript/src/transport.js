@@ -129,7 +129,7 @@ export class Transport {
   /**
    * The answer, also that a key or an outcome was not found.
    * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-   * @param {{possible: boolean}} [delivery] Records whether a gateway may act on the request.
+   * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
    */
   async call(method, path, body, id, delivery = { possible: false }) {
     let failure;
@@ -138,7 +138,7 @@ export class Transport {
     const first = performance.now();
     for await (const left of attempts(this.timeoutMs)) {
       const url = this.url;
-      const repeated = delivery.possible && decides;
+      const repeated = (delivery.repeated = delivery.possible && decides);
       const ms = Math.min(left, this.timeoutMs / 3, 299_000);
       // An error at the target of a redirect would hide that the request was sent.
       /** @type {RequestInit} */ const init = { method, body, redirect: decides ? "manual" : "follow" };
@@ -160,6 +160,15 @@ export class Transport {
       else throw new Refused(json);
     }
     throw new Unknown({ ...failure, id });
+  }
+
+  /**
+   * Gives each gateway one short try.
+   * @param {string} method @param {string} path
+   */
+  callOnce(method, path) {
+    const answers = this.urls.map((url) => this.#exchange(url, path, { method }, Math.min(this.timeoutMs, 1000)));
+    return Promise.any(answers.map((answer) => answer.then(({ json }) => (json.reason ? Promise.reject(json) : json))));
   }
 
   /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */

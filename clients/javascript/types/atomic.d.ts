@@ -1,12 +1,11 @@
 /**
  * Implements Client.atomic().
  * @template T
- * @param {import("./index.js").Client} client @param {import("./transport.js").Transport} transport
- * @param {string} idPrefix @param {object} sources
- * @param {(connections: any, txn: Transaction) => T | Promise<T>} block @param {AtomicOptions} options
- * @returns {Promise<T>}
+ * @param {import("./index.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources
+ * @param {(connections: any, txn: import("./transaction.js").Transaction) => T | Promise<T>} block
+ * @param {AtomicOptions} options @returns {Promise<T>}
  */
-export function atomic<T>(client: import("./index.js").Client, transport: import("./transport.js").Transport, idPrefix: string, sources: object, block: (connections: any, txn: Transaction) => T | Promise<T>, options: AtomicOptions): Promise<T>;
+export function atomic<T>(client: import("./index.js").Client, shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./transaction.js").Transaction) => T | Promise<T>, options: AtomicOptions): Promise<T>;
 export type AtomicOptions = {
     /**
      * The idempotency key. If it already has an outcome, the block does not run.
@@ -26,9 +25,15 @@ export type AtomicOptions = {
     signal?: AbortSignal | undefined;
 };
 /**
- * The object that a block receives for a pool, a connection or a Knex instance.
+ * The object that a block receives for a pool, a connection, a Knex instance or an ORM.
  */
 export type Connection<S> = S extends {
+    createQueryRunner: unknown;
+    manager: infer M;
+} ? M : S extends {
+    getQueryInterface: unknown;
+    transaction(): Promise<infer T>;
+} ? T : S extends {
     promise(): infer P;
 } ? Pooled<P> : Pooled<S>;
 export type Pooled<S> = S extends {
@@ -40,4 +45,3 @@ export type Pooled<S> = S extends {
         (callback: never): void;
     };
 } ? C_1 : S;
-import { Transaction } from "./transaction.js";

@@ -1,3 +1,35 @@
+/** @param {any} connection One that an ORM has opened. @param {Driver["dialect"]} dialect */
+export function sessionOn(connection: any, dialect: Driver["dialect"]): {
+    release(): void;
+    /**
+     * The driver's underlying connection, which emits "error".
+     */
+    connection: any;
+    /**
+     * It bypasses any tap that is added later.
+     */
+    query: import("./dialects.js").Query;
+    /**
+     * Whether the driver knows that no transaction is open.
+     */
+    isIdle?: (() => boolean) | undefined;
+    /**
+     * Returns the object that the block receives.
+     */
+    expose: (guard: Guard) => Promise<{
+        handle: any;
+    }>;
+    /**
+     * Reports the outcome to the driver.
+     */
+    settle?: ((failure?: {
+        error: unknown;
+    }) => void) | undefined;
+    /**
+     * Closes the connection.
+     */
+    discard: () => void;
+};
 /** @param {string} database @param {any} source @returns {Driver} */
 export function driverOf(database: string, source: any): Driver;
 export type Guard = import("./guard.js").Guard;
@@ -9,7 +41,14 @@ export type Session = {
      * The driver's underlying connection, which emits "error".
      */
     connection: any;
+    /**
+     * It bypasses any tap that is added later.
+     */
     query: import("./dialects.js").Query;
+    /**
+     * Whether the driver knows that no transaction is open.
+     */
+    isIdle?: (() => boolean) | undefined;
     /**
      * Returns the object that the block receives.
      */

@@ -1,3 +1,10 @@
+/** @param {string} message */
+export function invalid(message: string): Refused;
+/**
+ * Rethrows an error that occurred before any gateway received the commit request, when the outcome is not in doubt.
+ * @param {unknown} error @returns {never}
+ */
+export function withoutEffect(error: unknown): never;
 /** @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string}} Failure */
 export class AssentError extends Error {
     /** @param {Failure} failure @param {{cause?: unknown}} [options] */

@@ -1,10 +1,20 @@
+/** @param {object} target A connection or a prepared statement. @param {any} argument That of its query method. */
+export function transactionControlIn(target: object, argument: any): string | undefined;
 export class Guard {
     /** Whether the block is still running. */
     open: boolean;
-    /** @type {Refused | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
-    violation: Refused | undefined;
+    /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
+    violation: Error | undefined;
     /** @param {string} action */
-    forbid(action: string): Refused;
+    forbid(action: string): import("./errors.js").Refused;
+    /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
+    forbidLate(): import("./errors.js").Refused;
+    /**
+     * Refuses the transaction of a library that holds the original pg client, because its COMMIT would end the branch.
+     * @param {object} client @param {boolean} strict Whether to refuse a COMMIT or ROLLBACK even without a BEGIN.
+     */
+    watch(client: object, strict: boolean): void;
+    unwatch(): void;
     /**
      * Returns a proxy for a connection or a prepared statement.
      * @param {any} connection @param {boolean} [returnsEmitters] Whether its methods do not return promises.
@@ -13,4 +23,3 @@ export class Guard {
     wrap(connection: any, returnsEmitters?: boolean | undefined): any;
     #private;
 }
-import { Refused } from "./errors.js";

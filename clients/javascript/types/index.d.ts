@@ -16,13 +16,16 @@ export { Transaction };
 export class Client {
     /**
      * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
-     * the client chooses, and so places their receipts.
-     * @param {string | string[]} [url] @param {{token?: string, timeoutMs?: number, idPrefix?: string}} [options]
+     * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
+     * without the gateway, and a database's errors at the commit keep their own types.
+     * @param {string | string[]} [url]
+     * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean}} [options]
      */
     constructor(url?: string | string[] | undefined, options?: {
         token?: string | undefined;
         timeoutMs?: number | undefined;
         idPrefix?: string | undefined;
+        onePhase?: boolean | undefined;
     } | undefined);
     txn(): Transaction;
     /**
@@ -37,13 +40,25 @@ export class Client {
      * After the commit, `txn.committed` has the results of the block's operations, such as a service's reply.
      * @template {Record<string, object>} S
      * @template T
-     * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, or a Knex instance.
+     * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, a Knex or Sequelize
+     *   instance, or a TypeORM DataSource.
      * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: Transaction) =>
      *   T | Promise<T>} block
      * @param {AtomicOptions} [options]
      * @returns {Promise<T>} The block's result, after the commit.
      */
     atomic<S extends Record<string, object>, T_1>(databases: S, block: (connections: { [N in keyof S]: import("./atomic.js").Connection<S[N]>; }, txn: Transaction) => T_1 | Promise<T_1>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_1>;
+    /**
+     * Takes charge of the ORMs' own transactions. A transaction() call inside the callback of another database's
+     * transaction() then commits together with it. The client needs `onePhase`.
+     * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
+     */
+    adopt(databases: Record<string, object>): void;
+    /**
+     * Returns the keys and events that commit together with an adopted transaction.
+     * @param {object} handle The transaction's EntityManager in TypeORM, or its Transaction in Sequelize.
+     */
+    txnOf(handle: object): Transaction;
     /**
      * Rejects with Aborted if it was. Null: the id has no outcome, and may still commit.
      * @param {string} id

@@ -16,11 +16,17 @@ export class Transport {
     /**
      * The answer, also that a key or an outcome was not found.
      * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-     * @param {{possible: boolean}} [delivery] Records whether a gateway may act on the request.
+     * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
      */
     call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: {
         possible: boolean;
+        repeated?: boolean | undefined;
     } | undefined): Promise<any>;
+    /**
+     * Gives each gateway one short try.
+     * @param {string} method @param {string} path
+     */
+    callOnce(method: string, path: string): Promise<any>;
     /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */
     callId(method: string, id: string, body?: string | undefined, delivery?: {
         possible: boolean;

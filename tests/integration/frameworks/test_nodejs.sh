@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# atomic() of the npm package with node-postgres, mysql2 and Knex, its guide and its example.
+# The npm package with node-postgres, mysql2, Knex, TypeORM and Sequelize, its guide and its example.
 # Needs: PostgreSQL, MariaDB, MySQL, Node.js, and the drivers from the npm registry.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
@@ -8,7 +8,8 @@
 . "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/mixed.sh"
 
-PACKAGES=(pg@8.23.1 mysql2@3.27.0 knex@3.3.0 typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
+PACKAGES=(pg@8.23.1 mysql2@3.27.0 knex@3.3.0 typeorm@1.1.4 typeorm03@npm:typeorm@0.3.31 sequelize@6.37.8
+    typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent/nodejs-$(cksum <<<"${PACKAGES[*]}" | cut -d' ' -f1)
 NPM=(npm --no-audit --no-fund --no-update-notifier)
 app=$WORK/app
@@ -54,22 +55,27 @@ export SHOP_URL="mysql://app:sesame@localhost/bank?socketPath=$WORK/shop/socket"
 run() { env -C "$app" timeout $((6 * DEADLINE)) node "$@"; }
 balances() { echo "$(balance ledger alice) $(balance shop bob)"; }
 
-for heading in 'Use node-postgres and mysql2' 'Use Knex'; do
+for heading in 'Use node-postgres and mysql2' 'Use Knex' 'Use TypeORM or Sequelize'; do
     blocks_of nodejs "$heading" js | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$app/guide.mjs"
     ok "the guide's program under \"$heading\" runs" run guide.mjs
 done
-is 'both have moved the money' "$(balances)" '940 1060'
-fails 'the example commits' 0 'Alice has 900' run transfer.js transfer-1 40
-fails 'the example recognizes a repeated id' 0 'already committed' run transfer.js transfer-1 40
+is 'all three have moved the money' "$(balances)" '910 1090'
+fails 'the example commits' 0 'Alice has 900' run transfer.js transfer-1 10
+fails 'the example recognizes a repeated id' 0 'already committed' run transfer.js transfer-1 10
 fails 'the example reports a failure' 1 'not have enough' run transfer.js transfer-2 5000
 is 'the example has moved the money once' "$(balances)" '900 1100'
 
 conforms nodejs node "$app/adapter.mjs"
 
-said=$(run --test-reporter=tap atomic.mjs 2>&1)
-status=$?
-while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
-report $status 'all tests in atomic.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+ledger_root 'CREATE DATABASE scratch OWNER app'
+shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
+for file in atomic.mjs applications.mjs; do
+    said=$(ASSENT_PROGRAM=$ASSENT run --test-reporter=tap $file 2>&1)
+    status=$?
+    while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
+    report $status "all tests in $file pass" "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+done
+ok 'the workers of node:cluster commit' run workers.mjs
 
 ok 'nothing stays prepared' eventually nothing_prepared
 ok 'all settles' settled

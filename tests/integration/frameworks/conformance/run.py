@@ -43,13 +43,19 @@ DRIVERS = {
         "psycopg-async": f"{STRICT} cancel only-postgresql",
         "asyncpg": "cancel only-postgresql no-calls",
     },
-    "nodejs": {"pools": f"{STRICT} cancel", "clients": f"{STRICT} bypass cancel", "knex": f"{STRICT} cancel"},
+    "nodejs": {
+        "pools": f"{STRICT} cancel one-phase-kills",
+        "clients": f"{STRICT} bypass cancel",
+        "knex": f"{STRICT} cancel",
+        "typeorm": f"{STRICT} cancel hook after no-kills",
+        "sequelize+adopted": f"{STRICT} native after no-kills",
+    },
     "go": {"stdlib": "cancel one-phase-kills", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
     "java": {"jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere"},
 }
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
-            "nodejs": "id probe",
+            "nodejs": "id probe one-phase quiet schema elsewhere xa-readers",
             "go": "probe one-phase native quiet elsewhere schema xa-readers", "java": "id"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 MODES = ["one-phase", "elsewhere"]  # These steps precede the block, and need the trait of the same name.

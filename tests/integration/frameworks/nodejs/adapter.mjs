@@ -1,12 +1,20 @@
 // The adapter for the conformance suite. ../conformance/README.md describes the protocol.
 import { createInterface } from "node:readline";
 
-import { close, db, open, sql } from "./harness.mjs";
+import { afterCommit, close, nested, newClient, open, sql, subscribe } from "./harness.mjs";
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const read = async () => (await lines.next()).value?.replaceAll("\\n", "\n").split("\t");
 const say = (word, error = "") => console.log(word, JSON.stringify(String(error)), error.id);
+const hookError = new Error("the hook's own error");
 let sources = {};
+let db, kind, adopted;
+
+function answerTo(error) {
+  if (error === hookError) return "hook-error";
+  const isIntegrity = error.name === "SequelizeUniqueConstraintError";
+  return isIntegrity ? "failed integrity" : ({ Mixed: "mixed", Unknown: "unknown" }[error.name] ?? "failed");
+}
 
 async function block(controller, connections, txn) {
   const steps = {
@@ -17,11 +25,14 @@ async function block(controller, connections, txn) {
     put: (key) => txn.put(key, ""),
     check: (key) => txn.check(key, { exists: true }),
     id: (id) => (txn.id = id),
+    after: () => afterCommit(connections.shop, () => Promise.reject(hookError)),
     cancel: () => new Promise(() => controller.abort()),
   };
   for (say("ok"); ; ) {
     const [verb, ...rest] = await read();
     if (verb === "return") return;
+    if (verb === "hook")
+      return subscribe(connections.shop, "beforeTransactionCommit", () => block(controller, connections, txn));
     if (verb === "raise") throw new Error("the application's own error");
     try {
       await steps[verb](...rest);
@@ -32,18 +43,28 @@ async function block(controller, connections, txn) {
   }
 }
 
+function begin() {
+  const controller = new AbortController();
+  if (adopted) return nested(sources, (handles) => block(controller, handles, db.txnOf(handles.ledger)));
+  return db.atomic(sources, block.bind(null, controller), { withinMs: 600_000, signal: controller.signal });
+}
+
 for (let fields; (fields = await read()); ) {
-  if (fields[0] === "open") {
-    await close(sources).catch(() => {}); // A scenario may have ended a connection.
-    process.env.PGOPTIONS = fields[2];
-    sources = await open(fields[1]);
-    say("ok");
+  const [verb, driver, options] = fields;
+  if (verb === "begin") {
+    await begin().then(
+      () => say("committed"),
+      (error) => say(answerTo(error), error),
+    );
     continue;
   }
-  const controller = new AbortController();
-  await db.atomic(sources, block.bind(null, controller), { withinMs: 600_000, signal: controller.signal }).then(
-    () => say("committed"),
-    (error) => say({ Mixed: "mixed", Unknown: "unknown" }[error.name] ?? "failed", error),
-  );
+  if (verb === "open") [process.env.PGOPTIONS, kind, adopted] = [options, ...driver.split("+")];
+  if (verb !== "one-phase") {
+    await close(sources).catch(() => {}); // A scenario may have ended a connection.
+    sources = await open(kind, (name) => verb === "elsewhere" && name === "ledger" && { database: "postgres" });
+  }
+  db = newClient(verb === "one-phase" || adopted !== undefined);
+  if (adopted) db.adopt(sources);
+  say("ok");
 }
 await close(sources);

@@ -405,6 +405,12 @@ testWith(["pools"], "a commit request that cannot be sent rolls the prepared bra
   await assertFails(sources, () => {}, { name: "Refused", reason: "TLS" });
 });
 
+testWith(["clients"], "a rollback waits for a prepared branch that is busy, and keeps its connection", (sources) => {
+  const errors = [Object.assign(new Error("the prepared transaction is busy"), { code: "55000" })];
+  intercept((step, perform) => (step.startsWith("ROLLBACK PREPARED") && errors.length ? Promise.reject(errors.pop()) : perform()));
+  return assertFails(sources, (all, txn) => void txn.put("dc1/k", { n: 1n }), TypeError);
+});
+
 testWith(["pools"], "no branch is rolled back after the commit request was sent", async (sources) => {
   const id = randomUUID();
   let delayed;

@@ -5,7 +5,8 @@ import pg from "pg";
 
 export const NAMES = ["ledger", "shop", "depot"];
 export const PATIENT_MS = 1000 * process.env.DEADLINE;
-export const db = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS });
+export const newClient = (onePhase) => new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase });
+export const db = newClient(false);
 
 export function settings(name) {
   const login = { user: "app", password: "sesame", database: "bank" };
@@ -13,41 +14,88 @@ export function settings(name) {
   return name === "ledger" ? { ...login, host: directory } : { ...login, socketPath: `${directory}/socket` };
 }
 
-async function pgClient() {
-  const client = new pg.Client(settings("ledger"));
+async function pgClient(given) {
+  const client = new pg.Client(given);
   await client.connect();
   return client;
 }
 
+async function dataSource(module, isPostgresql, { user, ...given }) {
+  const { DataSource, EntitySchema } = await import(module);
+  const entities = [new EntitySchema({ name: "note", columns: { id: { type: String, primary: true } } })];
+  return new DataSource({
+    type: isPostgresql ? "postgres" : "mysql",
+    username: user,
+    poolSize: 1,
+    entities,
+    ...given,
+  }).initialize();
+}
+
 // Each pool has one connection, so a connection that is not released, or is released in a transaction, fails a test.
 const OPENERS = {
-  pools: (name) =>
-    name === "ledger"
-      ? new pg.Pool({ ...settings(name), max: 1 })
-      : mysql.createPool({ ...settings(name), connectionLimit: 1 }).promise(),
-  clients: (name) => (name === "ledger" ? pgClient() : mysql.createConnection(settings(name)).promise()),
-  knex: async (name) =>
+  pools: (isPostgresql, given) =>
+    isPostgresql ? new pg.Pool({ ...given, max: 1 }) : mysql.createPool({ ...given, connectionLimit: 1 }).promise(),
+  clients: (isPostgresql, given) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
+  knex: async (isPostgresql, connection) =>
     (await import("knex")).default({
-      client: name === "ledger" ? "pg" : "mysql2",
-      connection: settings(name),
+      client: isPostgresql ? "pg" : "mysql2",
+      connection,
       pool: { min: 0, max: 1 },
       log: { warn() {} },
     }),
+  typeorm: dataSource.bind(null, "typeorm"),
+  typeorm03: dataSource.bind(null, "typeorm03"),
+  async sequelize(isPostgresql, { user, socketPath, poolSize = 1, ...given }) {
+    const { Sequelize } = await import("sequelize");
+    const server = isPostgresql ? { dialect: "postgres" } : { dialect: "mysql", dialectOptions: { socketPath } };
+    const source = new Sequelize({ ...given, ...server, username: user, pool: { max: poolSize }, logging: false });
+    source.define(
+      "note",
+      { id: { type: Sequelize.STRING, primaryKey: true } },
+      { tableName: "note", timestamps: false },
+    );
+    return source;
+  },
 };
-export const KINDS = Object.keys(OPENERS);
+export const KINDS = ["pools", "clients", "knex"];
 
-export async function open(kind) {
-  return Object.fromEntries(await Promise.all(NAMES.map(async (name) => [name, await OPENERS[kind](name)])));
+/** `changes` returns the settings to replace for a database. */
+export async function open(kind, changes = () => ({})) {
+  const entry = async (name) => [name, await OPENERS[kind](name === "ledger", { ...settings(name), ...changes(name) })];
+  return Object.fromEntries(await Promise.all(NAMES.map(entry)));
 }
 
 export async function close(sources) {
-  await Promise.all(Object.values(sources).map((source) => (source.raw ? source.destroy() : source.end())));
+  await Promise.all(
+    Object.values(sources).map((source) => (source.end ?? source.close ?? source.destroy).call(source)),
+  );
 }
 
 /** Returns the rows of a statement, with any driver. */
 export async function sql(connection, statement) {
+  if (connection.getRepository) return connection.query(statement);
+  if (connection.afterCommit) return (await connection.sequelize.query(statement, { transaction: connection }))[0];
   const result = await (connection.raw ? connection.raw(statement) : connection.query(statement));
   return result.rows ?? result[0];
+}
+
+/** Adds a TypeORM subscriber for one event of the manager's transaction. */
+export function subscribe(manager, event, hook) {
+  const { subscribers } = manager.dataSource ?? manager.connection;
+  subscribers.push({ [event]: ({ queryRunner }) => (queryRunner === manager.queryRunner ? hook() : undefined) });
+}
+
+export function afterCommit(handle, hook) {
+  return handle.afterCommit ? handle.afterCommit(hook) : subscribe(handle, "afterTransactionCommit", hook);
+}
+
+/** Runs the block inside the ORM's own transaction() of every database. */
+export function nested(sources, block, handles = {}) {
+  const name = Object.keys(sources).find((each) => !(each in handles));
+  return name
+    ? sources[name].transaction((handle) => nested(sources, block, { ...handles, [name]: handle }))
+    : block(handles);
 }
 
 export function insert(connection, id) {

@@ -4,6 +4,8 @@ import type { Knex } from "knex";
 import type * as callbacks from "mysql2";
 import type * as mysql from "mysql2/promise";
 import type pg from "pg";
+import type { Sequelize, Transaction } from "sequelize";
+import type { DataSource, EntityManager } from "typeorm";
 
 declare const sources: {
   pgPool: pg.Pool;
@@ -12,6 +14,8 @@ declare const sources: {
   connection: mysql.Connection;
   callbackPool: callbacks.Pool;
   knex: Knex;
+  typeorm: DataSource;
+  sequelize: Sequelize;
 };
 
 export const result: number = await new Client().atomic(sources, async (connections, txn) => {
@@ -20,6 +24,8 @@ export const result: number = await new Client().atomic(sources, async (connecti
   connections.pool satisfies mysql.PoolConnection;
   connections.connection satisfies mysql.Connection;
   connections.callbackPool satisfies mysql.PoolConnection;
+  connections.typeorm satisfies EntityManager;
+  connections.sequelize satisfies Transaction;
   await connections.knex("account").increment("balance", 1);
   // @ts-expect-error The block receives a client, not the pool.
   connections.pgPool.totalCount;

@@ -1,0 +1,74 @@
+// A client's knowledge of one database, from which it names branches without the gateway.
+import { builtin } from "./context.js";
+import { Aborted } from "./errors.js";
+
+/** @typedef {import("./values.js").Branch} Branch */
+/** @typedef {{text: string, madeAt: number}} Name `madeAt` is the performance.now() of the time in the text. */
+
+/** A name ends with these digits. The first 12 are the Unix time in milliseconds, and 17 to 27 are random. */
+export const ID_DIGITS = 32;
+const SKEW_MS_MAX = 5000;
+/** A gateway that does not answer takes at most this share of the application's time. */
+const WAITING_SHARE = 0.01;
+
+/** @param {Name} name */
+function clockOf({ text, madeAt }) {
+  return parseInt(text.slice(-ID_DIGITS, 12 - ID_DIGITS), 16) + Math.floor(performance.now() - madeAt);
+}
+
+export class Database {
+  /** @type {import("./dialects.js").Survey} */ survey = { needsProbe: false, journalPrefix: "", expiry: 0 };
+  /** Whether the participant has committed a branch of this client. */
+  reached = false;
+  /** @type {Map<number, Name>} The gateway's last name for each timeout. */ #last = new Map();
+  #nextTry = 0;
+
+  /** @param {string} name @param {import("./transport.js").Transport} transport */
+  constructor(name, transport) {
+    this.name = name;
+    this.transport = transport;
+  }
+
+  /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
+  async request(withinMs, how = "call") {
+    const answer = await this.transport[how](
+      "POST",
+      `/v1/branches/${encodeURIComponent(this.name)}?within=${withinMs}ms`,
+    );
+    this.#last.set(withinMs, { text: answer.branch, madeAt: performance.now() });
+    return answer;
+  }
+
+  /**
+   * If no gateway has ever answered, the result is a name that participants ignore.
+   * @param {number} withinMs @returns {Promise<Name>}
+   */
+  async derive(withinMs) {
+    const start = performance.now();
+    if (!this.#last.has(withinMs) && start >= this.#nextTry) {
+      await this.request(withinMs, "callOnce").catch(() => {
+        this.#nextTry = start + Math.max(1000, (performance.now() - start) / WAITING_SHARE);
+      });
+    }
+    const random = (await builtin("crypto")).randomUUID();
+    const last = this.#last.get(withinMs);
+    if (last === undefined) return { text: `local-${random}`, madeAt: start };
+    const id = last.text.slice(-ID_DIGITS);
+    const digits = clockOf(last).toString(16).padStart(12, "0") + id.slice(12, 17) + random.slice(-11) + id.slice(28);
+    return { text: last.text.slice(0, -ID_DIGITS) + digits, madeAt: performance.now() };
+  }
+
+  /**
+   * Returns the statements of a branch that the gateway has just named, with a derived name in them.
+   * @param {Branch} fresh @param {Name} own @returns {Branch}
+   */
+  rename(fresh, own) {
+    const sameCluster = own.text.slice(0, -ID_DIGITS) === fresh.branch.slice(0, -ID_DIGITS);
+    const skewMs = Math.abs(clockOf(own) - clockOf({ text: fresh.branch, madeAt: performance.now() }));
+    if (sameCluster && skewMs <= SKEW_MS_MAX)
+      return JSON.parse(JSON.stringify(fresh).replaceAll(fresh.branch, own.text));
+    const why = sameCluster ? "a clock has jumped" : "no gateway of this cluster had answered when it began";
+    const message = `${this.name}: the transaction cannot commit in two phases, because ${why}; run it again`;
+    throw new Aborted({ reason: "SQL_FAILED", message });
+  }
+}

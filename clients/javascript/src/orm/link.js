@@ -1,0 +1,85 @@
+// Turns an ORM's transaction into a part of a unit. The ORM runs its usual code, including hooks, savepoints and the
+// translation of errors. The link answers only the statements with which the ORM begins and ends the transaction.
+import { ER_XAER_RMFAIL, mysql } from "../dialects.js";
+import { sessionOn } from "../drivers.js";
+import { invalid } from "../errors.js";
+import { transactionControlIn } from "../guard.js";
+import { tap } from "../tap.js";
+
+export const NO_ROWS = { rows: [] };
+
+/** This class is for the transaction that owns its unit. A transaction that joins a unit is a Member. */
+export class Link {
+  /** @type {import("../part.js").Part | undefined} */ part;
+  hasCompany = false;
+  /** Whether the callback of the transaction() call that owns the unit is running. */
+  inCallback = false;
+  detach = () => {};
+  /** @type {Promise<unknown> | undefined} */ #ended;
+
+  /**
+   * @param {import("../unit.js").Unit} unit @param {string} database
+   * @param {import("../dialects.js").Dialect} dialect
+   */
+  constructor(unit, database, dialect) {
+    this.unit = unit;
+    this.database = database;
+    this.dialect = dialect;
+  }
+
+  /**
+   * Call this just before the ORM begins the transaction.
+   * @param {any} connection
+   */
+  attach(connection) {
+    const session = sessionOn(connection, this.dialect);
+    const divert = (/** @type {string} */ sql) => {
+      if (!this.part && /START TRANSACTION;?$/.test(sql)) return this.begin(session);
+      const end = /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
+      if (end && (!this.inCallback || this.#isAlone)) return this.end(end[1].toUpperCase());
+      if (this.unit.ending) return Promise.reject(this.unit.guard.forbidLate());
+      const control = transactionControlIn(connection, sql);
+      if (control && !this.#isAlone) return Promise.reject(this.unit.guard.forbid(control));
+      // Migrations have their own BEGIN and COMMIT. With nothing to coordinate, the transaction is left to the ORM.
+      if (control && this.dialect !== mysql) this.#close();
+      return undefined;
+    };
+    // XA rejects DDL, before which the server would otherwise commit. With nothing to coordinate, the link does that.
+    /** @type {Promise<any> | undefined} */ let implicitCommit;
+    const recover = (/** @type {any} */ error) => {
+      if (error.errno !== ER_XAER_RMFAIL || !/\bACTIVE\b/.test(error.message) || !this.#isAlone) return undefined;
+      if (/^\W*(ROLLBACK|XA)\b/i.test(error.sql) || (this.unit.ending && !implicitCommit)) return undefined;
+      return (implicitCommit ??= this.end("COMMIT"));
+    };
+    this.detach = tap(connection, divert, this.dialect === mysql ? recover : undefined);
+  }
+
+  get #isAlone() {
+    return this.unit.members.size === 0 && !this.unit.needsAssent;
+  }
+
+  #close() {
+    this.unit.interrupted ||= this.inCallback;
+    this.detach();
+    this.unit.close();
+  }
+
+  /** @param {import("../drivers.js").Session} session */
+  async begin(session) {
+    this.part = this.unit.add(this.database, this.dialect, session);
+    await this.part.begin(this.unit.branches.get(this.database), this.hasCompany);
+    return NO_ROWS;
+  }
+
+  /** @param {string} command COMMIT or ROLLBACK. @returns {Promise<unknown>} */
+  async end(command) {
+    const { unit } = this;
+    const finish = () =>
+      command === "COMMIT"
+        ? unit.commit().catch((error) => unit.fail(error))
+        : unit.fail(invalid("it was rolled back"));
+    await (this.#ended ??= finish().then(() => this.#close()));
+    if (unit.failure && command === "COMMIT") throw unit.failure.error;
+    return NO_ROWS;
+  }
+}

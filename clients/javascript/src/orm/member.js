@@ -1,0 +1,99 @@
+// An ORM's transaction that has joined a unit. Its COMMIT waits for the unit's outcome, so the ORM's hooks before the
+// commit belong to the unit, and those after it run only when every database has committed.
+import { Aborted } from "../errors.js";
+import { Link, NO_ROWS } from "./link.js";
+
+export class Member extends Link {
+  /** @type {Promise<void>} */ closed = Promise.resolve();
+  #callbacksRunning = 0;
+  /** @type {Promise<void> | undefined} The ORM's commit, including its hooks. */ #commit;
+  /** @type {((value?: unknown) => void) | undefined} */ #noteCommit;
+  /** @type {((value?: unknown) => void) | undefined} */ #answerCommit;
+  #isClosed = false;
+
+  /**
+   * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
+   * @param {{isolationLevel?: string}} options @param {boolean} hasCompany
+   */
+  constructor(unit, database, orm, options, hasCompany) {
+    super(unit, database, orm.dialect);
+    this.hasCompany = hasCompany;
+    this.options = options;
+    this.transaction = orm.create(this, options);
+    this.begun = this.transaction.begin();
+  }
+
+  /**
+   * Runs the callback of a transaction() call.
+   * @param {(handle: any) => unknown} callback
+   */
+  async run(callback) {
+    this.#callbacksRunning++;
+    try {
+      await this.begun;
+      const result = await this.transaction.run(callback);
+      if (!this.unit.guard.open) throw this.unit.guard.forbidLate();
+      return result;
+    } catch (cause) {
+      const message = `an inner transaction in ${this.database} failed, so the outer one was rolled back`;
+      this.unit.guard.violation ??= new Aborted({ reason: "ROLLED_BACK", message }, { cause });
+      throw cause;
+    } finally {
+      this.#callbacksRunning--;
+    }
+  }
+
+  /** Resolves when the ORM has run its hooks and sends COMMIT. */
+  reachCommit() {
+    if (this.#callbacksRunning > 0) throw this.unit.guard.forbidLate();
+    return new Promise((resolve, reject) => {
+      this.#noteCommit = resolve;
+      this.#commit = this.transaction.commit();
+      this.#commit.then(
+        () => this.#isClosed || reject(this.unit.guard.forbid("an unfinished inner transaction")),
+        reject,
+      );
+    });
+  }
+
+  /** @param {import("../drivers.js").Session} session */
+  async begin(session) {
+    const result = await super.begin(session);
+    if (!this.unit.ending) return result;
+    await this.part?.rollBack(); // The unit has failed in the meantime.
+    throw this.unit.guard.forbidLate();
+  }
+
+  /** @param {string} command */
+  async end(command) {
+    if (!this.#isClosed) {
+      if (command !== "COMMIT" || !this.#noteCommit) throw this.unit.guard.forbid(command);
+      this.#noteCommit();
+      await new Promise((resolve) => (this.#answerCommit = resolve));
+    }
+    if (this.unit.failure && command === "COMMIT") throw this.unit.failure.error;
+    this.detach();
+    return NO_ROWS;
+  }
+
+  close() {
+    this.#isClosed = true;
+    this.#answerCommit?.();
+    this.closed = this.#finish();
+    this.closed.catch(() => {}); // Unit.closed() reports the error.
+  }
+
+  async #finish() {
+    const { failure } = this.unit;
+    try {
+      await this.begun;
+      await this.#commit;
+    } catch (error) {
+      if (!failure || (failure.error && failure.error === this.part?.nativeError)) throw error;
+    } finally {
+      if (failure) await this.transaction.rollBack().catch(() => {});
+      this.detach();
+      await this.transaction.release?.();
+    }
+  }
+}

@@ -1,0 +1,74 @@
+// The adapter for a DataSource of TypeORM.
+import { mysql, postgresql } from "../dialects.js";
+import { AssentError } from "../errors.js";
+
+/** With this query, dropSchema lists the tables to drop. The participant's journal is removed from the result. */
+const TABLES_TO_DROP = /^SELECT (?:(?:concat\()?'DROP TABLE IF EXISTS |quote_ident\(schemaname\).* FROM "pg_tables")/;
+const JOURNAL = /\.["`]?assent_journal\b/;
+
+/** @type {import("./index.js").Adapter} */
+export function typeorm(source, { links, newLink, managed }) {
+  const { type } = source.options;
+  if (
+    !["postgres", "mysql", "mariadb"].includes(type) ||
+    (type !== "postgres" && !source.driver.mysql.createPoolPromise)
+  ) {
+    throw new TypeError(`the TypeORM driver for ${type} is not supported; use pg or mysql2`);
+  }
+  const createQueryRunner = source.createQueryRunner.bind(source);
+
+  /** @param {any} runner @param {typeof newLink} nextLink */
+  function linked(runner, nextLink) {
+    const { query, release } = runner;
+    /** @type {ReturnType<typeof newLink>} */ let link;
+    runner.query = async (/** @type {string} */ sql, /** @type {unknown[]} */ ...rest) => {
+      if (
+        sql === "START TRANSACTION" &&
+        runner.isTransactionActive &&
+        !runner.isReleased &&
+        (!link || link.unit.ending)
+      ) {
+        const connection = await runner.connect();
+        if (!link || link.unit.ending) (link = nextLink())?.attach(connection);
+        links.set(runner.manager, link);
+      }
+      try {
+        const rows = await query.call(runner, sql, ...rest);
+        return Array.isArray(rows) && TABLES_TO_DROP.test(sql)
+          ? rows.filter((row) => !JOURNAL.test(row.query ?? row.name))
+          : rows;
+      } catch (/** @type {any} */ error) {
+        throw error?.driverError instanceof AssentError ? error.driverError : error;
+      }
+    };
+    runner.release = async () => {
+      if (link && !link.unit.ending) await link.end("ROLLBACK");
+      return release.call(runner);
+    };
+    return runner;
+  }
+
+  source.createQueryRunner = (/** @type {unknown} */ mode) => linked(createQueryRunner(mode), newLink);
+  const transaction = source.manager.transaction.bind(source.manager);
+  source.manager.transaction = (/** @type {any[]} */ ...args) => {
+    const [isolationLevel, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;
+    if (!callback) return transaction(...args);
+    return managed({ isolationLevel }, callback, (body) => transaction(isolationLevel, body));
+  };
+
+  return {
+    dialect: type === "postgres" ? postgresql : mysql,
+    create(link, { isolationLevel }) {
+      const unused = [link]; // A hook after the commit may begin another transaction with the same runner.
+      const runner = linked(createQueryRunner(), () => unused.pop());
+      return {
+        handle: runner.manager,
+        begin: () => runner.startTransaction(isolationLevel),
+        run: (callback) => callback(runner.manager),
+        commit: () => runner.commitTransaction(),
+        rollBack: () => runner.rollbackTransaction(),
+        release: () => runner.release(),
+      };
+    },
+  };
+}

@@ -1,0 +1,184 @@
+// One database's part of a transaction.
+import { PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql, sqlstateOf, statementFailed } from "./dialects.js";
+import { Aborted, AssentError, Mixed, Refused, Unknown, invalid } from "./errors.js";
+import { hex } from "./values.js";
+
+/** @typedef {import("./values.js").Branch} Branch */
+
+/** @type {WeakSet<object>} The connections on which a block is running. */
+const busy = new WeakSet();
+
+export class Part {
+  /** @type {"idle" | "begun" | "preparing"} */ #state = "idle";
+  #usable = true;
+  /** Whether the branch began without the gateway, as it does with onePhase. */
+  #local = false;
+  /** @type {import("./databases.js").Name | undefined} */ #derived;
+  /** @type {string | undefined} */ #writesBefore;
+  /** @type {Promise<void> | undefined} */ #verified;
+  /** @type {Error | undefined} */ #connectionError;
+  /** @type {Error | undefined} */ #statementError;
+  /** @type {Branch} */ branch = { branch: "", begin: ["BEGIN"], prepare: [] };
+  /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed;
+  /** @type {unknown} The driver's error that kept this part from committing. */ nativeError;
+
+  /** Without a listener, the event of a lost connection would end the process. */
+  #noteLoss = (/** @type {Error} */ error) => (this.#connectionError = error);
+
+  #noteStatementError = (/** @type {any} */ error) => {
+    if (error.code !== PG_IN_FAILED_TRANSACTION) this.#statementError = error;
+  };
+
+  #noteKeptWrites = () => {
+    const message =
+      `${this.database.name}: the block was rolled back, except for any writes to non-transactional tables. ` +
+      "Check those tables, and convert them to InnoDB";
+    this.mixed = new Mixed({ reason: "NOT_TRANSACTIONAL", message });
+  };
+
+  /**
+   * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect
+   * @param {import("./drivers.js").Session} session @param {number} withinMs
+   */
+  constructor(database, dialect, session, withinMs) {
+    if (busy.has(session.connection)) {
+      throw invalid(`the connection for ${database.name} is in use by another atomic() block; pass a pool instead`);
+    }
+    busy.add(session.connection);
+    session.connection.on("error", this.#noteLoss);
+    session.connection.connection?.on("errorMessage", this.#noteStatementError);
+    this.database = database;
+    this.dialect = dialect;
+    this.session = session;
+    this.withinMs = withinMs;
+  }
+
+  /** @param {Branch} fresh */
+  #accept(fresh) {
+    if (!this.dialect.canRun(fresh)) {
+      throw invalid(
+        `${this.database.name} is not a ${this.dialect.server} database; check which connection you pass for it`,
+      );
+    }
+    this.branch = this.#derived ? this.database.rename(fresh, this.#derived) : fresh;
+  }
+
+  /** @param {Branch | undefined} branch @param {boolean} hasCompany @param {string} [isolationLevel] */
+  async begin(branch, hasCompany, isolationLevel) {
+    this.#local = branch === undefined;
+    if (branch) this.#accept(branch);
+    else if (this.dialect === mysql) {
+      const { text } = (this.#derived = await this.database.derive(this.withinMs));
+      this.branch = { branch: text, begin: [`XA START '${text}'`], prepare: [] };
+    }
+    try {
+      await this.dialect.begin(this.session.query, this.branch, isolationLevel, this.session.isIdle?.());
+      this.#state = "begun";
+    } catch (error) {
+      // The caller's own open transaction is left alone. A pool must not keep a connection that has one.
+      this.#usable = error instanceof Refused && this.session.release === undefined;
+      throw error;
+    }
+    if (this.#local && hasCompany) this.#writesBefore = await this.dialect.countWrites?.(this.session.query);
+  }
+
+  /** The server is asked once, because that ends a transaction that has failed. */
+  async #verify() {
+    if (!this.#local) return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
+    if (this.#connectionError) throw this.#connectionError;
+    if (this.#state === "begun" && this.session.isIdle?.()) throw branchEnded();
+  }
+
+  /** @template T @param {string} verb @param {() => Promise<T>} step */
+  async #attempt(verb, step) {
+    try {
+      await this.#verify();
+      return await step();
+    } catch (/** @type {any} */ cause) {
+      if (cause instanceof AssentError) throw cause;
+      const native = (cause.code === PG_IN_FAILED_TRANSACTION && this.#statementError) || cause;
+      if (this.#local && sqlstateOf(native)) throw (this.nativeError = native);
+      const message = `${this.database.name} could not ${verb} the transaction: ${cause.message}`;
+      throw new Aborted({ reason: "SQL_FAILED", message, sqlstate: sqlstateOf(cause) }, { cause });
+    }
+  }
+
+  hasWritten() {
+    return this.#attempt("commit", () => this.dialect.hasWritten(this.session.query, this.#writesBefore));
+  }
+
+  /** Ends the work of a branch that will not be prepared. Its locks remain. */
+  end() {
+    return this.#attempt("commit", async () => this.dialect.end?.(this.session.query, this.branch));
+  }
+
+  /** Commits in one phase, after end(). */
+  commit() {
+    return this.#attempt("commit", async () => {
+      if (this.dialect === postgresql) this.#state = "idle"; // Even a COMMIT that fails ends the transaction.
+      const result = await this.session.query(this.dialect.commit(this.branch)).catch((cause) => {
+        if (this.dialect.isRejection(cause)) throw cause;
+        this.#state = "idle";
+        this.#usable = false;
+        const message = `${this.database.name} did not confirm its one-phase commit (${cause.message}); check the tables`;
+        throw new Unknown({ reason: "CONNECTION", message }, { cause });
+      });
+      this.#state = "idle";
+      if (result.command === "ROLLBACK") throw statementFailed();
+    });
+  }
+
+  /** Gets the statements for prepare(), unless the branch began with them. */
+  async name() {
+    if (this.#local) this.#accept(await this.database.request(this.withinMs));
+  }
+
+  /** @param {string} id */
+  prepare(id) {
+    const prepare = this.branch.prepare_with_id?.map((each) => each.replace(/\{id\}/g, hex(id))) ?? this.branch.prepare;
+    return this.#attempt("prepare", () => {
+      this.#state = "preparing";
+      return this.dialect.prepare(
+        this.session.query,
+        { ...this.branch, prepare },
+        this.#noteKeptWrites,
+        this.database.survey,
+      );
+    });
+  }
+
+  /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
+  async rollBack() {
+    if (this.#state === "idle") return;
+    const ended = await this.#verify().catch((error) => error);
+    if (ended instanceof Mixed) this.mixed = ended;
+    await this.dialect
+      .rollBack(
+        this.session.query,
+        this.branch,
+        this.#state === "preparing",
+        this.#noteKeptWrites,
+        this.session.isIdle?.(),
+      )
+      .catch(() => (this.#usable = false));
+  }
+
+  /**
+   * Rolls an aborted branch back if it may be in another database than its participant's, where nothing would end it.
+   * @param {Aborted} abort
+   */
+  async withdraw(abort) {
+    if (this.database.reached && abort.reason !== "SQL_FAILED") return;
+    await this.dialect.withdraw?.(this.session.query, this.branch).catch(() => {});
+  }
+
+  /** @param {{error: unknown}} [failure] */
+  close(failure) {
+    busy.delete(this.session.connection);
+    this.session.connection.connection?.off("errorMessage", this.#noteStatementError);
+    this.session.settle?.(failure);
+    if (!this.#usable) return this.session.discard();
+    this.session.connection.off("error", this.#noteLoss);
+    this.session.release?.();
+  }
+}

@@ -1,0 +1,178 @@
+// A unit of work: the parts, keys and events that commit together, in one phase or in two.
+import { Database } from "./databases.js";
+import { mysql } from "./dialects.js";
+import { Aborted, Mixed, Unknown, withoutEffect } from "./errors.js";
+import { Guard } from "./guard.js";
+import { Part } from "./part.js";
+import { Transaction } from "./transaction.js";
+
+/**
+ * @typedef {object} Shared The state that all units of a client share.
+ * @property {import("./transport.js").Transport} transport
+ * @property {string} idPrefix
+ * @property {boolean} onePhase
+ * @property {Map<string, Database>} databases
+ */
+
+export const WITHIN_MS = 10_000;
+
+/**
+ * Waits for all steps, even if one fails.
+ * @param {Promise<unknown>[]} steps
+ */
+async function completeAll(steps) {
+  for (const step of await Promise.allSettled(steps)) if (step.status === "rejected") throw step.reason;
+}
+
+export class Unit {
+  guard = new Guard();
+  /** @type {Part[]} */ parts = [];
+  /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches = new Map();
+  /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members = new Map();
+  /** @type {{error: unknown} | undefined} */ failure;
+  /** Whether the parts are being committed or rolled back, or have been. */
+  ending = false;
+  /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
+  interrupted = false;
+  /** @type {Part[]} */ #readers = [];
+  #delivery = { possible: false, repeated: false };
+  /** @type {Transaction | undefined} */ #txn;
+  /** @type {string | undefined} */ #id;
+  /** Whether the application has seen or chosen the id, and so may look up the outcome. */
+  #idKnown = false;
+
+  /** @param {Shared} shared */
+  constructor(shared, withinMs = WITHIN_MS) {
+    this.shared = shared;
+    this.withinMs = withinMs;
+  }
+
+  get txn() {
+    if (this.#txn) return this.#txn;
+    const { transport, idPrefix } = this.shared;
+    /** @type {Pick<typeof transport, "pages" | "callId">} */
+    const requests = {
+      pages: (parameters) => transport.pages(parameters),
+      callId: (method, id, body) => transport.callId(method, id, body, this.#delivery),
+    };
+    const txn = (this.#txn = new Transaction(requests, idPrefix));
+    txn.commit = () => Promise.reject(this.guard.forbid("commit()"));
+    this.#id = txn.id;
+    const reveal = (/** @type {string | undefined} */ id) => {
+      this.#idKnown = true;
+      return (this.#id = id);
+    };
+    return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: reveal });
+  }
+
+  get needsAssent() {
+    return !this.shared.onePhase || this.#idKnown || this.#txn?.empty === false;
+  }
+
+  get #writers() {
+    return this.parts.filter((part) => !this.#readers.includes(part));
+  }
+
+  /** @param {string} name */
+  database(name) {
+    const database = this.shared.databases.get(name) ?? new Database(name, this.shared.transport);
+    this.shared.databases.set(name, database);
+    return database;
+  }
+
+  /**
+   * @param {string} name @param {import("./dialects.js").Dialect} dialect
+   * @param {import("./drivers.js").Session} session
+   */
+  add(name, dialect, session) {
+    if (this.ending) throw this.guard.forbidLate();
+    const part = new Part(this.database(name), dialect, session, this.withinMs);
+    this.parts.push(part);
+    return part;
+  }
+
+  /** The last part is not asked if it is the only thing to commit. Asking costs more in MariaDB and MySQL. */
+  async #findReaders() {
+    for (const part of this.#writers.sort((a, b) => Number(a.dialect === mysql) - Number(b.dialect === mysql))) {
+      const isAlone = this.#writers.length === 1 && this.#txn?.empty !== false;
+      if (isAlone || (await part.hasWritten())) continue;
+      await part.end();
+      this.#readers.push(part);
+    }
+  }
+
+  /**
+   * If this fails, call fail(). In any case, call close() afterwards.
+   * @param {AbortSignal} [signal]
+   */
+  async commit(signal) {
+    // A statement that the block did not await can be refused at any time.
+    const check = () => {
+      if (this.guard.violation) throw this.guard.violation;
+      signal?.throwIfAborted();
+    };
+    this.guard.open = false;
+    check();
+    for (const member of this.members.values()) await member.reachCommit();
+    this.ending = true;
+    if (this.shared.onePhase) await this.#findReaders();
+    const writers = this.#writers;
+    if (this.needsAssent || writers.length > 1) await this.#commitInTwoPhases(writers, check);
+    else {
+      this.#id = undefined;
+      await writers[0].end();
+      check();
+      await writers[0].commit();
+    }
+    // Readers end last, so that they keep their locks, and send their notifications only after a commit.
+    for (const part of this.#readers) await part.commit().catch(() => part.rollBack());
+  }
+
+  /** @param {Part[]} writers @param {() => void} check */
+  async #commitInTwoPhases(writers, check) {
+    const { txn } = this;
+    const { id } = txn;
+    if (typeof id !== "string") throw new TypeError("the id must be a string");
+    await completeAll(writers.map((part) => part.name())).catch(withoutEffect);
+    await completeAll(writers.map((part) => part.prepare(id)));
+    check();
+    for (const { branch } of writers) txn.branch(branch.branch);
+    const { results } = await Transaction.prototype.commit
+      .call(txn, id)
+      .catch((error) => (this.#delivery.possible ? Promise.reject(error) : withoutEffect(error)));
+    results.splice(results.length - writers.length); // Only the block's own operations have results in txn.committed.
+    for (const { database } of writers) database.reached = true;
+  }
+
+  /**
+   * Rolls back, and sets `failure`.
+   * @param {unknown} error
+   */
+  async fail(error) {
+    this.guard.open = false;
+    this.ending = true;
+    this.interrupted = true;
+    this.failure = { error };
+    const { possible, repeated } = this.#delivery;
+    // If a gateway may have received the commit request, only Assent may decide about the prepared branches.
+    await Promise.all((possible ? this.#readers : this.parts).map((part) => part.rollBack()));
+    if (possible && !repeated && error instanceof Aborted)
+      await Promise.all(this.#writers.map((part) => part.withdraw(error)));
+    const mixed = this.parts.find((part) => part.mixed)?.mixed;
+    const isMixed = mixed && !(error instanceof Mixed) && !(possible && error instanceof Unknown);
+    if (isMixed) this.failure.error = Object.assign(mixed, { cause: error, id: this.#id });
+  }
+
+  close() {
+    this.guard.open = false;
+    this.ending = true;
+    this.guard.unwatch();
+    for (const part of this.parts) part.close(this.failure);
+    for (const member of this.members.values()) member.close();
+  }
+
+  /** Waits for the members. Throws the failure as a member's ORM reports it, or the error of a hook after the commit. */
+  async closed() {
+    if (this.members.size > 0) await completeAll([...this.members.values()].map((member) => member.closed));
+  }
+}

@@ -1,0 +1,34 @@
+/** @typedef {import("./values.js").Branch} Branch */
+/** @typedef {{text: string, madeAt: number}} Name `madeAt` is the performance.now() of the time in the text. */
+/** A name ends with these digits. The first 12 are the Unix time in milliseconds, and 17 to 27 are random. */
+export const ID_DIGITS: 32;
+export class Database {
+    /** @param {string} name @param {import("./transport.js").Transport} transport */
+    constructor(name: string, transport: import("./transport.js").Transport);
+    /** @type {import("./dialects.js").Survey} */ survey: import("./dialects.js").Survey;
+    /** Whether the participant has committed a branch of this client. */
+    reached: boolean;
+    name: string;
+    transport: import("./transport.js").Transport;
+    /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
+    request(withinMs: number, how?: "call" | "callOnce" | undefined): Promise<Branch>;
+    /**
+     * If no gateway has ever answered, the result is a name that participants ignore.
+     * @param {number} withinMs @returns {Promise<Name>}
+     */
+    derive(withinMs: number): Promise<Name>;
+    /**
+     * Returns the statements of a branch that the gateway has just named, with a derived name in them.
+     * @param {Branch} fresh @param {Name} own @returns {Branch}
+     */
+    rename(fresh: Branch, own: Name): Branch;
+    #private;
+}
+export type Branch = import("./values.js").Branch;
+/**
+ * `madeAt` is the performance.now() of the time in the text.
+ */
+export type Name = {
+    text: string;
+    madeAt: number;
+};

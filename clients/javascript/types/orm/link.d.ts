@@ -1,0 +1,31 @@
+export namespace NO_ROWS {
+    const rows: never[];
+}
+/** This class is for the transaction that owns its unit. A transaction that joins a unit is a Member. */
+export class Link {
+    /**
+     * @param {import("../unit.js").Unit} unit @param {string} database
+     * @param {import("../dialects.js").Dialect} dialect
+     */
+    constructor(unit: import("../unit.js").Unit, database: string, dialect: import("../dialects.js").Dialect);
+    /** @type {import("../part.js").Part | undefined} */ part: import("../part.js").Part | undefined;
+    hasCompany: boolean;
+    /** Whether the callback of the transaction() call that owns the unit is running. */
+    inCallback: boolean;
+    detach: () => void;
+    unit: import("../unit.js").Unit;
+    database: string;
+    dialect: import("../dialects.js").Dialect;
+    /**
+     * Call this just before the ORM begins the transaction.
+     * @param {any} connection
+     */
+    attach(connection: any): void;
+    /** @param {import("../drivers.js").Session} session */
+    begin(session: import("../drivers.js").Session): Promise<{
+        rows: never[];
+    }>;
+    /** @param {string} command COMMIT or ROLLBACK. @returns {Promise<unknown>} */
+    end(command: string): Promise<unknown>;
+    #private;
+}

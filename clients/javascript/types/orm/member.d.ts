@@ -1,0 +1,29 @@
+export class Member extends Link {
+    /**
+     * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
+     * @param {{isolationLevel?: string}} options @param {boolean} hasCompany
+     */
+    constructor(unit: import("../unit.js").Unit, database: string, orm: import("./index.js").Orm, options: {
+        isolationLevel?: string;
+    }, hasCompany: boolean);
+    /** @type {Promise<void>} */ closed: Promise<void>;
+    options: {
+        isolationLevel?: string | undefined;
+    };
+    transaction: import("./index.js").OrmTransaction;
+    begun: Promise<void>;
+    /**
+     * Runs the callback of a transaction() call.
+     * @param {(handle: any) => unknown} callback
+     */
+    run(callback: (handle: any) => unknown): Promise<unknown>;
+    /** Resolves when the ORM has run its hooks and sends COMMIT. */
+    reachCommit(): Promise<any>;
+    /** @param {string} command */
+    end(command: string): Promise<{
+        rows: never[];
+    }>;
+    close(): void;
+    #private;
+}
+import { Link } from "./link.js";

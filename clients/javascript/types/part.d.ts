@@ -1,0 +1,40 @@
+export class Part {
+    /**
+     * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect
+     * @param {import("./drivers.js").Session} session @param {number} withinMs
+     */
+    constructor(database: import("./databases.js").Database, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, withinMs: number);
+    /** @type {Branch} */ branch: Branch;
+    /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed: Mixed | undefined;
+    /** @type {unknown} The driver's error that kept this part from committing. */ nativeError: unknown;
+    database: import("./databases.js").Database;
+    dialect: import("./dialects.js").Dialect;
+    session: import("./drivers.js").Session;
+    withinMs: number;
+    /** @param {Branch | undefined} branch @param {boolean} hasCompany @param {string} [isolationLevel] */
+    begin(branch: Branch | undefined, hasCompany: boolean, isolationLevel?: string | undefined): Promise<void>;
+    hasWritten(): Promise<boolean>;
+    /** Ends the work of a branch that will not be prepared. Its locks remain. */
+    end(): Promise<void | undefined>;
+    /** Commits in one phase, after end(). */
+    commit(): Promise<void>;
+    /** Gets the statements for prepare(), unless the branch began with them. */
+    name(): Promise<void>;
+    /** @param {string} id */
+    prepare(id: string): Promise<void>;
+    /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
+    rollBack(): Promise<void>;
+    /**
+     * Rolls an aborted branch back if it may be in another database than its participant's, where nothing would end it.
+     * @param {Aborted} abort
+     */
+    withdraw(abort: Aborted): Promise<void>;
+    /** @param {{error: unknown}} [failure] */
+    close(failure?: {
+        error: unknown;
+    } | undefined): void;
+    #private;
+}
+export type Branch = import("./values.js").Branch;
+import { Mixed } from "./errors.js";
+import { Aborted } from "./errors.js";

@@ -1,0 +1,61 @@
+/**
+ * @typedef {object} Shared The state that all units of a client share.
+ * @property {import("./transport.js").Transport} transport
+ * @property {string} idPrefix
+ * @property {boolean} onePhase
+ * @property {Map<string, Database>} databases
+ */
+export const WITHIN_MS: 10000;
+export class Unit {
+    /** @param {Shared} shared */
+    constructor(shared: Shared, withinMs?: number);
+    guard: Guard;
+    /** @type {Part[]} */ parts: Part[];
+    /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches: Map<string, import("./values.js").Branch>;
+    /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members: Map<object, import("./orm/member.js").Member>;
+    /** @type {{error: unknown} | undefined} */ failure: {
+        error: unknown;
+    } | undefined;
+    /** Whether the parts are being committed or rolled back, or have been. */
+    ending: boolean;
+    /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
+    interrupted: boolean;
+    shared: Shared;
+    withinMs: number;
+    get txn(): Transaction;
+    get needsAssent(): boolean;
+    /** @param {string} name */
+    database(name: string): Database;
+    /**
+     * @param {string} name @param {import("./dialects.js").Dialect} dialect
+     * @param {import("./drivers.js").Session} session
+     */
+    add(name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session): Part;
+    /**
+     * If this fails, call fail(). In any case, call close() afterwards.
+     * @param {AbortSignal} [signal]
+     */
+    commit(signal?: AbortSignal | undefined): Promise<void>;
+    /**
+     * Rolls back, and sets `failure`.
+     * @param {unknown} error
+     */
+    fail(error: unknown): Promise<void>;
+    close(): void;
+    /** Waits for the members. Throws the failure as a member's ORM reports it, or the error of a hook after the commit. */
+    closed(): Promise<void>;
+    #private;
+}
+/**
+ * The state that all units of a client share.
+ */
+export type Shared = {
+    transport: import("./transport.js").Transport;
+    idPrefix: string;
+    onePhase: boolean;
+    databases: Map<string, Database>;
+};
+import { Guard } from "./guard.js";
+import { Part } from "./part.js";
+import { Transaction } from "./transaction.js";
+import { Database } from "./databases.js";
