@@ -83,13 +83,28 @@ class Alias(ABC):
 
 class PostgresqlAlias(Alias):
     def start(self) -> None:
-        self.driver.autocommit = False
+        self.driver.autocommit = self.lost_work = False
+        if hasattr(type(self.driver), "rollback"):  # A proxy's class may lack it.
+            getattr(self.driver, "__dict__", {}).setdefault("rollback", self.note_rollback)
+
+    def note_rollback(self) -> None:
+        """As in Django, the driver's rollback() is allowed while the alias is alone."""
+        self.lost_work |= self.is_used()
+        type(self.driver).rollback(self.driver)
+
+    def close(self, committed: bool) -> None:
+        if self.driver.rollback == self.note_rollback:
+            del self.driver.rollback
+        super().close(committed)
 
     def protect(self) -> None:
         if self.guard is None and self.branch is None and not self.wrapper.closed_in_transaction:
             self.guard = Guard(self.database)
             self.guard.forbid(self.driver, "commit", "rollback")
             self.guard.screen(self.driver)
+            if self.lost_work:
+                with suppress(RuntimeError):  # The commit raises it.
+                    self.guard.refuse("rollback()")
 
     def status(self) -> int:
         return int((getattr(self.driver, "pgconn", None) or self.driver.info).transaction_status)

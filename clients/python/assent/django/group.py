@@ -99,6 +99,8 @@ class Group:
             if frame.is_first and not frame.failed:
                 self.discarded = wrapper.alias
             self.roll_back(frames)
+            if frame.held and not frame.failed and wrapper.connection is None:  # The connection was lost or closed.
+                raise operational(marked_for_rollback(wrapper.alias))
         elif self.frames:
             self.hand_over(frames, self.frames[-1])
         else:

@@ -7,22 +7,38 @@ from functools import wraps
 from typing import Any, Callable
 
 from django.db import DEFAULT_DB_ALIAS, connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..atomic import Atomic, completed, refuse_deferred_body
 from .aliases import Alias, new_alias
 from .config import config
 from .group import Frame, Group, django_enter, django_exit
-from .state import in_test_case
+from .state import Wrapper, in_test_case
 
 # These modules open blocks for one call of the ORM, for schema changes and for tests. Such a block neither begins a
 # group nor brings its alias into one. Otherwise delete() would join a transaction that save() does not join, and
 # MariaDB and MySQL would refuse migrations.
 INTERNAL = ("django.db.", "django.core.", "django.test.")
 
+django_connect = BaseDatabaseWrapper.connect
+
 
 def install() -> None:
     config()
     transaction.Atomic.__enter__, transaction.Atomic.__exit__, transaction.Atomic.__call__ = enter, leave, decorate
+    BaseDatabaseWrapper.connect = connect
+
+
+def connect(wrapper: Wrapper) -> None:
+    """In psycopg 2, a guard can replace commit() and rollback() only on an instance of a subclass."""
+    given = wrapper.settings_dict  # All threads share it, and parallel tests pickle it.
+    if wrapper.alias in config().databases and wrapper.Database.__name__ == "psycopg2":
+        factory = type("connection", (wrapper.Database.extensions.connection,), {})
+        wrapper.settings_dict = {**given, "OPTIONS": {"connection_factory": factory, **given["OPTIONS"]}}
+    try:
+        django_connect(wrapper)
+    finally:
+        wrapper.settings_dict = given
 
 
 def alias_of(using: str | None) -> Alias | None:

@@ -2,6 +2,8 @@
 
 import os
 import random
+import subprocess
+import sys
 import threading
 from contextlib import closing, suppress
 from functools import partial
@@ -111,6 +113,30 @@ class Settings(Case):
                 execute(connection, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
                 execute(connection, skew % name)
         self.assertEqual(caught.exception.__cause__.sqlstate, "40001")
+        self.nowhere()
+
+    def test_the_driver_cannot_end_one_half_of_a_transaction(self):
+        for method in "commit", "rollback":
+            with self.assertRaisesRegex(RuntimeError, "not allowed"), atomic("ledger"), atomic("shop"):
+                self.write("ledger")
+                getattr(connections["ledger"].connection, method)()
+                self.write("shop")
+            self.nowhere()
+        with self.assertRaisesRegex(RuntimeError, "not allowed"), atomic("ledger"):
+            self.write("ledger")
+            connections["ledger"].connection.rollback()
+            with atomic("shop"):
+                self.write("shop")
+        self.nowhere()
+
+    def test_psycopg_2_cannot_either(self):
+        program = "import sys, unittest, bank; sys.modules['psycopg'] = None; unittest.main('test_django_settings')"
+        subprocess.run([sys.executable, "-c", program, "-k", "one_half"], cwd=os.path.dirname(__file__), check=True)
+
+    def test_a_closed_connection_does_not_discard_other_aliases_silently(self):
+        with self.assertRaises(assent.Aborted), atomic("ledger"), atomic("shop"):
+            self.write("ledger", "shop")
+            connections["ledger"].close()
         self.nowhere()
 
     def test_a_durable_block_commits_at_its_own_end(self):
