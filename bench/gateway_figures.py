@@ -12,13 +12,15 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-UNIX_SOCKET = "the same on a Unix socket"
+UNIX_SOCKET = "receipts in dc1, Unix socket"
 WAYS = {
     "libassent": ("library", ""),
     "libassent, with receipts in dc1": ("receipts", "dc1/"),
     "gateway, receipts in dc1": ("http", "dc1/"),
+    "receipts in dc1, combined": ("combined", "dc1/"),
     UNIX_SOCKET: ("http", "dc1/"),
     "gateway, receipts everywhere": ("http", ""),
+    "receipts everywhere, combined": ("combined", ""),
 }
 
 

@@ -1,10 +1,11 @@
 /* The load of bench/gateway. Prints "COUNT SECONDS MEDIAN_US P99_US".
  *
- *     gateway_load library|receipts|http CLIENTS SECONDS PORT|SOCKET ID_PREFIX
+ *     gateway_load library|receipts|http|combined CLIENTS SECONDS PORT|SOCKET ID_PREFIX [BODY]
  *
  * Each client makes one transfer after another from dc1 to dc2: through libassent, the same with
  * the two operations of a receipt, or through the gateway on that port of this machine, or on
- * the Unix socket with that absolute path. */
+ * the Unix socket with that absolute path. BODY replaces the request, and each #
+ * in it stands for a random number up to 100,000. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -28,10 +29,11 @@ struct client {
 };
 
 static assent *db; /* NULL: over HTTP */
-static bool with_receipts;
-static const char *id_prefix;
+static bool with_receipts, combines;
+static const char *id_prefix, *pattern;
 static uint64_t end_ns;
 static long running;
+static int process;
 static struct histogram latency;
 
 static void require(bool holds, const char *why)
@@ -78,17 +80,31 @@ static void by_library(struct client *c, const char *from, const char *to)
     require(status == ASSENT_OK, assent_error());
 }
 
+static void fill_pattern(char *body, size_t size)
+{
+    size_t at = 0;
+    for (const char *c = pattern; *c != '\0' && at + 8 < size; c++)
+        if (*c == '#')
+            at += (size_t)snprintf(body + at, size - at, "%ld", 1 + random() % 100000);
+        else
+            body[at++] = *c;
+    body[at] = '\0';
+}
+
 static void by_http(struct client *c, const char *from, const char *to)
 {
-    char body[256], request[512];
+    char body[512], request[768];
     snprintf(body, sizeof body,
              "{\"ops\":[{\"op\":\"add\",\"key\":\"%s\",\"by\":-1},"
              "{\"op\":\"add\",\"key\":\"%s\",\"by\":1}]}",
              from, to);
+    if (pattern != NULL)
+        fill_pattern(body, sizeof body);
     int len = snprintf(request, sizeof request,
-                       "PUT /v1/txn/%.16s%032" PRIu64 " HTTP/1.1\r\nHost: localhost\r\n"
+                       "PUT /v1/txn/%.16s%025" PRIu64 "%07d HTTP/1.1\r\nHost: localhost\r\n%s"
                        "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
-                       id_prefix, c->began_ns, strlen(body), body);
+                       id_prefix, c->began_ns, process, combines ? "Assent-Combine: true\r\n" : "",
+                       strlen(body), body);
     const uv_buf_t buf = uv_buf_init(request, (unsigned)len);
     c->received = 0;
     require(uv_try_write(&c->stream, &buf, 1) == len, "cannot send");
@@ -133,7 +149,7 @@ static void on_connect(uv_connect_t *connect, int status)
 
 int main(int argc, char **argv)
 {
-    require(argc == 6, "arguments: library|receipts|http CLIENTS SECONDS PORT|SOCKET ID_PREFIX");
+    require(argc >= 6, "arguments: MODE CLIENTS SECONDS PORT|SOCKET ID_PREFIX [BODY]");
     const assent_options options = {.cluster_file = getenv("ASSENT_CLUSTER")};
     const uint64_t began_ns = uv_hrtime();
     uv_loop_t *loop = uv_default_loop();
@@ -143,7 +159,12 @@ int main(int argc, char **argv)
     end_ns = began_ns + (uint64_t)(strtod(argv[3], NULL) * 1e9);
     uv_ip4_addr("127.0.0.1", (int)strtol(argv[4], NULL, 10), &address);
     id_prefix = argv[5];
-    if (strcmp(argv[1], "http") != 0 && assent_open_uv(&db, loop, &options) != ASSENT_OK)
+    pattern = argv[6];
+    combines = strcmp(argv[1], "combined") == 0;
+    process = uv_os_getpid();
+    srandom((unsigned)process);
+    if (!combines && strcmp(argv[1], "http") != 0 &&
+        assent_open_uv(&db, loop, &options) != ASSENT_OK)
         require(false, assent_error());
     struct client *clients = xcalloc((size_t)running, sizeof *clients);
     for (struct client *c = clients; c < clients + running; c++) {

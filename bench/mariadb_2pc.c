@@ -12,7 +12,7 @@
 #include "bench/decision_log.h"
 #include "bench/two_phase.h"
 
-#define STATEMENTS_MOST 6 /* of one message: XA COMMIT and all of the next beginning */
+#define STATEMENTS_MOST (6 + TWO_PHASE_GROUP_MAX) /* One message ends and begins a transaction. */
 #define MESSAGE_MAX     (STATEMENTS_MOST * (GID_BYTES + 64))
 
 enum statement {
@@ -44,12 +44,13 @@ __attribute__((format(printf, 3, 4))) static void add(struct maria_leg *m, enum 
     m->statement[m->statements++] = which;
 }
 
-static void maria_begin(struct leg *leg, const char *gid, uint64_t account)
+static void maria_begin(struct leg *leg, const char *gid, const uint64_t *account, int accounts)
 {
     struct maria_leg *m = (struct maria_leg *)leg;
     add(m, STEP, "XA START '%s'", gid);
-    add(m, UPDATE, "UPDATE account SET balance=balance+1 WHERE id=%llu",
-        (unsigned long long)account);
+    for (int i = 0; i < accounts; i++)
+        add(m, UPDATE, "UPDATE account SET balance=balance+1 WHERE id=%llu",
+            (unsigned long long)account[i]);
     if (leg->journal)
         add(m, STEP, "INSERT INTO journal VALUES ('%s','%s')", gid, gid);
     add(m, STEP, "XA END '%s'", gid);

@@ -39,14 +39,16 @@ static void pg_sync(struct pg_leg *pg)
     pg->syncs_due++;
 }
 
-static void pg_begin(struct leg *leg, const char *gid, uint64_t account)
+static void pg_begin(struct leg *leg, const char *gid, const uint64_t *account, int accounts)
 {
     struct pg_leg *pg = (struct pg_leg *)leg;
     char id[24];
     const char *parameters[] = {id};
-    snprintf(id, sizeof id, "%llu", (unsigned long long)account);
     check(pg, PQsendQueryPrepared(pg->conn, "begin", 0, NULL, NULL, NULL, 0) == 1);
-    check(pg, PQsendQueryPrepared(pg->conn, "update", 1, parameters, NULL, NULL, 0) == 1);
+    for (int i = 0; i < accounts; i++) {
+        snprintf(id, sizeof id, "%llu", (unsigned long long)account[i]);
+        check(pg, PQsendQueryPrepared(pg->conn, "update", 1, parameters, NULL, NULL, 0) == 1);
+    }
     if (leg->journal)
         check(pg, PQsendQueryPrepared(pg->conn, "journal", 1, &gid, NULL, NULL, 0) == 1);
     pg_command(pg, "PREPARE TRANSACTION", gid);

@@ -52,7 +52,7 @@ struct counts {
 
 struct load {
     const struct two_phase_driver *driver;
-    int64_t clients, seconds, accounts;
+    int64_t clients, seconds, accounts, group;
     bool overlap, journal;
     const char *log_path;
     const char *server[LEGS_MOST];
@@ -131,6 +131,10 @@ static void client_send(const struct two_phase_client *c)
 static void client_begin(struct two_phase_client *c)
 {
     struct load *load = c->load;
+    /* Each group has accounts of its own, which spares this client the ordering of locks. */
+    const uint64_t share = (uint64_t)(load->accounts / (load->group > 1 ? load->clients : 1));
+    const uint64_t first = 1 + (load->group > 1 ? (uint64_t)(c - load->client) * share : 0);
+    uint64_t account[TWO_PHASE_GROUP_MAX];
     snprintf(c->decision.gid, sizeof c->decision.gid, "bench-%d-%td-%" PRIu64, (int)getpid(),
              c - load->client, c->serial++);
     c->voting = load->servers;
@@ -138,8 +142,9 @@ static void client_begin(struct two_phase_client *c)
     for (int i = 0; i < load->servers; i++) {
         struct leg *leg = client_leg(c, i);
         leg->prepared = false;
-        load->driver->begin(leg, c->decision.gid,
-                            prng_below(&load->prng, (uint64_t)load->accounts) + 1);
+        for (int k = 0; k < load->group; k++)
+            account[k] = first + prng_below(&load->prng, share);
+        load->driver->begin(leg, c->decision.gid, account, (int)load->group);
     }
 }
 
@@ -390,6 +395,7 @@ static const struct argp_option options[] = {
     {"seconds", 's', "N", 0, "How long to measure (default: 10)", 0},
     {"accounts", 'a', "N", 0, "Number of rows on each server, with ids from 1 (default: 10000)", 0},
     {"log", 'l', "FILE", 0, "The decision log; must not exist (default: decisions.log)", 0},
+    {"group", 'g', "N", 0, "Transfers in each transaction (default: 1)", 0},
     {"overlap", 'o', NULL, 0, "Send the next transaction with the commit", 0},
     {"journal", 'j', NULL, 0, "Also write a row to the table 'journal', as Assent does", 0},
     {0},
@@ -417,6 +423,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'a':
         load->accounts = number(state, arg, INT32_MAX);
+        return 0;
+    case 'g':
+        load->group = number(state, arg, TWO_PHASE_GROUP_MAX);
         return 0;
     case 'l':
         load->log_path = arg;
@@ -449,6 +458,7 @@ int two_phase_main(const struct two_phase_driver *driver, int argc, char **argv)
     load->driver = driver;
     load->clients = 16;
     load->seconds = 10;
+    load->group = 1;
     load->accounts = 10000;
     load->log_path = "decisions.log";
     argp_err_exit_status = EX_USAGE;

@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define TWO_PHASE_GROUP_MAX 32
+
 struct two_phase_client;
 
 /* The first member of a driver's own leg. */
@@ -37,7 +39,7 @@ struct two_phase_driver {
     /* The next message gets the end of one transaction, the beginning of another, or both in this
      * order; `send` sends it. It is called when the answer to the one before is in. */
     void (*finish)(struct leg *leg, const char *gid, bool commit);
-    void (*begin)(struct leg *leg, const char *gid, uint64_t account);
+    void (*begin)(struct leg *leg, const char *gid, const uint64_t *account, int accounts);
     void (*send)(struct leg *leg);
     void (*ready)(struct leg *leg, bool readable, bool writable);
     void (*close)(struct leg *leg);

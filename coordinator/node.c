@@ -92,27 +92,21 @@ static bool has_new_master(const struct map *planned, struct bytes text)
     return has;
 }
 
-static const char *new_setting(struct bytes text)
+static const char *new_setting(struct bytes text, uint32_t feature)
 {
     char why[DETAIL_BYTES_MAX];
     struct cluster *next =
         cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
-    const char *setting = next != NULL && next->slow_replica_ms != 0 ? "slow-replica" : NULL;
-    for (int i = 0; next != NULL && i < next->nodes; i++)
+    if (next == NULL)
+        return NULL;
+    const char *setting = cluster_setting_beyond(next, ~feature);
+    if (feature == UNDERSTANDS_HEALTH && next->slow_replica_ms != 0)
+        setting = "slow-replica";
+    for (int i = 0; feature == UNDERSTANDS_HEALTH && i < next->nodes; i++)
         if (next->node[i].database.dialect == SQL_SERVICE)
             setting = "service";
     cluster_free(next);
     return setting;
-}
-
-static bool has_writes(struct bytes text)
-{
-    char why[DETAIL_BYTES_MAX];
-    struct cluster *next =
-        cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
-    bool has = next != NULL && cluster_has_writes(next);
-    cluster_free(next);
-    return has;
 }
 
 static int participants_of(const struct cluster *cluster, node_id *out)
@@ -232,9 +226,8 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
-    n->ask = (struct coordinator_files){n,           plan,          describe,  name,
-                                        history,     admin,         merges,    has_new_master,
-                                        new_setting, are_neighbors, has_writes};
+    n->ask = (struct coordinator_files){n,     plan,   describe,       name,        history,
+                                        admin, merges, has_new_master, new_setting, are_neighbors};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;
@@ -346,9 +339,8 @@ static uint64_t deadline(void *arg)
 static struct msg *map_for_client(void *arg, const struct msg *chosen, uint32_t understands)
 {
     const struct coordinator_node *n = arg;
-    if ((understands & UNDERSTANDS_MAJORITY) != 0)
-        return NULL;
-    struct blob *body = cluster_map_for_older(n->cluster, blob_bytes(chosen->map.body));
+    struct blob *body =
+        cluster_map_for_older(n->cluster, blob_bytes(chosen->map.body), understands);
     if (body == NULL)
         return NULL;
     struct msg *older = msg_new(MSG_MAP_CHOSEN, NULL);

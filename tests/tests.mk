@@ -80,7 +80,8 @@ DATABASE_SIM := $(BUILD)/tests/sim/database/sim
 $(BUILD)/planted/%.o: CFLAGS += -DASSENT_MUTANTS
 $(BUILD)/planted/%.o: %.c | can-build
 	$(COMPILE)
-$(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/database/*.c participant/database/adapter/*.c)) \
+$(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/database/*.c participant/database/adapter/*.c) \
+                   clients/c/group/combiner.c) \
                  $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 

@@ -10,6 +10,7 @@
 #include <assent/assent.h>
 
 #include "lib/cluster/view.h"
+#include "lib/protocol/combining.h"
 #include "lib/protocol/evidence.h"
 #include "lib/protocol/retry.h"
 #include "lib/wire/sql_id.h"
@@ -112,8 +113,15 @@ const struct cluster *admin_txn_cluster(const assent_txn *t);
 /* Sets the age with which the transaction wins conflicts, as Unix time. Call it before sealing. */
 void admin_txn_set_priority(assent_txn *t, uint64_t priority_ms);
 /* Makes the txid end in these four bytes (big-endian), so that a value which the transaction writes
- * can identify it. Call it before sealing, with a fresh random number other than 0. */
-void admin_txn_set_tag(assent_txn *t, uint32_t tag);
+ * can identify it. Call it before sealing, with a fresh random number other than 0. The last
+ * operation's value must have the tag as eight hex digits at `offset`, where a group puts its own. */
+void admin_txn_set_tag(assent_txn *t, uint32_t tag, size_t offset);
+/* Says that the application is ready to commit its own branches. Call it before adding them. */
+void admin_txn_take_branches(assent_txn *t);
+/* After the commit, returns whether the application may commit the branch with this name. */
+bool admin_txn_is_handed(const assent_txn *t, const char *branch);
+/* Only the thread of a handle from assent_open_uv() may call this. */
+const struct combining_counts *admin_combining(const assent *db);
 /* Makes the databases and services that are added afterwards keep evidence of this id, and refuse
  * it if it has committed before. The id must live as long as the transaction. */
 void admin_txn_set_id(assent_txn *t, const struct sql_id *id);

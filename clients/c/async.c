@@ -99,7 +99,7 @@ static void commit_uv_done(struct call *call)
     assent_commit_info info;
     commit_end(c->t, &c->pursuit, c->began_us, &info);
     if (commit_again(c->t, call->status, &c->config)) {
-        engine_start_pursuit(c->t->db->engine, &c->pursuit, &c->config);
+        groups_start(&c->t->db->groups, &c->pursuit, &c->config);
         return;
     }
     c->cb(c->t, call->status, &info, call->why, c->arg);
@@ -149,7 +149,7 @@ assent_status assent_commit_uv(assent_txn *t, uint32_t timeout_ms, assent_commit
     c->pursuit.call.arg = c;
     engine_hear(t->db->engine, handle_heard(t->db));
     c->config = config;
-    engine_start_pursuit(t->db->engine, &c->pursuit, &config);
+    groups_start(&t->db->groups, &c->pursuit, &c->config);
     return ASSENT_OK;
 }
 

@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "clients/c/request/engine.h"
+#include "clients/c/group/groups.h"
 #include "lib/wire/hash.h"
 
 struct worker;
@@ -20,6 +20,7 @@ struct assent {
     struct hash data_key;         /* see struct admin_opened */
     uint32_t timeout_ms;
     struct engine *engine;
+    struct groups groups;
     struct host_clock clock;
     _Atomic hlc_ts heard; /* the greatest timestamp of any answer, and of the tokens it was given */
     _Atomic hlc_ts given; /* the greatest that assent_now() gave */

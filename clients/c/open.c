@@ -79,10 +79,12 @@ void open_engine(assent *db, uv_loop_t *loop, struct noise_keypair *keys, bool s
     keypair_wipe(keys);
     db->engine = engine_new(loop, &config);
     keypair_wipe(&config.keys);
+    groups_init(&db->groups, db->engine);
 }
 
 void open_free(assent *db)
 {
+    combiner_free(&db->groups.combiner);
     engine_free(db->engine);
     cluster_free(db->cluster);
     explicit_bzero(&db->data_key, sizeof db->data_key);

@@ -282,7 +282,7 @@ static bool worker_run(assent *db, struct waiter *w, struct call *call)
 static void start_pursuit(struct waiter *w)
 {
     engine_hear(w->db->engine, handle_heard(w->db));
-    engine_start_pursuit(w->db->engine, (struct pursuit_call *)w->call, w->pursuit);
+    groups_start(&w->db->groups, (struct pursuit_call *)w->call, w->pursuit);
 }
 
 static void start_read(struct waiter *w)

@@ -33,13 +33,11 @@ struct coordinator_files {
     bool (*merges)(void *arg, int placement);
     /* Whether a map that plan() has made of `text` has a new master. NULL: none has. */
     bool (*has_new_master)(const struct map *planned, struct bytes text);
-    /* Returns a setting in the file `text` that a node without UNDERSTANDS_HEALTH cannot read, or
+    /* Returns a setting in the file `text` that a node without this feature bit cannot read, or
      * NULL. The function may be NULL. */
-    const char *(*new_setting)(struct bytes text);
+    const char *(*new_setting)(struct bytes text, uint32_t feature);
     /* Whether the file in force has both nodes, in one datacenter. NULL: no two nodes share one. */
     bool (*are_neighbors)(void *arg, node_id a, node_id b);
-    /* Whether the file `text` has the key `writes`. The function may be NULL. */
-    bool (*has_writes)(struct bytes text);
 };
 
 struct coordinator_config {

@@ -156,6 +156,16 @@ typedef struct assent_commit_info {
     assent_part part[ASSENT_PARTS_MAX];
 } assent_commit_info;
 
+/* Allows or forbids sending the transaction in one group with others that wait on the same handle
+ * (docs/guides/combining.md). The members of a group share its txid, its timestamp and each
+ * database's transaction, but have their own results and errors. Without this call, the cluster
+ * file decides. Returns ASSENT_SEALED after the commit. */
+ASSENT_API assent_status assent_txn_combine(assent_txn *t, bool combine);
+/* Returns how many transactions shared this one's last attempt, or 0 if it was not sent. */
+ASSENT_API uint32_t assent_txn_group_size(const assent_txn *t);
+/* Returns a constant word that says why that number is 1, or "" if it is not. */
+ASSENT_API const char *assent_txn_alone_reason(const assent_txn *t);
+
 /* Makes one attempt to commit. ASSENT_OK means that the transaction is durably committed. If the
  * connection fails, the function asks any coordinator for the outcome until the timeout, and only
  * then returns ASSENT_UNKNOWN. If assent_maybe_committed() is true for the status, call

@@ -323,7 +323,23 @@
     X(SQL_ONE_WITNESS, "a commit on the new server hides the loss of the old one's") \
     X(SQL_WITNESS_FORGOTTEN, "a restart forgets what the server has confirmed") \
     X(SQL_WITNESS_SWEPT, "a witness's row is deleted, and then reported as lost") \
+    X(SQL_GROUP_HAS_ONE_ID, "only the first id of a group is checked and recorded") \
+    X(SQL_GROUP_ROLLS_BACK, "an aborted group rolls back the branches of its members") \
+    X(SQL_GROUP_SHARES_DAMAGE, "one branch that was ended by hand makes every member mixed") \
+    X(SQL_RELEASE_NOT_AWAITED, "a member is refused because its aborted group has its branch") \
+    X(SQL_RELEASED_UNCHECKED, "an aborted group does not notice a branch that has committed") \
+    X(SQL_HANDED_UNRECORDED, "an application commits before its id has evidence") \
+    X(SQL_HANDED_FOREVER, "a branch that its application leaves behind stays prepared") \
+    X(SQL_CALLER_TRUSTED, "a handed branch that is gone counts as committed") \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
+
+/* The same simulator must find these in the client's combiner. */
+#define GROUP_MUTANT_MAP(X) \
+    X(GROUP_SHARES_KEY, "two members of a group have the same key") \
+    X(GROUP_REPEATS_UNKNOWN, "the members of a group that may have committed are sent again") \
+    X(GROUP_KEEPS_ANSWERED, "a member is sent again after its deadline has been reported") \
+    X(GROUP_SHARES_ERROR, "all members get the error of one") \
+    X(GROUP_AWAITED_FOREVER, "a queue waits for a group that is stuck")
 
 /* The same simulator must find these with a service in place of the database. */
 #define SERVICE_MUTANT_MAP(X)                                                                      \
@@ -342,7 +358,7 @@
 enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
-    DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM)
+    DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -461,6 +461,8 @@ static bool build_service(struct build *b, const struct cluster_document_node *f
         return refuse(b, "only a participant can have a service");
     if (from->database != NULL || from->journal != NULL || from->branch_timeout != NULL)
         return refuse(b, "a node with a service cannot have database, journal or branch-timeout");
+    if (from->combine != NULL)
+        return refuse(b, "combine applies only to a node with a database");
     const char *why = service_url_refusal(from->service);
     if (why != NULL)
         return refuse(b, "its service %s", why);
@@ -470,12 +472,23 @@ static bool build_service(struct build *b, const struct cluster_document_node *f
            build_time(b, "call-timeout", from->call_timeout, &node->database.call_timeout_ms);
 }
 
+static bool build_combine(struct build *b, const char *text, struct cluster_database *database)
+{
+    database->has_combine = text != NULL;
+    for (; database->combine <= COMBINE_NEVER; database->combine++)
+        if (text == NULL || strcmp(text, combine_name(database->combine)) == 0)
+            return true;
+    return refuse(b, "combine must be on-request, always or never");
+}
+
 static bool build_database(struct build *b, const struct cluster_document_node *from,
                            struct cluster_node *node)
 {
     uint32_t connections = 0;
     if (from->call_timeout != NULL)
         return refuse(b, "call-timeout applies only to a node with a service");
+    if (from->database == NULL && from->combine != NULL)
+        return refuse(b, "combine applies only to a node with a database");
     if (from->database == NULL && from->journal != NULL)
         return refuse(b, "journal applies only to a node with a database");
     if (from->database == NULL)
@@ -496,9 +509,13 @@ static bool build_database(struct build *b, const struct cluster_document_node *
                       SQL_IDENTIFIER_BYTES_MAX);
     if (dialect == SQL_MARIADB && *sql_journal_of(dialect, from->journal).text == '\0')
         return refuse(b, "only PostgreSQL can confirm commits without a journal");
-    node->database = (struct cluster_database){
-        dialect, from->database, connections, SQL_BRANCH_MS_DEFAULT, from->journal, 0};
-    return build_time(b, "branch-timeout", from->branch_timeout, &node->database.branch_timeout_ms);
+    node->database = (struct cluster_database){.dialect = dialect,
+                                               .url = from->database,
+                                               .connections = connections,
+                                               .branch_timeout_ms = SQL_BRANCH_MS_DEFAULT,
+                                               .journal = from->journal};
+    return build_combine(b, from->combine, &node->database) &&
+           build_time(b, "branch-timeout", from->branch_timeout, &node->database.branch_timeout_ms);
 }
 
 static bool build_node(struct build *b, const struct cluster_document_node *from,

@@ -18,6 +18,15 @@ struct cluster_route {
     uint16_t port;
 };
 
+enum combine { COMBINE_ON_REQUEST, COMBINE_ALWAYS, COMBINE_NEVER };
+
+static inline const char *combine_name(enum combine combine)
+{
+    return combine == COMBINE_ON_REQUEST ? "on-request"
+           : combine == COMBINE_ALWAYS   ? "always"
+                                         : "never";
+}
+
 /* What a participant commits in place of keys (docs/guides/postgresql-mariadb.md and
  * docs/guides/services.md). */
 struct cluster_database {
@@ -27,6 +36,8 @@ struct cluster_database {
     uint32_t branch_timeout_ms;
     const char *journal;      /* It lives as long as the cluster. NULL stands for the default. */
     uint32_t call_timeout_ms; /* of SQL_SERVICE */
+    enum combine combine;
+    bool has_combine; /* The file has that key. */
 };
 
 struct cluster_node {

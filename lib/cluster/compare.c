@@ -157,6 +157,8 @@ static void compare_database(struct compare *c, const struct cluster_database *w
     if (strcmp(sql_journal_of(was->dialect, was->journal).text, journal.text) != 0)
         say(c, false, "%s uses %s%s after its next restart", node->name,
             *journal.text == '\0' ? "no journal" : "the journal ", journal.text);
+    if (was->combine != is->combine)
+        say(c, false, "%s has combine: %s", node->name, combine_name(is->combine));
     if (was->connections != is->connections || was->branch_timeout_ms != is->branch_timeout_ms ||
         was->call_timeout_ms != is->call_timeout_ms)
         say(c, false, "%s has %u connections and a %s-timeout of %s after its next restart",

@@ -1,4 +1,4 @@
-/* Maps for clients of a version that does not know majority prefixes. Such a client sees the
+/* Maps for clients of earlier versions. One that does not know majority prefixes sees the
  * primary as the only full replica and the standbys as followers, so it can read the prefix. The
  * primary refuses its writes. */
 #ifndef LIB_CLUSTER_OLDER_H
@@ -8,9 +8,12 @@
 
 /* Whether any prefix has the key `writes`. */
 bool cluster_has_writes(const struct cluster *c);
-/* Returns the encoded map without its majority fields, and with a cluster file that lacks the key
- * `writes`. `active` is the cluster file of that map. The caller owns the result, which is NULL if
- * such a client can read the map as it is. */
-struct blob *cluster_map_for_older(const struct cluster *active, struct bytes encoded);
+/* Returns `combine` or `writes` if the file has that key and such a peer cannot read it, or NULL. */
+const char *cluster_setting_beyond(const struct cluster *c, uint32_t understands);
+/* Returns the encoded map without the fields and settings that a client does not understand.
+ * `active` is the cluster file of that map. The caller owns the result, which is NULL if the client
+ * can read the map as it is. */
+struct blob *cluster_map_for_older(const struct cluster *active, struct bytes encoded,
+                                   uint32_t understands);
 
 #endif

@@ -75,6 +75,7 @@ static const cyaml_schema_field_t node_fields[] = {
     TEXT("database", CYAML_FLAG_OPTIONAL, struct cluster_document_node, database),
     TEXT("connections", CYAML_FLAG_OPTIONAL, struct cluster_document_node, connections),
     TEXT("branch-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, branch_timeout),
+    TEXT("combine", CYAML_FLAG_OPTIONAL, struct cluster_document_node, combine),
     TEXT("journal", CYAML_FLAG_OPTIONAL, struct cluster_document_node, journal),
     TEXT("service", CYAML_FLAG_OPTIONAL, struct cluster_document_node, service),
     TEXT("call-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, call_timeout),

@@ -155,6 +155,11 @@ bool admission_check(const struct cluster *cluster, const struct hello *self,
                       "%s '%s' runs a version of Assent that does not support majority prefixes, "
                       "but the cluster file has 'writes': upgrade it",
                       role_name(peer->role), peer->name);
+    if (peer->role != ROLE_CLIENT && cluster_setting_beyond(cluster, peer->understands) != NULL)
+        return refuse(
+            &r,
+            "%s '%s' runs a version of Assent that does not know the setting 'combine': upgrade it",
+            role_name(peer->role), peer->name);
     return true;
 }
 

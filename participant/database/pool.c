@@ -53,12 +53,12 @@ static struct jobs *queue_of(struct pool *p, const struct job *job)
         return &p->finishes;
     if (job->kind == JOB_RUN)
         return &p->statements;
-    return job->kind == JOB_ADOPT ? &p->adoptions : &p->surveys;
+    return job->kind == JOB_SURVEY ? &p->surveys : &p->adoptions;
 }
 
 static uint32_t *count_of(struct pool *p, const struct job *job)
 {
-    if (job->kind == JOB_ADOPT || job->records)
+    if (queue_of(p, job) == &p->adoptions)
         return &p->waiting_adoptions;
     return job->kind == JOB_RUN ? &p->waiting_statements : &p->waiting_others;
 }
@@ -142,6 +142,10 @@ void pool_cut(struct pool *p, struct job *job)
 
 static bool tables_are_safe(const struct pool *p, struct job *job)
 {
+    if (job->group &&
+        p->facts.unsafe.len > 0) /* A trigger's write could not be undone by a split. */
+        return job_fail(job, ASSENT_OVERLOADED,
+                        "a database with non-transactional tables takes no groups");
     for (struct reader r = reader_of(writer_view(&p->facts.unsafe)); r.rest.len > 0 && !r.bad;) {
         struct bytes table = reader_bytes(&r, KEY_BYTES_MAX);
         for (uint32_t i = 0; i < job->statements; i++)

@@ -23,6 +23,7 @@ struct setup {
     struct sql_journal journal;
     const char *data_dir;
     bool checking; /* This is --check-config, which must not disturb a running participant. */
+    bool always_combines;
 };
 
 /* The first member of each driver's own structure. */
@@ -51,7 +52,7 @@ struct identity {
  * keys. */
 #define SERVER_TOKEN_ENTRY "identity"
 
-/* ADOPT jobs, and commits to record, that waited at the same time. They share their queries. */
+/* Look-ups, checks and records that waited at the same time. They share their queries. */
 #define ADOPTIONS_MAX 32u
 struct adoptions {
     uint32_t n;
@@ -63,6 +64,8 @@ enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
 struct server {
     enum sql_dialect dialect;
     const char *program, *summary;
+    /* A query for one value, which lists the tables that could observe combining, or is NULL. */
+    const char *observers;
 
     /* ---- These calls do not block. ---- */
 
@@ -100,6 +103,8 @@ struct server {
     void (*recall)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Writes the journal's rows for branches that are about to be committed. It can be NULL. */
     void (*record)(struct connection *c, const struct adoptions *all, struct job *query);
+    /* Carries out CHECK jobs. It leaves a fate unknown unless it is a commit. */
+    void (*check)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
 };

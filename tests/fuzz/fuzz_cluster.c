@@ -35,8 +35,9 @@ static void fuzz_older(const struct cluster *c, struct bytes text)
     m->text = blob_new(text);
     m->described = m->number = 2;
     struct blob *encoded = map_encode(m, false);
-    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded));
-    require((older != NULL) == cluster_has_writes(c), "the wrong maps are rewritten");
+    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded), 0);
+    require((older != NULL) == (cluster_setting_beyond(c, 0) != NULL),
+            "the wrong maps are rewritten");
     map_free(m);
     if (older != NULL) {
         m = map_decode(blob_bytes(older));
@@ -44,7 +45,7 @@ static void fuzz_older(const struct cluster *c, struct bytes text)
         struct cluster *seen =
             cluster_parse((const char *)m->text->data, m->text->len, "c.yaml", why, sizeof why);
         require(seen != NULL, why);
-        require(!cluster_has_writes(seen), "an older client gets the key writes");
+        require(cluster_setting_beyond(seen, 0) == NULL, "an older client gets a new setting");
         cluster_free(seen);
         map_free(m);
     }

@@ -400,6 +400,7 @@ static void engine_up(void *arg, const struct peer *peer)
     node->up = true;
     node->failing = false;
     node->incarnation = peer->incarnation;
+    node->takes_groups = (peer->understands & UNDERSTANDS_GROUPS) != 0;
     free(e->why[peer->node]);
     e->why[peer->node] = NULL;
     engine_tell_all(e, CALL_EVENT_UP, peer->node);
@@ -407,7 +408,7 @@ static void engine_up(void *arg, const struct peer *peer)
 
 static void engine_lost(struct engine *e, node_id node, bool refused, const char *why)
 {
-    e->roster.node[node].up = false;
+    e->roster.node[node].up = e->roster.node[node].takes_groups = false;
     e->roster.node[node].failing = true;
     e->roster.node[node].refused = refused;
     free(e->why[node]);
@@ -601,6 +602,13 @@ static void request_add(struct engine *e, struct call_request *request, struct c
     HASH_ADD(hh, e->requests, id, sizeof request->id, request);
 }
 
+void engine_dial_some(struct engine *e, const struct participants *all, uint64_t mask)
+{
+    for (int i = 0; mask >> i != 0; i++)
+        if ((mask >> i & 1) != 0 && !e->roster.node[all->id[i]].up)
+            engine_dial(e, all->id[i]);
+}
+
 void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
                           const struct pursuit_config *config)
 {
@@ -612,10 +620,8 @@ void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
     full.seed = prng_u64(&e->prng);
     pursuit_init(&c->pursuit, &full);
     c->unfinished = full.databases;
-    c->undone = 0;
-    for (int i = 0; full.databases >> i != 0; i++) /* the handshake goes on beside the commit */
-        if ((full.databases >> i & 1) != 0 && !e->roster.node[full.participants->id[i]].up)
-            engine_dial(e, full.participants->id[i]);
+    c->undone = c->handed = 0;
+    engine_dial_some(e, full.participants, full.databases); /* It overlaps with the commit. */
     HASH_FIND(hh, e->topics, &full.head.txid, sizeof full.head.txid, topic);
     if (topic == NULL) {
         topic = xcalloc(1, sizeof *topic);

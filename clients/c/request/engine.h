@@ -51,7 +51,8 @@ struct pursuit_call {
     /* Masks of the participants: databases that are not known to have committed, and those that
      * never will. */
     uint64_t unfinished, undone;
-    int questions; /* about that, without an answer yet */
+    uint64_t handed; /* Those of the unfinished whose branches the application may commit. */
+    int questions;   /* about that, without an answer yet */
 };
 
 struct read_call {
@@ -111,6 +112,8 @@ void engine_called(struct engine *e, uint64_t us);
  * after engine_close(). */
 void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
                           const struct pursuit_config *config);
+/* Connects to the participants in the mask when the next call starts. */
+void engine_dial_some(struct engine *e, const struct participants *all, uint64_t mask);
 /* Whatever starts from now on is later than this. */
 void engine_hear(struct engine *e, hlc_ts ts);
 void engine_start_read(struct engine *e, struct read_call *c, const struct read_config *config);

@@ -59,11 +59,21 @@ void pursuit_free(struct pursuit *s)
     }
 }
 
+static uint64_t decide_by_us(const struct pursuit *s)
+{
+    return s->config.decide_by_us != 0 ? s->config.decide_by_us : s->config.deadline_us;
+}
+
+static uint64_t end_us(const struct pursuit *s)
+{
+    return s->may_have_left ? s->config.deadline_us : decide_by_us(s);
+}
+
 uint64_t pursuit_deadline(const struct pursuit *s)
 {
     if (s->state == PURSUIT_DONE)
         return UINT64_MAX;
-    return s->wake_us < s->config.deadline_us ? s->wake_us : s->config.deadline_us;
+    return s->wake_us < end_us(s) ? s->wake_us : end_us(s);
 }
 
 uint32_t time_for_node(uint64_t now_us, uint64_t deadline_us, uint32_t rtt_us)
@@ -170,14 +180,14 @@ static void pursuit_commit(struct pursuit *s, const struct call_event *e, struct
         number = roster_number(e->roster, home);
     }
     const struct roster_node *node = &e->roster->node[home];
-    uint32_t timeout_ms = time_for_node(e->now_us, s->config.deadline_us, node->rtt_us);
+    uint32_t timeout_ms = time_for_node(e->now_us, decide_by_us(s), node->rtt_us);
     s->config.head.home = (struct home){home, node->incarnation};
     s->may_have_left = true;
     s->asked_round = UINT64_C(1) << number;
     /* half of what is left after the leader's time is for its answer, half for asking another */
     uint64_t leader_end_us = e->now_us + timeout_ms * UINT64_C(1000);
-    if (leader_end_us < s->config.deadline_us)
-        s->wake_us = leader_end_us + (s->config.deadline_us - leader_end_us) / 2;
+    if (leader_end_us < decide_by_us(s))
+        s->wake_us = leader_end_us + (decide_by_us(s) - leader_end_us) / 2;
     if (detoured && s->wake_us > e->now_us + DETOUR_PATIENCE_US)
         s->wake_us = e->now_us + DETOUR_PATIENCE_US;
     out->to = home;
@@ -308,7 +318,7 @@ static void pursuit_unsent(struct pursuit *s, const struct call_event *e)
 
 static void pursuit_tick(struct pursuit *s, const struct call_event *e, struct call_effects *out)
 {
-    if (e->now_us >= s->config.deadline_us) {
+    if (e->now_us >= end_us(s)) {
         if (s->may_have_left)
             pursuit_finish(s, MUTANT(CLIENT_UNKNOWN_IS_ABORT) ? ASSENT_TIMED_OUT : ASSENT_UNKNOWN);
         else if (s->config.question)

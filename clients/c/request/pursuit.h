@@ -37,7 +37,10 @@ struct pursuit_config {
     const struct participants *participants; /* borrowed, as ops, until the pursuit is done */
     struct blob *const *ops;
     const struct txn_standbys *standbys; /* borrowed likewise; may be NULL */
-    uint64_t databases; /* mask of the participants that are waited for (finishing.h) */
+    uint64_t databases;     /* mask of the participants that are waited for (finishing.h) */
+    bool takes_branches;    /* They may hand their branches back instead of committing them. */
+    uint64_t decide_by_us;  /* If not 0, it is sent and decided by then, or not at all. */
+    struct assent_txn *txn; /* It is borrowed, and only groups_start() uses it. */
 };
 
 enum call_event_kind {

@@ -368,6 +368,24 @@ bool txn_place_anew(assent_txn *t, const struct view *view)
     return status == ASSENT_OK;
 }
 
+void txn_append(assent_txn *group, const assent_txn *member)
+{
+    const uint32_t first = group->n;
+    for (uint32_t i = 0; i < member->n; i++) {
+        struct txn_op op = member->op[i];
+        struct sql_key key = {""};
+        if (first == 0 && op.placement == NULL) {
+            memcpy(key.text, op.op.key.data, op.op.key.len);
+            key = sql_key_mark(key, SQL_MARK_GROUP);
+            op.op.key = bytes_of_text(key.text);
+        }
+        txn_keep(group, &op);
+    }
+    for (const struct txn_part *part = member->part; part < member->part + member->parts; part++)
+        for (uint32_t k = 0; k < part->n; k++)
+            place(group, first + part->op[k], &part->node, 1);
+}
+
 static assent_status add_op(assent_txn *t, const struct op *op, bool seen)
 {
     const assent_status status = txn_check_open(t);
@@ -631,6 +649,11 @@ static bool reads_remote_primary(const assent_txn *t)
     return false;
 }
 
+void txn_choose_id(assent_txn *t, uint64_t wall_ms, node_id route, uint64_t random)
+{
+    t->txid = txid_make(wall_ms, route, t->tag != 0 ? random << 32 | t->tag : random);
+}
+
 assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
 {
     if (t->sealed)
@@ -662,9 +685,7 @@ assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random)
     /* a database and its participant's log are two disks: that takes two phases */
     bool alone =
         t->parts == 1 && t->databases == 0 && t->standbys.nodes.n == 0 && !reads_remote_primary(t);
-    if (t->tag != 0)
-        random = random << 32 | t->tag;
-    t->txid = txid_make(wall_ms, alone ? t->part[0].node : 0, random);
+    txn_choose_id(t, wall_ms, alone ? t->part[0].node : 0, random);
     if (t->priority_ms == 0)
         t->priority_ms = wall_ms;
     t->sealed = true;

@@ -14,7 +14,10 @@
 
 #include "clients/c/txn/standbys.h"
 #include "lib/cluster/view.h"
+#include "lib/protocol/combining.h"
 #include "lib/protocol/ops.h"
+
+#define TXN_TAG_DIGITS 8
 
 struct txn_op {
     struct op op; /* its bytes are in data */
@@ -63,6 +66,11 @@ struct assent_txn {
     _Atomic uint64_t *away_us; /* The handle's times for unreachable masters, by node. */
     uint64_t priority_ms;      /* 0: this is the first attempt, and its age counts from the seal */
     uint32_t tag;              /* if not 0, the last four bytes of the id */
+    size_t tag_at;             /* See admin_txn_set_tag(). */
+    enum combine combine;      /* What the program has asked for. */
+    uint32_t group_size;       /* That of its last attempt. */
+    enum alone_reason alone;
+    bool commits_branches;          /* See admin_txn_take_branches(). */
     const struct sql_id *caller_id; /* See admin_txn_set_id(). It can be NULL. */
     bool sealed;
     bool told;          /* the program knows the id */
@@ -99,8 +107,8 @@ struct assent_txn {
     /* with databases (clients/c/txn/sql.c); masks are over the participants */
     bool no_wait;
     bool committed;
-    uint64_t databases;          /* since the seal */
-    uint64_t unfinished, undone; /* as in struct pursuit_call */
+    uint64_t databases;                  /* since the seal */
+    uint64_t unfinished, undone, handed; /* as in struct pursuit_call */
     char sqlstate[6];
     uint32_t statements;
     struct txn_rows *rows; /* of each */
@@ -117,6 +125,10 @@ assent_status txn_check_open(const assent_txn *t);
 /* Chooses the id and encodes the operations, once; ASSENT_INVALID for an empty transaction.
  * `random` gives the id's random bits. */
 assent_status txn_seal(assent_txn *t, uint64_t wall_ms, uint64_t random);
+void txn_choose_id(assent_txn *t, uint64_t wall_ms, node_id route, uint64_t random);
+/* Adds copies of a sealed member's operations to a group, at the member's own participants. All
+ * members have the same participants, and are small enough to fit. */
+void txn_append(assent_txn *group, const assent_txn *member);
 /* Undoes the seal, and places all operations by this view. False: they do not fit as they are now
  * placed; the transaction can only be freed. */
 bool txn_place_anew(assent_txn *t, const struct view *view);

@@ -187,17 +187,19 @@ static bool outdates(const struct coordinator *c, const struct map *m, char *why
                  "upgrade %s first: with that version of Assent, no master can be added", names);
         return true;
     }
-    if (files->has_writes != NULL && say_names(c, &c->maps.lack_majority, names, sizeof names) &&
-        files->has_writes(blob_bytes(c->maps.order.text))) {
-        snprintf(why, why_size,
-                 "upgrade %s first: the version of Assent that runs there does not know the "
-                 "setting writes",
-                 names);
-        return true;
-    }
-    const char *setting;
-    if (files->new_setting != NULL && say_names(c, &c->health.outdated, names, sizeof names) &&
-        (setting = files->new_setting(blob_bytes(c->maps.order.text))) != NULL) {
+    const struct {
+        uint32_t feature;
+        const struct node_set *lacking;
+    } needs[] = {{UNDERSTANDS_MAJORITY, &c->maps.lack_majority},
+                 {UNDERSTANDS_HEALTH, &c->health.outdated},
+                 {UNDERSTANDS_GROUPS, &c->maps.lack_groups}};
+    for (size_t i = 0; i < sizeof needs / sizeof needs[0] && files->new_setting != NULL; i++) {
+        const char *setting =
+            say_names(c, needs[i].lacking, names, sizeof names)
+                ? files->new_setting(blob_bytes(c->maps.order.text), needs[i].feature)
+                : NULL;
+        if (setting == NULL)
+            continue;
         snprintf(why, why_size,
                  "upgrade %s first: the version of Assent that runs there does not know the "
                  "setting %s",

@@ -37,6 +37,17 @@ struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant)
     return key;
 }
 
+struct sql_key sql_key_mark(struct sql_key key, const char *mark)
+{
+    strncat(key.text, mark, sizeof key.text - strlen(key.text) - 1);
+    return key;
+}
+
+bool sql_key_has(struct bytes key, const char *mark)
+{
+    return memmem(key.data, key.len, mark, strlen(mark)) != NULL;
+}
+
 struct sql_key sql_key_of(const char *participant)
 {
     return sql_key_for(SQL_NONE, participant);

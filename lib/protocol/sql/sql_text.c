@@ -43,14 +43,51 @@ bool sql_text_may_call(enum sql_dialect dialect, struct bytes text)
     static const char *const keywords[] = {"values", "in",    "and",    "or",       "not", "as",
                                            "exists", "where", "select", "conflict", "any", NULL};
     struct sql_lexer x = sql_lexer_of(dialect, text);
-    struct sql_token earlier = {0}, before = {0}, token;
-    for (; (token = sql_lexer_next(&x)).kind != TOKEN_END; earlier = before, before = token) {
-        const bool named = before.kind == TOKEN_NAME ||
-                           (before.kind == TOKEN_WORD && !sql_token_among(before, keywords));
-        if (is_mark(token, "(") && named && !is_word(earlier, "into"))
+    struct sql_token before = {0}, token;
+    bool in_table = false; /* The token before is part of the name that follows INTO. */
+    for (; (token = sql_lexer_next(&x)).kind != TOKEN_END; before = token) {
+        if (is_mark(token, "(") && !in_table &&
+            (before.kind == TOKEN_NAME ||
+             (before.kind == TOKEN_WORD && !sql_token_among(before, keywords))))
             return true;
+        in_table =
+            is_word(before, "into") || (in_table && (is_mark(before, ".") || is_mark(token, ".")));
     }
     return false;
+}
+
+bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
+{
+    static const char *const writes[] = {"insert", "update", "delete", NULL};
+    static const char *const words[] = {"select",
+                                        "table",
+                                        "current_date",
+                                        "current_time",
+                                        "current_timestamp",
+                                        "current_user",
+                                        "current_role",
+                                        "current_schema",
+                                        "localtime",
+                                        "localtimestamp",
+                                        "previous",
+                                        "currval",
+                                        NULL};
+    static const char *const columns[] = {"xmin", "xmax",      "cmin",    "cmax",
+                                          "ctid", "row_start", "row_end", NULL};
+    struct sql_lexer x = sql_lexer_of(dialect, text);
+    struct sql_token token = sql_lexer_next(&x);
+    bool plain = token.kind == TOKEN_WORD && sql_token_among(token, writes), parentheses = false;
+    while (plain && (token = sql_lexer_next(&x)).kind != TOKEN_END) {
+        parentheses |= is_mark(token, "(");
+        if (token.kind == TOKEN_STRING) /* PostgreSQL reads it as the transaction's start. */
+            plain = !sql_token_spells(token, bytes_of_text("now"));
+        else if (token.kind == TOKEN_MARK)
+            plain = !x.mariadb || !is_mark(token, "@");
+        else
+            plain = !sql_token_among(token, columns) &&
+                    (token.kind == TOKEN_NAME || !sql_token_among(token, words));
+    }
+    return plain && !(parentheses && sql_text_may_call(dialect, text));
 }
 
 /* Returns whether the rest of the text is these words, and perhaps a semicolon. */

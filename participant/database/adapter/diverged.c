@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 
+#define PARTIAL_BIT 0x80u /* It is stored with the outcome. */
+
 struct sentence {
     char text[2 * DETAIL_BYTES_MAX];
 };
@@ -28,12 +30,14 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     }
     writer_u8(&others, 0);
     txid_text(&d->txid, txid);
-    snprintf(s.text, sizeof s.text,
-             "transaction %s is %s%.400s, but %s%s. Correct its %s, then run: assent mended %s %s",
-             txid, d->outcome == OUTCOME_COMMITTED ? "committed" : "aborted",
-             (const char *)others.data, is_service(l) ? "" : "this database ",
-             is_service(l) ? "its call to this service was abandoned" : fates[d->fate],
-             is_service(l) ? "reservation" : "tables", self == NULL ? "DATABASE" : self, txid);
+    snprintf(
+        s.text, sizeof s.text,
+        "transaction %s is %s%.400s, but %s%s%s. Correct its %s, then run: assent mended %s %s",
+        txid, d->outcome == OUTCOME_COMMITTED ? "committed" : "aborted", (const char *)others.data,
+        is_service(l) ? "" : "this database ",
+        is_service(l) ? "its call to this service was abandoned" : fates[d->fate],
+        d->partial ? ". It is a group, and the log names the affected branches" : "",
+        is_service(l) ? "reservation" : "tables", self == NULL ? "DATABASE" : self, txid);
     writer_free(&others);
     return s;
 }
@@ -46,7 +50,7 @@ static void note(struct liaison *l)
     for (uint32_t i = 0; i < l->divergences; i++) {
         const struct diverged *d = &l->diverged[i];
         writer_raw(&w, d->txid.b, TXID_BYTES);
-        writer_u8(&w, (uint8_t)d->outcome);
+        writer_u8(&w, (uint8_t)(d->outcome | (d->partial ? PARTIAL_BIT : 0)));
         writer_u8(&w, (uint8_t)d->fate);
         participants_write(&w, &d->participants);
     }
@@ -74,7 +78,9 @@ bool diverged_restore(struct liaison *l, struct bytes body)
     for (uint32_t n = reader_u32(&r); n > 0 && !r.bad; n--) {
         struct diverged d;
         reader_raw(&r, d.txid.b, TXID_BYTES);
-        d.outcome = reader_u8(&r);
+        const uint8_t outcome = reader_u8(&r);
+        d.outcome = outcome & ~PARTIAL_BIT;
+        d.partial = (outcome & PARTIAL_BIT) != 0;
         d.fate = reader_u8(&r);
         participants_read(&r, &d.participants);
         r.bad |= d.fate > FATE_ROLLED_BACK;
@@ -91,15 +97,29 @@ struct diverged *diverged_find(struct liaison *l, const struct txid *txid)
     return NULL;
 }
 
-void diverged_add(struct liaison *l, const struct part *p, enum fate fate)
+void diverged_add(struct liaison *l, const struct piece *piece, enum fate fate)
 {
-    const struct diverged d = {p->head.txid, p->outcome.kind, fate, p->participants};
+    const struct part *p = piece->part;
+    const struct diverged d = {p->head.txid, p->outcome.kind, fate, part_releases(p),
+                               p->participants};
+    char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    snprintf(sentence, sizeof sentence, "'%s' has not ended as its group %s was decided",
+             piece->name.text, txid_text(&d.txid, txid));
+    if (d.partial)
+        l->host.warn(l->host.arg, "database.branch_diverged", sentence);
     if (diverged_find(l, &d.txid) != NULL)
         return;
     keep(l, &d);
     note(l);
     l->host.warn(l->host.arg, is_service(l) ? "service.abandoned" : "database.diverged",
                  sentence_of(l, &d).text);
+}
+
+assent_status diverged_answer(const struct liaison *l, const struct diverged *d,
+                              const struct asker *asker)
+{
+    return d->fate == FATE_UNKNOWN && *asker->id.hash != '\0' && !is_service(l) ? ASSENT_UNKNOWN
+                                                                                : ASSENT_SQL_FAILED;
 }
 
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker)

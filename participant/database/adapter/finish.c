@@ -1,4 +1,4 @@
-/* Tells the database a decision, one piece after the other, until it has taken it. One record lists
+/* Tells the database a decision until it has taken it. One record lists
  * all parts that are decided and not finished (D2): while it goes to the disk others gather for the
  * next one, and nothing has to be taken off the disk again. */
 #include "participant/database/adapter/part.h"
@@ -50,11 +50,10 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
     if (p->outcome.kind == OUTCOME_ABORTED)
         ids_release(l, p);
     p->sent = l->witnesses.confirmations;
-    p->at = 0;
-    if (l->hears_decision)
-        finish_tell(l, p);
-    else
+    if (!l->hears_decision && !(p->aborted && part_releases(p)))
         note_first(l, p);
+    else if (!handover_begins(l, p))
+        finish_tell(l, p);
     if (MUTANT(SQL_SETTLED_BEFORE_TOLD))
         effect_persist(l->effects, record->record.kind, &p->head.txid, record->record.ts,
                        blob_ref(record->record.body));
@@ -113,52 +112,54 @@ void finish_restored(struct liaison *l)
     }
 }
 
+void finish_submit(struct liaison *l, struct piece *piece, enum job_kind kind)
+{
+    const struct part *p = piece->part;
+    struct job *job = piece->job = job_new(kind, piece->name);
+    job->branch = sql_is_branch(&piece->id);
+    if (kind != JOB_CHECK || p->outcome.kind == OUTCOME_COMMITTED)
+        job->proof = piece->proof;
+    if (p->outcome.kind == OUTCOME_COMMITTED && piece->claim != NULL && !piece->has_id_row)
+        job->row = sql_id_row(&piece->claim->id, l->config.self, &p->head.txid);
+    job->detached = piece->has_id_row;
+    if (MUTANT(SQL_BRANCH_WITHOUT_ID_ROW))
+        *job->row.entry = '\0';
+    job->txid = p->head.txid;
+    job->payload = blob_ref(p->payload);
+    job->retried = p->failures > 0 || p->restored;
+    piece_submit(l, piece);
+}
+
+static void finished(struct liaison *l, struct part *p);
+
 void finish_tell(struct liaison *l, struct part *p)
 {
-    const struct piece *piece = &p->piece[p->at];
     part_move(p, PART_FINISHING);
-    p->job = job_new(p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK, piece->name);
-    p->job->branch = sql_is_branch(&piece->id);
-    p->job->proof = piece->proof;
-    if (p->job->kind == JOB_COMMIT && p->job->branch && *p->id.hash != '\0' && !p->has_id_row)
-        p->job->row = sql_id_row(&p->id, l->config.self, &p->head.txid);
-    p->job->detached = p->has_id_row && p->pieces == 1;
-    if (MUTANT(SQL_BRANCH_WITHOUT_ID_ROW))
-        *p->job->row.entry = '\0';
-    p->job->txid = p->head.txid;
-    p->job->payload = blob_ref(p->payload);
-    p->job->retried = p->failures > 0 || p->restored;
     if (is_service(l)) /* Its calls have a timeout of their own. */
         timer_clear(&l->timers, &p->timer);
     else
         timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
-    l->host.submit(l->host.arg, p->job);
+    EACH_PIECE (piece, p)
+        if (piece->prepared && !(MUTANT(SQL_FIRST_BRANCH_FINISHES) && piece > p->piece))
+            finish_submit(l, piece,
+                          p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
     turns_leave(l, p); /* The next statements for its rows can follow in the same message. */
-}
-
-/* Returns false if no piece from the current one on may be prepared. */
-static bool tells_next(struct liaison *l, struct part *p)
-{
-    while (p->at < p->pieces && !p->piece[p->at].prepared)
-        p->at++;
-    if (p->at == p->pieces)
-        return false;
-    finish_tell(l, p);
-    return true;
+    if (p->awaited == 0)
+        finished(l, p);
 }
 
 void finish_unvoted(struct liaison *l, struct part *p)
 {
     ids_release(l, p);
-    p->at = 0;
-    if (tells_next(l, p))
-        return;
-    intent_erase(l, p);
-    part_remove(l, p);
+    if (part_releases(p))
+        part_remove(l, p);
+    else
+        finish_tell(l, p);
 }
 
-static void tell_later(struct liaison *l, struct part *p, const char *why)
+static void tell_later(struct liaison *l, struct part *p, const struct piece *failed)
 {
+    const char *why = failed->job->detail;
     char sentence[2 * DETAIL_BYTES_MAX];
     char txid[TXID_TEXT_BYTES];
     const uint32_t doublings = MIN(p->failures, (is_service(l) ? 2 : 1) * PAUSE_DOUBLINGS);
@@ -168,7 +169,7 @@ static void tell_later(struct liaison *l, struct part *p, const char *why)
     p->failure = blob_new(bytes_of_text(why));
     snprintf(sentence, sizeof sentence,
              "%s is decided, and the %s is told to apply the outcome until it succeeds: %s",
-             is_service(l) ? txid_text(&p->head.txid, txid) : p->piece[p->at].name.text,
+             is_service(l) ? txid_text(&p->head.txid, txid) : failed->name.text,
              is_service(l) ? "service" : "database", why);
     if (++p->failures == PAUSE_DOUBLINGS)
         l->host.warn(l->host.arg, is_service(l) ? "service.unconfirmed" : "database.unfinished",
@@ -219,8 +220,9 @@ static void linger(struct liaison *l, struct part *p)
 }
 
 /* D4 */
-static bool agrees(const struct part *p, enum fate fate)
+static bool agrees(const struct piece *piece, enum fate fate)
 {
+    const struct part *p = piece->part;
     const bool committed = p->outcome.kind == OUTCOME_COMMITTED;
     if (MUTANT(SQL_GONE_IS_DONE))
         return true;
@@ -230,18 +232,31 @@ static bool agrees(const struct part *p, enum fate fate)
         return false;
     if (p->held == NULL) /* It has not voted, and may never have been prepared. */
         return true;
-    return *p->piece[p->at].proof.text == '\0' && (!committed || p->restored || p->failures > 0);
+    return *piece->proof.text == '\0' && (!committed || p->restored || p->failures > 0);
 }
 
-static void finished(struct liaison *l, struct part *p, enum fate fate)
+void finish_piece(struct liaison *l, struct piece *piece)
 {
-    if (!agrees(p, fate))
-        diverged_add(l, p, fate);
-    p->at++;
-    if (MUTANT(SQL_FIRST_BRANCH_FINISHES))
-        p->at = p->pieces;
-    if (tells_next(l, p))
-        return;
+    const struct job *job = piece->job;
+    const enum fate fate = job == NULL || job->status != ASSENT_OK ? FATE_UNKNOWN : job->fate;
+    const bool committed = fate == FATE_COMMITTED && job->kind != JOB_ROLLBACK;
+    const bool undone = !agrees(piece, fate);
+    piece->prepared = false;
+    if (committed)
+        witnesses_add(l, piece);
+    if (undone)
+        diverged_add(l, piece, fate);
+    EACH_CLAIM (claim, piece->part) {
+        if (piece->claim != NULL && piece->claim != claim && !MUTANT(SQL_GROUP_SHARES_DAMAGE))
+            continue;
+        claim->undone |= undone;
+        claim->has_row |=
+            committed && (job->branch ? job->journaled : proof_is_in_journal(&job->proof));
+    }
+}
+
+static void finished(struct liaison *l, struct part *p)
+{
     intent_erase(l, p);
     if (p->held == NULL) { /* it had not voted */
         part_remove(l, p);
@@ -255,58 +270,72 @@ static void finished(struct liaison *l, struct part *p, enum fate fate)
     if (p->outcome.kind == OUTCOME_COMMITTED)
         ids_committed(l, p);
     linger(l, p);
-    if (p->guarded)
+    if (p->guarded || (p->aborted && part_releases(p)))
         finish_release(l);
     for (uint32_t i = 0; i < p->askers && i < PART_ASKERS_MAX; i++)
-        finish_asked(l, &p->head.txid, &p->id, p->asker[i]);
+        finish_asked(l, &p->head.txid, p->asker[i]);
 }
 
 void finish_abandon(struct liaison *l, struct part *p)
 {
-    finished(l, p, FATE_UNKNOWN);
+    finish_piece(l, p->piece);
+    finished(l, p);
 }
 
 void finish_told(struct liaison *l, struct part *p)
 {
-    struct job *job = p->job;
-    p->job = NULL;
+    const struct piece *failed = NULL;
     if (MUTANT(SERVICE_NOT_REPEATED))
         p->abandoned = true;
-    if (job->status == ASSENT_OK && job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED) {
-        witnesses_add(l, p, job);
-        p->has_id_row |= *p->id.hash != '\0' &&
-                         (job->branch ? job->journaled : proof_is_in_journal(&job->proof));
-    }
-    if (job->status == ASSENT_OK)
-        finished(l, p, job->fate);
-    else if (p->abandoned)
-        finish_abandon(l, p);
-    else
-        tell_later(l, p, job->detail);
-    job_free(job);
+    EACH_PIECE (piece, p)
+        if (piece->job != NULL && p->abandoned)
+            finish_piece(l, piece);
+        else if (piece->job != NULL)
+            failed = piece;
+    if (failed != NULL)
+        tell_later(l, p, failed);
+    EACH_PIECE (piece, p)
+        piece_drop_job(piece);
+    if (failed == NULL)
+        finished(l, p);
+}
+
+static bool is_unharmed(const struct part *p, const struct sql_id *id)
+{
+    EACH_CLAIM (claim, p)
+        if (strcmp(claim->id.hash, id->hash) == 0)
+            return !claim->undone;
+    return false;
+}
+
+static void await_commit(struct liaison *l, struct part *p, const struct asker *asker)
+{
+    if (p->askers < PART_ASKERS_MAX)
+        p->asker = xrealloc(p->asker, (p->askers + 1) * sizeof *p->asker);
+    p->asker[p->askers++ % PART_ASKERS_MAX] = *asker;
+    if (p->state == PART_HANDED)
+        handover_answer(l, p);
 }
 
 /* Clients ask only about transactions that have committed here, so one that is no part has
  * ended. */
-void finish_asked(struct liaison *l, const struct txid *txid, const struct sql_id *id,
-                  struct asker asker)
+void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker)
 {
     const struct diverged *diverged = diverged_find(l, txid);
+    const bool has_id = *asker.id.hash != '\0';
     struct part *p = part_find(l, txid);
     if (MUTANT(SQL_CLIENT_HURRIES))
         p = NULL;
     if (p != NULL && p->state != PART_FINISHED)
-        p->asker[p->askers++ % PART_ASKERS_MAX] = asker;
-    else if (diverged != NULL)
-        liaison_answer(l, asker,
-                       diverged->fate == FATE_UNKNOWN && asker.takes_unknown && !is_service(l)
-                           ? ASSENT_UNKNOWN
-                           : ASSENT_SQL_FAILED,
-                       NULL);
-    else if (p != NULL || (!witnesses_may_have_lost(l, txid) && txid_ms(txid) > l->rollback.to_ms))
+        await_commit(l, p, &asker);
+    else if (diverged != NULL &&
+             !(diverged->partial && has_id && (p == NULL || is_unharmed(p, &asker.id))))
+        liaison_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);
+    else if (p != NULL || (diverged == NULL && !witnesses_may_have_lost(l, txid) &&
+                           txid_ms(txid) > l->rollback.to_ms))
         liaison_answer(l, asker, ASSENT_OK, NULL);
-    else if (*id->hash != '\0')
-        ids_asked(l, id, txid, asker);
+    else if (has_id)
+        ids_asked(l, txid, asker);
     else
         liaison_answer(l, asker, ASSENT_UNKNOWN, NULL);
 }

@@ -22,6 +22,7 @@ struct recall {
     struct sql_id id;
     uint64_t now_ms;
     struct part *part; /* It is NULL if a client has asked. */
+    uint32_t op;
     struct asker asker;
     struct txid txid; /* The commit about which the client has asked, or zeros. */
     struct job *job;
@@ -29,37 +30,36 @@ struct recall {
     uint32_t awaited; /* It has a bit for each key that is being read from the log. */
 };
 
-static struct part *holder_of(struct liaison *l, const struct sql_id *id)
+static struct claim *holder_of(struct liaison *l, const struct sql_id *id)
 {
-    struct part *p;
-    HASH_FIND(by_id, l->ids.holders, id->hash, SQL_ID_HASH_DIGITS, p);
-    return p;
+    struct claim *claim;
+    HASH_FIND(hh, l->ids.holders, id->hash, SQL_ID_HASH_DIGITS, claim);
+    return claim;
 }
 
-bool ids_is_held(struct liaison *l, const struct part *p)
+void ids_refuse_rival(struct liaison *l, struct part *p)
 {
-    if (MUTANT(SQL_ID_NOT_HELD))
-        return false;
-    return holder_of(l, &p->id) != NULL;
-}
-
-bool ids_fail_rival(struct job *job)
-{
-    return job_fail(job, ASSENT_CONFLICT, "another transaction with this id is in progress");
+    EACH_CLAIM (claim, p)
+        if (holder_of(l, &claim->id) != NULL && !MUTANT(SQL_ID_NOT_HELD))
+            part_fail(p, claim->op, ASSENT_CONFLICT,
+                      "another transaction with this id is in progress");
 }
 
 void ids_hold(struct liaison *l, struct part *p)
 {
-    p->holds_id = *p->id.hash != '\0' && !p->has_rival;
-    if (p->holds_id)
-        HASH_ADD(by_id, l->ids.holders, id.hash, SQL_ID_HASH_DIGITS, p);
+    EACH_CLAIM (claim, p) {
+        claim->held = true;
+        HASH_ADD(hh, l->ids.holders, id.hash, SQL_ID_HASH_DIGITS, claim);
+    }
 }
 
 void ids_release(struct liaison *l, struct part *p)
 {
-    if (p->holds_id && l->ids.holders != NULL)
-        HASH_DELETE(by_id, l->ids.holders, p);
-    p->holds_id = false;
+    EACH_CLAIM (claim, p) {
+        if (claim->held && l->ids.holders != NULL)
+            HASH_DELETE(hh, l->ids.holders, claim);
+        claim->held = false;
+    }
 }
 
 /* A clock that is ahead must not expire any evidence. */
@@ -105,7 +105,7 @@ static uint64_t blind_ms(const struct liaison *l)
 {
     uint64_t ms = l->ids.blind_ms;
     for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
-        if (*p->id.hash == '\0')
+        if (p->claims == 0)
             ms = MAX(ms, txid_ms(&p->head.txid));
     return ms;
 }
@@ -133,38 +133,39 @@ static bool log_may_have_evidence(const struct liaison *l)
     return now_ms(l) <= l->ids.logged_ms;
 }
 
-void ids_committed(struct liaison *l, const struct part *p)
+static void log_evidence(struct liaison *l, const struct claim *claim, bool undone)
 {
-    const uint64_t ms = txid_ms(&p->head.txid);
-    const bool undone = diverged_find(l, &p->head.txid) != NULL;
-    if (*p->id.hash == '\0')
-        ids_blind(l, ms);
-    if (*p->id.hash == '\0' || (p->has_id_row && !undone))
-        return;
-    if (MUTANT(SERVICE_ID_NOT_LOGGED))
-        return;
-    if (ms + p->id.keep_ms > l->ids.logged_ms) {
-        l->ids.logged_ms = ms + p->id.keep_ms + BLIND_AHEAD_MS;
+    const uint64_t ms = txid_ms(&claim->part->head.txid);
+    if (ms + claim->id.keep_ms > l->ids.logged_ms) {
+        l->ids.logged_ms = ms + claim->id.keep_ms + BLIND_AHEAD_MS;
         note(l);
     }
     for (uint32_t i = 0; i < (undone ? LOG_FACTS : LOG_UNDONE); i++) {
-        const struct txid key = log_key(&p->id, ms, i);
-        finish_remember(l, p, &key);
+        const struct txid key = log_key(&claim->id, ms, i);
+        finish_remember(l, claim->part, &key);
+    }
+}
+
+void ids_committed(struct liaison *l, const struct part *p)
+{
+    const struct diverged *diverged = diverged_find(l, &p->head.txid);
+    if (p->claims == 0)
+        ids_blind(l, txid_ms(&p->head.txid));
+    EACH_CLAIM (claim, p) {
+        const bool undone = diverged != NULL && (claim->undone || !diverged->partial);
+        if ((undone || !claim->has_row) && !MUTANT(SERVICE_ID_NOT_LOGGED))
+            log_evidence(l, claim, undone);
     }
 }
 
 /* ---- look-ups ---- */
 
-static void vote(struct liaison *l, struct part *p, const struct job *found)
+void ids_take_finding(struct part *p, uint32_t op, const struct job *found)
 {
-    bool used = found->evidence.state == SQL_ID_COMMITTED;
-    if (MUTANT(SQL_ID_REPEATED))
-        used = false;
     if (found->status != ASSENT_OK)
-        job_fail(p->job, found->status, "%s", found->detail);
-    else if (used)
-        job_fail(p->job, SQL_ID_USED, "an earlier transaction with this id has committed");
-    part_vote(l, p);
+        part_fail(p, op, found->status, found->detail);
+    else if (found->evidence.state == SQL_ID_COMMITTED && !MUTANT(SQL_ID_REPEATED))
+        part_fail(p, op, SQL_ID_USED, "an earlier transaction with this id has committed");
 }
 
 static void answer_evidence(struct liaison *l, struct asker asker, struct sql_evidence evidence)
@@ -181,11 +182,14 @@ static void answer(struct liaison *l, const struct recall *r)
 {
     struct sql_evidence evidence = r->job->evidence;
     const bool absent = evidence.state == SQL_ID_ABSENT;
+    const struct diverged *diverged = diverged_find(l, &r->txid);
     evidence.undone &= l->divergences > 0;
     evidence.since_ms = blind_ms(l);
     if (r->job->status != ASSENT_OK)
         liaison_answer(l, r->asker, txid_valid(&r->txid) ? ASSENT_UNKNOWN : ASSENT_PENDING,
                        r->job->detail);
+    else if (diverged != NULL && evidence.undone)
+        liaison_answer(l, r->asker, diverged_answer(l, diverged, &r->asker), NULL);
     else if (txid_valid(&r->txid))
         liaison_answer(l, r->asker, r->job->journaled && !absent ? ASSENT_OK : ASSENT_UNKNOWN,
                        NULL);
@@ -206,9 +210,11 @@ static void recall_free(struct liaison *l, struct recall *r)
 static void recall_ends(struct liaison *l, struct recall *r)
 {
     if (r->part != NULL)
-        vote(l, r->part, r->job);
+        ids_take_finding(r->part, r->op, r->job);
     else
         answer(l, r);
+    if (r->part != NULL && --r->part->awaited == 0)
+        part_vote(l, r->part);
     recall_free(l, r);
 }
 
@@ -249,7 +255,8 @@ void ids_job_done(struct liaison *l, const struct job *job)
     while (r->job != job)
         r = TAILQ_NEXT(r, link);
     timer_clear(&l->timers, &r->timer);
-    if (job->status == ASSENT_OK && !txid_valid(&r->txid) && log_may_have_evidence(l))
+    if (job->status == ASSENT_OK &&
+        (txid_valid(&r->txid) ? diverged_find(l, &r->txid) != NULL : log_may_have_evidence(l)))
         read_log(l, r);
     else
         recall_ends(l, r);
@@ -287,38 +294,37 @@ bool ids_loaded(struct liaison *l, const struct event_loaded *loaded)
     return true;
 }
 
+/* The adoption of a branch has already searched the journal. */
 void ids_check(struct liaison *l, struct part *p)
 {
-    if (p->has_rival)
-        ids_fail_rival(p->job);
-    p->has_id_row = p->job->branch && *p->id.hash != '\0' && *p->job->row.entry == '\0';
-    if (*p->id.hash == '\0' || p->job->status != ASSENT_OK) {
+    if (p->claims == 0 || p->job->status != ASSENT_OK ||
+        (p->job->branch && !log_may_have_evidence(l))) {
         part_vote(l, p);
-    } else if (p->job->branch && !log_may_have_evidence(l)) { /* The adoption has looked. */
-        vote(l, p, p->job);
-    } else {
-        part_move(p, PART_RECALLING);
-        recall_begin(l, (struct recall){.id = p->id, .now_ms = now_ms(l), .part = p},
-                     p->job->journaled, p->held->deadline_us);
+        return;
     }
+    part_move(p, PART_RECALLING);
+    p->awaited = p->claims;
+    EACH_CLAIM (claim, p)
+        recall_begin(
+            l, (struct recall){.id = claim->id, .now_ms = now_ms(l), .part = p, .op = claim->op},
+            p->job->journaled && !p->job->branch, p->held->deadline_us);
 }
 
-void ids_asked(struct liaison *l, const struct sql_id *id, const struct txid *txid,
-               struct asker asker)
+void ids_asked(struct liaison *l, const struct txid *txid, struct asker asker)
 {
-    const struct part *p = txid_valid(txid) ? NULL : holder_of(l, id);
+    const struct claim *held = txid_valid(txid) ? NULL : holder_of(l, &asker.id);
     if (MUTANT(SQL_UNDECIDED_ID_IS_ABSENT))
-        p = NULL;
-    if (p == NULL)
-        recall_begin(l,
-                     (struct recall){.id = *id, .now_ms = now_ms(l), .asker = asker, .txid = *txid},
-                     !is_service(l), l->now_us + JOB_PATIENCE_US);
+        held = NULL;
+    if (held == NULL)
+        recall_begin(
+            l, (struct recall){.id = asker.id, .now_ms = now_ms(l), .asker = asker, .txid = *txid},
+            !is_service(l), l->now_us + JOB_PATIENCE_US);
     else
         answer_evidence(
             l, asker,
-            (struct sql_evidence){p->outcome.kind == OUTCOME_COMMITTED ? SQL_ID_COMMITTED
-                                                                       : SQL_ID_PENDING,
-                                  p->head.txid, strcmp(p->id.body, id->body) == 0, 0, false});
+            (struct sql_evidence){
+                held->part->outcome.kind == OUTCOME_COMMITTED ? SQL_ID_COMMITTED : SQL_ID_PENDING,
+                held->part->head.txid, strcmp(held->id.body, asker.id.body) == 0, 0, false});
 }
 
 void ids_free(struct liaison *l)

@@ -26,6 +26,7 @@ void job_free(struct job *job)
         free(job->statement[i].parameter);
     free(job->statement);
     free(job->witness);
+    free(job->id_row);
     ops_free(&job->ops);
     blob_unref(job->payload);
     writer_free(&job->found);
@@ -47,7 +48,8 @@ void job_rewind(struct job *job)
 
 const char *job_name(enum job_kind kind)
 {
-    static const char *const names[] = {"RUN", "ADOPT", "COMMIT", "ROLLBACK", "SURVEY"};
+    static const char *const names[] = {"RUN",    "ADOPT",  "COMMIT", "ROLLBACK",
+                                        "SURVEY", "RECORD", "CHECK"};
     return names[kind];
 }
 

@@ -35,6 +35,7 @@ void liaison_free(struct liaison *l)
         turns_drop(l, p);
     while (l->parts != NULL)
         part_remove(l, l->parts);
+    effects_free(&l->asked);
     survey_free(l);
     ids_free(l);
     free(l->witnesses.witness);
@@ -107,8 +108,8 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
                         struct asker asker)
 {
     struct txid txid = {0};
-    const struct sql_id id = sql_id_of(op->key);
-    asker.takes_unknown = *id.hash != '\0';
+    asker.id = sql_id_of(op->key);
+    asker.takes_branches = sql_key_has(op->key, SQL_MARK_CALLER);
     const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
     if (op->kind != OP_UNCONFIRMED)
         memcpy(txid.b, op->value.data, TXID_BYTES);
@@ -121,10 +122,10 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
         service_abandon(l, &txid, asker);
     else if (op->kind == OP_UNCONFIRMED)
         service_list(l, asker);
-    else if (*id.hash != '\0' && !txid_valid(&txid))
-        ids_asked(l, &id, &txid, asker);
+    else if (*asker.id.hash != '\0' && !txid_valid(&txid))
+        ids_asked(l, &txid, asker);
     else
-        finish_asked(l, &txid, &id, asker);
+        finish_asked(l, &txid, asker);
 }
 
 static bool on_read(struct liaison *l, const struct event *e)
@@ -147,7 +148,7 @@ static bool on_read(struct liaison *l, const struct event *e)
 static bool on_message(struct liaison *l, const struct event *e)
 {
     struct part *p = e->msg->type == MSG_DECIDE ? part_find(l, &e->msg->head.txid) : NULL;
-    if (p != NULL && (p->state == PART_QUEUED || p->state == PART_RUNNING))
+    if (p != NULL && e->msg->decide.outcome.kind == OUTCOME_ABORTED)
         part_not_needed(l, p);
     return e->msg->type == MSG_READ && on_read(l, e);
 }
@@ -178,18 +179,36 @@ static bool on_stored(struct liaison *l, const struct event *e)
 static bool on_loaded(struct liaison *l, const struct event_loaded *loaded)
 {
     const struct sql_name name = sql_name_of(l->config.cluster, l->config.self, &loaded->txid);
-    const struct piece *piece = piece_named(l, &name);
-    struct part *p = piece == NULL ? NULL : piece->part;
-    if (p == NULL || p->state != PART_LOOKING || piece != &p->piece[p->at])
+    struct piece *piece = piece_named(l, &name);
+    if (piece == NULL || piece->part->state != PART_LOOKING || !piece->busy)
         return stray_loaded(l, &name, loaded->record);
-    part_loaded(l, p, loaded->record);
+    adoption_loaded(l, piece, loaded->record);
     return true;
+}
+
+static void on_piece(struct liaison *l, struct piece *piece)
+{
+    struct part *p = piece->part;
+    piece->busy = false;
+    if (p->state == PART_FINISHING && piece->job->status == ASSENT_OK) {
+        finish_piece(l, piece);
+        piece_drop_job(piece);
+    }
+    if (--p->awaited > 0)
+        return;
+    if (p->state == PART_RUNNING)
+        adoption_ran(l, p);
+    else if (p->state == PART_HANDING)
+        handover_recorded(l, p);
+    else if (p->state == PART_CHECKING)
+        handover_checked(l, p);
+    else
+        finish_told(l, p);
 }
 
 static void on_job(struct liaison *l, const struct job *job)
 {
-    const struct piece *piece = piece_named(l, &job->name);
-    struct part *p = piece == NULL ? NULL : piece->part;
+    struct piece *piece = piece_named(l, &job->name);
     if (is_service(l))
         service_called(l, job);
     if (job->connection > l->witnesses.connection)
@@ -198,12 +217,12 @@ static void on_job(struct liaison *l, const struct job *job)
         survey_done(l);
     else if (job->kind == JOB_ADOPT && !job->branch)
         ids_job_done(l, job);
-    else if (p == NULL)
+    else if (piece == NULL)
         stray_told(l, job);
-    else if (p->state == PART_RUNNING)
-        part_ran(l, p);
+    else if (job->kind == JOB_RUN)
+        part_ran(l, piece->part);
     else
-        finish_told(l, p);
+        on_piece(l, piece);
 }
 
 static void on_timer(struct liaison *l, const struct timer *timer)
@@ -222,10 +241,10 @@ static void on_timer(struct liaison *l, const struct timer *timer)
     else if (p->state == PART_QUEUED)
         turns_timer(l, p);
     else if (p->state == PART_AWAITING)
-        part_run(l, p);
-    else if (p->job != NULL)
-        l->host.cut(l->host.arg, p->job);
-    else
+        adoption_run(l, p);
+    else if (p->state == PART_HANDED)
+        handover_check(l, p);
+    else if (!part_cut(l, p))
         finish_tell(l, p);
 }
 

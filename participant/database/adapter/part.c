@@ -15,14 +15,17 @@ static const struct sm_state part_states[] = {
                              SM_TO(PART_INTENDING) | SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
     [PART_INTENDING] = {"INTENDING", SM_TO(PART_RUNNING)},
     [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
-    [PART_LOOKING] = {"LOOKING", SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) | SM_TO(PART_FINISHING)},
-    [PART_RUNNING] = {"RUNNING", SM_TO(PART_LOOKING) | SM_TO(PART_AWAITING) |
-                                     SM_TO(PART_RECALLING) | SM_TO(PART_STORING) |
-                                     SM_TO(PART_FINISHING)},
+    [PART_LOOKING] = {"LOOKING", SM_TO(PART_RUNNING)},
+    [PART_RUNNING] = {"RUNNING", SM_TO(PART_AWAITING) | SM_TO(PART_RECALLING) |
+                                     SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_AWAITING] = {"AWAITING", SM_TO(PART_RUNNING)},
     [PART_RECALLING] = {"RECALLING", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
-    [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_FINISHING)},
+    [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_HANDING) |
+                                       SM_TO(PART_CHECKING) | SM_TO(PART_FINISHING)},
+    [PART_HANDING] = {"HANDING", SM_TO(PART_HANDED) | SM_TO(PART_FINISHING)},
+    [PART_HANDED] = {"HANDED", SM_TO(PART_CHECKING)},
+    [PART_CHECKING] = {"CHECKING", SM_TO(PART_FINISHING)},
     [PART_DECIDED] = {"DECIDED", SM_TO(PART_NOTING)},
     [PART_NOTING] = {"NOTING", SM_TO(PART_FINISHING)},
     [PART_FINISHING] = {"FINISHING",
@@ -55,7 +58,8 @@ static void part_add(struct liaison *l, struct part *p)
     HASH_ADD(hh, l->parts, head.txid, sizeof p->head.txid, p);
     for (struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++)
         HASH_ADD(hh, l->pieces, name.text[0], (unsigned)strlen(piece->name.text), piece);
-    ids_hold(l, p);
+    if (p->job == NULL || p->job->status == ASSENT_OK)
+        ids_hold(l, p);
     l->newest = p->prepare_ts > l->newest ? p->prepare_ts : l->newest;
 }
 
@@ -64,7 +68,10 @@ static void part_free(struct part *p)
     if (p->held != NULL)
         effect_free(p->held);
     job_free(p->job);
-    job_free(p->failed);
+    EACH_PIECE (piece, p)
+        job_free(piece->job);
+    free(p->claim);
+    free(p->asker);
     blob_unref(p->results);
     blob_unref(p->payload);
     blob_unref(p->failure);
@@ -74,6 +81,7 @@ static void part_free(struct part *p)
 void part_remove(struct liaison *l, struct part *p)
 {
     turns_leave(l, p);
+    TAILQ_CONCAT(&l->asked, &p->successors, link);
     ids_release(l, p);
     timer_clear(&l->timers, &p->timer);
     HASH_DELETE(hh, l->parts, p);
@@ -86,6 +94,36 @@ void part_release(struct liaison *l, struct part *p)
 {
     TAILQ_INSERT_TAIL(l->effects, p->held, link);
     p->held = NULL;
+}
+
+void piece_submit(struct liaison *l, struct piece *piece)
+{
+    piece->busy = true;
+    piece->part->awaited++;
+    l->host.submit(l->host.arg, piece->job);
+}
+
+void piece_drop_job(struct piece *piece)
+{
+    job_free(piece->job);
+    piece->job = NULL;
+}
+
+bool part_cut(struct liaison *l, struct part *p)
+{
+    const bool runs = p->job != NULL && !p->job->branch;
+    if (runs)
+        l->host.cut(l->host.arg, p->job);
+    EACH_PIECE (piece, p)
+        if (piece->busy)
+            l->host.cut(l->host.arg, piece->job);
+    return runs || p->awaited > 0;
+}
+
+bool part_fail(struct part *p, uint32_t op, assent_status status, const char *why)
+{
+    return p->group ? job_fail(p->job, status, "statement %u: %s", op + 1, why)
+                    : job_fail(p->job, status, "%s", why);
 }
 
 struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts)
@@ -119,6 +157,31 @@ static void read_call(struct part *p)
     job->txid = p->head.txid;
 }
 
+/* The first operation of each member has that member's id. */
+static void read_keys(const struct liaison *l, struct part *p)
+{
+    struct job *job = p->job;
+    const struct op *op = job->ops.op;
+    const bool marked = job->ops.n > 0 && op->kind != OP_GUARD;
+    p->group = job->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
+    p->for_caller = job->branch && sql_key_has(op->key, SQL_MARK_CALLER);
+    p->claim = xcalloc(p->group ? job->ops.n : 1, sizeof *p->claim);
+    for (uint32_t i = 0; i < job->ops.n; i++) {
+        const struct sql_id id = sql_id_of(op[i].key);
+        p->guarded |= op[i].kind == OP_GUARD;
+        if (op[i].kind != OP_GUARD && *id.hash != '\0' &&
+            (p->claims == 0 || (p->group && !MUTANT(SQL_GROUP_HAS_ONE_ID))))
+            p->claim[p->claims++] = (struct claim){.part = p, .id = id, .op = i};
+        if (job->branch && p->claims > 0)
+            p->piece[i].claim = &p->claim[p->claims - 1];
+    }
+    if (job->branch || p->claims == 0)
+        return;
+    job->id_row = xcalloc(p->claims, sizeof *job->id_row);
+    EACH_CLAIM (claim, p)
+        job->id_row[job->id_rows++] = sql_id_row(&claim->id, l->config.self, &p->head.txid);
+}
+
 /* With the job that would run its statements, which has failed if the operations cannot be read. */
 static struct part *part_new(struct liaison *l, const struct prepared_record *r, hlc_ts prepare_ts)
 {
@@ -136,20 +199,15 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     p->prepare_ts = prepare_ts;
     p->timer = (struct timer){.kind = TIMER_PART, .owner = p};
     p->pieces = pieces;
-    for (uint32_t i = 0; i < job->ops.n; i++)
-        if (job->ops.op[i].kind == OP_GUARD)
-            p->guarded = true;
-        else if (*p->id.hash == '\0')
-            p->id = sql_id_of(job->ops.op[i].key);
-    if (*p->id.hash != '\0' && branches == 0)
-        job->row = sql_id_row(&p->id, l->config.self, &p->head.txid);
+    effects_init(&p->successors);
+    job->branch = branches > 0;
+    read_keys(l, p);
     for (uint32_t i = 0; i < pieces; i++) {
         struct piece *piece = &p->piece[i];
         piece->part = p;
         memcpy(piece->id.b, branches > 0 ? job->ops.op[i].value.data : r->head.txid.b, TXID_BYTES);
         piece->name = sql_name_of(l->config.cluster, l->config.self, &piece->id);
     }
-    job->branch = branches > 0;
     job->name = p->piece[0].name;
     if (is_service(l))
         read_call(p);
@@ -212,9 +270,6 @@ static bool admit(struct liaison *l, struct part *p)
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
         return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
                         SQL_PARTS_MAX, is_service(l) ? "service" : "database");
-    p->has_rival = ids_is_held(l, p);
-    if (p->has_rival && !job->branch) /* A branch is adopted first, so that it is rolled back. */
-        return ids_fail_rival(job);
     if (is_service(l))
         admit_call(l, job);
     else if (!job->branch)
@@ -229,7 +284,10 @@ static bool admit(struct liaison *l, struct part *p)
             return job_fail(job, ASSENT_SQL_FAILED, "%s has waited for longer than its timeout",
                             name);
     }
-    return job->status == ASSENT_OK;
+    if (job->status != ASSENT_OK)
+        return false;
+    ids_refuse_rival(l, p);
+    return job->status == ASSENT_OK || job->branch; /* A branch is adopted, to be rolled back. */
 }
 
 static void restore_proof(struct piece *piece, const struct result *result)
@@ -322,19 +380,15 @@ void part_run(struct liaison *l, struct part *p)
     l->host.submit(l->host.arg, p->job);
 }
 
-/* Begins the adoption of the current branch. */
-static void look_up(struct liaison *l, struct part *p)
+/* D10. Returns the group that still has one of the new part's branches, or NULL. */
+static struct part *predecessor_of(struct liaison *l, struct part *p)
 {
-    job_free(p->job);
-    p->job = job_new(JOB_ADOPT, p->piece[p->at].name);
-    p->job->branch = true;
-    if (*p->id.hash != '\0' && p->at + 1 == p->pieces) {
-        p->job->id = p->id;
-        p->job->now_ms = txid_ms(&p->head.txid);
-        p->job->row = sql_id_row(&p->id, l->config.self, &p->piece[p->at].id);
+    EACH_PIECE (piece, p) {
+        const struct piece *held = piece_named(l, &piece->name);
+        if (held != NULL && part_releases(held->part))
+            return MUTANT(SQL_RELEASE_NOT_AWAITED) ? NULL : held->part;
     }
-    part_move(p, PART_LOOKING);
-    effect_lookup(l->effects, &p->piece[p->at].id);
+    return NULL;
 }
 
 void part_prepare(struct liaison *l, struct effect *prepare)
@@ -342,6 +396,12 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     struct prepared_record r;
     prepared_record_decode(blob_bytes(prepare->record.body), &r); /* the core has just made it */
     struct part *p = part_new(l, &r, prepare->record.ts);
+    struct part *predecessor = predecessor_of(l, p);
+    if (predecessor != NULL) {
+        TAILQ_INSERT_TAIL(&predecessor->successors, prepare, link);
+        part_free(p);
+        return;
+    }
     p->held = prepare;
     if (!admit(l, p)) {
         refuse(l, p);
@@ -353,29 +413,20 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     if (is_service(l))
         intent_write(l, p);
     else if (p->job->branch)
-        look_up(l, p);
+        adoption_begin(l, p);
     else
         turns_join(l, p);
 }
 
-void part_loaded(struct liaison *l, struct part *p, const struct record *outcome)
-{
-    const struct piece *piece = &p->piece[p->at];
-    if (outcome == NULL && txid_ms(&piece->id) >= hlc_to_ms(l->floor)) {
-        part_run(l, p);
-        return;
-    }
-    job_fail(p->job, ASSENT_SQL_FAILED, "%s %s: use a new name for each branch", piece->name.text,
-             outcome != NULL ? "was committed by an earlier transaction"
-                             : "is older than the retention time");
-    part_ran(l, p);
-}
-
+/* The members of a group come back at once, so their ids have to be free. */
 void part_not_needed(struct liaison *l, struct part *p)
 {
+    p->aborted = true;
+    if (p->group)
+        ids_release(l, p);
     if (p->state == PART_QUEUED)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
-    else if (p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
+    else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
         timer_set(&l->timers, &p->timer, l->now_us + GRACE_US);
 }
 
@@ -391,68 +442,22 @@ static struct blob *results_of_branches(const struct part *p)
     return results_encode(result, p->pieces);
 }
 
-/* Returns whether another branch is being adopted. All are tried even after a failure, so that the
- * abort rolls back every one that is prepared. After the last, the job is the first that failed. */
-static bool adopts_next(struct liaison *l, struct part *p)
-{
-    struct piece *piece = &p->piece[p->at];
-    /* D6: a sweep that is already under way could delete this row as soon as it commits. */
-    if (proof_is_in_journal(&piece->proof) && hlc_from_ms(txid_ms(&piece->id)) < l->swept)
-        piece->proof = (struct proof){""};
-    if (p->job->status != ASSENT_OK && p->failed == NULL) {
-        p->failed = p->job;
-        p->job = NULL;
-    }
-    if (++p->at < p->pieces) {
-        look_up(l, p);
-        return true;
-    }
-    if (MUTANT(SQL_LAST_BRANCH_VOTES) && p->job != NULL)
-        return false;
-    if (p->failed != NULL) {
-        job_free(p->job);
-        p->job = p->failed;
-        p->failed = NULL;
-    }
-    return false;
-}
-
-/* An application may send its commit request while its prepare is still running. The wait continues
- * after an abort, so that the branch is rolled back without waiting for its timeout. */
-static bool awaits_branch(struct liaison *l, struct part *p)
-{
-    const uint64_t waited_us = l->now_us - p->queued_us;
-    const uint64_t again_us = l->now_us + waited_us / 4 + 1;
-    if (!p->job->absent || waited_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000) ||
-        again_us >= p->held->deadline_us)
-        return false;
-    if (MUTANT(SQL_BRANCH_NOT_AWAITED))
-        return false;
-    job_rewind(p->job);
-    part_move(p, PART_AWAITING);
-    timer_set(&l->timers, &p->timer, again_us);
-    return true;
-}
-
 void part_ran(struct liaison *l, struct part *p)
 {
-    const bool branch = p->job->branch;
-    if (awaits_branch(l, p))
-        return;
     timer_clear(&l->timers, &p->timer);
-    p->piece[p->at].prepared = p->job->prepared;
-    p->piece[p->at].proof = p->job->proof;
+    p->piece[0].prepared = p->job->prepared;
+    p->piece[0].proof = p->job->proof;
     if (MUTANT(SQL_MAYBE_IS_PREPARED) && p->job->prepared)
         p->job->status = ASSENT_OK;
-    if (branch && adopts_next(l, p))
-        return;
-    if (!branch && p->job->status == ASSENT_CONFLICT)
+    if (p->job->status == ASSENT_CONFLICT)
         turns_learn(l, p->job);
     ids_check(l, p);
 }
 
 void part_vote(struct liaison *l, struct part *p)
 {
+    if (p->group && p->aborted) /* Its ids are no longer held. */
+        job_fail(p->job, ASSENT_CONFLICT, "its group has aborted");
     if (p->job->status != ASSENT_OK) {
         refuse(l, p);
         finish_unvoted(l, p);

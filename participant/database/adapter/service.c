@@ -46,9 +46,7 @@ void service_abandon(struct liaison *l, const struct txid *txid, struct asker as
     if (MUTANT(SERVICE_ABANDONS_ANYTHING))
         finishing = true;
     p->abandoned = true;
-    if (p->job != NULL)
-        l->host.cut(l->host.arg, p->job);
-    else if (finishing)
+    if (!part_cut(l, p) && finishing)
         finish_abandon(l, p);
     liaison_answer(l, asker, ASSENT_OK, NULL);
 }

@@ -54,10 +54,11 @@ uint64_t witnesses_needed_ms(const struct liaison *l)
     return MIN(oldest_ms(all), MIN(all->stored_ms, all->storing_ms));
 }
 
-void witnesses_add(struct liaison *l, const struct part *p, const struct job *job)
+void witnesses_add(struct liaison *l, const struct piece *piece)
 {
     struct witnesses *all = &l->witnesses;
-    const struct piece *piece = &p->piece[p->at];
+    const struct part *p = piece->part;
+    const struct job *job = piece->job;
     struct witness w = {.proof = job->proof,
                         .txid = p->head.txid,
                         .key_ms = job->branch ? txid_ms(&piece->id) : hlc_to_ms(p->prepare_ts),

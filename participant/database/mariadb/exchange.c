@@ -76,8 +76,8 @@ static void append_run(struct mariadb *m, struct job *run)
     }
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
-    if (*run->row.entry != '\0')
-        writer_format(&m->message, ",('%s','%s')", run->row.entry, run->row.name);
+    for (uint32_t i = 0; i < run->id_rows; i++)
+        writer_format(&m->message, ",('%s','%s')", run->id_row[i].entry, run->id_row[i].name);
     writer_format(begin_step(m, STEP_OWN), "XA END '%s'", name);
     writer_format(begin_step(m, STEP_PREPARE), "XA PREPARE '%s'", name);
     if (m->message.len + 1 >= m->message_max) /* The server would hang up. */

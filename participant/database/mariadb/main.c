@@ -8,6 +8,8 @@ int main(int argc, char **argv)
         .program = "assent-mariadb",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "MariaDB or MySQL database.",
+        .observers = "SELECT LEFT(GROUP_CONCAT(DISTINCT event_object_table SEPARATOR ', '), 1000) "
+                     "FROM information_schema.triggers WHERE trigger_schema = DATABASE()",
         .knows = maria_knows,
         .send = maria_send,
         .receive = maria_receive,
@@ -22,6 +24,7 @@ int main(int argc, char **argv)
         .settle = maria_settle,
         .adopt = maria_adopt,
         .recall = maria_recall,
+        .check = maria_check,
         .survey = maria_survey,
     };
     mysql_library_init(0, NULL, NULL);

@@ -101,6 +101,22 @@ void maria_adopt(struct connection *c, const struct adoptions *all, struct job *
         find_proofs(m, &listed, query);
 }
 
+void maria_check(struct connection *c, const struct adoptions *all, struct job *query)
+{
+    struct mariadb *m = maria_of(c);
+    struct adoptions gone = {0};
+    MYSQL_RES *rows = maria_query(m, query, "XA RECOVER");
+    for (uint32_t i = 0; rows != NULL && i < all->n; i++) {
+        struct job *job = all->job[i];
+        job->prepared = is_listed(m, rows, &job->name);
+        if (!job->prepared && *job->proof.text != '\0')
+            gone.job[gone.n++] = job;
+    }
+    mysql_free_result(rows);
+    if (gone.n > 0)
+        maria_find_commits(m, &gone, query);
+}
+
 /* "No such thing" is also the answer while another session has it in hand. */
 void maria_find_fate(struct mariadb *m, struct job *job)
 {

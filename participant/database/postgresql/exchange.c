@@ -95,7 +95,7 @@ static void plan_run(struct writer *steps, const struct job *run)
     if (run->isolation != NULL) /* It has to come before any other statement. */
         writer_u8(steps, STEP_STATEMENT);
     writer_u8(steps, proof_is_in_journal(&run->proof) ? STEP_JOURNAL : STEP_NUMBER);
-    if (proof_is_in_journal(&run->proof) && *run->row.entry != '\0')
+    for (uint32_t i = 0; i < run->id_rows && proof_is_in_journal(&run->proof); i++)
         writer_u8(steps, STEP_ID_ROW);
     for (uint32_t i = run->isolation != NULL; i < run->statements; i++) {
         writer_u8(steps, STEP_STATEMENT);
@@ -120,10 +120,11 @@ static bool send_step(struct postgresql *pg, enum step step)
     const struct job *run = pg->c.job;
     if (step == STEP_FINISH)
         return send_named(pg, job_name(pg->c.finish->kind), "PREPARED", pg->c.finish);
-    if (step == STEP_ID_ROW)
+    if (step == STEP_ID_ROW) {
+        const struct sql_id_row *row = &run->id_row[pg->id_rows_sent++];
         return PQsendQueryPrepared(pg->conn, own_names[STEP_JOURNAL], 2,
-                                   (const char *[]){run->row.entry, run->row.name}, NULL, NULL,
-                                   0) != 0;
+                                   (const char *[]){row->entry, row->name}, NULL, NULL, 0) != 0;
+    }
     if (step == STEP_FINISH_SYNC || step == STEP_SYNC)
         return PQpipelineSync(pg->conn) != 0;
     if (step == STEP_PREPARE)
@@ -282,7 +283,7 @@ static enum exchange go_on(struct postgresql *pg)
 enum exchange pg_send(struct connection *c)
 {
     struct postgresql *pg = pg_of(c);
-    pg->steps.len = pg->sent = pg->received = pg->statements_sent = 0;
+    pg->steps.len = pg->sent = pg->received = pg->statements_sent = pg->id_rows_sent = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
     if (c->finish != NULL)
         writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
@@ -319,7 +320,7 @@ void pg_settle(struct connection *c, struct job *job)
         else
             job->fate = pg_find_fate(pg, job);
         if (job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED && job->branch && job->journaled)
-            pg_record_late(pg, job);
+            pg_record_late(pg, &(struct adoptions){1, {job}}, job);
         return;
     }
     if (pg_rows(pg, job, "ROLLBACK", NULL) < 0) {

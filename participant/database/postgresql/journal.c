@@ -52,14 +52,17 @@ void pg_record(struct connection *c, const struct adoptions *all, struct job *qu
 
 void pg_recorded(struct job *commit)
 {
-    if (commit->kind == JOB_COMMIT && commit->branch && commit->journaled)
+    if (commit->kind != JOB_ROLLBACK && commit->branch && commit->journaled)
         snprintf(commit->proof.text, sizeof commit->proof.text, "%s", commit->name.text);
 }
 
-void pg_record_late(struct postgresql *pg, struct job *commit)
+void pg_record_late(struct postgresql *pg, const struct adoptions *all, struct job *query)
 {
-    commit->journaled = record(pg, &(struct adoptions){1, {commit}}, "local", commit);
-    pg_recorded(commit);
+    const bool written = all->n > 0 && record(pg, all, "local", query);
+    for (uint32_t i = 0; i < all->n; i++) {
+        all->job[i]->journaled = written;
+        pg_recorded(all->job[i]);
+    }
 }
 
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,

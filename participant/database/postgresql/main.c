@@ -8,6 +8,10 @@ int main(int argc, char **argv)
         .program = "assent-postgresql",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "PostgreSQL database.",
+        .observers = "SELECT left(string_agg(t::regclass::text, ', '), 1000) FROM (SELECT tgrelid "
+                     "FROM pg_trigger WHERE tgdeferrable OR NOT tgisinternal UNION SELECT adrelid "
+                     "FROM pg_attrdef WHERE pg_get_expr(adbin, adrelid) ~ "
+                     "'(?<!nextval)[(]|CURRENT_|LOCALTIME') found(t)",
         .knows = pg_knows,
         .send = pg_send,
         .receive = pg_receive,
@@ -23,6 +27,7 @@ int main(int argc, char **argv)
         .adopt = pg_adopt,
         .recall = pg_recall,
         .record = pg_record,
+        .check = pg_check,
         .survey = pg_survey,
     };
     return server_main(&server, argc, argv);

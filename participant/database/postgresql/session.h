@@ -27,7 +27,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed, recall_parsed, record_parsed;
+    bool adoption_parsed, check_parsed, recall_parsed, record_parsed;
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -35,7 +35,7 @@ struct postgresql {
 
     /* The exchange in progress. */
     struct writer steps; /* One byte for each command. */
-    uint32_t sent, received, statements_sent;
+    uint32_t sent, received, statements_sent, id_rows_sent;
     bool reading; /* The answer to the next command is being read. */
     bool uses_kept;
     bool other_owner; /* Another role has prepared the transaction that is to be finished. */
@@ -91,12 +91,13 @@ void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
+void pg_check(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
 
 /* journal.c */
 void pg_record(struct connection *c, const struct adoptions *all, struct job *query);
 /* Records a branch that has turned out to be committed. */
-void pg_record_late(struct postgresql *pg, struct job *commit);
+void pg_record_late(struct postgresql *pg, const struct adoptions *all, struct job *query);
 /* Makes the branch's row the job's proof, if that was written. */
 void pg_recorded(struct job *commit);
 /* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */

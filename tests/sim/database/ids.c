@@ -24,8 +24,9 @@ void ids_check_vote(struct world *w, struct txn *t)
     t->voted = w->questions;
     for (const struct txn *other = w->txn; other < w->txn + w->txns; other++)
         require(w,
-                other == t || t->vote.kind != VOTE_PREPARED || t->untagged || other->untagged ||
-                    other->lost || !may_apply(w, other, t->caller),
+                other == t || t->vote.kind != VOTE_PREPARED ||
+                    (t->grouped && t->outcome.kind == OUTCOME_ABORTED) || t->untagged ||
+                    other->untagged || other->lost || !may_apply(w, other, t->caller),
                 "an id can be applied twice");
 }
 

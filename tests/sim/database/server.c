@@ -20,7 +20,10 @@ static void check_turn(struct world *w, const struct txn *t)
 void server_submit(void *world, struct job *job)
 {
     struct world *w = world;
-    struct work work = {.job = job, .kind = job->kind, .proof = job->proof, .row = job->row};
+    struct work work = {.job = job,
+                        .kind = job->kind,
+                        .proof = job->proof,
+                        .row = job->id_rows > 0 ? *job->id_row : job->row};
     job->journaled = !w->service;
     if (job->kind == JOB_SURVEY && strcmp(job->proof.text, w->swept.text) > 0)
         w->swept = job->proof;
@@ -33,6 +36,8 @@ void server_submit(void *world, struct job *job)
     if (job->kind == JOB_COMMIT && work.txn != NULL && work.txn->commit_lost)
         require(w, decision_is_durable(w, first_of(work.txn)),
                 "a commit that has failed is repeated before its decision is durable");
+    if (job->kind == JOB_ROLLBACK && work.txn != NULL)
+        branches_check_rollback(w, job, work.txn);
     if (w->service)
         service_submitted(w, &work);
     if (job->kind == JOB_RUN && work.txn != NULL && work.txn->guard == ROW)
@@ -70,7 +75,7 @@ static void lose(struct world *w, struct work *work)
     work->job->prepared = work->kind == JOB_RUN;
     if (work->kind == JOB_COMMIT)
         work->txn->commit_lost = true;
-    if (work->kind == JOB_COMMIT || work->kind == JOB_ROLLBACK)
+    if (work->kind == JOB_COMMIT || work->kind == JOB_ROLLBACK || work->kind == JOB_CHECK)
         work->txn->unconfirmed = true;
     if (work->kind == JOB_ROLLBACK)
         work->txn->late = false;
@@ -155,6 +160,16 @@ static void do_work(struct world *w, struct work *work)
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
         job->proof = work->txn->row = (struct proof){"its number"};
+    } else if (work->kind == JOB_RECORD) {
+        if (work->txn->state == PREPARED)
+            work->txn->id_row = work->row;
+    } else if (work->kind == JOB_CHECK) {
+        job->prepared = work->txn->state == PREPARED;
+        work->txn->released |= work->txn->grouped && *work->proof.text == '\0';
+        if (work->txn->state == COMMITTED && *work->proof.text != '\0') {
+            job->fate = FATE_COMMITTED;
+            ids_commit(w, work, job);
+        }
     } else {
         finish(w, work, job);
         if (work->kind == JOB_COMMIT && job->fate == FATE_COMMITTED)
@@ -189,7 +204,8 @@ void server_meddle(struct world *w, struct txn *t)
             w->work[i].done = true;
         }
         ids_fail_over(w);
-    } else if (t->state == PREPARED && first_of(t)->vote.kind == VOTE_PREPARED && !t->restored) {
+    } else if (t->state == PREPARED && first_of(t)->vote.kind == VOTE_PREPARED && !t->restored &&
+               !t->released) {
         t->by_hand = true;
         t->state = one_in(w, 2) ? COMMITTED : ROLLED_BACK;
     } else if (t->state == COMMITTED && first_of(t)->settled && !t->by_hand) {

@@ -61,8 +61,15 @@ static void heard(struct run *r, const struct msg *m)
         struct txn *t = txn_of(r, &m->head.txid);
         t->vote = m->vote.vote;
         ids_check_vote(&r->w, t);
+        if (t->grouped) {
+            t->twin->vote = t->vote;
+            ids_check_vote(&r->w, t->twin);
+        } else {
+            branches_check_vote(&r->w, blob_bytes(m->vote.detail));
+        }
         /* A restart repeats the logged vote, even if an abort has been carried out since (D2). */
-        const bool repeated = t->outcome.kind == OUTCOME_ABORTED && t->pin != r->incarnation;
+        const bool repeated =
+            t->outcome.kind == OUTCOME_ABORTED && (t->pin != r->incarnation || t->split);
         require(&r->w, t->vote.kind != VOTE_PREPARED || repeated || all_are(t, PREPARED),
                 "a vote for what is not prepared");
         require(&r->w,
@@ -74,6 +81,11 @@ static void heard(struct run *r, const struct msg *m)
         txn_of(r, &m->head.txid)->settled = true;
     } else if (m->type == MSG_READ_RESULT && m->read_result.request >= QUESTIONS) {
         ids_check_answer(&r->w, m);
+    } else if (m->type == MSG_READ_RESULT && m->read_result.request >= OF_MEMBER) {
+        branches_check_answer(&r->w, &r->w.txn[m->read_result.request - OF_MEMBER],
+                              m->read_result.status);
+    } else if (m->type == MSG_READ_RESULT && m->read_result.results != NULL) {
+        r->w.txn[m->read_result.request - 1].handed = true;
     } else if (m->type == MSG_READ_RESULT && m->read_result.request <= TXNS) {
         const struct txn *t = &r->w.txn[m->read_result.request - 1];
         require(&r->w,
@@ -249,7 +261,8 @@ static void make_durable(struct run *r, const struct record *record)
     } else {
         struct txn *t = txn_of(r, &record->txid);
         require(&r->w,
-                t->prepared.kind == 0 || (r->w.service && t->diverged) ||
+                t->prepared.kind == 0 || (t->grouped && record->kind == RECORD_ABORTED) ||
+                    (r->w.service && t->diverged) ||
                     (t->state != PREPARED && (t->twin == NULL || t->twin->state != PREPARED)),
                 "the log forgets what is still prepared");
         require(&r->w, t->prepared.kind != 0 || record->kind != RECORD_COMMITTED,
@@ -317,16 +330,27 @@ static void begin(struct run *r)
         t->id = txid_make(wall_ms(r), SQL_BRANCH_ROUTE, prng_u64(&w->prng));
         t->state = one_in(w, 3) ? ABSENT : PREPARED;
         t->late = one_in(w, 3);
+        t->for_caller = one_in(w, 2);
     }
     t->name = sql_name_of(cluster, SELF, &t->id);
     if (t->guard != 0 || w->txns == TXNS || one_in(w, 2))
         return;
     struct txn *twin = &w->txn[w->txns++];
+    t->grouped = !t->untagged && !one_in(w, 3);
     *twin = *t;
+    twin->caller = (t->caller + t->grouped) % IDS;
     twin->id = sql_branch_id(wall_ms(r), BRANCH_MS / 2, prng_u64(&w->prng));
     twin->name = sql_name_of(cluster, SELF, &twin->id);
     twin->twin = t;
     t->twin = twin;
+}
+
+static struct sql_key key_of(const struct txn *t, bool with_id, bool for_caller)
+{
+    const struct sql_id id = id_of(t->caller);
+    const struct sql_key key = sql_id_attach(sql_key_of("db"), with_id ? &id : NULL);
+    return sql_key_mark(sql_key_mark(key, for_caller ? SQL_MARK_CALLER : ""),
+                        t->grouped ? SQL_MARK_GROUP : "");
 }
 
 static void send_prepare(struct run *r, struct txn *t)
@@ -335,12 +359,12 @@ static void send_prepare(struct run *r, struct txn *t)
     sql_statement_write(
         &statement, bytes_of_text(t->guard == ROW ? "UPDATE t SET n = 1 WHERE id = 7" : "SELECT 1"),
         1, NULL, 0);
-    const struct sql_id id = id_of(t->caller);
-    const struct sql_key key = sql_id_attach(sql_key_of("db"), t->untagged ? NULL : &id);
+    const struct sql_key key = key_of(t, !t->untagged, t->for_caller);
+    const struct sql_key second = key_of(t->grouped ? t->twin : t, t->grouped, false);
     const struct op op[] = {
         {.kind = OP_BRANCH, .key = bytes_of_text(key.text), .value = bytes_of(t->id.b, TXID_BYTES)},
         {.kind = OP_BRANCH,
-         .key = bytes_of_text("db"),
+         .key = bytes_of_text(second.text),
          .value = bytes_of((t->twin == NULL ? t : t->twin)->id.b, TXID_BYTES)},
         {.kind = OP_SQL, .key = bytes_of_text(key.text), .value = writer_view(&statement)},
         {.kind = OP_GUARD, .key = bytes_of(&t->guard, 1)},
@@ -364,8 +388,8 @@ static void send_prepare(struct run *r, struct txn *t)
 static void send_read(struct run *r, const struct txn *t, enum op_kind kind, uint64_t request)
 {
     struct msg *m = msg_new(MSG_READ, NULL);
-    const struct sql_id id = id_of(t->caller);
-    const struct sql_key key = sql_id_attach(sql_key_of("db"), request >= QUESTIONS ? &id : NULL);
+    const struct sql_key key =
+        key_of(t, request >= OF_MEMBER, t->for_caller && request < OF_MEMBER);
     m->read.request = request;
     m->read.ops = ops_encode(&(struct op){.kind = kind,
                                           .key = bytes_of_text(key.text),
@@ -379,12 +403,17 @@ static void coordinate(struct run *r, struct txn *t, bool faults)
     if (faults && t->late && t->state == PREPARED)
         return;
     if (t->outcome.kind == OUTCOME_NONE) {
-        if (t->vote.kind == VOTE_ABORTED || !faults || one_in(&r->w, 10))
+        if (t->vote.kind == VOTE_ABORTED || !faults || one_in(&r->w, t->grouped ? 5 : 10))
             t->outcome = (struct outcome){OUTCOME_ABORTED, 0, ASSENT_RECOVERED};
         else if (t->vote.kind == VOTE_PREPARED)
             t->outcome = (struct outcome){OUTCOME_COMMITTED, t->vote.prepare_ts, ASSENT_OK};
         else
             send_prepare(r, t);
+        if (t->grouped)
+            t->twin->outcome = t->outcome;
+    } else if (t->outcome.kind == OUTCOME_COMMITTED && t->grouped && one_in(&r->w, 8)) {
+        t = one_in(&r->w, 2) ? t : t->twin;
+        send_read(r, t, OP_FINISHED, OF_MEMBER + (uint64_t)(t - r->w.txn));
     } else if (t->outcome.kind == OUTCOME_COMMITTED && one_in(&r->w, 4)) {
         send_read(r, t, OP_FINISHED, (uint64_t)(t - r->w.txn) + 1);
     } else if (!t->settled && t->pin != 0) {
@@ -401,6 +430,8 @@ static void any_step(struct run *r, bool faults)
     struct world *w = &r->w;
     uint64_t what = prng_below(&w->prng, 100);
     struct txn *t = &w->txn[prng_below(&w->prng, (uint64_t)w->txns)];
+    if (faults)
+        branches_step(w, t);
     if (faults && sql_is_branch(&t->id) && t->state == ABSENT && one_in(w, 30)) {
         t->state = PREPARED; /* The application's prepare was slower than its commit request. */
     } else if (what < 2) {
@@ -460,6 +491,8 @@ static const char *run_seed(uint64_t seed, bool service)
     static struct run r;
     r = (struct run){.w.now_us = 1, .w.service = service};
     prng_seed(&r.w.prng, seed);
+    if (!service)
+        combiner_simulate(&r.w);
     r.w.fails_over = one_in(&r.w, 3);
     start(&r);
     begin(&r);
@@ -509,6 +542,7 @@ int main(int argc, char **argv)
 #define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name, service);
     bool service = false;
     DATABASE_MUTANT_MAP(FIND)
+    GROUP_MUTANT_MAP(FIND)
     service = true;
     SERVICE_MUTANT_MAP(FIND)
     printf("%lu passed, %lu failed\n", all - failed, failed);

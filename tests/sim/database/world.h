@@ -14,6 +14,7 @@
 #define IDS       4
 #define KEEP_MS   100000u
 #define WALL_MS   UINT64_C(1800000000000)
+#define OF_MEMBER 100  /* The requests in which members ask for their own fate begin here. */
 #define QUESTIONS 1000 /* The numbers of requests for evidence begin here. */
 #define ROW       'r'
 
@@ -33,6 +34,10 @@ struct txn {
     int caller;       /* Its id. Every receipt is lost, so transactions share their ids freely. */
     bool untagged;    /* A released gateway has sent it, without the id. */
     uint64_t voted;   /* The number of requests for evidence when it voted. */
+    bool grouped;     /* Its twin is another member of its group, with another id. */
+    bool split;       /* One of the two has been submitted again. */
+    bool released;    /* Its group has aborted, and it is an orphan again. */
+    bool for_caller, handed; /* Its application offers to commit it, and has been allowed to. */
     /* at the coordinators */
     struct vote vote;
     struct outcome outcome;
@@ -116,6 +121,15 @@ void ids_commit(struct world *w, const struct work *work, struct job *job);
 void ids_survey(struct world *w, const struct work *work, struct job *job);
 void ids_fail_over(struct world *w);
 void ids_judge(struct world *w);
+
+/* branches.c */
+void branches_step(struct world *w, struct txn *t);
+void branches_check_vote(struct world *w, struct bytes detail);
+void branches_check_rollback(struct world *w, const struct job *job, struct txn *t);
+void branches_check_answer(struct world *w, const struct txn *t, assent_status status);
+
+/* combiner.c: a run of the client's combiner, which uses only the world's time and randomness. */
+void combiner_simulate(struct world *w);
 
 /* service.c: what differs if the server is a service. */
 void service_submitted(struct world *w, const struct work *work);

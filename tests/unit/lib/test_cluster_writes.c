@@ -214,7 +214,7 @@ static void a_majority_prefix_is_neither_split_nor_joined(void **state)
 static struct map *for_older(const struct cluster *c, struct map *m)
 {
     struct blob *encoded = map_encode(m, false);
-    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded));
+    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded), 0);
     map_free(m);
     m = older == NULL ? NULL : map_decode(blob_bytes(older));
     assert_true((m == NULL) == (older == NULL));

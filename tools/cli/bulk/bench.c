@@ -40,6 +40,8 @@ enum {
     OPTION_ADD,
     OPTION_SQL,
     OPTION_NO_WAIT,
+    OPTION_COMBINE,
+    OPTION_FAIL,
 };
 
 enum bench_phase { BENCH_WARMING, BENCH_RUNNING, BENCH_DRAINING };
@@ -94,6 +96,9 @@ static const struct argp_option options[] = {
      "Run this in databases instead; its parameter is a number from 1 to --keys", 0},
     {"no-wait", OPTION_NO_WAIT, NULL, 0,
      "Continue as soon as the outcome is decided, without waiting for the databases to commit", 0},
+    {"combine", OPTION_COMBINE, NULL, 0, "Send transactions that wait at the same time as one", 0},
+    {"fail", OPTION_FAIL, "PERCENT", 0,
+     "With --sql, the percentage of transactions that fail a check (default: 0)", 0},
     {0},
 };
 
@@ -132,6 +137,11 @@ static int option(struct command_call *call, int key, char *arg)
     case OPTION_SQL:
         c->sql = arg;
         return 0;
+    case OPTION_COMBINE:
+        c->combines = true;
+        return 0;
+    case OPTION_FAIL:
+        return command_number("--fail", arg, 0, 99, &c->fail_percent);
     case OPTION_NO_WAIT:
         c->no_wait = true;
         return 0;
@@ -247,13 +257,15 @@ static void shuffle(struct bench_call *b)
 static assent_status build_sql(struct bench_call *b, assent_txn *t)
 {
     assent_status status = b->config.no_wait ? assent_txn_no_wait(t) : ASSENT_OK;
+    const bool fails =
+        b->phase == BENCH_RUNNING && prng_below(&b->prng, 100) < (uint64_t)b->config.fail_percent;
     shuffle(b);
     for (int i = 0; status == ASSENT_OK && i < b->config.participants; i++) {
         char number[24];
         int len = snprintf(number, sizeof number, "%" PRIu64, 1 + zipf_next(&b->zipf, &b->prng));
-        status =
-            assent_sql(t, b->result.part[b->order[i]].name, b->config.sql,
-                       &(assent_value){ASSENT_NUMBER, number, (size_t)len}, 1, ASSENT_ANY_ROWS);
+        status = assent_sql(t, b->result.part[b->order[i]].name, b->config.sql,
+                            &(assent_value){ASSENT_NUMBER, number, (size_t)len}, 1,
+                            fails && i == 0 ? INT32_MAX : ASSENT_ANY_ROWS);
     }
     return status;
 }
@@ -364,6 +376,8 @@ static void on_commit(assent_txn *t, assent_status status, const assent_commit_i
     struct bench_call *b = c->bench;
     b->busy--;
     b->result.committed_all += status == ASSENT_OK;
+    if (status == ASSENT_OK)
+        b->result.attempts += 1.0 / assent_txn_group_size(t);
     assent_txn_free(t);
     switch (b->phase) {
     case BENCH_WARMING:
@@ -387,6 +401,8 @@ static void client_next(struct bench_client *c)
     struct bench_call *b = c->bench;
     assent_txn *t = assent_txn_new(b->db);
     assent_status status = b->config.sql != NULL ? build_sql(b, t) : build(b, t);
+    if (status == ASSENT_OK && b->config.combines)
+        status = assent_txn_combine(t, true);
     if (status == ASSENT_OK)
         status = assent_commit_uv(t, 0, on_commit, c);
     b->busy += status == ASSENT_OK;

@@ -8,11 +8,11 @@
 #include "lib/base/limits.h"
 
 struct bench_config {
-    int64_t clients, participants, among, seconds, keys, value_size, read_percent;
+    int64_t clients, participants, among, seconds, keys, value_size, read_percent, fail_percent;
     double zipf;
     bool adds;
     const char *sql; /* NULL: keys */
-    bool no_wait;
+    bool no_wait, combines;
 };
 
 #define BENCH_STATUSES 64
@@ -33,6 +33,7 @@ struct bench_result {
     bool has_syncs;
     uint64_t syncs; /* of all nodes, for what was committed from the warm-up on */
     uint64_t committed_all;
+    double attempts; /* Each committed transaction adds its share of one. */
 };
 
 void bench_count(struct bench_result *r, assent_status status, const assent_commit_info *info);

@@ -31,6 +31,11 @@ static double mean(uint64_t sum, uint64_t n)
     return n == 0 ? 0 : (double)sum / (double)n;
 }
 
+static double group_size(const struct bench_result *r)
+{
+    return r->committed_all == 0 ? 1 : (double)r->committed_all / r->attempts;
+}
+
 static uint64_t failed(const struct bench_result *r)
 {
     uint64_t n = 0;
@@ -79,6 +84,7 @@ static void show_json(const struct bench_config *config, const struct bench_resu
     json_object_set_new(json, "participants", parts);
     json_object_set_new(json, "syncs_per_transaction",
                         r->has_syncs ? json_real(mean(r->syncs, r->committed_all)) : json_null());
+    json_object_set_new(json, "group_size", json_real(group_size(r)));
     command_json_print(json);
 }
 
@@ -131,6 +137,8 @@ static void show_table(const struct bench_config *config, const struct bench_res
     printf("\n");
     if (h->n > 0)
         show_latency(h);
+    if (config->combines || group_size(r) > 1)
+        printf("groups         %.1f transactions on average\n", group_size(r));
     if (r->has_syncs)
         printf("syncs          %.2f per committed transaction, all nodes together\n",
                mean(r->syncs, r->committed_all));

@@ -25,6 +25,7 @@
 #include "lib/system/clock.h"
 #include "tools/gateway/api/inquiry.h"
 #include "tools/gateway/api/losses.h"
+#include "tools/gateway/api/preferences.h"
 #include "tools/gateway/api/render.h"
 #include "tools/gateway/api/results.h"
 #include "lib/wire/random.h"
@@ -48,7 +49,10 @@ struct once {
     struct loss loss;       /* One that may have discarded its writes, unless to_ms is 0. */
     assent_version version; /* That of the commit. */
     enum receipt_origin origin;
-    int asked; /* The index of the database that is being asked. */
+    json_t *yours; /* The branches that the caller is to commit, or NULL. */
+    struct preferences preferences;
+    bool grouped; /* This request's own commit was that of a group. */
+    int asked;    /* The index of the database that is being asked. */
 
     struct retry retry;
     uv_timer_t pause;
@@ -80,6 +84,7 @@ static void on_closed(uv_handle_t *pause)
     struct once *o = pause->data;
     plan_free(&o->plan);
     json_decref(o->results);
+    json_decref(o->yours);
     writer_free(&o->key);
     free(o);
 }
@@ -169,6 +174,8 @@ static void tell_committed(struct once *o, json_t *results)
                   render_txid(&o->version.txid), "timestamp", render_timestamp(o->version.ts),
                   "session", render_session(o->db, o->version.ts), "databases",
                   o->undone != 0 ? "mixed" : o->databases, "results", results);
+    if (json_array_size(o->yours) > 0)
+        json_object_set(json, "yours", o->yours);
     if (mixed == NULL && o->loss.to_ms != 0)
         json_object_set_new(json, "warning",
                             json_sprintf("%s. If the transaction wrote any keys, check them; GET "
@@ -233,7 +240,7 @@ static void on_database_answered(assent_status status, assent_list *list, const 
         o->undone = node;
     if (status == ASSENT_UNKNOWN)
         o->unsure = node;
-    if (o->undone == o->unsure)
+    if (o->undone == o->unsure || (status == ASSENT_OK && o->grouped && o->undone == node))
         o->undone = 0;
     ask_databases(o);
 }
@@ -457,8 +464,13 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
     if (status == ASSENT_OK) {
         o->version = (assent_version){.ts = info->commit_ts, .txid = info->txid};
         o->undone = admin_txn_state(t).undone;
-        if (o->undone != 0) /* It is asked again, because it may only be unsure. */
+        if (o->undone != 0) /* It may only be unsure, or mean another member of the group. */
             o->receipt.databases = admin_txn_databases(t);
+        else if (o->preferences.takes_branches)
+            o->yours = preferences_handed(&o->plan, t);
+        if (receipt_committed(&o->receipt))
+            preferences_report(&o->preferences, t, o->request);
+        o->grouped = assent_txn_group_size(t) > 1;
         if (o->plan.has_sql)
             o->databases = assent_txn_finished(t) == ASSENT_OK ? "committed" : "unconfirmed";
         if (receipt_committed(&o->receipt) && results_wanted(&o->plan))
@@ -487,6 +499,7 @@ static void attempt(struct once *o)
         return;
     }
     admin_txn_set_id(t, &o->inquiry.id);
+    preferences_apply(&o->preferences, t);
     if (receipt_committed(&o->receipt) && !plan_build(&o->plan, t, &no))
         answer_refusal(o, &no);
     else if ((status = receipt_claim(t, writer_view(&o->key), &o->receipt,
@@ -543,7 +556,8 @@ void once_commit(struct request *r)
     struct once *o = once_new(r);
     if (o == NULL)
         return;
-    if (!plan_parse(writer_view(&r->body), receipts, &o->plan, &no)) {
+    if (!plan_parse(writer_view(&r->body), receipts, &o->plan, &no) ||
+        !preferences_read(r, &o->plan, &o->preferences, &no)) {
         answer_refusal(o, &no);
         return;
     }

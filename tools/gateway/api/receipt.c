@@ -52,7 +52,7 @@ assent_status receipt_claim(assent_txn *t, struct bytes key, const struct receip
     writer_format(&text, "receipt %s %u %s ", r->fingerprint, r->keep_ms, r->reason);
     if (receipt_committed(r)) {
         const uint32_t tag = (uint32_t)random_bits() | 1;
-        admin_txn_set_tag(t, tag);
+        admin_txn_set_tag(t, tag, text.len);
         const struct participants databases = admin_txn_databases(t);
         writer_format(&text, "%08x%s", tag, databases.n > 0 ? " SQL" : "");
         for (int i = 0; i < databases.n; i++)

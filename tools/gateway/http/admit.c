@@ -11,10 +11,13 @@ static bool take_parameter(struct request *r, const char *name, const char *valu
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (strcasecmp(name + strlen("Assent-"), known[i]) == 0)
             return target_add(&r->target, known[i], bytes_of(value, strlen(value)), no);
-    return refuse_invalid(no,
-                          "unknown header %.64s; the gateway accepts Assent-Level, Assent-Bound, "
-                          "Assent-Session, Assent-Timestamp and Assent-Timeout",
-                          name);
+    if (strcasecmp(name, "Assent-Combine") == 0 || strcasecmp(name, "Assent-Finish") == 0)
+        return true; /* See api/preferences.h. */
+    return refuse_invalid(
+        no,
+        "unknown header %.64s; the gateway accepts Assent-Level, Assent-Bound, "
+        "Assent-Session, Assent-Timestamp, Assent-Timeout, Assent-Combine and Assent-Finish",
+        name);
 }
 
 /* Ignoring one of these headers could commit something that the caller did not ask for. */

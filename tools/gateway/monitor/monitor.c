@@ -8,6 +8,7 @@
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/monitor/exposition.h"
+#include "tools/gateway/monitor/group_metrics.h"
 #include "tools/gateway/monitor/metrics.h"
 #include "tools/gateway/monitor/overview.h"
 #include "tools/gateway/monitor/verifier.h"
@@ -90,6 +91,7 @@ static void on_all_heard(struct round *round)
     round->text.len = 0;
     if (!round->for_page) {
         write_own_metrics(&round->gateway->counts, &round->text);
+        group_metrics_write(admin_combining(round->gateway->db), &round->text);
         verifier_write_metrics(round->gateway->verifier, &round->text);
     }
     round->work.data = round;

@@ -7,11 +7,14 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 
@@ -51,6 +54,31 @@ public final class AssentClient {
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
+        return Commit.fromJson(put(id, operations, new HashMap<>()));
+    }
+
+    /**
+     * Commits, and offers to finish the branches on the application's own connections.
+     *
+     * @param commitsBranch commits the prepared branch with the given name, and returns false after any error
+     */
+    public void commit(String id, Operations operations, Predicate<String> commitsBranch) {
+        boolean finished = true;
+        for (JsonNode name : put(id, operations, new HashMap<>(Map.of("Prefer", "assent-finish=caller"))).path("yours")) {
+            finished &= commitsBranch.test(name.asText());
+        }
+        // The look-up makes the participants finish the rest, and reports a mixed outcome.
+        try {
+            if (finished || outcome(id).isPresent()) {
+                return;
+            }
+        } catch (AbortedException | RefusedException e) {
+            // The transaction has committed, so these answers must not reach the caller.
+        }
+        throw new UnknownException(Transport.failure("UNKNOWN", "it has committed, but a branch is unconfirmed"), id);
+    }
+
+    private JsonNode put(String id, Operations operations, Map<String, String> headers) {
         ObjectNode body = Transport.object();
         ArrayNode list = body.putArray("ops").addAll(operations.list);
         if (operations instanceof Transaction transaction) {
@@ -59,7 +87,10 @@ public final class AssentClient {
         if (!operations.waits) {
             body.put("nowait", true);
         }
-        return Commit.fromJson(call("PUT", id, body.toString().getBytes(UTF_8)));
+        if (operations.combine != null) {
+            headers.merge("Prefer", "assent-combine=" + operations.combine, (first, second) -> first + ", " + second);
+        }
+        return call("PUT", id, body.toString().getBytes(UTF_8), headers);
     }
 
     /** Commits the function's operations. If a key that it read has changed, the function is called again. */
@@ -87,13 +118,13 @@ public final class AssentClient {
      * @throws AbortedException if the id has aborted
      */
     public Optional<Commit> outcome(String id) {
-        return Optional.of(call("GET", id, NO_BODY)).filter(answer -> !answer.has("reason")).map(Commit::fromJson);
+        return Optional.of(call("GET", id, NO_BODY, Map.of())).filter(answer -> !answer.has("reason")).map(Commit::fromJson);
     }
 
     /** Returns the commit of an id if there is one. Otherwise it makes sure that the id never commits. */
     public Optional<Commit> cancel(String id) {
         try {
-            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY)));
+            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY, Map.of())));
         } catch (AbortedException e) {
             return Optional.empty();
         }
@@ -130,7 +161,7 @@ public final class AssentClient {
 
     private List<Branch> newBranches(String database, Duration within, int count, boolean persists) {
         JsonNode answer = transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
-                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, persists);
+                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, persists, Map.of());
         Branch first = new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
                 Transport.list(answer.get("prepare"), JsonNode::asText),
                 Transport.list(answer.path("prepare_with_id"), JsonNode::asText));
@@ -174,8 +205,8 @@ public final class AssentClient {
         return transport.call("GET", path, NO_BODY, null);
     }
 
-    private JsonNode call(String method, String id, byte[] body) {
-        return transport.call(method, "/v1/txn/" + Bytes.of(id).percentEncoded(), body, id);
+    private JsonNode call(String method, String id, byte[] body, Map<String, String> headers) {
+        return transport.call(method, "/v1/txn/" + Bytes.of(id).percentEncoded(), body, id, true, headers);
     }
 
     /** The settings of a client. */

@@ -26,6 +26,8 @@ public sealed class Operations permits Transaction {
 
     final ArrayNode list = NODES.arrayNode();
     final Set<Bytes> written = new HashSet<>();
+    /** If this is null, the cluster file decides. */
+    Boolean combine;
     boolean waits = true;
 
     public Operations() {
@@ -185,6 +187,17 @@ public sealed class Operations permits Transaction {
     /** Includes a branch that the application has prepared under a name from {@link AssentClient#newBranch}. */
     public Operations branch(String name) {
         return append(operation("branch").put("name", name));
+    }
+
+    /** Allows or forbids the gateway to commit these operations in one group with those of other requests. */
+    public Operations combine(boolean allowed) {
+        combine = allowed;
+        return this;
+    }
+
+    /** Returns whether {@link #combine} has been called. */
+    public boolean hasChosenCombining() {
+        return combine != null;
     }
 
     /** Makes the commit return as soon as it is decided, possibly before the databases have applied it. */

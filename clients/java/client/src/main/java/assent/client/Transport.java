@@ -143,11 +143,11 @@ final class Transport {
 
     /** Returns the response, which may also say that a key or an outcome was not found. */
     JsonNode call(String method, String path, byte[] body, String id) {
-        return call(method, path, body, id, true);
+        return call(method, path, body, id, true, Map.of());
     }
 
     /** A call that does not persist tries each gateway only once. */
-    JsonNode call(String method, String path, byte[] body, String id, boolean persists) {
+    JsonNode call(String method, String path, byte[] body, String id, boolean persists, Map<String, String> more) {
         if (body.length > MAX_BODY_BYTES) {
             throw new RefusedException(failure("TOO_LARGE", "the transaction is too large; split it"), id);
         }
@@ -160,6 +160,7 @@ final class Transport {
         do {
             String base = url;
             Map<String, String> headers = authorization();
+            headers.putAll(more);
             if (mayHaveDecided && method.equals("PUT")) {
                 headers.put("Idempotency-Age", Long.toString((System.nanoTime() - firstNanos) / 1_000_000 + 1));
             }

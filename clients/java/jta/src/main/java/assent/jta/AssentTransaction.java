@@ -370,16 +370,7 @@ final class AssentTransaction implements Transaction {
             throws RollbackException, HeuristicMixedException, HeuristicRollbackException, SystemException {
         MixedException mixed = null;
         try {
-            for (DatabaseBranch branch : databases.writers) {
-                branch.handOver();
-                operations.branch(branch.name());
-            }
-            if (!manager.waitsForDatabases) {
-                operations.noWait();
-            }
-            if (!operations.isEmpty()) {
-                manager.client.commit(finalId, operations);
-            }
+            databases.submit(finalId, operations, chosenId == null);
         } catch (AbortedException | RefusedException e) {
             reportAbort(e);
         } catch (MixedException e) {

@@ -23,6 +23,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import javax.sql.DataSource;
 
@@ -36,6 +37,9 @@ public final class AssentTransactionManager
     final Executor background = Executors.newCachedThreadPool(this::daemon);
     volatile XaRecovery recovery;
     volatile boolean onePhase;
+    final AtomicInteger deciding = new AtomicInteger();
+    public volatile int ownCommitFrom = 1;
+    public volatile boolean combines = true;
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
     volatile Duration overlapThreshold = Duration.ofMillis(5);

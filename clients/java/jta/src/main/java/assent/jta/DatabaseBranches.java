@@ -2,6 +2,7 @@ package assent.jta;
 
 import static jakarta.transaction.Status.STATUS_PREPARING;
 
+import assent.client.Operations;
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -56,6 +57,38 @@ final class DatabaseBranches {
                 branch.prepare();
             }
         }
+    }
+
+    /**
+     * Sends the commit request, and releases the writers' connections. Nobody can see that a transaction with only
+     * branches and a generated id shares its txid. While the manager is not busy, the participants commit the
+     * branches, because they work in parallel.
+     */
+    void submit(String id, Operations operations, boolean generatedId) {
+        AssentTransactionManager manager = transaction.manager;
+        boolean plain = operations.isEmpty() && !writers.isEmpty() && writers.stream().allMatch(DatabaseBranch::isNear);
+        boolean own = manager.deciding.incrementAndGet() >= manager.ownCommitFrom && plain && manager.waitsForDatabases;
+        try {
+            writers.forEach(branch -> operations.branch(branch.name()));
+            if (plain && generatedId && !operations.hasChosenCombining() && manager.combines) {
+                operations.combine(true);
+            }
+            if (own) {
+                manager.client.commit(id, operations, this::commitWriter);
+            } else if (!operations.isEmpty()) {
+                writers.forEach(DatabaseBranch::handOver);
+                manager.client.commit(id, manager.waitsForDatabases ? operations : operations.noWait());
+            }
+        } finally {
+            manager.deciding.decrementAndGet();
+            if (own) {
+                writers.forEach(DatabaseBranch::handOver);
+            }
+        }
+    }
+
+    private boolean commitWriter(String name) {
+        return writers.stream().anyMatch(branch -> branch.name().equals(name) && branch.commitPrepared());
     }
 
     void finishReaders(boolean commit) {

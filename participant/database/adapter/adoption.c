@@ -1,0 +1,85 @@
+/* Finds the branches that an application has prepared. All branches of a part are examined at once,
+ * and even after a failure, so that an abort can roll back every one that is prepared. */
+#include "participant/database/adapter/part.h"
+
+void adoption_begin(struct liaison *l, struct part *p)
+{
+    part_move(p, PART_LOOKING);
+    EACH_PIECE (piece, p) {
+        struct job *job = piece->job = job_new(JOB_ADOPT, piece->name);
+        job->branch = true;
+        if (piece->claim != NULL) {
+            job->id = piece->claim->id;
+            job->now_ms = txid_ms(&p->head.txid);
+            job->row = sql_id_row(&job->id, l->config.self, &piece->id);
+        }
+        piece->busy = true;
+        p->awaited++;
+        effect_lookup(l->effects, &piece->id);
+    }
+}
+
+void adoption_run(struct liaison *l, struct part *p)
+{
+    part_move(p, PART_RUNNING);
+    timer_set(&l->timers, &p->timer, p->held->deadline_us);
+    EACH_PIECE (piece, p)
+        if (piece->job != NULL && piece->job->status == ASSENT_OK)
+            piece_submit(l, piece);
+    if (p->awaited == 0)
+        adoption_ran(l, p);
+}
+
+void adoption_loaded(struct liaison *l, struct piece *piece, const struct record *outcome)
+{
+    if (outcome != NULL || txid_ms(&piece->id) < hlc_to_ms(l->floor))
+        job_fail(piece->job, ASSENT_SQL_FAILED, "%s %s: use a new name for each branch",
+                 piece->name.text,
+                 outcome != NULL ? "was committed by an earlier transaction"
+                                 : "is older than the retention time");
+    piece->busy = false;
+    if (--piece->part->awaited == 0)
+        adoption_run(l, piece->part);
+}
+
+static void take_result(struct liaison *l, struct piece *piece)
+{
+    struct part *p = piece->part;
+    struct job *job = piece->job;
+    piece->prepared = job->prepared;
+    piece->has_id_row = piece->claim != NULL && *job->row.entry == '\0';
+    /* D6: a sweep that is already under way could delete this row as soon as it commits. */
+    if (!proof_is_in_journal(&job->proof) || hlc_from_ms(txid_ms(&piece->id)) >= l->swept)
+        piece->proof = job->proof;
+    if (MUTANT(SQL_LAST_BRANCH_VOTES) && piece + 1 < p->piece + p->pieces)
+        job->status = ASSENT_OK;
+    ids_take_finding(p, (uint32_t)(piece - p->piece), job);
+    piece_drop_job(piece);
+}
+
+/* An application may send its commit request while its prepare is still running. The wait continues
+ * after an abort, so that the branch is rolled back without waiting for its timeout. */
+void adoption_ran(struct liaison *l, struct part *p)
+{
+    const uint64_t waited_us = l->now_us - p->queued_us;
+    const uint64_t again_us = l->now_us + waited_us / 4 + 1;
+    bool waits = false, may_wait = !p->group && waited_us < SQL_BRANCH_WAIT_MS * UINT64_C(1000) &&
+                                   again_us < p->held->deadline_us;
+    if (MUTANT(SQL_BRANCH_NOT_AWAITED))
+        may_wait = false;
+    EACH_PIECE (piece, p) {
+        if (piece->job != NULL && piece->job->absent && may_wait) {
+            job_rewind(piece->job);
+            waits = true;
+        } else if (piece->job != NULL) {
+            take_result(l, piece);
+        }
+    }
+    if (waits) {
+        part_move(p, PART_AWAITING);
+        timer_set(&l->timers, &p->timer, again_us);
+    } else {
+        timer_clear(&l->timers, &p->timer);
+        ids_check(l, p);
+    }
+}

@@ -1,0 +1,25 @@
+/* How a caller wants its transaction to be committed. This is not part of the body, so a repeat may
+ * differ in it. Released gateways reject an unknown Assent- header, but ignore the same setting in
+ * Prefer (RFC 7240). */
+#ifndef TOOLS_GATEWAY_API_PREFERENCES_H
+#define TOOLS_GATEWAY_API_PREFERENCES_H
+
+#include "lib/cluster/cluster.h"
+#include "tools/gateway/api/plan.h"
+#include "tools/gateway/http/request.h"
+
+struct preferences {
+    enum combine combine;
+    bool takes_branches;
+};
+
+bool preferences_read(const struct request *r, const struct plan *plan, struct preferences *out,
+                      struct refusal *no);
+/* Call it before the transaction gets its operations. */
+void preferences_apply(const struct preferences *p, assent_txn *t);
+/* Describes a committed transaction's group in a header of the response. */
+void preferences_report(const struct preferences *p, const assent_txn *t, struct request *r);
+/* Returns a new array with the branches that the caller is to commit. */
+json_t *preferences_handed(const struct plan *plan, const assent_txn *t);
+
+#endif
