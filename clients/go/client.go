@@ -41,6 +41,8 @@ type Client struct {
 	// events or other operations, and neither sets nor reads its id. Such a commit has no outcome to look up.
 	// Set the field before you use the client.
 	OnePhase bool
+	// Combine allows the gateway to commit transactions in groups. Set the field before you use the client.
+	Combine bool
 
 	gateways []*gateway
 	current  atomic.Int32

@@ -107,6 +107,9 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
+	if c.Combine {
+		req.Header.Set("Prefer", "assent-combine=true")
+	}
 	if !r.untimed {
 		req.Header.Set("Assent-Timeout", milliseconds(limit))
 	}

@@ -34,14 +34,19 @@ export class Client {
    * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
    * without the gateway, and a database's errors at the commit keep their own types.
    * @param {string | string[]} [url]
-   * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean}} [options]
+   * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean}} [options]
+   *   `combine` allows or forbids the gateway to commit transactions in groups.
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, ...others } = options;
+    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, ...others } = options;
     const [unknown] = Object.keys(others);
-    if (unknown) throw new TypeError(`unknown option ${unknown}; the options are token, timeoutMs, idPrefix and onePhase`);
+    if (unknown) {
+      throw new TypeError(`unknown option ${unknown}; the options are token, timeoutMs, idPrefix, onePhase and combine`);
+    }
+    if (typeof (combine ?? false) !== "boolean") throw new TypeError("combine must be true or false");
     if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
     this.#transport = new Transport([url].flat(), token, timeoutMs);
+    if (combine !== undefined) this.#transport.headers.Prefer = `assent-combine=${combine}`;
     this.#shared = { transport: this.#transport, idPrefix, onePhase, databases: new Map() };
   }
 

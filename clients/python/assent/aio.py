@@ -104,8 +104,9 @@ class AsyncClient:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 concurrency: int = 64, one_phase: bool = False) -> None:
-        self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase)
+                 concurrency: int = 64, one_phase: bool = False, combine: bool | None = None) -> None:
+        self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase,
+                                combine=combine)
         self._pools: dict[int, ThreadPoolExecutor] = defaultdict(lambda: ThreadPoolExecutor(concurrency, "assent"))
 
     @property

@@ -31,11 +31,13 @@ class Client:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 one_phase: bool = False) -> None:
+                 one_phase: bool = False, combine: bool | None = None) -> None:
         self._one_phase = one_phase
         self._reached: set[str] = set()  # The databases in which a branch of this client has committed.
         self._surveys: Surveys = {}
         self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
+        if combine is not None:
+            self._transport.headers["Prefer"] = "assent-combine=true" if combine else "assent-combine=false"
         self._id_prefix = id_prefix
         self._names = Names(self._transport)
 

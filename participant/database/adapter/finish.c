@@ -265,6 +265,7 @@ static void finished(struct liaison *l, struct part *p)
     timer_clear(&l->timers, &p->timer);
     TAILQ_REMOVE(&l->decided, p, decided_link);
     part_move(p, PART_FINISHED);
+    turns_set_undoing(l, p, false);
     if (p->outcome.kind == OUTCOME_COMMITTED && sql_is_branch(&p->piece[0].id))
         remember_branch(l, p);
     if (p->outcome.kind == OUTCOME_COMMITTED)

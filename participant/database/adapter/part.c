@@ -71,6 +71,7 @@ static void part_free(struct part *p)
     EACH_PIECE (piece, p)
         job_free(piece->job);
     free(p->claim);
+    writer_free(&p->unordered);
     free(p->asker);
     blob_unref(p->results);
     blob_unref(p->payload);
@@ -81,6 +82,7 @@ static void part_free(struct part *p)
 void part_remove(struct liaison *l, struct part *p)
 {
     turns_leave(l, p);
+    turns_set_undoing(l, p, false);
     TAILQ_CONCAT(&l->asked, &p->successors, link);
     ids_release(l, p);
     timer_clear(&l->timers, &p->timer);
@@ -422,8 +424,10 @@ void part_prepare(struct liaison *l, struct effect *prepare)
 void part_not_needed(struct liaison *l, struct part *p)
 {
     p->aborted = true;
-    if (p->group)
+    if (p->group) {
         ids_release(l, p);
+        turns_set_undoing(l, p, p->state != PART_FINISHED);
+    }
     if (p->state == PART_QUEUED)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
     else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)

@@ -23,7 +23,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import javax.sql.DataSource;
 
@@ -37,9 +36,8 @@ public final class AssentTransactionManager
     final Executor background = Executors.newCachedThreadPool(this::daemon);
     volatile XaRecovery recovery;
     volatile boolean onePhase;
-    final AtomicInteger deciding = new AtomicInteger();
-    public volatile int ownCommitFrom = 1;
-    public volatile boolean combines = true;
+    volatile boolean ownCommit;
+    volatile boolean combines = true;
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
     volatile Duration overlapThreshold = Duration.ofMillis(5);
@@ -96,6 +94,16 @@ public final class AssentTransactionManager
      */
     public void setOnePhase(boolean onePhase) {
         this.onePhase = onePhase;
+    }
+
+    /** Sets whether concurrent transactions that have only branches share their votes. The default is true. */
+    public void setCombine(boolean combines) {
+        this.combines = combines;
+    }
+
+    /** Sets whether such transactions commit their branches on their own connections. The default is false. */
+    public void setOwnCommit(boolean ownCommit) {
+        this.ownCommit = ownCommit;
     }
 
     public boolean isOnePhase() {

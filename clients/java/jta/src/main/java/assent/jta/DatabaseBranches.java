@@ -61,13 +61,12 @@ final class DatabaseBranches {
 
     /**
      * Sends the commit request, and releases the writers' connections. Nobody can see that a transaction with only
-     * branches and a generated id shares its txid. While the manager is not busy, the participants commit the
-     * branches, because they work in parallel.
+     * branches and a generated id shares its txid.
      */
     void submit(String id, Operations operations, boolean generatedId) {
         AssentTransactionManager manager = transaction.manager;
         boolean plain = operations.isEmpty() && !writers.isEmpty() && writers.stream().allMatch(DatabaseBranch::isNear);
-        boolean own = manager.deciding.incrementAndGet() >= manager.ownCommitFrom && plain && manager.waitsForDatabases;
+        boolean own = manager.ownCommit && plain && manager.waitsForDatabases;
         try {
             writers.forEach(branch -> operations.branch(branch.name()));
             if (plain && generatedId && !operations.hasChosenCombining() && manager.combines) {
@@ -80,7 +79,6 @@ final class DatabaseBranches {
                 manager.client.commit(id, manager.waitsForDatabases ? operations : operations.noWait());
             }
         } finally {
-            manager.deciding.decrementAndGet();
             if (own) {
                 writers.forEach(DatabaseBranch::handOver);
             }

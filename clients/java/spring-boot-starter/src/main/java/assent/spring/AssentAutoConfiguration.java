@@ -56,6 +56,8 @@ public class AssentAutoConfiguration {
         AssentTransactionManager manager =
                 new AssentTransactionManager(client, properties.transactionTimeout(), properties.branchTimeout());
         manager.setOnePhase(properties.onePhase());
+        manager.setCombine(properties.combine());
+        manager.setOwnCommit(properties.ownCommit());
         manager.setWaitForDatabases(properties.waitForDatabases());
         manager.setOverlapThreshold(properties.overlapThreshold());
         return manager;

@@ -1,0 +1,139 @@
+"""Runs one random workload with and without combining, and requires results that each transaction could have alone.
+
+    combining.py SEED GATEWAY GATEWAY PAYEE...
+"""
+
+import http.client
+import json
+import os
+import random
+import sys
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg2
+import pymysql
+
+SEED, GATEWAYS, PAYEES = int(sys.argv[1]), sys.argv[2:4], sys.argv[4:]
+STOCK = 5
+# For each kind: its weight, and the reasons with which it can end alone. None stands for a commit.
+KINDS = {
+    "plain": (60, {None}),
+    "hot": (15, {None}),
+    "duplicate": (2, {"SQL_FAILED"}),
+    "no-row": (2, {"CHECK_FAILED"}),
+    "no-key": (2, {"CHECK_FAILED"}),
+    "scarce": (4, {None, "SQL_FAILED"}),
+    "repeated": (6, {None}),
+    "cancelled": (4, {None, "ROLLED_BACK"}),
+    "hurried": (3, {None, "TIMED_OUT", "ROLLED_BACK"}),
+    "blocked": (0, {"TIMED_OUT", "ROLLED_BACK"}),
+    "deadlock": (0, {None}),
+}
+
+
+def connect(database):
+    work = os.environ["WORK"]
+    if database != "ledger":
+        return pymysql.connect(unix_socket=f"{work}/{database}/socket", user="app", password="sesame", database="bank",
+                               autocommit=True).cursor()
+    connection = psycopg2.connect(host=f"{work}/ledger", user="app", dbname="bank")
+    connection.autocommit = True
+    return connection.cursor()
+
+
+def column(database, query):
+    cursor = connect(database)
+    cursor.execute(query)
+    return [row[0] for row in cursor.fetchall()] if cursor.description else []
+
+
+def call(gateway, method, path, body=None, prefer=""):
+    connection = http.client.HTTPConnection(gateway.removeprefix("http://"))
+    connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json", "Prefer": prefer})
+    response = connection.getresponse()
+    return json.load(response) | {"group": int(response.headers.get("Assent-Group", "1").split(";")[0])}
+
+
+def sql(database, statement, *parameters):
+    text = statement.replace("?", "$1") if database == "ledger" else statement
+    return {"op": "sql", "database": database, "statement": text, "parameters": parameters, "expect_rows": 1}
+
+
+def operations(name, kind, payee, rng):
+    at = rng.choice(["ledger", payee])
+    count = "UPDATE counter SET n = n + 1 WHERE id = ?"
+    hidden = "UPDATE counter SET n = n + 1 WHERE ? = id"  # The participant does not recognize this row.
+    more = {
+        "hot": [sql("ledger", count + " RETURNING n", 1), sql(payee, count, 1)],
+        "duplicate": [sql(at, "INSERT INTO entry VALUES (?)", name)],
+        "no-row": [sql(at, "UPDATE entry SET id = id WHERE id = ? AND 1 = 0", name)],
+        "no-key": [{"op": "check", "key": f"{name}/none", "exists": True}],
+        "scarce": [sql("ledger", "UPDATE counter SET n = n - 1 WHERE id = ?", 2)],
+        "blocked": [sql("ledger", count, 3)],
+        "deadlock": [sql(payee, hidden, row) for row in rng.sample([4, 5], 2)],
+    }
+    return [sql("ledger", "INSERT INTO entry VALUES (?) RETURNING id", name),
+            sql(payee, "INSERT INTO entry VALUES (?)", name), {"op": "put", "key": name, "value": ""}, *more.get(kind, [])]
+
+
+def send(request):
+    name, kind, gateway, method, body, prefer = request
+    timeout = {"hurried": "15ms", "blocked": "2500ms"}.get(kind, "120s")
+    answer = call(gateway, method, f"/v1/txn/{name}?timeout={timeout}", body, prefer)
+    if answer["status"] == "unknown" and timeout != "120s":
+        answer = call(gateway, "DELETE", f"/v1/txn/{name}?timeout=120s")
+    assert answer.get("reason") in KINDS[kind][1], (kind, answer)
+    assert kind not in ("duplicate", "no-row") or "statement 2:" in answer["message"], answer
+    assert kind != "no-key" or name in answer["message"], answer
+    assert answer.get("results", [{}])[0].get("rows", [[name]]) == [[name]], answer
+    return answer
+
+
+def workload(prefix, payee, prefer):
+    rng = random.Random(SEED)
+    kinds = rng.choices(list(KINDS), [weight for weight, _ in KINDS.values()], k=400)
+    kinds[350:350] = ["deadlock"] * 4 + ["blocked"]
+    for number, kind in enumerate(kinds):
+        name = f"{prefix}{number}"
+        body = {"ops": operations(name, kind, payee, rng)}
+        copies = [("PUT", body)] + {"repeated": [("PUT", body)] * 2, "cancelled": [("DELETE", None)]}.get(kind, [])
+        for method, content in rng.sample(copies, len(copies)):
+            yield name, kind, GATEWAYS[rng.random() < 0.15], method, content, prefer
+
+
+def statements(payee, combines):
+    prefix = f"dc1/{SEED}-{payee}-{combines}/"
+    for database in "ledger", payee:
+        column(database, f"UPDATE counter SET n = CASE id WHEN 2 THEN {STOCK} ELSE 0 END")
+    blocker = connect("ledger")
+    blocker.execute("BEGIN; SELECT FROM counter WHERE id = 3 FOR UPDATE")
+    requests = list(workload(prefix, payee, f"assent-combine={combines}"))
+    answers = list(ThreadPoolExecutor(48).map(send, requests))
+    blocker.execute("ROLLBACK")
+    outcomes, counted = {}, []
+    for (name, kind, *_), answer in zip(requests, answers):
+        outcome = kind, answer.get("reason"), answer.get("sqlstate"), answer.get("timestamp")
+        assert outcomes.setdefault(name, outcome) == outcome, f"{name} has two outcomes"
+        if kind == "hot":
+            counted.append(int(answer["results"][3]["rows"][0][0]["number"]))
+    committed = sorted(name for name, outcome in outcomes.items() if outcome[1] is None)
+    tally = Counter(outcomes[name][0] for name in committed)
+    assert sorted(counted) == list(range(1, tally["hot"] + 1)), counted
+    assert tally["scarce"] == min(STOCK, sum(kind == "scarce" for kind, *_ in outcomes.values()))
+    for database in "ledger", payee:
+        assert sorted(column(database, f"SELECT id FROM entry WHERE id LIKE '{prefix}%'")) == committed
+    assert column(payee, "SELECT n FROM counter ORDER BY id") == [tally["hot"], STOCK, 0, 4, 4]
+    keys = call(GATEWAYS[0], "GET", f"/v1/keys?prefix={prefix}&limit=1000")["entries"]
+    assert [entry["key"] for entry in keys] == committed
+    assert any(answer["group"] > 1 for answer in answers) == (combines == "true")
+    return [outcome[:3] for outcome in outcomes.values() if len(KINDS[outcome[0]][1]) == 1]
+
+
+def main():
+    for payee in PAYEES:
+        assert statements(payee, "true") == statements(payee, "false")
+
+
+if __name__ == "__main__":
+    main()

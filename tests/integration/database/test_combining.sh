@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# Combining on real servers: the C library, a differential workload over HTTP, and the cluster file's setting.
+# SEEDS="1 2 3" selects the workloads.
+# shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/../gateway.sh"
+
+with_mysql
+servers_make
+for db in "${databases[@]}"; do
+    "$db" 'CREATE TABLE entry (id varchar(60) PRIMARY KEY); CREATE TABLE counter (id int PRIMARY KEY, n int CHECK (n >= 0));
+        INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)'
+done
+leases=1 databases_cluster c
+ok 'the cluster starts' start_all || finish
+
+build_program combining
+ok 'members in the C library keep their own results and errors' "$WORK/combining" "$ASSENT_CLUSTER"
+
+gateway_start --dc dc2
+second=$gateway_url
+gateway_start --dc dc1
+for seed in ${SEEDS:-1}; do
+    ok "workload $seed has the same results with and without combining" env WORK="$WORK" /usr/bin/python3 -B \
+        "$(dirname "$0")/combining.py" "$seed" "$gateway_url" "$second" "${databases[@]:1}"
+done
+like 'the metrics show groups, splits and reasons' "$(curl -s "$gateway_url/metrics" | grep ^assent_gateway_)" \
+    'groups_total [1-9]' 'splits_total.reason="member". [1-9]' 'uncombined_total.reason="deadline". [1-9]'
+like 'a wrong header is refused' "$(curl -s -X PUT -H 'Assent-Combine: often' --json '{"ops": [{"op": "delete", "key": "k"}]}' \
+    "$gateway_url/v1/txn/often")" 'must be true or false'
+
+# ---- the setting ----
+
+set_combine() {
+    sed "s/^    database: .*/&\n    combine: $1/" "$ASSENT_CLUSTER" >"$WORK/next.yaml"
+    "$ASSENT" apply --yes "$WORK/next.yaml"
+}
+# combines OPTION...
+combines() {
+    "$ASSENT" bench -o json --seconds 1 --participants 1 --sql "UPDATE counter SET n = 0 WHERE id = \$1" "$@" | jq '.group_size > 1'
+}
+is 'by default, only a program that asks is combined' "$(combines) $(combines --combine)" 'false true'
+ok 'combine: never can be applied' set_combine never
+is 'it overrules the program' "$(combines --combine)" false
+ok 'combine: always can be applied' set_combine always
+is 'it combines an unchanged program' "$(combines)" true
+ledger 'CREATE TABLE stamped (at timestamptz DEFAULT now()); CREATE TABLE numbered (n serial)'
+shop 'CREATE TRIGGER same BEFORE INSERT ON entry FOR EACH ROW SET NEW.id = NEW.id'
+
+ok 'nothing stays prepared' eventually nothing_prepared
+is 'no database has diverged' "$(warns '.*: transaction')" ''
+gateway_stop
+ok 'all stop cleanly' stop_all
+observers() { (daemon "$1" --check-config) 2>&1 | sed -n 's/.* as one: //p'; }
+is 'the check names the tables that could notice' "$(observers ledger) $(observers shop)" 'stamped entry'
+finish
