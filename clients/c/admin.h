@@ -114,7 +114,7 @@ const struct cluster *admin_txn_cluster(const assent_txn *t);
 void admin_txn_set_priority(assent_txn *t, uint64_t priority_ms);
 /* Makes the txid end in these four bytes (big-endian), so that a value which the transaction writes
  * can identify it. Call it before sealing, with a fresh random number other than 0. The last
- * operation's value must have the tag as eight hex digits at `offset`, where a group puts its own. */
+ * operation's value has the tag as eight hex digits at `offset`, where a group puts its own. */
 void admin_txn_set_tag(assent_txn *t, uint32_t tag, size_t offset);
 /* Says that the application is ready to commit its own branches. Call it before adding them. */
 void admin_txn_take_branches(assent_txn *t);

@@ -19,13 +19,15 @@ export class Client {
      * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
      * without the gateway, and a database's errors at the commit keep their own types.
      * @param {string | string[]} [url]
-     * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean}} [options]
+     * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean}} [options]
+     *   `combine` allows or forbids the gateway to commit transactions in groups.
      */
     constructor(url?: string | string[] | undefined, options?: {
         token?: string | undefined;
         timeoutMs?: number | undefined;
         idPrefix?: string | undefined;
         onePhase?: boolean | undefined;
+        combine?: boolean | undefined;
     } | undefined);
     txn(): Transaction;
     /**

@@ -139,8 +139,10 @@ void finish_tell(struct liaison *l, struct part *p)
         timer_clear(&l->timers, &p->timer);
     else
         timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
+    if (MUTANT(SQL_FIRST_BRANCH_FINISHES) && p->pieces > 1)
+        p->piece[1].prepared = false;
     EACH_PIECE (piece, p)
-        if (piece->prepared && !(MUTANT(SQL_FIRST_BRANCH_FINISHES) && piece > p->piece))
+        if (piece->prepared)
             finish_submit(l, piece,
                           p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
     turns_leave(l, p); /* The next statements for its rows can follow in the same message. */
@@ -247,7 +249,9 @@ void finish_piece(struct liaison *l, struct piece *piece)
     if (undone)
         diverged_add(l, piece, fate);
     EACH_CLAIM (claim, piece->part) {
-        if (piece->claim != NULL && piece->claim != claim && !MUTANT(SQL_GROUP_SHARES_DAMAGE))
+        if (MUTANT(SQL_GROUP_SHARES_DAMAGE))
+            claim->undone |= undone;
+        if (piece->claim != NULL && piece->claim != claim)
             continue;
         claim->undone |= undone;
         claim->has_row |=

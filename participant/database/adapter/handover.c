@@ -55,10 +55,12 @@ void handover_recorded(struct liaison *l, struct part *p)
 {
     bool recorded = true;
     EACH_PIECE (piece, p) {
-        if (piece->job != NULL && !MUTANT(SQL_HANDED_UNRECORDED))
+        if (piece->job != NULL)
             recorded &= piece->job->status == ASSENT_OK && piece->job->journaled;
         piece_drop_job(piece);
     }
+    if (MUTANT(SQL_HANDED_UNRECORDED))
+        recorded = true;
     if (!recorded) {
         finish_tell(l, p);
         return;

@@ -39,8 +39,10 @@ static struct claim *holder_of(struct liaison *l, const struct sql_id *id)
 
 void ids_refuse_rival(struct liaison *l, struct part *p)
 {
+    if (MUTANT(SQL_ID_NOT_HELD))
+        return;
     EACH_CLAIM (claim, p)
-        if (holder_of(l, &claim->id) != NULL && !MUTANT(SQL_ID_NOT_HELD))
+        if (holder_of(l, &claim->id) != NULL)
             part_fail(p, claim->op, ASSENT_CONFLICT,
                       "another transaction with this id is in progress");
 }
@@ -153,7 +155,9 @@ void ids_committed(struct liaison *l, const struct part *p)
         ids_blind(l, txid_ms(&p->head.txid));
     EACH_CLAIM (claim, p) {
         const bool undone = diverged != NULL && (claim->undone || !diverged->partial);
-        if ((undone || !claim->has_row) && !MUTANT(SERVICE_ID_NOT_LOGGED))
+        if (MUTANT(SERVICE_ID_NOT_LOGGED))
+            continue;
+        if (undone || !claim->has_row)
             log_evidence(l, claim, undone);
     }
 }
@@ -162,9 +166,11 @@ void ids_committed(struct liaison *l, const struct part *p)
 
 void ids_take_finding(struct part *p, uint32_t op, const struct job *found)
 {
+    if (MUTANT(SQL_ID_REPEATED) && found->status == ASSENT_OK)
+        return;
     if (found->status != ASSENT_OK)
         part_fail(p, op, found->status, found->detail);
-    else if (found->evidence.state == SQL_ID_COMMITTED && !MUTANT(SQL_ID_REPEATED))
+    else if (found->evidence.state == SQL_ID_COMMITTED)
         part_fail(p, op, SQL_ID_USED, "an earlier transaction with this id has committed");
 }
 

@@ -78,7 +78,7 @@ struct job {
     bool group;       /* RUN: the statements are those of several transactions. */
     uint32_t id_rows; /* RUN writes these. */
     struct sql_id_row *id_row;
-    /* COMMIT and RECORD write this row, unless it is empty. ADOPT empties it if the branch has it. */
+    /* COMMIT and RECORD write this row, if any. ADOPT empties it if the branch has it. */
     struct sql_id_row row;
     struct sql_evidence evidence; /* ADOPT */
     bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */

@@ -171,9 +171,10 @@ static void read_keys(const struct liaison *l, struct part *p)
     for (uint32_t i = 0; i < job->ops.n; i++) {
         const struct sql_id id = sql_id_of(op[i].key);
         p->guarded |= op[i].kind == OP_GUARD;
-        if (op[i].kind != OP_GUARD && *id.hash != '\0' &&
-            (p->claims == 0 || (p->group && !MUTANT(SQL_GROUP_HAS_ONE_ID))))
+        if (op[i].kind != OP_GUARD && *id.hash != '\0' && (p->claims == 0 || p->group))
             p->claim[p->claims++] = (struct claim){.part = p, .id = id, .op = i};
+        if (MUTANT(SQL_GROUP_HAS_ONE_ID) && p->claims > 1)
+            p->claims = 1;
         if (job->branch && p->claims > 0)
             p->piece[i].claim = &p->claim[p->claims - 1];
     }
@@ -385,10 +386,12 @@ void part_run(struct liaison *l, struct part *p)
 /* D10. Returns the group that still has one of the new part's branches, or NULL. */
 static struct part *predecessor_of(struct liaison *l, struct part *p)
 {
+    if (MUTANT(SQL_RELEASE_NOT_AWAITED))
+        return NULL;
     EACH_PIECE (piece, p) {
         const struct piece *held = piece_named(l, &piece->name);
         if (held != NULL && part_releases(held->part))
-            return MUTANT(SQL_RELEASE_NOT_AWAITED) ? NULL : held->part;
+            return held->part;
     }
     return NULL;
 }

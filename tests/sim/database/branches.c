@@ -1,4 +1,4 @@
-/* Applications that commit their own branches, and members that return after their group's abort. */
+/* Applications that commit their own branches, and members that return after an abort. */
 #include "tests/sim/database/world.h"
 
 static void commit_own(struct world *w, struct txn *t)
