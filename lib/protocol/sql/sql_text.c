@@ -20,9 +20,21 @@ bool sql_text_begins(enum sql_dialect dialect, struct bytes text, const char *wo
     return is_word(sql_lexer_first_word(&x), word);
 }
 
+/* This ignores letter case, and is much faster than the lexer. */
+static bool contains(struct bytes text, struct bytes part)
+{
+    for (size_t at = 0; part.len > 0 && at + part.len <= text.len; at++)
+        if ((text.data[at] | 0x20) == (*part.data | 0x20) &&
+            sql_token_spells((struct sql_token){.text = bytes_of(text.data + at, part.len)}, part))
+            return true;
+    return false;
+}
+
 bool sql_text_names(enum sql_dialect dialect, struct bytes text, struct bytes name)
 {
     struct sql_lexer x = sql_lexer_of(dialect, text);
+    if (!contains(text, name))
+        return false;
     for (struct sql_token token; (token = sql_lexer_next(&x)).kind != TOKEN_END;)
         if ((token.kind == TOKEN_WORD || token.kind == TOKEN_NAME) && sql_token_spells(token, name))
             return true;
@@ -45,6 +57,8 @@ bool sql_text_may_call(enum sql_dialect dialect, struct bytes text)
     struct sql_lexer x = sql_lexer_of(dialect, text);
     struct sql_token before = {0}, token;
     bool in_table = false; /* The token before is part of the name that follows INTO. */
+    if (!contains(text, bytes_of_text("(")))
+        return false;
     for (; (token = sql_lexer_next(&x)).kind != TOKEN_END; before = token) {
         if (is_mark(token, "(") && !in_table &&
             (before.kind == TOKEN_NAME ||
@@ -76,9 +90,8 @@ bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
                                           "ctid", "row_start", "row_end", NULL};
     struct sql_lexer x = sql_lexer_of(dialect, text);
     struct sql_token token = sql_lexer_next(&x);
-    bool plain = token.kind == TOKEN_WORD && sql_token_among(token, writes), parentheses = false;
+    bool plain = token.kind == TOKEN_WORD && sql_token_among(token, writes);
     while (plain && (token = sql_lexer_next(&x)).kind != TOKEN_END) {
-        parentheses |= is_mark(token, "(");
         if (token.kind == TOKEN_STRING) /* PostgreSQL reads it as the transaction's start. */
             plain = !sql_token_spells(token, bytes_of_text("now"));
         else if (token.kind == TOKEN_MARK)
@@ -87,7 +100,7 @@ bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
             plain = !sql_token_among(token, columns) &&
                     (token.kind == TOKEN_NAME || !sql_token_among(token, words));
     }
-    return plain && !(parentheses && sql_text_may_call(dialect, text));
+    return plain && !sql_text_may_call(dialect, text);
 }
 
 /* Returns whether the rest of the text is these words, and perhaps a semicolon. */
