@@ -63,7 +63,11 @@ final class Relay {
         URI target = URI.create(gateway + path.substring(path.indexOf("/v1/")));
         int status = hook.at("before " + method, path);
         if (status == 0) {
-            HttpResponse<byte[]> response = http.send(HttpRequest.newBuilder(target)
+            HttpRequest.Builder builder = HttpRequest.newBuilder(target);
+            if (exchange.getRequestHeaders().containsKey("Prefer")) {
+                builder.header("Prefer", exchange.getRequestHeaders().getFirst("Prefer"));
+            }
+            HttpResponse<byte[]> response = http.send(builder
                     .method(method, HttpRequest.BodyPublishers.ofByteArray(request)).build(),
                     HttpResponse.BodyHandlers.ofByteArray());
             status = hook.at("after " + method, path);
