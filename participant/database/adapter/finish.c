@@ -50,7 +50,7 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
     if (p->outcome.kind == OUTCOME_ABORTED)
         ids_release(l, p);
     p->sent = l->witnesses.confirmations;
-    if (!l->hears_decision && !(p->aborted && part_releases(p)))
+    if (!l->hears_decision)
         note_first(l, p);
     else if (!handover_begins(l, p))
         finish_tell(l, p);
@@ -275,7 +275,7 @@ static void finished(struct liaison *l, struct part *p)
     if (p->outcome.kind == OUTCOME_COMMITTED)
         ids_committed(l, p);
     linger(l, p);
-    if (p->guarded || (p->aborted && part_releases(p)))
+    if (p->guarded || (p->outcome.kind == OUTCOME_ABORTED && part_releases(p)))
         finish_release(l);
     for (uint32_t i = 0; i < p->askers && i < PART_ASKERS_MAX; i++)
         finish_asked(l, &p->head.txid, p->asker[i]);

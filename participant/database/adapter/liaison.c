@@ -166,6 +166,9 @@ static bool on_stored(struct liaison *l, const struct event *e)
     }
     struct part *p = part_find(l, &e->stored.txid);
     if (p != NULL && e->stored.kind == RECORD_PREPARED) {
+        /* The core now acts on an abort that it has heard earlier, perhaps before the part existed.
+         * A group must release its branches in that case too (D10). */
+        l->hears_decision = part_releases(p);
         part_stored(l, p, e);
         return true;
     }
