@@ -118,6 +118,18 @@ databases_cluster() {
     cluster_make "$@" --database "ledger=$LEDGER" --database "shop=$SHOP" ${MYSQL_BIN:+--database "depot=$DEPOT"}
 }
 
+# end_sessions ledger|shop|depot: the server ends all sessions of `app`.
+end_sessions() {
+    if [ "$1" = ledger ]; then
+        ledger_root "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'" >/dev/null
+    elif [ "$1" = depot ]; then
+        depot_root "$(depot_root "SELECT concat('KILL ', id, ';') FROM information_schema.processlist WHERE user = 'app'")" 2>/dev/null
+        true
+    else
+        shop_root 'KILL USER app'
+    fi
+}
+
 # kill -9 of all nodes and servers; then all are started.
 kill_everything() {
     local each

@@ -18,6 +18,13 @@ gateway_stop() {
     report $(($? != 0)) 'the gateway stops cleanly' "$(cat "$gateway_log")"
 }
 
+# gateway_restart [OPTIONS...]: kills the gateway, and starts another at its address.
+# The new one remembers no failures that would suspend combining.
+gateway_restart() {
+    kill -9 "$gateway_pid" && wait "$gateway_pid"
+    gateway_start --listen "${gateway_url#*//}" "$@"
+}
+
 # python_tests MODULE...: those of tests/integration/gateway, each test a check. Debian's Python has the packages.
 python_tests() {
     local module node line said status pids=''

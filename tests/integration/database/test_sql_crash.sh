@@ -46,17 +46,6 @@ transfer_ends() {
     [ "$answer" != committed ] || moved=$((moved + 1))
 }
 
-end_sessions() {
-    if [ "$1" = ledger ]; then
-        ledger_root "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'" >/dev/null
-    elif [ "$1" = depot ]; then
-        depot_root "$(depot_root "SELECT concat('KILL ', id, ';') FROM information_schema.processlist WHERE user = 'app'")" 2>/dev/null
-        true
-    else
-        shop_root 'KILL USER app'
-    fi
-}
-
 roll_back() { if [ "$1" = ledger ]; then ledger "ROLLBACK PREPARED '$2'"; else "$1" "XA ROLLBACK '$2'"; fi; }
 
 # crash VICTIM NODE STEP WAY [OPERATION...]

@@ -1,0 +1,274 @@
+"""Sends transactions in bursts, so that the gateway combines them. ../members.sh sets the environment.
+
+Each member inserts its id into every database, in one of these ways, and appends its answer to $WORK/members:
+
+    statements  Assent runs the statements.
+    branches    The participants commit its branches.
+    own         It offers to commit its branches. Every third member then leaves them behind.
+    bare        The same, without prepare_with_id.
+    python-*    The Python package on PYTHONPATH sends the statements.
+"""
+
+import functools
+import http.client
+import inspect
+import itertools
+import json
+import os
+import signal
+import sys
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import psycopg2
+import pymysql
+
+WORK, GATEWAY = Path(os.environ["WORK"]), os.environ["GATEWAY"]
+DATABASES, DEADLINE = os.environ["DATABASES"].split(), int(os.environ["DEADLINE"])
+PARTICIPANT = dict(zip(DATABASES, os.environ.get("PARTICIPANTS", "").split() or DATABASES, strict=False))
+KEYS = os.environ.get("MEMBER_KEYS")  # If it is set, each member also writes a key under this prefix.
+SQL_ERRORS, HTTP_ERRORS = (psycopg2.Error, pymysql.Error), (OSError, http.client.HTTPException)
+SIZE = 8
+sessions = {}
+
+
+def attempts():
+    end = time.monotonic() + 2 * DEADLINE
+    while time.monotonic() < end:
+        yield
+        time.sleep(0.1)
+    raise AssertionError("the wait has timed out")
+
+
+def connect(database):
+    if database != "ledger":
+        return pymysql.connect(unix_socket=f"{WORK}/{database}/socket", user="app", password="sesame", database="bank",
+                               autocommit=True)
+    connection = psycopg2.connect(host=f"{WORK}/ledger", user="app", dbname="bank")
+    connection.autocommit = True
+    return connection
+
+
+def run(database, *statements):
+    """Returns the first column of the last statement. After an error, the next call connects again."""
+    session = sessions.pop(database, None) or connect(database)
+    cursor = session.cursor()
+    for statement in statements:
+        cursor.execute(statement)
+    sessions[database] = session
+    return [row[0] for row in cursor.fetchall()] if cursor.description else []
+
+
+def end_branch(database, name, verb):
+    with suppress(*SQL_ERRORS):
+        run(database, f"{verb} PREPARED '{name}'" if database == "ledger" else f"XA {verb} '{name}'")
+        return True
+    return False
+
+
+def dial():
+    return http.client.HTTPConnection(GATEWAY.removeprefix("http://"), timeout=2 * DEADLINE)
+
+
+def receive(connection):
+    response = connection.getresponse()
+    group = int(response.headers.get("Assent-Group", "1").split(";")[0])
+    return json.load(response) | {"code": response.status, "group": group}
+
+
+def is_final(answer):
+    return answer["code"] not in (503, 504) or answer["reason"] == "FORGOTTEN"
+
+
+def call(method, path, body=None, headers=dict):
+    for _ in attempts():
+        with suppress(*HTTP_ERRORS):
+            connection = dial()
+            connection.request(method, path, body, headers())
+            if is_final(answer := receive(connection)):
+                return answer
+
+
+def insert(database):
+    return f"INSERT INTO joined (id) VALUES ({'$1' if database == 'ledger' else '?'})"
+
+
+class Member:
+    def __init__(self, way):
+        self.id = f"{time.time_ns() // 10**6:012x}{os.urandom(8).hex()}"
+        self.way, self.branches, self.finished, self.fails, self.answer = way, {}, 0, False, {}
+        self.ops = [{"op": "put", "key": KEYS + self.id, "value": ""}] if KEYS else []
+
+    def prepare(self, within=4 * DEADLINE):
+        for database in DATABASES:
+            if self.way == "statements":
+                self.ops.append({"op": "sql", "database": PARTICIPANT[database], "statement": insert(database),
+                                 "parameters": [self.id]})
+                continue
+            branch = call("POST", f"/v1/branches/{PARTICIPANT[database]}?within={within}s")
+            ending = branch["prepare"] if self.way == "bare" else branch.get("prepare_with_id", branch["prepare"])
+            run(database, *branch["begin"], f"INSERT INTO joined (id) VALUES ('{self.id}')",
+                *(statement.replace("{id}", self.id.encode().hex()) for statement in ending))
+            self.branches[branch["branch"]] = database
+            self.ops.append({"op": "branch", "name": branch["branch"]})
+        return self
+
+    def spoil(self):
+        self.fails = True
+        if KEYS:
+            self.ops.append({"op": "check", "key": f"{KEYS}{self.id}/none", "exists": True})
+        elif self.branches:
+            name, database = list(self.branches.items())[-1]
+            self.fails = end_branch(database, name, "ROLLBACK")
+        else:
+            self.ops[-1]["expect_rows"] = 2
+
+    def request(self):
+        return "PUT", f"/v1/txn/{self.id}?timeout=20s", json.dumps({"ops": self.ops}).encode()
+
+    def headers(self, again=True):
+        prefer = "assent-combine=true" + (", assent-finish=caller" if self.way in ("own", "bare") else "")
+        age = time.time_ns() // 10**6 - int(self.id[:12], 16)
+        return {"Content-Type": "application/json", "Prefer": prefer} | ({"Idempotency-Age": age} if again else {})
+
+    def repeat(self):
+        return call(*self.request(), self.headers)
+
+    def hear(self, connection):
+        with suppress(*HTTP_ERRORS):
+            self.answer = receive(connection)
+            if is_final(self.answer):
+                return
+        self.answer = self.repeat()
+
+    def commit_yours(self):
+        yours = self.answer.get("yours", [])
+        self.finished = sum(end_branch(self.branches[name], name, "COMMIT") for name in yours)
+        if self.finished < len(yours):
+            self.answer = call("GET", f"/v1/txn/{self.id}") | {"group": self.answer["group"]}
+
+    def record(self):
+        with (WORK / "members").open("a") as file:
+            file.write(json.dumps(self.answer | vars(self)) + "\n")
+
+
+def send(members, pause=True):
+    """The paused gateway finds all the requests at once when it continues."""
+    connections, gateway = [dial() for _ in members], int(os.environ["GATEWAY_PID"])
+    try:
+        for connection in connections:
+            connection.request("GET", "/v1/version")
+            connection.getresponse().read()
+        if pause:
+            os.kill(gateway, signal.SIGSTOP)
+        for member, connection in zip(members, connections, strict=True):
+            connection.request(*member.request(), member.headers(again=False))
+    except HTTP_ERRORS:
+        for connection in connections:
+            connection.close()
+    if pause:
+        os.kill(gateway, signal.SIGCONT)
+    return list(zip(members, connections, strict=True))
+
+
+def recorded():
+    return [json.loads(line) for line in (WORK / "members").read_text().split("\n")[:-1]]
+
+
+def greet():
+    """Connects the gateway to the participants, without a step of a commit. It needs that to combine."""
+    for first in [member for member in recorded() if member["status"] == "committed"][:1]:
+        call("GET", f"/v1/txn/{first['id']}")
+
+
+def finish(sent):
+    for number, (member, connection) in enumerate(sent):
+        member.hear(connection)
+        if number % 3 != 2:
+            member.commit_yours()
+        member.record()
+
+
+def burst(way, failing=""):
+    greet()
+    members = [Member(way).prepare() for _ in range(SIZE)]
+    if failing:
+        members[3].spoil()
+    # The gateway first reads the receipts. These pauses make it likely that it also finds those answers at once,
+    # and that the databases vote for branches before a key fails.
+    gateway, receipts = int(os.environ["GATEWAY_PID"]), int(os.environ["RECEIPTS_PID"])
+    os.kill(receipts, signal.SIGSTOP)
+    sent = send(members)
+    for process, number in (gateway, signal.SIGSTOP), (receipts, signal.SIGCONT), (gateway, signal.SIGCONT):
+        time.sleep(0.07 if way == "statements" or failing else 0)
+        os.kill(process, number)
+    finish(sent)
+
+
+@functools.cache
+def package():
+    import assent
+    options = {"combine": True} if "combine" in inspect.signature(assent.Client).parameters else {}
+    return assent.Client(GATEWAY, timeout=DEADLINE, **options)
+
+
+def send_with_package(member):
+    txn = package().txn()
+    for database in DATABASES:
+        txn.sql(database, insert(database), member.id)
+    member.answer = {"status": "committed", "txid": txn.commit(member.id).txid}
+    member.record()
+
+
+def load(*ways):
+    for number, way in enumerate(itertools.cycle(ways)):
+        if (WORK / "members.stop").exists():
+            return
+        members = [Member(way) for _ in range(SIZE)]
+        if way.startswith("python"):
+            list(ThreadPoolExecutor(SIZE).map(send_with_package, members))
+        else:
+            with suppress(*SQL_ERRORS):
+                for member in members:
+                    member.prepare(within=5)
+                if number % 3 == 0:
+                    members[-2].spoil()
+                finish(send(members, pause=False))
+        time.sleep(0.3)
+
+
+def repeat(restored=""):
+    """Repeats or cancels each id that has committed in a group."""
+    for number, first in enumerate(member for member in recorded() if member.get("group", 1) > 1):
+        member = Member(first["way"])
+        member.id, member.ops = first["id"], first["ops"]
+        answer = member.repeat() if number % 3 else call("DELETE", f"/v1/txn/{member.id}")
+        if restored and first["branches"] and answer.get("reason") == "FORGOTTEN":  # They name the earlier cluster.
+            answer = call("GET", f"/v1/txn/{member.id}")
+        assert answer["status"] == "committed", (first, answer)
+
+
+def release():
+    """A branch for which its participant has not voted waits for its timeout, or for its application."""
+    for member in recorded()[-SIZE:]:
+        for name, database in member["branches"].items() if member["status"] == "aborted" else []:
+            end_branch(database, name, "ROLLBACK")
+
+
+def verify():
+    places = [Counter(run(database, "SELECT id FROM joined")) for database in DATABASES]
+    if KEYS:
+        places.append(Counter(entry["key"].removeprefix(KEYS)
+                              for entry in call("GET", f"/v1/keys?prefix={KEYS}&limit=10000")["entries"]))
+    for member in recorded():
+        found = [place.pop(member["id"], 0) for place in places]
+        allowed = {"committed": [{1}], "aborted": [{0}], "unknown": [{0}, {1}]}.get(member["status"], [])
+        assert set(found) in allowed and not (member["fails"] and any(found)), (found, member)
+    assert not any(places), places
+
+
+if __name__ == "__main__":
+    {command.__name__: command for command in (burst, load, repeat, release, verify)}[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,50 @@
+# shellcheck shell=bash disable=SC2154 # The files that are sourced before this one set the variables.
+# Groups of transactions from database/members.py. Sourced after lib.sh, databases.sh and gateway.sh.
+
+member_loads=()
+
+# The table has no unique id, so that it shows a transaction that was applied twice.
+members_make() {
+    local db
+    for db in "${databases[@]}"; do "$db" 'CREATE TABLE joined (number serial PRIMARY KEY, id varchar(60))'; done
+    : >"$WORK/members"
+}
+
+members_exec() {
+    WORK=$WORK DEADLINE=$DEADLINE GATEWAY=$gateway_url GATEWAY_PID=$gateway_pid DATABASES=${only:-${databases[*]}} \
+        RECEIPTS_PID=${pid[dc1-p]-} exec /usr/bin/python3 -B "$ROOT/tests/integration/database/$1" "${@:2}"
+}
+
+members() { (members_exec members.py "$@"); }
+
+# members_start WAY...: a load that continues until members_stop.
+members_start() {
+    rm -f "$WORK/members.stop"
+    members_exec members.py load "$@" 2>>"$WORK/members.err" &
+    member_loads+=($!) children+=($!)
+}
+
+members_stop() {
+    touch "$WORK/members.stop"
+    wait "${member_loads[@]}"
+    member_loads=()
+    is 'the members got no unexpected answer' "$(cat "$WORK/members.err")" ''
+}
+
+# members_count CONDITION: the number of answers for which this jq expression is true.
+members_count() { jq -nR "[inputs | fromjson? | select($1)] | length" "$WORK/members"; }
+members_exceed() { [ "$(members_count "$2")" -gt "$1" ]; }
+
+# members_await CONDITION...: waits for one more answer of each kind.
+members_await() {
+    local condition counts=() i=0
+    for condition; do counts+=("$(members_count "$condition")"); done
+    for condition; do eventually members_exceed "${counts[i++]}" "$condition" || return; done
+}
+
+members_combine() { members_await '.group > 1 and .way == "statements"' '.group > 1 and .finished > 0'; }
+
+members_summary() {
+    echo "# $(members_count true) answers: $(members_count '.group > 1') from groups, $(members_count '.finished > 0')" \
+        "with own commits, $(members_count '.status == "aborted"') aborted, $(members_count '.status == "unknown"') unknown"
+}
