@@ -40,11 +40,13 @@ test-databases: with-servers ## long: kill participant, coordinator and database
 	bash tests/integration/database/sql_servers.sh $(BUILD)
 	EVERY_STEP=1 bash tests/integration/database/test_sql_crash.sh $(BUILD)
 	@$(call install-missing,python3-psycopg2 python3-pymysql curl $(call unless-there,node,nodejs))
+	EVERY_STEP=1 bash tests/integration/database/test_group_crash.sh $(BUILD)
+	ROUNDS=30 bash tests/integration/database/test_group_branches.sh $(BUILD)
 	HANDOVERS=10000 bash tests/integration/database/test_sql_handover.sh $(BUILD)
 	POSTGRESQL=18 MYSQL=8.0.29 bash tests/integration/database/test_sql_kinds.sh $(BUILD)
 
 chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQL and keys under every fault, and orders through failovers and a restore; SEED=n
+	@$(call install-missing,git curl jq python3-psycopg2 python3-pymysql)
 	@rm -rf chaos-runs/databases && mkdir -p chaos-runs
 	chaos/databases $(BUILD) --dir chaos-runs/databases $(if $(SEED),--seed $(SEED))
-	@$(call install-missing,git python3-psycopg2 python3-pymysql)
 	ORDERS=200 bash tests/integration/frameworks/test_disasters.sh $(BUILD)

@@ -4,6 +4,7 @@ Each order inserts its id into both databases. It runs in its own process, which
 Every answer is appended to $WORK/answers as "ID ANSWER".
 """
 
+import inspect
 import itertools
 import os
 import random
@@ -18,6 +19,7 @@ import pymysql
 
 WORK = Path(os.environ["WORK"])
 STEPS = 32
+OPTIONS = {"combine": True} if "combine" in inspect.signature(assent.Client).parameters else {}
 
 
 def tell(id, answer):
@@ -54,7 +56,7 @@ def with_statements(db, id):
 
 def answer_of(action, id):
     try:
-        return "committed" if action(assent.Client(sys.argv[1], timeout=3), id) else "aborted"
+        return "committed" if action(assent.Client(sys.argv[1], timeout=3, **OPTIONS), id) else "aborted"
     except assent.Refused as error:
         return "committed" if error.reason == "ID_REUSED" and "committed" in error.message else "refused"
     except assent.Error as error:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Applications that are killed at every step place and repeat orders during a rolling upgrade, a failover of the receipts,
 # failovers of PostgreSQL and MariaDB, and a restore. All their answers are then compared with the tables.
+# After the upgrade, another application sends groups, and repeats their members when the receipts are lost.
 #
 #     [ORDERS=N] [SEED=N] test_disasters.sh BUILD_DIR
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
@@ -8,6 +9,7 @@
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../disasters.sh"
 . "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/../members.sh"
 . "$(dirname "$0")/../released/builds.sh"
 
 # One of the applications uses the released package.
@@ -24,20 +26,18 @@ load_start() {
 load_stop() {
     touch "$WORK/stop"
     wait "${loads[@]}"
+    members_stop
     ok 'nothing stays prepared' eventually nothing_prepared
 }
 told() { awk -v answer="$1" '$2 == answer { print $1 }' "$WORK/answers" | sort -u; }
 has_commits() { [ "$(told committed | wc -l)" -ge "$1" ]; }
 continues() { ok "new orders commit $1" eventually has_commits $(($(told committed | wc -l) + ${2:-${ORDERS:-25}})); }
-gateway_restart() {
-    kill -9 "$gateway_pid" && wait "$gateway_pid"
-    gateway_start --listen "$address"
-}
 
 ok 'the release builds' build_released 24ae6015 0.2.0 build/release/assent-{gateway,postgresql,mariadb} || finish
 old=$RELEASED/build/release
 servers_make
 for db in ledger shop; do $db 'CREATE TABLE item (number serial PRIMARY KEY, id varchar(40))'; done
+members_make
 standbys_make
 ASSENT=$old/assent leases=1 databases_cluster first
 receipts_get_follower
@@ -54,11 +54,17 @@ done
 ok 'a backup is taken' eventually "$ASSENT" backup "$WORK/backups"
 
 receipts_lag
+gateway_restart
+members_start statements own
+ok 'groups commit while the follower lags' members_combine
 continues 'while the follower lags'
 lost=$(told committed)
+lost_member=$(jq -r 'select(.group > 1).id' "$WORK/members" | head -n 1)
 receipts_fail_over
 continues 'after the failover of the receipts'
 ok 'the failover has lost receipts' grep -qvxFf <("$ASSENT" scan _txn/ | grep -oP '(?<=_txn/)\S+') <<<"$lost"
+is "it has lost a member's receipt" "$(value_of "_txn/$lost_member")" -
+ok 'the members of groups are still known as committed' members repeat
 for db in ledger shop; do
     standby_promote $db
     continues "after the failover of $db"
@@ -74,7 +80,10 @@ leases=1 databases_cluster second --datacenters 1
 ok 'a new cluster starts' start_all || finish
 ok 'the backup is restored' "$ASSENT" restore "$WORK/backups"
 gateway_restart
+ok 'the members of groups are known as committed after the restore' members repeat restored
 load_start
+members_start statements own
+ok 'groups commit after the restore' members_combine
 continues 'after the restore'
 load_stop
 
@@ -87,6 +96,8 @@ is 'no id is applied twice' "$(uniq -d "$WORK/applied")" ''
 is 'each id that was reported as committed is applied' "$(told committed | comm -23 - "$WORK/applied")" ''
 is 'no id that was reported as aborted is applied' "$(told aborted | comm -12 - "$WORK/applied")" ''
 is 'no id was reported as mixed' "$(told mixed)" ''
+members_summary
+ok 'each member is applied once or not at all, as it was told' members verify
 gateway_stop
 ok 'all stop cleanly' stop_all
 finish
