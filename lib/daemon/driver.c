@@ -284,7 +284,7 @@ static void submit(struct driver *d, struct effect *effect)
     w->job.refusable |= effect->refusable;
     w->job.lazy = is_lazy(w);
     w->job.bytes = w->record.kind == RECORD_FILLED ? blob_bytes(w->record.body).len : 0;
-    w->job.patient = w->kind == WORK_READ && w->point.copy;
+    w->job.patient = w->kind == WORK_READ && w->point.copy && !w->point.urgent;
     if (w->kind == WORK_RECORD || w->kind == WORK_PREPARE)
         crashpoint("before-store", record_name(w->record.kind));
     d->jobs++;

@@ -123,6 +123,7 @@ struct read_point {
      * after `since`, deletions too, as many as fit. */
     bool copy;
     bool resumes;  /* a copy that goes by keys goes on */
+    bool urgent;   /* The storage thread does not throttle this read of a copy. */
     bool versions; /* of each key all of them, not only the last */
     bool txids;    /* with `versions`: each names its commit. Released versions cannot read that. */
     hlc_ts then;   /* of keys that were written after `since` what they were then; 0: as they are */

@@ -27,6 +27,7 @@ void kv_overlay_init(struct kv_overlay *o)
 {
     TAILQ_INIT(&o->entries);
     o->cursor = o->unsorted = NULL;
+    o->gap_since = o->gap_upto = 0;
     o->newest = (struct index){0};
     RB_INIT(&o->sorted);
     RB_INIT(&o->outcomes);
@@ -94,6 +95,8 @@ void kv_overlay_push(struct kv_overlay *o, struct kv_entry *entry)
         }
         index_add(&o->newest, write->hash, write);
     }
+    if (entry->by_time || (entry->ts > o->gap_since && entry->ts <= o->gap_upto))
+        o->gap_upto = 0;
     if (o->unsorted == NULL)
         o->unsorted = entry;
     if (entry->kind != RECORD_PREPARED && entry->kind != RECORD_FILLED)

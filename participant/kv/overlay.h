@@ -87,6 +87,9 @@ struct kv_overlay {
     struct kv_write_tree sorted;
     struct kv_entry *unsorted; /* the first whose writes are not there yet; NULL: none */
     struct kv_outcome_tree outcomes;
+    /* No commit here has gap_since < ts <= gap_upto. A reader of commits records this, so that the
+     * next one need not scan the entries again. */
+    hlc_ts gap_since, gap_upto;
     char number[WIDE_TEXT_BYTES]; /* a view's: the value that it last added up */
 };
 

@@ -11,6 +11,9 @@
 #include "participant/core/participant.h"
 
 #define FENCED_AGAIN_US 200000u /* between inquiries for an outcome that a successor waits for */
+/* A tick may release this many more commits than have arrived. Deleting a whole backlog at once
+ * would slow down the catch-up, and the receipts with it. */
+#define RELEASE_EXTRA 500u
 
 struct kept {
     TAILQ_ENTRY(kept) link;
@@ -152,10 +155,12 @@ static void review(struct participant *p, struct kept *k)
 void kept_copied(struct participant *p, struct replica_set *s)
 {
     struct timer *copied;
-    while ((copied = timers_pop(&s->kept, s->copied)) != NULL) {
+    while (p->kept.may_release > 0 && (copied = timers_pop(&s->kept, s->copied)) != NULL) {
         struct kept *k = copied->owner;
+        const uint32_t before = p->kept.n;
         k->queue = NULL;
         review(p, k);
+        p->kept.may_release -= before - p->kept.n; /* Another set may still need it. */
     }
 }
 
@@ -168,8 +173,13 @@ void kept_review(struct participant *p)
         review(p, k);
 }
 
-void kept_flush(struct participant *p)
+void kept_tick(struct participant *p)
 {
+    struct replica_set *s;
+    p->kept.may_release = p->kept.arrived + RELEASE_EXTRA;
+    p->kept.arrived = 0;
+    TAILQ_FOREACH (s, &p->sets.all, link)
+        kept_copied(p, s);
     if (p->kept.released.len > 0)
         effect_persist(p->effects, RECORD_RELEASED, NULL, 0, writer_blob(&p->kept.released));
 }
@@ -250,6 +260,7 @@ void kept_message(struct participant *p, const struct event *e)
     k->sets = l.sets;
     k->storing = true;
     p->kept.storing++;
+    p->kept.arrived++;
     const struct kept_record record = {k->head, k->participants, blob_bytes(k->writes)};
     send_receipts(
         p, k,

@@ -13,6 +13,8 @@ struct kept_writes {
     TAILQ_HEAD(, kept) in_doubt;  /* in the order of their arrival */
     TAILQ_HEAD(, kept) committed; /* in no order */
     uint32_t n, storing;
+    uint32_t arrived;     /* since the last tick */
+    uint32_t may_release; /* copied commits, until the next tick */
     uint64_t bytes, refused;
     struct writer released; /* the txids for the next RELEASED record */
 };
@@ -32,14 +34,14 @@ void kept_stored(struct participant *p, const struct txid *txid);
 /* The transaction has been in doubt for a while. */
 void kept_timer(struct participant *p, struct kept *k);
 
-/* Releases the commits that the set has now copied. */
+/* Releases the commits that the set has now copied. A backlog is spread over later ticks. */
 void kept_copied(struct participant *p, struct replica_set *s);
 /* Releases all writes that no set needs any more. */
 void kept_review(struct participant *p);
 /* The same, and asks at once for the outcomes that a successor will need. */
 void kept_map_came(struct participant *p);
-/* Emits one RELEASED record for the writes that were released since the last one. */
-void kept_flush(struct participant *p);
+/* Releases part of a backlog, and logs the releases since the last tick in one RELEASED record. */
+void kept_tick(struct participant *p);
 
 /* Whether the outcome is unknown of some kept transaction of the set from before this map. */
 bool kept_has_doubts(const struct participant *p, const struct replica_set *s, uint32_t before);

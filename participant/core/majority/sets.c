@@ -458,7 +458,7 @@ void sets_timer(struct participant *p)
     standing_send(p);
     uncopied_look(p);
     uncopied_secure(p);
-    kept_flush(p);
+    kept_tick(p);
     if (p->sets.members > 0 || p->uncopied.n > 0 || p->kept.n > 0)
         timer_set(&p->timers, &p->sets.timer,
                   p->now_us + TICK_US + (uint64_t)p->sets.members * EACH_US);

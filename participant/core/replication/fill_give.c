@@ -9,6 +9,8 @@
 
 #include "participant/core/participant.h"
 
+#define URGENT_MAX 4 /* Backlogs that are read without throttling at one time. */
+
 static void donation_free(struct participant *p, struct donation *d)
 {
     TAILQ_REMOVE(&p->donations, d, link);
@@ -213,6 +215,29 @@ static bool may_give(const struct participant *p, const struct donation *d)
            (own->state == REPLICA_FULL && participant_distrusts(p, own, false) == NULL);
 }
 
+static bool is_standby_backlog(const struct participant *p, const struct donation *d)
+{
+    if (d->pieces == 0 || !is_follower(p, d))
+        return false;
+    const struct replica_set *s = p->sets.of[d->ask->fill_ask.placement];
+    return s != NULL && set_member(p, s, d->from.node) != NULL;
+}
+
+/* Every commit costs more while the standbys are behind, so throttling them would add to the
+ * work. Many prefixes may be behind at once; the oldest requests go first. */
+static bool is_urgent(const struct participant *p, const struct donation *d)
+{
+    const struct donation *older = TAILQ_FIRST(&p->donations);
+    if (!is_standby_backlog(p, d))
+        return false;
+    for (int n = 0; n < URGENT_MAX; older = TAILQ_NEXT(older, link)) {
+        if (older == d)
+            return true;
+        n += is_standby_backlog(p, older);
+    }
+    return false;
+}
+
 static void read_piece(struct participant *p, struct donation *d)
 {
     struct read_point point = {.level = READ_EVENTUAL,
@@ -221,7 +246,8 @@ static void read_piece(struct participant *p, struct donation *d)
                                .copy = true,
                                .versions = gets_versions(p, d),
                                .txids = p->sets.of[d->ask->fill_ask.placement] != NULL,
-                               .resumes = d->at.key != NULL};
+                               .resumes = d->at.key != NULL,
+                               .urgent = is_urgent(p, d)};
     d->token = ++p->read_token;
     effect_read(
         p->effects, d->token, &point,

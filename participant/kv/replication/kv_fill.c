@@ -226,7 +226,9 @@ assent_status kv_fill_read(const struct kv_view *view, struct kv_commits *commit
     struct writer w = {0};
     bool pruned = point->since > 0 && point->since < deletions;
     int rc = SQLITE_OK;
-    if (!point->versions) /* those of a follower are small as a rule */
+    if (point->versions)
+        kv_hints_enable(kv_tables_hints(view->tables));
+    else /* those of a follower are small as a rule */
         writer_grow(&r.rows, 2 * FILL_PIECE_BYTES);
     if (!point->resumes && point->since > 0 && point->since >= commits->since &&
         !(point->versions && pruned))

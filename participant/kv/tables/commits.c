@@ -253,14 +253,25 @@ int kv_commits_prune(struct kv_commits *c, hlc_ts before, int rows, int *n)
 
 /* ---- reading ---- */
 
-static void gather(struct kv_commits_read *r, const struct kv_overlay *overlay)
+/* A backlog is read in many pieces, most of which end before the first commit in memory. */
+static bool must_gather(const struct kv_commits_read *r)
 {
+    return r->overlay != NULL && (r->rc != SQLITE_ROW || r->since < r->overlay->gap_since ||
+                                  r->slot >= slot_of(r->overlay->gap_upto));
+}
+
+static void gather(struct kv_commits_read *r)
+{
+    struct kv_overlay *overlay = r->overlay;
     const struct kv_entry *entry;
+    r->overlay = NULL;
     r->memory_first = UINT64_MAX;
     TAILQ_FOREACH (entry, &overlay->entries, link)
         gather_entry(r, entry);
     for (size_t i = 0; i < r->memory_n; i++)
         r->memory_first = r->memory[i].ts < r->memory_first ? r->memory[i].ts : r->memory_first;
+    overlay->gap_since = r->since;
+    overlay->gap_upto = r->memory_n > 0 ? r->memory_first - 1 : r->upto;
 }
 
 static void scan_next(struct kv_commits_read *r)
@@ -271,12 +282,12 @@ static void scan_next(struct kv_commits_read *r)
 }
 
 int kv_commits_open(struct kv_commits_read *r, struct kv_commits *tables,
-                    const struct kv_overlay *overlay, hlc_ts since, hlc_ts upto)
+                    struct kv_overlay *overlay, hlc_ts since, hlc_ts upto)
 {
     *r =
         (struct kv_commits_read){.tables = tables, .since = since, .upto = upto, .rc = SQLITE_DONE};
     int rc = look(tables);
-    gather(r, overlay);
+    r->overlay = overlay;
     if (rc != SQLITE_OK || tables->tables != KV_COMMITS_MADE)
         return rc;
     rc = prepare(tables, &tables->scan,
@@ -359,6 +370,8 @@ int kv_commits_next(struct kv_commits_read *r, struct kv_commit **out)
     while (last != NULL && r->at < r->n && commit_compare(&r->commit[r->at], last) == 0)
         r->at++;
     while (r->at == r->n) {
+        if (must_gather(r))
+            gather(r);
         if (r->rc == SQLITE_DONE && r->memory_at == r->memory_n)
             return SQLITE_DONE;
         int rc = load_slot(r);

@@ -63,7 +63,8 @@ struct kv_commits_read {
     hlc_ts since, upto;
     int rc; /* of the scan: SQLITE_ROW: `slot` is that of its row */
     int64_t slot;
-    struct kv_listed *memory; /* what is not in the tables, or not for sure */
+    struct kv_overlay *overlay; /* NULL once its commits are in `memory` */
+    struct kv_listed *memory;   /* what is not in the tables, or not for sure */
     size_t memory_n, memory_at, memory_room;
     hlc_ts memory_first; /* its least timestamp */
     bool sorted;
@@ -74,7 +75,7 @@ struct kv_commits_read {
 
 /* Memory and tables must stay as they are until it is closed, in any case. */
 int kv_commits_open(struct kv_commits_read *r, struct kv_commits *tables,
-                    const struct kv_overlay *overlay, hlc_ts since, hlc_ts upto);
+                    struct kv_overlay *overlay, hlc_ts since, hlc_ts upto);
 /* SQLITE_ROW, SQLITE_DONE, or an error. *out lives until the next call. */
 int kv_commits_next(struct kv_commits_read *r, struct kv_commit **out);
 /* The next of its keys; false: that was the last. */

@@ -187,6 +187,8 @@ static int take_back(struct kv_tables *t, struct line *line, const struct kv_wri
     line->n = 0;
     line->before = 0;
     line->row.links = (struct kv_links){.n = 1};
+    /* The unlinked versions stay in the table, where no hint may find them. */
+    kv_tables_hints(t)->first_id = kv_tables_old_new_id(t);
     return rc;
 }
 
@@ -222,6 +224,7 @@ static int line_write_old(struct kv_tables *t, struct line *line)
         if (piece->old.id == 0) {
             piece->old.id = kv_tables_old_new_id(t);
             piece->old.links = (struct kv_links){.n = 1, .id = {before}};
+            kv_hints_add(kv_tables_hints(t), line->key, piece_ts(piece), piece->old.id);
             if (i >= known)
                 link_last(line, &piece->old);
         } else if (i > 0 && piece->old.links.id[0] != before) {
@@ -293,7 +296,7 @@ int kv_history_write(struct kv_tables *t, const struct kv_write *first, struct k
 
 /* From far to near: along the links of one distance while they are after `at`, then the next
  * nearer ones. What a link of one distance leads to has links of that distance itself. */
-int kv_history_at(struct kv_tables *t, const struct kv_row *row, hlc_ts at, struct kv_cell *out)
+static int search(struct kv_tables *t, const struct kv_row *row, hlc_ts at, struct kv_cell *out)
 {
     struct kv_links links = row->links;
     uint32_t distance = links.n;
@@ -308,6 +311,7 @@ int kv_history_at(struct kv_tables *t, const struct kv_row *row, hlc_ts at, stru
             return SQLITE_CORRUPT;
         if (rc == SQLITE_ROW && old.cell.version.ts > at) {
             after = old.cell.version.ts;
+            kv_hints_add(kv_tables_hints(t), row->cell.key, after, id);
             links = old.links;
             continue;
         }
@@ -315,10 +319,25 @@ int kv_history_at(struct kv_tables *t, const struct kv_row *row, hlc_ts at, stru
             continue;
         /* A version may have outlived the deletion after it. */
         if (rc == SQLITE_ROW && old.until > at) {
+            kv_hints_add(kv_tables_hints(t), row->cell.key, old.cell.version.ts, id);
             *out = old.cell;
             return SQLITE_ROW;
         }
     }
     *out = (struct kv_cell){.key = row->cell.key};
     return SQLITE_DONE;
+}
+
+int kv_history_at(struct kv_tables *t, const struct kv_row *row, hlc_ts at, struct kv_cell *out)
+{
+    struct kv_old old;
+    const int64_t id = kv_hints_find(kv_tables_hints(t), row->cell.key, at);
+    const int rc = id == 0 ? SQLITE_DONE : kv_tables_old_get(t, row->cell.key, id, &old);
+    if (rc == SQLITE_ROW && old.cell.version.ts == at && old.until > at) {
+        *out = old.cell;
+        return SQLITE_ROW;
+    }
+    /* A hint for another key gives SQLITE_CORRUPT. The search reports any real damage. */
+    const bool missed = rc == SQLITE_ROW || rc == SQLITE_DONE || rc == SQLITE_CORRUPT;
+    return missed ? search(t, row, at, out) : rc;
 }

@@ -109,6 +109,7 @@ static const char *const statement_sql[STATEMENTS] = {
 struct kv_tables {
     sqlite3 *db;
     struct kv_cache cache;
+    struct kv_hints hints;
     sqlite3_stmt *statement[STATEMENTS];
     sqlite3_stmt *scan;        /* the one that is open, or NULL */
     struct writer fetched;     /* the bytes of the last GET or CHANGED */
@@ -164,6 +165,7 @@ void kv_tables_close(struct kv_tables *t)
     writer_free(&t->fetched);
     writer_free(&t->fetched_old);
     kv_cache_clear(&t->cache);
+    kv_hints_free(&t->hints);
     free(t);
 }
 
@@ -183,6 +185,11 @@ const char *kv_tables_error(const struct kv_tables *t)
 struct kv_values *kv_tables_values(struct kv_tables *t)
 {
     return &t->values;
+}
+
+struct kv_hints *kv_tables_hints(struct kv_tables *t)
+{
+    return &t->hints;
 }
 
 int kv_tables_load(struct kv_tables *t, struct kv_cell *cell)

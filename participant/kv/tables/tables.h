@@ -6,6 +6,7 @@
 #define PARTICIPANT_KV_TABLES_TABLES_H
 
 #include "participant/kv/overlay.h"
+#include "participant/kv/tables/hints.h"
 #include "participant/kv/tables/values.h"
 
 struct sqlite3;
@@ -21,6 +22,7 @@ void kv_tables_rolled_back(struct kv_tables *t);
 void kv_tables_close(struct kv_tables *t);
 const char *kv_tables_error(const struct kv_tables *t);
 struct kv_values *kv_tables_values(struct kv_tables *t);
+struct kv_hints *kv_tables_hints(struct kv_tables *t);
 /* Cells come from here without a value that has a value_id: this reads it. One that is put with a
  * value_id becomes its owner. */
 int kv_tables_load(struct kv_tables *t, struct kv_cell *cell);

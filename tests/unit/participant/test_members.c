@@ -541,12 +541,78 @@ static void a_primary_does_not_serve_a_paused_prefix(void **state)
     assert_false(participant_serves(r.p, 0));
 }
 
+static void a_standby_releases_a_backlog_in_steps_that_outpace_new_commits(void **state)
+{
+    (void)state;
+    const struct standing copied = {.id = PREFIX_ID, .term = 2, .copied = at(500)};
+    struct writer w = {0};
+    begin(3, SELF + 1);
+    for (uint64_t i = 1; i <= 5000; i++) {
+        keep(i);
+        commit(i, SELF + 1, at(100) + i);
+    }
+    pass_ms(300);
+    standing_write(&w, &copied);
+    receive_members(MSG_STANDING, SELF + 1, &w);
+    assert_int_equal(r.p->kept.n, 4500);
+    for (uint64_t i = 5001; i <= 7000; i++)
+        keep(i);
+    pass_ms(110);
+    assert_int_equal(r.p->kept.n, 4000);
+    pass_ms(500);
+    assert_int_equal(r.p->kept.n, 2000);
+}
+
+static const struct effect *last_read(void)
+{
+    const struct effect *effect, *last = NULL;
+    TAILQ_FOREACH (effect, &r.effects, link)
+        last = effect->kind == EFFECT_READ ? effect : last;
+    if (last == NULL) {
+        fail_msg("nothing was read");
+        abort();
+    }
+    return last;
+}
+
+static bool second_piece_is_urgent(node_id asker)
+{
+    struct writer w = {0};
+    struct msg *m = msg_new(MSG_FILL_ASK, NULL);
+    m->fill_ask = (struct msg_fill_ask){.request = 1, .map = r.map->number, .from = at(0)};
+    forget_sent();
+    receive(asker, m);
+    assert_false(last_read()->point.urgent);
+    filled_head_write(&w, &(struct filled_head){.upto = at(1)});
+    const struct event_read_done done = {.token = last_read()->token, .results = writer_blob(&w)};
+    forget_sent();
+    step((struct event){.kind = EVENT_READ_DONE, .read_done = done});
+    blob_unref(done.results);
+    return last_read()->point.urgent;
+}
+
+static void only_the_backlogs_of_four_standbys_are_read_without_throttling(void **state)
+{
+    (void)state;
+    begin(7, SELF);
+    prepare(1);
+    commit(1, SELF, at(100));
+    replica(SELF + 1)->member = false;
+    next_map();
+    struct msg *m = msg_new(MSG_LEASE, NULL);
+    m->lease = (struct msg_lease){.map = r.map->number, .ceiling = at(9000)};
+    receive(HOME, m);
+    for (int i = 1; i <= 6; i++)
+        assert_int_equal(second_piece_is_urgent((node_id)(SELF + i)), i >= 2 && i <= 5);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_standby_answers_a_successor_only_when_it_knows_its_outcomes),
         TEST(a_standby_needs_no_outcome_once_it_has_copied_all_of_that_term),
+        TEST(a_standby_releases_a_backlog_in_steps_that_outpace_new_commits),
         TEST(a_standby_refuses_the_writes_of_an_earlier_term),
         TEST(a_standby_that_copies_all_keys_again_keeps_its_position),
         TEST(the_first_position_in_a_new_history_survives_a_restart),
@@ -555,6 +621,7 @@ int main(void)
         TEST(a_deposed_primary_takes_the_end_of_its_term_as_its_position),
         TEST(a_primary_acknowledges_a_commit_in_no_way_before_it_is_copied),
         TEST(a_change_of_members_is_cleared_when_earlier_transactions_are_copied),
+        TEST(only_the_backlogs_of_four_standbys_are_read_without_throttling),
         TEST(a_primary_does_not_serve_a_paused_prefix),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
