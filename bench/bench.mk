@@ -39,7 +39,7 @@ with-namespaces:
 # $(call majority,PARTS) measures prefixes with `writes: majority`.
 majority = PYTHONPATH=bench/availability python3 -B bench/majority/majority.py $(BUILD) $(1) $(call pass,SECONDS,--seconds) \
   $(call pass,PARALLEL,--parallel) $(call pass,ETCD,--etcd) $(call pass,RUNS,--runs) $(call pass,ROUNDS,--rounds) \
-  $(call pass,ONLY,--only)
+  $(call pass,ONLY,--only) $(call pass,DOUBT,--doubt)
 
 # The modes that `make availability` measures. FAULTS, DATACENTERS and DAEMONS apply only to `writes: all`.
 WRITES ?= all $(if $(FAULTS)$(DATACENTERS)$(DAEMONS),,majority)
@@ -51,7 +51,7 @@ availability: with-namespaces ## bench: writes during partial failures, compared
 	  $(if $(filter majority,$(WRITES)),$(call majority,$(or $(PARTS),standby primary losses)) || status=$$?;) \
 	  exit $$status
 
-bench-majority: with-namespaces ## bench: throughput of a majority prefix, also while a transaction is in doubt; PARTS ROUNDS
+bench-majority: with-namespaces ## bench: throughput of a majority prefix, also while a transaction is in doubt; PARTS ROUNDS DOUBT
 	@$(call majority,$(or $(PARTS),loopback in-doubt))
 
 bench-quick: ## bench: instructions per commit in a fixed simulated workload, compared with the stored figure

@@ -24,6 +24,8 @@ PARTS = {
     "losses": losses.measure,
     "loopback": throughput.measure_ratio,
     "in-doubt": throughput.measure_in_doubt,
+    "in-doubt-all": throughput.measure_in_doubt_at_all,
+    "in-doubt-followed": throughput.measure_in_doubt_followed,
 }
 
 
@@ -38,6 +40,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("build", type=lambda text: Path(text).resolve(), help="the build directory")
     parser.add_argument("parts", nargs="+", choices=PARTS, metavar="PART", help=f"any of: {', '.join(PARTS)}")
     parser.add_argument("--seconds", type=positive, default=20, help="duration of each fault (default: 20)")
+    parser.add_argument("--doubt", type=positive, default=40, help="seconds in doubt, up to 55 (default: 40)")
     parser.add_argument("--runs", type=positive, default=20, help="number of losses (default: 20)")
     parser.add_argument("--rounds", type=positive, default=7, help="pairs of loopback runs (default: 7)")
     parser.add_argument("--parallel", type=positive, default=3, help="clusters that run side by side (default: 3)")

@@ -4,12 +4,14 @@ import contextlib
 import os
 import re
 import statistics
+import time
 from argparse import Namespace
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster import AT_ALL, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until
+from cluster import AT_ALL, DATACENTERS, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until
 from faults import DISK_HANGS
 from network import SetupError
 from table import markdown
@@ -18,7 +20,10 @@ CLIENTS = 64
 ROUND_S = 3
 WARM_UP_S = 0.5  # As in load.c.
 RATIO_LIMIT = 0.8
-IN_DOUBT_S, STEP_S = 36, 6
+STEP_S, STEPS_BEFORE = 6, 3
+RECOVERY_S, RECOVERY_LIMIT = 5, 0.9
+CAUGHT_UP_MS = 1000
+FOLLOWED = "followed/"
 SLOW_NODE, SLOW_PREFIX = "dc4-p", "dc4/"
 
 
@@ -41,10 +46,12 @@ HEADINGS = ["tx/s", "failed", "p50", "p99", "longest", "CPU µs"]
 class Loopback(Cluster):
     """All nodes are in one namespace, without links. A fourth participant holds only a prefix of its own."""
 
+    more_prefixes = ""
+
     def configure(self) -> None:
         self.network.run(1, [self.build / "assent", "init", self.directory, "--datacenters", 4, "--coordinators", 3])
         text = re.sub(r'(- prefix: ""\s+participants:\n.*\n)(?: +- "dc.*\n)+', r"\1", self.file.read_text())
-        self.file.write_text(text + placement_text())
+        self.file.write_text(text + placement_text() + self.more_prefixes)
 
     def start(self) -> None:
         for node in (*(f"dc{dc}-{role}" for dc in (1, 2, 3) for role in "cp"), SLOW_NODE):
@@ -68,11 +75,24 @@ class Loopback(Cluster):
         found = re.search(r'"dc1-p".*?"in_doubt_oldest_ms": ?(\d+)', status, re.DOTALL)
         return int(found[1]) / 1000 if found else 0
 
+    def has_caught_up(self) -> bool:
+        status = self.network.run(1, self.command(1, "status", "--timeout", "2s", "-o", "json"), check=False)
+        lags_ms = [int(ms) for ms in re.findall(r'"follows_behind_ms": ?(\d+)', status)]
+        return len(lags_ms) == len(DATACENTERS) - 1 and max(lags_ms) < CAUGHT_UP_MS
+
+    def catch_up_s(self) -> float:
+        """Wait until the standbys and followers have caught up, and return how long that took."""
+        begin_s = time.monotonic()
+        if not wait_until(self.has_caught_up, READY_TIMEOUT_S):
+            raise SetupError(f"the replicas did not catch up in {READY_TIMEOUT_S} s")
+        return time.monotonic() - begin_s
+
 
 @contextlib.contextmanager
-def _open_loopback(options: Namespace, name: str) -> Iterator[Loopback]:
+def _open_loopback(options: Namespace, name: str, more_prefixes: str = "") -> Iterator[Loopback]:
     with open_network(options.directory / name, 1) as network:
         cluster = Loopback(network, options.build, options.build)
+        cluster.more_prefixes = more_prefixes
         cluster.configure()
         cluster.start()
         cluster.wait_until_ready()
@@ -96,28 +116,60 @@ def measure_ratio(options: Namespace) -> list[str]:
     return [f"loopback: the median ratio is {median:.2f} (at least {RATIO_LIMIT})"] if median < RATIO_LIMIT else []
 
 
-def _hold_in_doubt(cluster: Loopback) -> None:
+def _hold_in_doubt(cluster: Loopback, prefix: str) -> None:
     """Commit a transaction whose other participant cannot make its vote durable."""
     cluster.delay_disk(SLOW_NODE, DISK_HANGS)
-    operations = ("put", f"{FIRST}held", "1", ",", "put", f"{SLOW_PREFIX}held", "1")
+    operations = ("put", f"{prefix}held", "1", ",", "put", f"{SLOW_PREFIX}held", "1")
     cluster.network.start(1, "held", [*cluster.command(1, "txn", "--timeout", "60s"), *operations])
     if not wait_until(lambda: cluster.in_doubt_s() > 0, READY_TIMEOUT_S):
         raise SetupError("the transaction did not stay in doubt")
 
 
-def measure_in_doubt(options: Namespace) -> list[str]:
-    with _open_loopback(options, "in-doubt") as cluster:
-        steps = [("before", cluster.load(FIRST, STEP_S))]
-        _hold_in_doubt(cluster)
-        age_s = 0.0
-        while age_s < IN_DOUBT_S:
-            figures, earlier_s, age_s = cluster.load(FIRST, STEP_S), age_s, cluster.in_doubt_s()
-            if age_s < earlier_s + STEP_S:
-                raise SetupError(f"the transaction was resolved after about {earlier_s:.0f} s")
-            steps.append((f"in doubt, up to {age_s:.0f} s", figures))
-        cluster.delay_disk(SLOW_NODE, 0)
-        steps += [(when, cluster.load(FIRST, STEP_S)) for when in ("just after", "later")]
-    print(f"\n{CLIENTS} clients put single keys on loopback while one transaction on the same prefix is in doubt.")
+def _load_in_doubt(cluster: Loopback, prefix: str, seconds: int) -> list[tuple[str, Figures]]:
+    _hold_in_doubt(cluster, prefix)
+    steps, age_s = [], 0.0
+    while (step_s := min(STEP_S, round(seconds - age_s))) > 0:
+        figures, earlier_s, age_s = cluster.load(prefix, step_s), age_s, cluster.in_doubt_s()
+        if age_s < earlier_s + step_s:
+            raise SetupError(f"the transaction was resolved after about {earlier_s:.0f} s")
+        steps.append((f"in doubt, up to {age_s:.0f} s", figures))
+    cluster.delay_disk(SLOW_NODE, 0)
+    return steps
+
+
+def _measure_recovery(options: Namespace, prefix: str) -> list[str]:
+    name = f"in-doubt-{prefix.rstrip('/')}"
+    followed = f'  - {{prefix: "{FOLLOWED}", participants: [dc1-p], followers: [dc2-p, dc3-p]}}\n'
+    with _open_loopback(options, name, followed if prefix == FOLLOWED else "") as cluster, ThreadPoolExecutor() as pool:
+        cluster.load(prefix, STEP_S)  # A new cluster has empty tables, and its map may still change.
+        steps = [("before", cluster.load(prefix, STEP_S)) for _ in range(STEPS_BEFORE)]
+        before_per_s = statistics.median(figures.per_s for _, figures in steps)
+        steps += _load_in_doubt(cluster, prefix, options.doubt)
+        catch_up_s = pool.submit(cluster.catch_up_s)
+        # The warm-ups of this step and the next are part of the time allowed for the recovery.
+        steps.append(("just after", cluster.load(prefix, round(RECOVERY_S - 2 * WARM_UP_S))))
+        after = cluster.load(prefix, STEP_S)
+        steps += [(f"from {RECOVERY_S} s after", after), ("later", cluster.load(prefix, STEP_S))]
+    ratio = after.per_s / before_per_s
+    print(f"\n{CLIENTS} clients put single keys under {prefix} on loopback while one transaction there is in doubt.")
     print("Times are in ms.\n")
     print(markdown([[when, *figures.cells()] for when, figures in steps], ["when", *HEADINGS], (0,)), end="\n\n")
-    return [f"in-doubt: {figures.failed:.0f} writes failed ({when})" for when, figures in steps if figures.failed > 0]
+    if prefix != AT_ALL:
+        print(f"The replicas caught up in {catch_up_s.result():.1f} s.")
+    print(f"From {RECOVERY_S} s after the transaction was resolved, the throughput was {ratio:.2f} of that before.\n")
+    misses = [f"{name}: {figures.failed:.0f} writes failed ({when})" for when, figures in steps if figures.failed > 0]
+    if ratio < RECOVERY_LIMIT:
+        misses.append(f"{name}: the ratio is {ratio:.2f} (at least {RECOVERY_LIMIT})")
+    return misses
+
+
+def measure_in_doubt(options: Namespace) -> list[str]:
+    return _measure_recovery(options, FIRST)
+
+
+def measure_in_doubt_at_all(options: Namespace) -> list[str]:
+    return _measure_recovery(options, AT_ALL)
+
+
+def measure_in_doubt_followed(options: Namespace) -> list[str]:
+    return _measure_recovery(options, FOLLOWED)
