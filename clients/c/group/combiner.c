@@ -170,10 +170,10 @@ static void flush(struct combiner *c, struct lane *lane, uint64_t now_us)
     const uint32_t limit = limit_of(lane);
     while (lane->queued > 0 && limit == 1)
         send_alone(c, lane, take_first(lane), now_us);
-    if (lane->awaited >= PARALLEL_MEMBERS && lane->queued < MIN(limit, lane->awaited))
+    if (limit < 2 || lane->queued == 0 ||
+        (lane->awaited >= PARALLEL_MEMBERS && lane->queued < MIN(limit, lane->awaited)))
         return;
-    const uint32_t groups = howmany(lane->queued, limit);
-    const uint32_t size = groups == 0 ? 0 : howmany(lane->queued, groups);
+    const uint32_t size = howmany(lane->queued, howmany(lane->queued, limit));
     while (lane->queued > 0)
         send_group(c, lane, size, now_us);
 }
