@@ -32,22 +32,6 @@ void combiner_init(struct combiner *c, const struct combiner_host *host)
     timers_init(&c->timers);
 }
 
-static void drop_lane(struct combiner *c, struct lane *lane)
-{
-    HASH_DELETE(hh, c->lanes, lane);
-    free(lane);
-}
-
-void combiner_free(struct combiner *c)
-{
-    struct lane *lane = c->lanes, *next;
-    HASH_CLEAR(hh, c->lanes);
-    for (; lane != NULL; lane = next) {
-        next = lane->hh.next;
-        free(lane);
-    }
-}
-
 static void make_due(struct combiner *c, struct lane *lane)
 {
     if (!lane->due)
@@ -68,14 +52,25 @@ static struct lane *lane_of(struct combiner *c, struct bytes route)
     return lane;
 }
 
-/* An idle lane is kept only for its failure rate. */
+/* An idle lane is kept only for its failure rate. No lane may be due. */
 static void drop_idle_lanes(struct combiner *c)
 {
-    struct lane *lane, *next;
-    HASH_ITER (hh, c->lanes, lane, next)
-        if (c->lanes != NULL && lane->groups == 0 && !lane->due)
-            drop_lane(c, lane);
+    struct lane *lane = c->lanes, *next;
+    HASH_CLEAR(hh, c->lanes);
+    for (; lane != NULL; lane = next) {
+        const unsigned len = lane->hh.keylen;
+        next = lane->hh.next;
+        if (lane->groups > 0)
+            HASH_ADD(hh, c->lanes, route[0], len, lane);
+        else
+            free(lane);
+    }
     c->busy_lanes = HASH_COUNT(c->lanes);
+}
+
+void combiner_free(struct combiner *c)
+{
+    drop_idle_lanes(c);
 }
 
 bool combiner_add(struct combiner *c, struct member *m, struct bytes route)
@@ -253,10 +248,10 @@ void combiner_ended(struct combiner *c, struct group *g, assent_status status,
     timer_clear(&c->timers, &g->timer);
     if (aborted && g->n > 1) {
         split(c, g,
-              now_us - g->sent_us >= SLOW_US ? SPLIT_SLOW
-              : culprit != NULL              ? SPLIT_MEMBER
-              : may_be_members_fault(status) ? SPLIT_UNATTRIBUTED
-                                             : SPLIT_CLUSTER,
+              status == ASSENT_TIMED_OUT || now_us - g->sent_us >= SLOW_US ? SPLIT_SLOW
+              : culprit != NULL                                            ? SPLIT_MEMBER
+              : may_be_members_fault(status)                               ? SPLIT_UNATTRIBUTED
+                                                                           : SPLIT_CLUSTER,
               culprit, now_us);
     } else {
         if (aborted && g->member[0]->aborts == 0)

@@ -186,8 +186,10 @@ static void pursuit_commit(struct pursuit *s, const struct call_event *e, struct
     s->asked_round = UINT64_C(1) << number;
     /* half of what is left after the leader's time is for its answer, half for asking another */
     uint64_t leader_end_us = e->now_us + timeout_ms * UINT64_C(1000);
-    if (leader_end_us < decide_by_us(s))
-        s->wake_us = leader_end_us + (decide_by_us(s) - leader_end_us) / 2;
+    uint64_t last_us = 2 * decide_by_us(s) - e->now_us; /* A group's members have at least this. */
+    last_us = last_us < s->config.deadline_us ? last_us : s->config.deadline_us;
+    if (leader_end_us < last_us)
+        s->wake_us = leader_end_us + (last_us - leader_end_us) / 2;
     if (detoured && s->wake_us > e->now_us + DETOUR_PATIENCE_US)
         s->wake_us = e->now_us + DETOUR_PATIENCE_US;
     out->to = home;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/protocol/sm.h"
 #include "lib/protocol/sql/sql_text.h"
@@ -376,10 +377,24 @@ void part_give_up(struct liaison *l, struct part *p, assent_status status, const
     part_remove(l, p);
 }
 
+bool part_has_time(struct liaison *l, struct part *p)
+{
+    uint64_t until_us = p->held->deadline_us;
+    if (p->job->connection == 0)
+        p->unbegun_us = l->now_us;
+    if (p->group)
+        until_us = MIN(until_us,
+                       MIN(p->unbegun_us + GROUP_PATIENCE_US, l->now_us + GROUP_PATIENCE_US / 4));
+    if (until_us > l->now_us)
+        timer_set(&l->timers, &p->timer, until_us);
+    return until_us > l->now_us;
+}
+
 void part_run(struct liaison *l, struct part *p)
 {
     part_move(p, PART_RUNNING);
-    timer_set(&l->timers, &p->timer, p->held->deadline_us);
+    if (!part_has_time(l, p))
+        timer_set(&l->timers, &p->timer, l->now_us);
     l->host.submit(l->host.arg, p->job);
 }
 

@@ -12,6 +12,7 @@ for db in "${databases[@]}"; do
     "$db" 'CREATE TABLE entry (id varchar(60) PRIMARY KEY); CREATE TABLE counter (id int PRIMARY KEY, n int CHECK (n >= 0));
         INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)'
 done
+ledger 'CREATE TABLE slow (pause text DEFAULT pg_sleep(2))'
 leases=1 databases_cluster c
 ok 'the cluster starts' start_all || finish
 
@@ -45,7 +46,7 @@ ok 'combine: never can be applied' set_combine never
 is 'it overrules the program' "$(combines --combine)" false
 ok 'combine: always can be applied' set_combine always
 is 'it combines an unchanged program' "$(combines)" true
-ledger 'CREATE TABLE stamped (at timestamptz DEFAULT now()); CREATE TABLE numbered (n serial)'
+ledger 'DROP TABLE slow; CREATE TABLE stamped (at timestamptz DEFAULT now()); CREATE TABLE numbered (n serial)'
 shop 'CREATE TRIGGER same BEFORE INSERT ON entry FOR EACH ROW SET NEW.id = NEW.id'
 
 ok 'nothing stays prepared' eventually nothing_prepared
