@@ -20,6 +20,8 @@
 #define EVENTS     128
 
 #define ADOPT_PATIENCE_US 20000u
+/* More groups at a time would only slow each other down, until all of them run out of time. */
+#define GROUPS_MAX 16u
 
 #define GATHER_FROM         4u /* The number of busy connections. */
 #define GATHER_PAUSES       8
@@ -158,10 +160,18 @@ static bool tables_are_safe(const struct pool *p, struct job *job)
     return job->status == ASSENT_OK;
 }
 
+/* Returns how many of the waiting statements can begin. */
+static uint32_t room_for_statements(const struct pool *p)
+{
+    const struct job *first = TAILQ_FIRST(&p->statements);
+    const uint32_t room = MIN(p->waiting_statements, p->connections - p->running);
+    return first != NULL && first->group ? MIN(room, GROUPS_MAX - p->running_groups) : room;
+}
+
 static struct job *next_statements(struct pool *p)
 {
     struct job *job = NULL;
-    while (p->running < p->connections && (job = take(p, TAILQ_FIRST(&p->statements))) != NULL &&
+    while (room_for_statements(p) > 0 && (job = take(p, TAILQ_FIRST(&p->statements))) != NULL &&
            !tables_are_safe(p, job))
         pool_job_ends(p, job);
     return job;
@@ -211,8 +221,7 @@ static void hand_out(struct pool *p)
 /* Only one slot opens until it has ended the sessions of the last start. */
 static void open_more(struct pool *p)
 {
-    uint32_t wanted = p->waiting_others + adoptions_may_begin(p) +
-                      MIN(p->waiting_statements, p->connections - p->running);
+    uint32_t wanted = p->waiting_others + adoptions_may_begin(p) + room_for_statements(p);
     if (!p->alone || p->now_us < p->refused_until_us)
         wanted = p->in_state[SLOT_CLOSED] == p->slots ? MIN(wanted, 1) : 0;
     for (struct slot *s = p->slot; p->in_state[SLOT_OPENING] < wanted && s < p->slot + p->slots;

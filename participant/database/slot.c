@@ -190,7 +190,8 @@ static void jobs_end(struct slot *s)
     give_back(s, &c->job);
     give_back_adoptions(s);
     s->pool->running -= s->runs;
-    s->runs = false;
+    s->pool->running_groups -= s->runs_group;
+    s->runs = s->runs_group = false;
     if (c->demoted)
         retire_all(s->pool);
     rest(s);
@@ -231,6 +232,8 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
     assign(s, job);
     s->runs = job != NULL && job->kind == JOB_RUN;
     p->running += s->runs;
+    s->runs_group = s->runs && job->group;
+    p->running_groups += s->runs_group;
     if (job != NULL && p->facts.without_journal)
         job->proof = (struct proof){""};
     if (job != NULL && !s->runs)

@@ -23,7 +23,7 @@ struct slot {
     uint32_t events;        /* What the socket is watched for; 0 if it is not. */
     uint64_t since_us;      /* When it entered its state. */
     uint64_t number;        /* Each connection of the pool has a higher one than those before. */
-    bool runs;              /* It counts in pool->running. */
+    bool runs, runs_group;  /* It counts in pool->running. */
     bool cut;               /* A job has taken too long. */
     uint32_t overdue;       /* It has a bit for each adoption that has taken too long. */
     bool retired;           /* It closes instead of becoming IDLE. */
@@ -33,7 +33,8 @@ struct slot {
 struct pool {
     const struct server *server;
     struct setup setup;
-    uint32_t connections, running; /* For statements: the limit, and how many are in use. */
+    uint32_t connections, running,
+        running_groups; /* For statements: the limit, and how many are in use. */
     uint32_t in_state[SLOT_STATES];
     uint64_t now_us;
     uint64_t opened; /* The number of the newest connection. */
