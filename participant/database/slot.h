@@ -33,8 +33,8 @@ struct slot {
 struct pool {
     const struct server *server;
     struct setup setup;
-    uint32_t connections, running,
-        running_groups; /* For statements: the limit, and how many are in use. */
+    uint32_t connections, running; /* For statements: the limit, and how many are in use. */
+    uint32_t running_groups;
     uint32_t in_state[SLOT_STATES];
     uint64_t now_us;
     uint64_t opened; /* The number of the newest connection. */

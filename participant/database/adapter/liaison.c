@@ -147,9 +147,13 @@ static bool on_read(struct liaison *l, const struct event *e)
 
 static bool on_message(struct liaison *l, const struct event *e)
 {
-    struct part *p = e->msg->type == MSG_DECIDE ? part_find(l, &e->msg->head.txid) : NULL;
-    if (p != NULL && e->msg->decide.outcome.kind == OUTCOME_ABORTED)
-        part_not_needed(l, p);
+    if (e->msg->type == MSG_DECIDE && e->msg->decide.outcome.kind == OUTCOME_ABORTED) {
+        struct part *p = part_find(l, &e->msg->head.txid);
+        if (p != NULL)
+            part_not_needed(l, p);
+        else
+            l->early_abort[l->early_aborts++ % EARLY_ABORTS] = e->msg->head.txid;
+    }
     return e->msg->type == MSG_READ && on_read(l, e);
 }
 

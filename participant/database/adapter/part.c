@@ -274,6 +274,9 @@ static bool admit(struct liaison *l, struct part *p)
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
         return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
                         SQL_PARTS_MAX, is_service(l) ? "service" : "database");
+    for (uint32_t i = 0; i < EARLY_ABORTS && p->group; i++)
+        if (txid_equal(&l->early_abort[i], &p->head.txid))
+            return job_fail(job, ASSENT_CONFLICT, "its group has aborted");
     if (is_service(l))
         admit_call(l, job);
     else if (!job->branch)
