@@ -203,6 +203,12 @@ static bool described(void *arg)
     return participant_map(n->core)->described != 0;
 }
 
+static bool lacks_map(void *arg, uint32_t number)
+{
+    const struct participant_node *n = arg;
+    return participant_map(n->core)->number < number;
+}
+
 /* ---- a new cluster file ---- */
 
 /* The one in this node's datacenter, or 0. */
@@ -270,6 +276,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
                                .replicas = replicas,
                                .replicas_range = replicas_range,
                                .described = described,
+                               .lacks_map = lacks_map,
                                .whole = whole,
                                .distrusts = distrusts,
                                .merges = merges,

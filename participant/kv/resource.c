@@ -220,7 +220,10 @@ static assent_status ask_written(struct asking *a, const struct op *op, const st
     kv_say(&a->say,
            "%s: replicated at node %u, which is not in the transaction; write all replicas",
            subject_of(op, &s), (unsigned)r->node);
-    return p->changed ? ASSENT_MAP_CHANGED : misplaced(a->resource);
+    /* The client's newer map may have dropped that replica. */
+    const struct kv_policy *policy = &a->resource->policy;
+    const bool behind = policy->lacks_map != NULL && policy->lacks_map(policy->arg, a->map);
+    return p->changed || behind ? ASSENT_MAP_CHANGED : misplaced(a->resource);
 }
 
 /* Of a key with several masters. Each commits by itself, so none can say what holds for all. */

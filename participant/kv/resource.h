@@ -25,6 +25,8 @@ struct kv_policy {
     /* Whether a map has brought a cluster file: a client may then have placed its operations by
      * another one, and tries again when it knows this one. May be NULL: none has. */
     bool (*described)(void *arg);
+    /* Whether this node has yet to learn the map with this number. It may be NULL. */
+    bool (*lacks_map)(void *arg, uint32_t number);
     /* Whether a prefix that this participant joins is complete; may be NULL, as the next. */
     bool (*whole)(void *arg, struct bytes key);
     /* Whether the key has several masters, and operations that read all keys of which this

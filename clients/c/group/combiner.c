@@ -6,6 +6,7 @@
 
 #define PARALLEL_MEMBERS 4u     /* With fewer members in flight, nothing waits. */
 #define AWAITED_US       20000u /* This bounds the wait behind a lock or a distant database. */
+#define BRANCHES_US      60000u /* A group of branches takes longer, as each has its own commit. */
 #define DECIDE_US_MAX    5000000u
 #define SLOW_US          900000u /* A server's lock timeout is a little longer. */
 #define ABORTS_MAX       6u
@@ -153,7 +154,9 @@ static void send_group(struct combiner *c, struct lane *lane, uint32_t limit, ui
     g->decide_by_us = now_us + MIN((first_deadline_us(g) - now_us) / 2, DECIDE_US_MAX);
     g->awaited = true;
     lane->awaited += g->n;
-    timer_set(&c->timers, &g->timer, now_us + AWAITED_US);
+    timer_set(
+        &c->timers, &g->timer,
+        now_us + (g->n >= PARALLEL_MEMBERS && g->member[0]->has_branch ? BRANCHES_US : AWAITED_US));
     c->counts.groups += g->n > 1;
     c->counts.members += g->n > 1 ? g->n : 0;
     c->host.send(c->host.arg, g);

@@ -25,6 +25,7 @@ struct member {
     /* The caller sets these. */
     uint64_t deadline_us;
     uint32_t most; /* The size of the largest group that it may join. */
+    bool has_branch;
     uint32_t keys;
     struct member_key {
         uint64_t hash; /* It differs from the member's other hashes. */

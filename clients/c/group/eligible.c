@@ -83,6 +83,7 @@ void eligible_describe(const assent_txn *t, const struct roster *roster, struct 
             add_key(m, op->op.kind == OP_BRANCH ? op->op.value : op->op.key);
     for (const struct txn_part *part = t->part; part < t->part + t->parts; part++) {
         const struct txn_op *first = &t->op[part->op[0]];
+        m->has_branch |= first->op.kind == OP_BRANCH;
         if (first->op.kind == OP_BRANCH)
             m->most = MIN(m->most, SQL_BRANCHES_MAX / part->n);
         if (first->placement == NULL && !roster->node[part->node].takes_groups)

@@ -2,11 +2,20 @@ package assent.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 
 /** The name of a new branch, and the SQL statements that begin and prepare it. */
 public record Branch(String name, List<String> begin, List<String> prepare, List<String> prepareWithId) {
+    /** The server needs much longer for these constant expressions than the client does. */
+    private static final Pattern ID_ROW = Pattern.compile(
+            "CONCAT\\('assent-id-', LEFT\\(SHA2\\(X'(\\p{XDigit}++)', 256\\), "
+            + "32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), CONCAT\\('([^']*+)', RIGHT\\('\\3', 32\\)\\)");
+
     public Branch(String name, List<String> begin, List<String> prepare) {
         this(name, begin, prepare, List.of());
     }
@@ -14,7 +23,19 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
     /** Replaces {@link #prepare} for a branch that will commit under this id, so the database has evidence of it. */
     public List<String> prepareFor(String id) {
         return prepareWithId.isEmpty() ? prepare
-                : replace(prepareWithId, "{id}", HexFormat.of().formatHex(id.getBytes(UTF_8)));
+                : replace(prepareWithId, "{id}", HexFormat.of().formatHex(id.getBytes(UTF_8))).stream()
+                        .map(sql -> ID_ROW.matcher(sql).replaceFirst(Branch::evaluate)).toList();
+    }
+
+    private static String evaluate(MatchResult row) {
+        try {
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(HexFormat.of().parseHex(row.group(1)));
+            String digits = row.group(3).substring(row.group(3).length() - 32);
+            return "'assent-id-" + HexFormat.of().formatHex(hash, 0, 16) + row.group(2) + digits.substring(16) + "', '"
+                    + row.group(4) + digits + "'";
+        } catch (NoSuchAlgorithmException e) {
+            return row.group();
+        }
     }
 
     /** Returns the same statements for another name. */
