@@ -10,6 +10,7 @@
 #define DECIDE_US_MAX    5000000u
 #define SLOW_US          900000u /* A server's lock timeout is a little longer. */
 #define ABORTS_MAX       6u
+#define STREAK_MAX       12u
 #define LANES_KEPT       256u
 #define RATE_MEMBERS     256.0 /* The failure rate is an average over about this many members. */
 #define RATE_MAX         0.25
@@ -22,6 +23,7 @@ struct lane {
     TAILQ_HEAD(, member) queue;
     uint32_t queued, awaited; /* These count members. */
     uint32_t groups;
+    uint32_t streak; /* So many groups in a row have aborted. */
     double failure_rate;
     uint8_t route[];
 };
@@ -224,6 +226,8 @@ static void split(struct combiner *c, struct group *g, enum split_reason reason,
     c->counts.splits[reason]++;
     /* A slow abort has delayed every member, so it suspends combining for a while. */
     lane->failure_rate = reason == SPLIT_SLOW ? 1 : lane->failure_rate + 1 / RATE_MEMBERS;
+    if (++lane->streak % STREAK_MAX == 0) /* The average would take long to notice. */
+        lane->failure_rate = MAX(lane->failure_rate, 1.25 * RATE_MAX);
     for (uint32_t i = g->n; i-- > 0;) {
         struct member *m = g->member[i];
         if (m == NULL)
@@ -257,6 +261,8 @@ void combiner_ended(struct combiner *c, struct group *g, assent_status status,
                                                                            : SPLIT_CLUSTER,
               culprit, now_us);
     } else {
+        if (g->n > 1)
+            g->lane->streak = 0;
         if (aborted && g->member[0]->aborts == 0)
             g->lane->failure_rate += 1 / RATE_MEMBERS;
         for (uint32_t i = 0; i < g->n; i++)

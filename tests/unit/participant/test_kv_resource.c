@@ -79,6 +79,12 @@ struct rig {
     struct refusal refusal;
 };
 
+static bool fake_lacks_map(void *arg, uint32_t number)
+{
+    (void)arg;
+    return number > 5;
+}
+
 static void rig_open(struct rig *r)
 {
     struct kv_policy policy = {.self = SELF,
@@ -86,6 +92,7 @@ static void rig_open(struct rig *r)
                                .granted = fake_granted,
                                .granted_range = fake_granted_range,
                                .merges = fake_merges,
+                               .lacks_map = fake_lacks_map,
                                .replicas = fake_replicas,
                                .replicas_range = fake_replicas_range};
     *r = (struct rig){.kv = kv_resource_new(&policy)};
@@ -310,6 +317,8 @@ static void a_write_must_go_to_all_replicas_a_read_need_not(void **state)
     assert_refused(&r, key_op(OP_ADD, "both1"), ASSENT_WRONG_PLACEMENT, WORDS("'both1'"));
     assert_held(&r, key_op(OP_READ_KEY, "both1"));
     assert_held(&r, key_op(OP_CHECK_EXISTS, "both1"));
+    r.epoch = 6;
+    assert_refused(&r, key_op(OP_PUT, "both1"), ASSENT_MAP_CHANGED, WORDS("'both1'"));
     rig_close(&r);
 }
 

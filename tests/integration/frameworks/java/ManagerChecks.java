@@ -50,6 +50,16 @@ final class ManagerChecks {
             traps(name);
         }
         postgresql();
+        Checks.check("the client computes the row of an id as the server would", () -> {
+            var branch = Bank.CLIENT.newBranch("shop", Bank.PATIENT);
+            String own = branch.prepareFor("x").get(0);
+            String columns = branch.prepareWithId().get(0).replace("{id}", "78").replaceFirst(".*?\\), \\((.*)\\)", "$1");
+            try (var connection = Bank.POOLS.get("shop").getConnection();
+                    var row = connection.createStatement().executeQuery("SELECT " + columns)) {
+                row.next();
+                Checks.equal(own.split("\\), ")[1], "('" + row.getString(1) + "', '" + row.getString(2) + "')");
+            }
+        });
         outcomes(new Relay(Bank.GATEWAY));
         load(new Relay(Bank.GATEWAY));
         new OnePhaseChecks(new Relay(Bank.GATEWAY)).run();
