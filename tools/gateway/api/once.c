@@ -236,11 +236,13 @@ static void on_database_answered(assent_status status, assent_list *list, const 
     const node_id node = o->receipt.databases.id[o->asked++];
     (void)why;
     assent_list_free(list);
+    /* What a database has said about a group may concern another member. */
+    const bool suspected = o->grouped && o->undone == node;
     if (status == ASSENT_SQL_FAILED)
         o->undone = node;
-    if (status == ASSENT_UNKNOWN)
+    else if (status == ASSENT_UNKNOWN || (suspected && status != ASSENT_OK))
         o->unsure = node;
-    if (o->undone == o->unsure || (status == ASSENT_OK && o->grouped && o->undone == node))
+    if (o->undone == o->unsure || (suspected && status == ASSENT_OK))
         o->undone = 0;
     ask_databases(o);
 }
