@@ -74,7 +74,8 @@ def operations(name, kind, payee, rng):
         "deadlock": [sql(payee, hidden, row) for row in rng.sample([4, 5], 2)],
     }
     return [sql("ledger", "INSERT INTO entry VALUES (?) RETURNING id", name),
-            sql(payee, "INSERT INTO entry VALUES (?)", name), {"op": "put", "key": name, "value": ""}, *more.get(kind, [])]
+            sql(payee, "INSERT INTO entry VALUES (?)", name), {"op": "put", "key": name, "value": ""},
+            *more.get(kind, [])]
 
 
 def send(request):
@@ -112,7 +113,7 @@ def statements(payee, combines):
     answers = list(ThreadPoolExecutor(48).map(send, requests))
     blocker.execute("ROLLBACK")
     outcomes, counted = {}, []
-    for (name, kind, *_), answer in zip(requests, answers):
+    for (name, kind, *_), answer in zip(requests, answers, strict=True):
         outcome = kind, answer.get("reason"), answer.get("sqlstate"), answer.get("timestamp")
         assert outcomes.setdefault(name, outcome) == outcome, f"{name} has two outcomes"
         if kind == "hot":
