@@ -205,7 +205,7 @@ class AsyncSessions(Case):
             with warnings.catch_warnings(record=True) as caught, self.assertNoLogs("asyncmy"):
                 warnings.filterwarnings("always", module="aiomysql|sqlalchemy")
                 await asyncio.gather(*map(self.write, ids))
-            self.assertEqual(([*map(places, ids)], caught), ([[*DATABASES, "key"]] * len(ids), []))
+            self.assertEqual(([*map(places, ids)], [*map(str, caught)]), ([[*DATABASES, "key"]] * len(ids), []))
         self.each(test)
 
     def test_an_async_session_that_is_cancelled_at_any_request_commits_everything_or_nothing(self):
