@@ -202,6 +202,7 @@ class AsyncSessions(Case):
     def test_concurrent_async_sessions_commit_without_a_warning(self):
         async def test():
             ids = [self.fresh() for _ in range(4)]
+            gc.collect()  # Earlier tests leave sockets, which warn wherever they are collected.
             with warnings.catch_warnings(record=True) as caught, self.assertNoLogs("asyncmy"):
                 warnings.filterwarnings("always", module="aiomysql|sqlalchemy")
                 await asyncio.gather(*map(self.write, ids))
