@@ -170,11 +170,13 @@ static uint32_t room_for_statements(const struct pool *p)
 
 static struct job *next_statements(struct pool *p)
 {
-    struct job *job = NULL;
-    while (room_for_statements(p) > 0 && (job = take(p, TAILQ_FIRST(&p->statements))) != NULL &&
-           !tables_are_safe(p, job))
+    for (struct job *job;
+         room_for_statements(p) > 0 && (job = take(p, TAILQ_FIRST(&p->statements))) != NULL;) {
+        if (tables_are_safe(p, job))
+            return job;
         pool_job_ends(p, job);
-    return job;
+    }
+    return NULL;
 }
 
 /* While one query for adoptions is running, further ones gather for the next. If that query is

@@ -48,6 +48,12 @@ ok 'combine: always can be applied' set_combine always
 is 'it combines an unchanged program' "$(combines)" true
 ledger 'DROP TABLE slow; CREATE TABLE stamped (at timestamptz DEFAULT now()); CREATE TABLE numbered (n serial)'
 shop 'CREATE TRIGGER same BEFORE INSERT ON entry FOR EACH ROW SET NEW.id = NEW.id'
+shop 'CREATE TABLE unsafe (n int) ENGINE=MyISAM'
+kill9 shop && start shop
+ok 'a non-transactional table is noticed' eventually warns 'shop: table unsafe'
+is 'its database then commits without groups' "$("$ASSENT" bench -o json --seconds 1 --dc dc2 --participants 1 \
+    --sql 'UPDATE counter SET n = 0 WHERE id = ?' | jq '.group_size == 1')" true
+shop 'DROP TABLE unsafe'
 
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''
