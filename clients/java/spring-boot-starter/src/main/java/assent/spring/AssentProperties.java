@@ -52,7 +52,7 @@ public record AssentProperties(
         }
     }
 
-    /** Takes the settings of version 0.3.0. */
+    /** Leaves onePhase, combine and ownCommit at their defaults. */
     public AssentProperties(List<String> url, String token, String sslBundle, Duration requestTimeout,
             Duration transactionTimeout, Duration branchTimeout, boolean waitForDatabases, Duration overlapThreshold,
             String idPrefix, Map<String, String> dataSources, Set<String> excludedDataSources, Jms jms) {
