@@ -7,7 +7,8 @@
 #include "participant/core/record.h"
 #include "lib/wire/ops_codec.h"
 
-#define PIECE_ROWS 1000u /* looked at, so that batches do not wait for long */
+#define URGENT_PIECES 4u    /* An urgent read takes this many pieces as one. */
+#define PIECE_ROWS    1000u /* looked at, so that batches do not wait for long */
 
 #define HEAD_BYTES (KEY_BYTES_MAX + 16)
 
@@ -15,7 +16,7 @@
 enum { ROW_LIVE = 1, ROW_COMMIT = 2 };
 
 _Static_assert(KEY_BYTES_MAX + VALUE_BYTES_MAX + 64 <=
-                   FILL_BYTES_MAX - FILL_PIECE_BYTES - HEAD_BYTES,
+                   FILL_BYTES_MAX - URGENT_PIECES * FILL_PIECE_BYTES - HEAD_BYTES,
                "the last row of a piece may be the largest");
 _Static_assert(OPS_BYTES_MAX + OPS_MAX * 80 <= FILL_BYTES_MAX - FILL_PIECE_BYTES - HEAD_BYTES,
                "what one transaction writes fits a piece");
@@ -30,6 +31,7 @@ struct reading {
     hlc_ts since, to;
     bool versions;
     bool txids;
+    bool urgent;
     const struct txid *commit; /* whose rows are being read, if txids are wanted */
     hlc_ts then;
     uint32_t looked;
@@ -40,7 +42,8 @@ struct reading {
 
 static bool is_full(const struct reading *r)
 {
-    return r->looked >= PIECE_ROWS || r->rows.len >= FILL_PIECE_BYTES;
+    const size_t pieces = r->urgent ? URGENT_PIECES : 1;
+    return r->looked >= pieces * PIECE_ROWS || r->rows.len >= pieces * (size_t)FILL_PIECE_BYTES;
 }
 
 /* Only the values that are told are read. */
@@ -221,6 +224,7 @@ assent_status kv_fill_read(const struct kv_view *view, struct kv_commits *commit
                         .to = point->at,
                         .versions = point->versions,
                         .txids = point->txids,
+                        .urgent = point->urgent,
                         .then = point->then};
     struct filled_head head = {0};
     struct writer w = {0};
