@@ -642,3 +642,8 @@ struct node_role participant_node_role(struct participant_node *n)
                               .read = read_keys,
                               .lookup = lookup};
 }
+
+struct participant *participant_node_core(void *n)
+{
+    return ((struct participant_node *)n)->core;
+}

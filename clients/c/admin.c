@@ -66,6 +66,14 @@ assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeou
     return ask_adapter(db, service, OP_UNCONFIRMED, bytes_of(NULL, 0), timeout_ms, out);
 }
 
+assent_status admin_point_ask(assent *db, const char *database, struct bytes request)
+{
+    assent_list *list = NULL;
+    const assent_status status = ask_adapter(db, database, OP_POINT, request, 0, &list);
+    assent_list_free(list);
+    return status;
+}
+
 assent_status admin_left(assent *db, const char *participant, uint64_t after, uint32_t limit,
                          uint32_t timeout_ms, assent_list **out)
 {

@@ -8,6 +8,7 @@
 #define CLIENTS_C_ADMIN_H
 
 #include <assent/assent.h>
+#include <assent/point.h>
 
 #include "lib/cluster/view.h"
 #include "lib/protocol/combining.h"
@@ -221,6 +222,27 @@ assent_ts admin_session_ts(const assent_session *session);
 /* Appends a copy of the entry to *list, which is NULL or a list that this function created. Free it
  * with assent_list_free(). */
 void admin_list_append(assent_list **list, const assent_entry *entry);
+
+/* ---- consistent points ---- */
+
+/* Like assent_point_begin(). With `marks`, it takes a restore point. */
+assent_status admin_point_begin(assent *db, const assent_point_options *options, bool marks,
+                                assent_point **out);
+
+struct admin_point_member {
+    const struct cluster_node *node;
+    uint64_t mark;
+    struct bytes position; /* As in struct point_report. It lives as long as the point. */
+};
+
+/* Describes the point's i-th database, or returns false if there is none. */
+bool admin_point_member(const assent_point *point, size_t i, struct admin_point_member *out);
+/* Frees the point without ending it, and appends what any handle needs to end it. */
+void admin_point_export(assent_point *point, struct writer *out);
+/* Returns a point that can only be ended, or NULL if the bytes do not describe one. */
+assent_point *admin_point_import(assent *db, struct bytes exported);
+/* Sends one written struct point_request to a database's participant, and blocks. */
+assent_status admin_point_ask(assent *db, const char *database, struct bytes request);
 
 /* ---- reconfiguration ---- */
 

@@ -80,19 +80,6 @@ void assent_close_uv(assent *db, void (*closed)(void *arg), void *arg)
     engine_close(db->engine, close_uv_done, db);
 }
 
-static assent_status check_uv(const assent *db, bool has_callback)
-{
-    if (db == NULL || !has_callback)
-        return error_set(ASSENT_INVALID, "no handle or no callback: NULL");
-    if (db->worker != NULL)
-        return error_set(ASSENT_INVALID, "a function of assent/uv.h was called on a handle from "
-                                         "assent_open: use the blocking functions");
-    if (db->closing)
-        return error_set(ASSENT_CLOSED, "the handle was closed");
-    assent_status status = handle_check_process(db);
-    return status == ASSENT_OK ? error_if_no_memory(0) : status;
-}
-
 static void commit_uv_done(struct call *call)
 {
     struct commit_uv *c = call->arg;
@@ -137,7 +124,7 @@ static assent_status commit_uv_read(assent_txn *t, assent_commit_cb cb, void *ar
 assent_status assent_commit_uv(assent_txn *t, uint32_t timeout_ms, assent_commit_cb cb, void *arg)
 {
     struct pursuit_config config;
-    assent_status status = check_uv(t == NULL ? NULL : t->db, cb != NULL);
+    assent_status status = handle_check_uv(t == NULL ? NULL : t->db, cb != NULL);
     if (status == ASSENT_OK && look_only(t))
         return commit_uv_read(t, cb, arg);
     if (status == ASSENT_OK)
@@ -164,7 +151,7 @@ assent_status assent_outcome_uv(assent *db, const assent_txid *id, uint32_t time
                                 assent_outcome_cb cb, void *arg)
 {
     struct pursuit_config config;
-    assent_status status = check_uv(db, cb != NULL);
+    assent_status status = handle_check_uv(db, cb != NULL);
     if (status == ASSENT_OK)
         status = commit_ask_outcome(db, id, timeout_ms, &config);
     if (status != ASSENT_OK)
@@ -194,7 +181,7 @@ static assent_status read_uv(assent *db, const assent_read_options *options, boo
                              const struct op *op, assent_list_cb cb, void *arg)
 {
     struct read_config config;
-    assent_status status = check_uv(db, cb != NULL);
+    assent_status status = handle_check_uv(db, cb != NULL);
     if (status == ASSENT_OK)
         status = reading_begin(db, options, op, &config);
     if (status != ASSENT_OK)
@@ -268,7 +255,7 @@ assent_status assent_watch_next_uv(assent_watch *w, uint32_t timeout_ms, assent_
 {
     struct read_config config;
     assent *db = watches_handle(w);
-    assent_status status = check_uv(db, cb != NULL);
+    assent_status status = handle_check_uv(db, cb != NULL);
     if (status == ASSENT_OK)
         status = watches_begin(w, timeout_ms, &config);
     if (status != ASSENT_OK)
@@ -335,7 +322,7 @@ static void look_uv_answer(assent_status status, assent_list *list, const char *
 
 static assent_status look_uv(assent_txn *t, const struct op *op, assent_list_cb cb, void *arg)
 {
-    assent_status status = check_uv(t == NULL ? NULL : t->db, cb != NULL);
+    assent_status status = handle_check_uv(t == NULL ? NULL : t->db, cb != NULL);
     if (status != ASSENT_OK)
         return status;
     struct look_uv *u = xcalloc(1, sizeof *u);

@@ -33,3 +33,16 @@ uint64_t handle_deadline_us(const assent *db, uint32_t timeout_ms)
     uint64_t ms = timeout_ms == 0 ? db->timeout_ms : timeout_ms;
     return engine_time_us(db->engine) + ms * 1000;
 }
+
+assent_status handle_check_uv(const assent *db, bool has_callback)
+{
+    if (db == NULL || !has_callback)
+        return error_set(ASSENT_INVALID, "no handle or no callback: NULL");
+    if (db->worker != NULL)
+        return error_set(ASSENT_INVALID, "a function of assent/uv.h was called on a handle from "
+                                         "assent_open: use the blocking functions");
+    if (db->closing)
+        return error_set(ASSENT_CLOSED, "the handle was closed");
+    assent_status status = handle_check_process(db);
+    return status == ASSENT_OK ? error_if_no_memory(0) : status;
+}

@@ -43,6 +43,8 @@ struct assent {
 
 /* ASSENT_INVALID, with its sentence, in a forked child of the process that opened it. */
 assent_status handle_check_process(const assent *db);
+/* Fails, with its sentence, unless a call of assent/uv.h can begin. `db` may be NULL. */
+assent_status handle_check_uv(const assent *db, bool has_callback);
 /* Returns the newest view. It lives as long as the handle. Any thread may call this. */
 const struct view *handle_view(const assent *db);
 /* What all that starts now must be later than. */

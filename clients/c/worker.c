@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "clients/c/open.h"
+#include "clients/c/point/rounds.h"
 #include "clients/c/span/span.h"
 #include "lib/cluster/keys.h"
 
@@ -335,4 +336,15 @@ bool worker_doubts(assent *db, struct doubts_call *c)
 {
     struct waiter w = {.start = start_doubts};
     return worker_run(db, &w, &c->call);
+}
+
+static void start_point(struct waiter *w)
+{
+    rounds_start((assent_point *)w->call);
+}
+
+bool worker_point(assent_point *point)
+{
+    struct waiter w = {.start = start_point};
+    return worker_run(point->db, &w, &point->call);
 }

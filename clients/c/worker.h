@@ -22,5 +22,6 @@ bool worker_order(assent *db, struct order_call *c, const struct order_config *c
 bool worker_ask(assent *db, struct nodes_call *c, const struct nodes_question *question,
                 uint64_t deadline_us);
 bool worker_doubts(assent *db, struct doubts_call *c);
+bool worker_point(assent_point *point);
 
 #endif

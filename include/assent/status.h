@@ -67,7 +67,8 @@ extern "C" {
     X(FOREIGN,        52, 0, 0, "the data directory belongs to another node, cluster or program")  \
     X(SYSTEM,         53, 0, 0, "a system call failed")                                            \
     X(TOO_STALE,      54, 1, 0, "every replica is more stale than the read allows")                \
-    X(BEHIND,         55, 0, 0, "changes were missed: scan again, then watch from there")
+    X(BEHIND,         55, 0, 0, "changes were missed: scan again, then watch from there")         \
+    X(NO_POINT,       56, 1, 0, "the databases could not be held at one consistent point")
 /* clang-format on */
 
 typedef enum assent_status {

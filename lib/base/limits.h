@@ -51,6 +51,7 @@
 #define SQL_URL_BYTES_MAX        1024u
 #define SQL_CONNECTIONS_DEFAULT  64u /* of one participant, that run statements */
 #define SQL_CONNECTIONS_MAX      1000u
+#define SQL_CONNECTIONS_SPARE    4u       /* These run no statements, which may all be waiting. */
 #define SQL_PARTS_MAX            4096u    /* transactions under way at one database */
 #define SQL_DIVERGED_MAX         1024u    /* remembered of those that somebody else has finished */
 #define SQL_BRANCHES_MAX         64u      /* of one transaction in one database */

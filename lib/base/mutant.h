@@ -342,6 +342,23 @@
     X(SQL_CALLER_TRUSTED, "a handed branch that is gone counts as committed") \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
 
+/* tests/sim/points/sim.c must find these. */
+#define POINT_MUTANT_MAP(X) \
+    X(POINT_HOLDS_COMMITS, "a hold delays commits instead of votes") \
+    X(POINT_DRAINS_ALL, "a point also waits for transactions that are held elsewhere") \
+    X(POINT_DECIDED_IS_DONE, "a point does not wait for the database's commit") \
+    X(POINT_SKIPS_IN_DOUBT, "a point does not wait for undecided transactions") \
+    X(POINT_RELEASES_EARLY, "one database is released before the others are captured") \
+    X(POINT_RELEASE_UNCHECKED, "a point counts although one of its holds has ended") \
+    X(POINT_TOKEN_REUSED, "a new hold has the token of one that has ended") \
+    X(POINT_KEEPS_TIMESTAMP, "a held part keeps its timestamp") \
+    X(POINT_EARLY_TIMESTAMP, "the timestamp is chosen before the drain") \
+    X(POINT_NO_CEILING, "a restart forgets the timestamp of a point") \
+    X(POINT_NO_LIMIT, "a hold has no time limit") \
+    X(POINT_IGNORES_GUARDS, "a transaction that waits for a guard is not reported") \
+    X(POINT_LOSES_JOURNAL_KEY, "a part with a new timestamp does not store its journal key") \
+    X(POINT_FIRST_RELEASE_ENDS_ALL, "one release lets votes pass although other holds remain")
+
 /* The same simulator must find these in the client's combiner. */
 #define GROUP_MUTANT_MAP(X) \
     X(GROUP_SHARES_KEY, "two members of a group have the same key") \
@@ -371,6 +388,7 @@ enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
+        POINT_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

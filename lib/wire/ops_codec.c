@@ -78,6 +78,7 @@ static uint32_t op_fields(enum op_kind kind)
     case OP_CALL:
     case OP_ABANDON:
     case OP_UNCONFIRMED:
+    case OP_POINT:
         return 1;
     case OP_CHECK_RANGE:
     case OP_READ_CONFLICTS:
@@ -137,6 +138,7 @@ static void op_pack(struct pack *p, const struct op *op)
     case OP_CALL:
     case OP_ABANDON:
     case OP_UNCONFIRMED:
+    case OP_POINT:
         pack_bin(p, op->value);
         break;
     case OP_CHECK_VERSION:
@@ -245,6 +247,7 @@ static void op_unpack(struct unpack *list, struct op *op)
     case OP_CALL:
     case OP_ABANDON:
     case OP_UNCONFIRMED:
+    case OP_POINT:
         op->value = unpack_bin(&u, 0, VALUE_BYTES_MAX, "value");
         break;
     case OP_CHECK_VERSION:

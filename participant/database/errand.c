@@ -3,6 +3,7 @@
 #include "lib/system/file.h"
 #include "lib/system/thread.h"
 #include "participant/database/identity.h"
+#include "participant/database/mark.h"
 
 static void inspect(struct errand *e, struct job *job)
 {
@@ -23,7 +24,8 @@ static void greet(struct errand *e, struct job *job)
         e->server->end_sessions(e->connection, e->slot, e->inspects, job);
     if (job->status == ASSENT_OK)
         e->server->take_slot(e->connection, e->slot + (checking ? SERVER_SLOTS_MAX : 0), job);
-    if (job->status == ASSENT_OK && e->inspects)
+    e->inspects &= mark_check(e->server, e->connection, job);
+    if (e->inspects)
         inspect(e, job);
 }
 
@@ -62,9 +64,11 @@ static void adopt(struct errand *e)
 
 static void survey(struct errand *e, struct job *job)
 {
+    const bool current = mark_check(e->server, e->connection, job);
+    e->inspects &= current;
     if (e->inspects)
         inspect(e, job);
-    if (job->status == ASSENT_OK)
+    if (current && job->status == ASSENT_OK)
         e->server->survey(e->connection, job);
 }
 

@@ -89,9 +89,16 @@ static bool restore(void *arg, const struct record *record)
 static assent_status node_open(void *arg, const struct node_start *start, uint32_t *in_doubt,
                                char *why, size_t why_size)
 {
-    const struct liaison_host host = {
-        arg,  node.participant.step,   submit, done, cut, granted, node_name,
-        warn, node.backend->is_payload};
+    const struct liaison_host host = {arg,
+                                      node.participant.step,
+                                      submit,
+                                      done,
+                                      cut,
+                                      granted,
+                                      node_name,
+                                      warn,
+                                      node.backend->is_payload,
+                                      participant_node_core};
     struct liaison_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,

@@ -79,6 +79,8 @@ void pool_submit(struct pool *p, struct job *job)
 {
     job->records = job->kind == JOB_COMMIT && job->branch && p->server->record != NULL &&
                    !p->facts.without_journal;
+    if (job->mark != NULL)
+        p->mark = job->mark->known;
     TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
     ++*count_of(p, job);
 }
@@ -103,18 +105,22 @@ struct job *pool_done(struct pool *p)
     return job;
 }
 
+static void fail_waiting(struct pool *p, bool with_surveys, assent_status status, const char *why)
+{
+    struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->statements};
+    for (size_t i = with_surveys ? 0 : 1; i < sizeof queues / sizeof(struct jobs *); i++)
+        for (struct job *job; (job = take(p, TAILQ_FIRST(queues[i]))) != NULL;) {
+            job_fail(job, status, "%s", why);
+            pool_job_ends(p, job);
+        }
+}
+
 /* If the server takes no more connections, jobs wait for one of those that there are. */
 void pool_opening_failed(struct pool *p, const struct job *opening)
 {
-    struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->statements};
     p->refused_until_us = p->now_us + REFUSED_US;
-    if (p->in_state[SLOT_CLOSED] < p->slots)
-        return;
-    for (size_t i = 0; i < sizeof queues / sizeof(struct jobs *); i++)
-        for (struct job *job; (job = take(p, TAILQ_FIRST(queues[i]))) != NULL;) {
-            job_fail(job, opening->status, "%s", opening->detail);
-            pool_job_ends(p, job);
-        }
+    if (p->in_state[SLOT_CLOSED] == p->slots)
+        fail_waiting(p, true, opening->status, opening->detail);
 }
 
 void pool_cut(struct pool *p, struct job *job)
@@ -234,6 +240,8 @@ static void open_more(struct pool *p)
 
 static void dispatch(struct pool *p)
 {
+    if (p->behind)
+        fail_waiting(p, false, ASSENT_UNREACHABLE, JOB_FENCED);
     hand_out(p);
     open_more(p);
 }
@@ -365,7 +373,7 @@ static void open_descriptors(struct pool *p)
 
 struct pool *pool_new(const struct server *server, const struct setup *setup, uint32_t connections)
 {
-    const uint32_t slots = connections + SERVER_SPARE;
+    const uint32_t slots = connections + SQL_CONNECTIONS_SPARE;
     struct pool *p = xcalloc(1, sizeof *p + slots * sizeof p->slot[0]);
     p->server = server;
     p->setup = *setup;

@@ -12,9 +12,7 @@
 #define SERVER_CONNECT_S 5
 /* No server sees a deadlock that goes through another one, so nobody waits longer for a lock. */
 #define SERVER_LOCK_WAIT_S 1
-/* Connections that run no statements: those may all wait for what has to be finished. */
-#define SERVER_SPARE     4u
-#define SERVER_SLOTS_MAX (SQL_CONNECTIONS_MAX + SERVER_SPARE)
+#define SERVER_SLOTS_MAX   (SQL_CONNECTIONS_MAX + SQL_CONNECTIONS_SPARE)
 
 /* What all connections of a participant have in common. */
 struct setup {
@@ -51,6 +49,7 @@ struct identity {
 /* The key of the token's row follows the participant's prefix, and sorts after all its other
  * keys. */
 #define SERVER_TOKEN_ENTRY "identity"
+#define SERVER_MARK_ENTRY  "point"
 
 /* Look-ups, checks and records that waited at the same time. They share their queries. */
 #define ADOPTIONS_MAX 32u
@@ -93,6 +92,14 @@ struct server {
     void (*inspect)(struct connection *c, struct job *job, struct facts *out);
     /* Stores the token in the journal. Returns false if that is not possible. */
     bool (*mark)(struct connection *c, const char *token);
+    /* Returns the mark in the journal under this participant's prefix, or 0 if there is none. */
+    uint64_t (*read_mark)(struct connection *c, const struct sql_name *owner, struct job *job);
+    /* Makes the mark as durable as a commit. */
+    void (*write_mark)(struct connection *c, uint64_t mark, struct job *job);
+    /* Appends the position of the server's log, as in struct point_report. */
+    void (*position)(struct connection *c, struct writer *out, struct job *job);
+    /* Rolls back the prepared transaction job->name. */
+    void (*discard)(struct connection *c, struct job *job);
     /* Has the session parse the statements of a RUN that it will keep. */
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */

@@ -50,7 +50,7 @@ static void check(const struct cluster_node *self, const char *data_dir, struct 
 
 static uint32_t descriptors(const struct cluster_node *self)
 {
-    return POOL_DESCRIPTORS + 2 * (self->database.connections + SERVER_SPARE);
+    return POOL_DESCRIPTORS + 2 * (self->database.connections + SQL_CONNECTIONS_SPARE);
 }
 
 static int connect_pool(const struct cluster_node *self, const char *data_dir)

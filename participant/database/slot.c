@@ -85,12 +85,22 @@ static void take_facts(struct slot *s, const struct job *job)
     p->inspect_in = job->problems.len == 0 ? INSPECT_EVERY : 0;
 }
 
+static void take_mark(struct pool *p, const struct job *survey)
+{
+    if (survey->mark == NULL || survey->status != ASSENT_OK)
+        return;
+    p->behind = survey->mark->behind;
+    p->mark = survey->mark->known;
+}
+
 /* ---- opening ---- */
 
 void slot_open(struct slot *s)
 {
     move(s, SLOT_OPENING);
     s->errand.opening = job_new(JOB_SURVEY, s->pool->setup.participant);
+    s->errand.opening->mark = xcalloc(1, sizeof(struct mark_work));
+    s->errand.opening->mark->known = s->pool->mark;
     send_away(s, ERRAND_CONNECT, false);
 }
 
@@ -124,6 +134,7 @@ static void greeted(struct slot *s)
         return;
     }
     take_facts(s, s->errand.opening);
+    s->pool->behind |= s->errand.opening->mark->behind;
     job_free(s->errand.opening);
     s->errand.opening = NULL;
     if (s->pool->in_state[SLOT_IDLE] + s->pool->in_state[SLOT_BUSY] == 0)
@@ -292,6 +303,7 @@ void slot_errand_done(struct slot *s)
         break;
     case ERRAND_SURVEY:
         take_facts(s, s->errand.connection->job);
+        take_mark(s->pool, s->errand.connection->job);
         jobs_end(s);
         break;
     case ERRAND_ADOPT:

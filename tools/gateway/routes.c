@@ -8,6 +8,7 @@
 #include "tools/gateway/http/access.h"
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/api/once.h"
+#include "tools/gateway/api/points.h"
 #include "tools/gateway/monitor/page.h"
 #include "tools/gateway/api/watchers.h"
 
@@ -39,6 +40,8 @@ static const struct route routes[] = {
      keys_get, 0},
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP},
     {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0},
+    {"POST", "/v1/points", "databases limit timeout", points_begin, 0},
+    {"DELETE", "/v1/points/{point}", "timeout", points_end, 0},
     {"GET", "/v1/losses", "key timeout", losses_get, 0},
     {"GET", "/v1/openapi.json", "", openapi_get, 0},
     {"GET", "/v1/version", "", version_get, 0},

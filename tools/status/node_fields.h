@@ -20,6 +20,9 @@
     X(copied_bytes)                                                                                \
     X(database_bytes)                                                                              \
     X(database_diverged)                                                                           \
+    X(database_failed_holds)                                                                       \
+    X(database_held_us)                                                                            \
+    X(database_points)                                                                             \
     X(database_up)                                                                                 \
     X(database_warnings)                                                                           \
     X(deciding)                                                                                    \

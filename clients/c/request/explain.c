@@ -136,6 +136,8 @@ void explain_read(const struct explain *x, const struct read *r, char out[ERROR_
                  "eventual, bounded, session or snapshot, or read from another replica, such as "
                  "the primary of a majority prefix",
                  node_name(x, r->answered));
+    else if (r->status == ASSENT_NO_POINT)
+        snprintf(out, ERROR_TEXT_MAX, "%s", r->detail);
     else if (r->status == ASSENT_READ_TIMED_OUT && r->heard)
         snprintf(out, ERROR_TEXT_MAX, "nothing changed before the timeout");
     else if (r->status == ASSENT_READ_TIMED_OUT)

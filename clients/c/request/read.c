@@ -266,6 +266,7 @@ static bool refusal_is_definite(assent_status status)
     case ASSENT_TOO_LARGE:
     case ASSENT_MALFORMED:
     case ASSENT_CLOCK_AHEAD:
+    case ASSENT_NO_POINT:
         return true;
     default:
         return false;

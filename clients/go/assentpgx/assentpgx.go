@@ -104,18 +104,25 @@ func (d database) BeginDeferred(ctx context.Context, options sql.TxOptions, alon
 	return d.begin(ctx, &branchConn{alone: alone}, options)
 }
 
-func (d database) begin(ctx context.Context, c *branchConn, options sql.TxOptions) (assent.BranchConn, error) {
+func (d database) acquire(ctx context.Context, c *branchConn) error {
 	c.conn, c.release = d.conn, func() {}
 	if d.pool != nil {
 		pooled, err := d.pool.Acquire(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		c.conn, c.release = pooled.Conn(), pooled.Release
 	}
 	if !c.idle() {
 		c.release()
-		return nil, errors.New("the connection is busy or already in a transaction")
+		return errors.New("the connection is busy or already in a transaction")
+	}
+	return nil
+}
+
+func (d database) begin(ctx context.Context, c *branchConn, options sql.TxOptions) (assent.BranchConn, error) {
+	if err := d.acquire(ctx, c); err != nil {
+		return nil, err
 	}
 	begin, level := "BEGIN", options.Isolation
 	if level != sql.LevelDefault {

@@ -49,10 +49,10 @@ function unlessAborted(signal, work) {
  * Returns the drivers in the order of their names, so that blocks cannot deadlock while they wait for pools.
  * @param {object} sources
  */
-function driversOf(sources) {
+export function driversOf(sources) {
   const entries = Object.entries(sources ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   if (entries.length === 0 || Array.isArray(sources) || typeof sources !== "object") {
-    throw new TypeError("atomic() needs an object that maps the names of databases to connections");
+    throw new TypeError("the first argument must be an object that maps the names of databases to connections");
   }
   const drivers = entries.map(([database, source]) => {
     const orm = ormOf(source);

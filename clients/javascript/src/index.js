@@ -2,6 +2,7 @@
 import { atomic } from "./atomic.js";
 import { Aborted } from "./errors.js";
 import { adopt, txnOf } from "./orm/index.js";
+import { snapshot } from "./snapshot.js";
 import { Transaction } from "./transaction.js";
 import { Transport, attempts, withQuery } from "./transport.js";
 import { changeOf, commitOf, entryOf } from "./values.js";
@@ -90,6 +91,21 @@ export class Client {
    */
   atomic(databases, block, options = {}) {
     return atomic(this, this.#shared, databases, block, options);
+  }
+
+  /**
+   * Runs a read-only block in which your own connections and the keys show the same instant. Commits pause before the
+   * block begins, for at most `limitMs`. If something prevents such a point, it rejects with the reason NO_POINT.
+   * @template {Record<string, object>} S
+   * @template T
+   * @param {S} databases As for atomic().
+   * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>},
+   *   keys: import("./snapshot.js").Snapshot) => T | Promise<T>} block
+   * @param {{limitMs?: number}} [options]
+   * @returns {Promise<T>} The block's result.
+   */
+  snapshot(databases, block, options = {}) {
+    return snapshot(this, this.#transport, databases, block, options);
   }
 
   /**

@@ -6,7 +6,7 @@ import { hex } from "./values.js";
 /** @typedef {import("./values.js").Branch} Branch */
 
 /** @type {WeakSet<object>} The connections on which a block is running. */
-const busy = new WeakSet();
+export const busy = new WeakSet();
 
 export class Part {
   /** @type {"idle" | "begun" | "preparing"} */ #state = "idle";

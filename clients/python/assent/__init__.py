@@ -5,14 +5,16 @@
 """
 
 from .aio import AsyncAtomic, AsyncClient, AsyncTransaction
+from .aio_snapshot import AsyncSnapshot
 from .atomic import Atomic
 from .client import Client, Level
 from .errors import Aborted, Error, Mixed, Refused, Unknown
+from .snapshot import Snapshot
 from .transaction import Transaction
 from .values import Branch, Change, Commit, Data, Entry, Event, Lost, Range, Reply, Result, Rows, SqlValue, Update
 
 __all__ = [
-    "Aborted", "AsyncAtomic", "AsyncClient", "AsyncTransaction", "Atomic", "Branch", "Change", "Client", "Commit",
-    "Data", "Entry", "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Reply", "Result", "Rows",
-    "SqlValue", "Transaction", "Unknown", "Update",
+    "Aborted", "AsyncAtomic", "AsyncClient", "AsyncSnapshot", "AsyncTransaction", "Atomic", "Branch", "Change",
+    "Client", "Commit", "Data", "Entry", "Error", "Event", "Level", "Lost", "Mixed", "Range", "Refused", "Reply",
+    "Result", "Rows", "Snapshot", "SqlValue", "Transaction", "Unknown", "Update",
 ]

@@ -10,11 +10,12 @@ import threading
 import time
 from collections import defaultdict
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar
 
-from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on
+from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on, uninterrupted
+from .aio_snapshot import AsyncSnapshot, read_at_point
 from .atomic import WITHIN_SECONDS, Block, lost_id, may_be_elsewhere, nothing_sent, refuse_reuse
 from .client import Client, Level
 from .drivers import UNNAMED, report_mixed
@@ -178,6 +179,11 @@ class AsyncClient:
     async def outcome(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.outcome, id))
 
+    def snapshot(self, connections: Mapping[str, AsyncConnection] | None = None, /, *, limit: float | None = None,
+                 **named: AsyncConnection) -> AbstractAsyncContextManager[AsyncSnapshot]:
+        """Does what Client.snapshot() does, for PostgreSQL connections of psycopg 3 and asyncpg."""
+        return read_at_point(self, {**(connections or {}), **named}, limit)
+
     async def cancel(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.cancel, id))
 
@@ -209,22 +215,6 @@ class AsyncClient:
         events = self._blocking._transport.events(since, prefix=prefix, key=key, start=start, end=end)
         await next_event(events)
         return updates_of(events)
-
-
-async def uninterrupted(step: Awaitable[T]) -> T:
-    """Delays a cancellation until the step has ended. An interrupted driver could be left in an unknown state."""
-    task = asyncio.ensure_future(step)
-    cancellation = None
-    while not task.done():
-        try:
-            await asyncio.wait([task])
-        except asyncio.CancelledError as error:
-            cancellation = error
-    try:
-        return task.result()
-    finally:
-        if cancellation is not None:
-            raise cancellation
 
 
 async def next_event(events: Generator[Json, None, None]) -> Json:

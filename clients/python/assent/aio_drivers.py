@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from abc import ABC, abstractmethod
 from contextlib import suppress
-from typing import Any
+from typing import Any, Awaitable, TypeVar
 
 from .drivers import already_in_transaction, is_psycopg, is_xa
 from .errors import Mixed
@@ -16,6 +17,23 @@ from .values import Branch
 
 AsyncConnection = Any
 """An AsyncConnection of psycopg 3, or a connection of asyncpg."""
+T = TypeVar("T")
+
+
+async def uninterrupted(step: Awaitable[T]) -> T:
+    """Delays a cancellation until the step has ended. An interrupted driver could be left in an unknown state."""
+    task = asyncio.ensure_future(step)
+    cancellation = None
+    while not task.done():
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError as error:
+            cancellation = error
+    try:
+        return task.result()
+    finally:
+        if cancellation is not None:
+            raise cancellation
 
 
 class AsyncBranch(ABC):

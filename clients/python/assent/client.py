@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import ssl
+from contextlib import AbstractContextManager
 from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
 from urllib.parse import quote
 
@@ -11,6 +12,7 @@ from .atomic import WITHIN_SECONDS, BlockManager, run_atomically
 from .drivers import Connection
 from .errors import Aborted
 from .names import Names
+from .snapshot import Snapshot, read_at_point
 from .transaction import Transaction
 from .transport import Transport, attempts
 from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
@@ -86,6 +88,15 @@ class Client:
         """Raises Aborted if it was. None: the id has no outcome, and may still commit."""
         answer = self._transport.call_id("GET", id)
         return commit_of(answer) if answer["status"] == "committed" else None
+
+    def snapshot(self, connections: Mapping[str, Connection] | None = None, /, *, limit: float | None = None,
+                 **named: Connection) -> AbstractContextManager[Snapshot]:
+        """Runs a read-only block in which DB-API connections, given by participant name, show the same instant.
+
+        Commits pause before the block begins, for at most `limit` seconds. If something prevents such a point, it
+        raises Refused with the reason NO_POINT.
+        """
+        return read_at_point(self, {**(connections or {}), **named}, limit)
 
     def cancel(self, id: str) -> Commit | None:
         """The commit if there was one; else None, and there will be none. This takes an id, not a txid."""

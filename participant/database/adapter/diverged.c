@@ -121,6 +121,12 @@ assent_status diverged_answer(const struct liaison *l, const struct diverged *d,
                                                                                 : ASSENT_SQL_FAILED;
 }
 
+void diverged_forget(struct liaison *l)
+{
+    l->divergences = 0;
+    note(l);
+}
+
 void diverged_confirm(struct liaison *l, struct asker asker)
 {
     struct msg *m = msg_new(MSG_READ_RESULT, NULL);
@@ -132,6 +138,8 @@ void diverged_confirm(struct liaison *l, struct asker asker)
 void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker)
 {
     struct diverged *d = diverged_find(l, txid);
+    if (fence_mended(l, txid, asker))
+        return;
     if (l->witnesses.storing && txid_equal(txid, &l->witnesses.lost)) { /* The client retries. */
         liaison_answer(l, asker, ASSENT_OVERLOADED, "the warning is still being saved");
         return;

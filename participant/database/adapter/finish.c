@@ -50,6 +50,8 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
     if (p->outcome.kind == OUTCOME_ABORTED)
         ids_release(l, p);
     p->sent = l->witnesses.confirmations;
+    if (!l->hears_decision && p->outcome.kind == OUTCOME_COMMITTED)
+        hold_expire(l, UINT64_MAX); /* A forced commit has not waited for the other votes. */
     if (!l->hears_decision)
         note_first(l, p);
     else if (!handover_begins(l, p))
@@ -135,6 +137,8 @@ static void finished(struct liaison *l, struct part *p);
 void finish_tell(struct liaison *l, struct part *p)
 {
     part_move(p, PART_FINISHING);
+    if (MUTANT(POINT_HOLDS_COMMITS) && l->holds.n > 0)
+        p->not_before_us = l->holds.active[0].until_us;
     if (l->now_us < p->not_before_us && !p->abandoned) {
         timer_set(&l->timers, &p->timer, p->not_before_us);
         return;
@@ -246,7 +250,7 @@ void finish_piece(struct liaison *l, struct piece *piece)
     const struct job *job = piece->job;
     const enum fate fate = job == NULL || job->status != ASSENT_OK ? FATE_UNKNOWN : job->fate;
     const bool committed = fate == FATE_COMMITTED && job->kind != JOB_ROLLBACK;
-    const bool undone = !agrees(piece, fate);
+    const bool undone = !agrees(piece, fate) && !part_is_discarded(l, piece->part);
     piece->prepared = false;
     if (committed)
         witnesses_add(l, piece);
@@ -278,7 +282,7 @@ static void finished(struct liaison *l, struct part *p)
     turns_set_undoing(l, p, false);
     if (p->outcome.kind == OUTCOME_COMMITTED && sql_is_branch(&p->piece[0].id))
         remember_branch(l, p);
-    if (p->outcome.kind == OUTCOME_COMMITTED)
+    if (p->outcome.kind == OUTCOME_COMMITTED && !part_is_discarded(l, p))
         ids_committed(l, p);
     linger(l, p);
     if (p->abandoned)
@@ -330,6 +334,14 @@ static void await_commit(struct liaison *l, struct part *p, const struct asker *
         handover_answer(l, p);
 }
 
+static bool may_be_lost(const struct liaison *l, const struct txid *txid)
+{
+    const struct fence *f = &l->fence;
+    return witnesses_may_have_lost(l, txid) || txid_ms(txid) <= l->rollback.to_ms || f->up ||
+           (txid_ms(txid) <= hlc_to_ms(f->discarded_to) &&
+            txid_ms(txid) + PREPARE_MS_MAX >= hlc_to_ms(f->discarded_from));
+}
+
 /* Clients ask only about transactions that have committed here, so one that is no part has
  * ended. */
 void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker)
@@ -344,8 +356,7 @@ void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker
     else if (diverged != NULL &&
              !(diverged->partial && has_id && (p == NULL || is_unharmed(p, &asker.id))))
         liaison_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);
-    else if (p != NULL || (diverged == NULL && !witnesses_may_have_lost(l, txid) &&
-                           txid_ms(txid) > l->rollback.to_ms))
+    else if (p != NULL ? !part_is_discarded(l, p) : diverged == NULL && !may_be_lost(l, txid))
         liaison_answer(l, asker, ASSENT_OK, NULL);
     else if (has_id)
         ids_asked(l, txid, asker);

@@ -61,7 +61,7 @@ void handover_recorded(struct liaison *l, struct part *p)
     }
     if (MUTANT(SQL_HANDED_UNRECORDED))
         recorded = true;
-    if (!recorded) {
+    if (!recorded || l->holds.n > 0) {
         finish_tell(l, p);
         return;
     }
@@ -81,7 +81,7 @@ bool handover_begins(struct liaison *l, struct part *p)
     }
     EACH_PIECE (piece, p)
         hands &= *piece->proof.text != '\0';
-    if (!hands)
+    if (!hands || l->holds.n > 0)
         return false;
     part_move(p, PART_HANDING);
     timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);

@@ -268,7 +268,8 @@ void ids_job_done(struct liaison *l, const struct job *job)
         recall_ends(l, r);
 }
 
-static bool take_loaded(struct recall *r, const struct event_loaded *loaded)
+static bool take_loaded(const struct liaison *l, struct recall *r,
+                        const struct event_loaded *loaded)
 {
     for (uint32_t i = 0; i < LOG_KEYS; i++) {
         const struct txid key = log_key(&r->id, r->now_ms, i);
@@ -276,7 +277,8 @@ static bool take_loaded(struct recall *r, const struct event_loaded *loaded)
             continue;
         r->awaited &= ~(1U << i);
         const uint64_t ms = loaded->record == NULL ? 0 : hlc_to_ms(loaded->record->ts);
-        if (ms + r->id.keep_ms >= r->now_ms) {
+        if (loaded->record != NULL && ms + r->id.keep_ms >= r->now_ms &&
+            !fence_discarded(l, loaded->record->ts)) {
             if (r->job->evidence.state != SQL_ID_COMMITTED)
                 r->job->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
             r->job->evidence.state = SQL_ID_COMMITTED;
@@ -291,7 +293,7 @@ static bool take_loaded(struct recall *r, const struct event_loaded *loaded)
 bool ids_loaded(struct liaison *l, const struct event_loaded *loaded)
 {
     struct recall *r = txid_route(&loaded->txid) == LOG_ROUTE ? TAILQ_FIRST(&l->ids.recalls) : NULL;
-    while (r != NULL && !take_loaded(r, loaded))
+    while (r != NULL && !take_loaded(l, r, loaded))
         r = TAILQ_NEXT(r, link);
     if (r == NULL)
         return false;

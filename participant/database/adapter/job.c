@@ -26,6 +26,9 @@ void job_free(struct job *job)
         free(job->statement[i].parameter);
     free(job->statement);
     free(job->witness);
+    if (job->mark != NULL)
+        writer_free(&job->mark->position);
+    free(job->mark);
     free(job->id_row);
     ops_free(&job->ops);
     blob_unref(job->payload);
@@ -168,7 +171,7 @@ struct blob *job_results(const struct job *job)
         result[n].value = reader_bytes(&rows, VALUE_BYTES_MAX);
         result[n++].key = reader_bytes(&rows, KEY_BYTES_MAX);
     }
-    if (!proof_is_in_journal(&job->proof))
+    if (!proof_is_in_journal(&job->proof) || job->restamped)
         result[n++] = (struct result){.op = job->ops.n - 1,
                                       .found = true,
                                       .key = bytes_of_text(JOB_PROOF_KEY),

@@ -6,6 +6,7 @@
 #include <bsd/sys/queue.h>
 
 #include "lib/protocol/ops.h"
+#include "lib/protocol/sql/point.h"
 #include "lib/wire/sql_id.h"
 
 enum job_kind {
@@ -55,6 +56,21 @@ struct id_page {
     uint32_t seen, expired;
 };
 
+/* What a SURVEY does with the mark in the journal (fence.c). */
+struct mark_work {
+    uint64_t known;        /* The server has confirmed this mark, or it is 0. */
+    enum point_step step;  /* It is 0, or one of those from POINT_MARK on. */
+    bool overrides;        /* The step may run although the server is behind. */
+    uint64_t next;         /* MARK, PASS and RESUME write it. */
+    struct sql_name owner; /* INSPECT and RESUME look for `wanted` under this prefix. */
+    uint64_t wanted, found;
+    bool behind; /* The server has a lower mark than `known`, so it has not been surveyed. */
+    struct writer position;
+    char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
+};
+
+#define JOB_FENCED "the database has been restored to an earlier state: see 'assent status'"
+
 /* Each connection may have kept a statement that is out of date. */
 #define JOB_REPEATS_MAX (SQL_CONNECTIONS_MAX + 8)
 
@@ -95,6 +111,8 @@ struct job {
     uint32_t witnesses; /* SURVEY */
     struct witness *witness;
     struct id_page page;
+    struct mark_work *mark; /* SURVEY; it is NULL before the first restore point. */
+    bool restamped;         /* RUN: its proof no longer follows from the timestamp of its record. */
 
     /* These four pass between the pool and a server's driver. */
     bool answered;    /* The server has sent all its answers for this job. */
@@ -142,7 +160,7 @@ void job_statement_done(struct job *job, uint64_t count);
 void job_found(struct job *job, struct bytes name, bool here);
 
 /* The results for the vote of a RUN that has not failed; the caller's reference. Unless the proof
- * is in the journal, it follows as one more result, with this key. */
+ * is the journal key of its timestamp, it follows as one more result, with this key. */
 #define JOB_PROOF_KEY "id"
 struct blob *job_results(const struct job *job);
 

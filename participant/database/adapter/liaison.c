@@ -18,6 +18,7 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     l->survey_timer.kind = TIMER_SURVEY;
     l->lingering_timer.kind = TIMER_LINGERING;
     l->breaker.timer.kind = TIMER_BREAKER;
+    l->holds.timer.kind = TIMER_HOLD;
     effects_init(&l->breaker.deferred);
     effects_init(&l->asked);
     effects_init(&l->lingering);
@@ -62,6 +63,8 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return diverged_restore(l, blob_bytes(record->body));
     if (record_id_number(&record->txid) == NOTE_WITNESSES)
         return witnesses_restore(l, blob_bytes(record->body));
+    if (record_id_number(&record->txid) == NOTE_FENCE)
+        return fence_restore(l, blob_bytes(record->body));
     if (record_id_number(&record->txid) == NOTE_BLIND) {
         struct reader r = reader_of(blob_bytes(record->body));
         l->ids.blind_noted_ms = reader_u64(&r);
@@ -102,7 +105,7 @@ void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *
 
 static bool is_own_read(const struct liaison *l, const struct op *op)
 {
-    if (is_service(l) && op->kind == OP_UNCONFIRMED)
+    if (op->kind == (is_service(l) ? OP_UNCONFIRMED : OP_POINT))
         return true;
     return op->value.len == TXID_BYTES && (op->kind == OP_FINISHED || op->kind == OP_MENDED ||
                                            (is_service(l) && op->kind == OP_ABANDON));
@@ -112,6 +115,10 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
                         struct asker asker)
 {
     struct txid txid = {0};
+    if (op->kind == OP_POINT) {
+        hold_asked(l, op->value, client, asker);
+        return;
+    }
     asker.id = sql_id_of(op->key);
     asker.takes_branches = sql_key_has(op->key, SQL_MARK_CALLER);
     const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
@@ -168,6 +175,8 @@ static bool on_stored(struct liaison *l, const struct event *e)
             finish_noted(l);
         else if (record_id_number(&e->stored.txid) == NOTE_WITNESSES)
             witnesses_noted(l);
+        else if (record_id_number(&e->stored.txid) == NOTE_FENCE)
+            fence_noted(l);
         else if (record_id_number(&e->stored.txid) >= NOTE_INTENTS)
             intent_stored(l, record_id_number(&e->stored.txid), e->stored.status);
         return true;
@@ -256,6 +265,8 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         stray_timer(l, timer->owner);
     else if (timer->kind == TIMER_BREAKER)
         breaker_release(l);
+    else if (timer->kind == TIMER_HOLD)
+        hold_expire(l, l->now_us);
     else if (p->state == PART_AWAITING && is_service(l))
         service_retry(l, p);
     else if (p->state == PART_QUEUED)
@@ -391,6 +402,8 @@ void liaison_status(const struct liaison *l, struct writer *text)
         service_status(l, text);
         return;
     }
+    hold_status(l, text);
+    fence_status(l, text, &warnings);
     witnesses_status(l, text, &warnings);
     diverged_status(l, text, &warnings);
     finish_status(l, text, &warnings);
@@ -398,7 +411,8 @@ void liaison_status(const struct liaison *l, struct writer *text)
     int n =
         snprintf(line, sizeof line,
                  "database_up %d\ndatabase_parts %u\ndatabase_diverged %u\ndatabase_warnings %d\n",
-                 l->surveyed != NULL && l->surveyed->status == ASSENT_OK && !breaker_is_open(l),
+                 l->surveyed != NULL && l->surveyed->status == ASSENT_OK && !breaker_is_open(l) &&
+                     !l->fence.up,
                  HASH_COUNT(l->parts), l->divergences + (l->witnesses.lost_to_ms != 0), warnings);
     writer_raw(text, line, (size_t)n);
 }

@@ -27,6 +27,8 @@ struct liaison_host {
     void (*warn)(void *arg, const char *event, const char *sentence);
     /* Whether a service can be called with this payload. It is used only with SQL_SERVICE. */
     bool (*is_payload)(struct bytes payload);
+    /* Returns the core, for participant/core/point.h. */
+    struct participant *(*core)(void *arg);
 };
 
 struct liaison_config {

@@ -17,10 +17,12 @@ static const struct sm_state part_states[] = {
     [PART_INTENDING] = {"INTENDING", SM_TO(PART_RUNNING)},
     [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
     [PART_LOOKING] = {"LOOKING", SM_TO(PART_RUNNING)},
-    [PART_RUNNING] = {"RUNNING", SM_TO(PART_AWAITING) | SM_TO(PART_RECALLING) |
+    [PART_RUNNING] = {"RUNNING", SM_TO(PART_AWAITING) | SM_TO(PART_RECALLING) | SM_TO(PART_HELD) |
                                      SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_AWAITING] = {"AWAITING", SM_TO(PART_RUNNING)},
-    [PART_RECALLING] = {"RECALLING", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
+    [PART_RECALLING] = {"RECALLING",
+                        SM_TO(PART_HELD) | SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
+    [PART_HELD] = {"HELD", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
     [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_HANDING) |
                                        SM_TO(PART_CHECKING) | SM_TO(PART_FINISHING)},
@@ -272,6 +274,8 @@ static bool admit(struct liaison *l, struct part *p)
     if (txid_route(&p->head.txid) != 0 || p->held->record.kind != RECORD_PREPARED)
         return job_fail(job, ASSENT_MALFORMED,
                         "a database participant supports only two-phase commit");
+    if (l->fence.up || l->fence.request.step == POINT_RESUME)
+        return job_fail(job, ASSENT_UNREACHABLE, JOB_FENCED);
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
         return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
                         SQL_PARTS_MAX, is_service(l) ? "service" : "database");
@@ -302,6 +306,10 @@ static void restore_proof(struct piece *piece, const struct result *result)
 {
     snprintf(piece->proof.text, sizeof piece->proof.text, "%.*s", (int)result->value.len,
              result->value.len == 0 ? "" : (const char *)result->value.data);
+    /* After a point, the record has a later timestamp than the row that has to be kept (D6). */
+    const char *digits = strrchr(piece->proof.text, '-');
+    if (!sql_is_branch(&piece->id) && proof_is_in_journal(&piece->proof) && digits != NULL)
+        piece->part->prepare_ts = strtoull(digits + 1, NULL, 16);
 }
 
 bool part_restore(struct liaison *l, const struct record *prepared)
@@ -454,6 +462,8 @@ void part_not_needed(struct liaison *l, struct part *p)
     }
     if (p->state == PART_QUEUED)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
+    else if (p->state == PART_HELD)
+        part_vote(l, p);
     else if (p->state == PART_AWAITING && is_service(l))
         timer_set(&l->timers, &p->timer, l->now_us);
     else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
@@ -493,9 +503,20 @@ void part_vote(struct liaison *l, struct part *p)
     breaker_votes(l, p);
     if (p->group && p->aborted) /* Its ids are no longer held. */
         job_fail(p->job, ASSENT_CONFLICT, "its group has aborted");
+    if (p->aborted && l->holds.n > 0)
+        job_fail(p->job, ASSENT_CONFLICT, "it was aborted while it waited for a point");
     if (p->job->status != ASSENT_OK) {
         refuse(l, p);
         finish_unvoted(l, p);
+        return;
+    }
+    part_store(l, p);
+}
+
+void part_store(struct liaison *l, struct part *p)
+{
+    if (hold_delays(l, p)) {
+        part_move(p, PART_HELD);
         return;
     }
     p->ran_us = l->now_us;

@@ -83,6 +83,8 @@ bool stray_yield(struct liaison *l, const struct sql_name *name)
 
 static void stray_tell(struct liaison *l, struct stray *s)
 {
+    if (s->verdict == JOB_COMMIT)
+        hold_expire(l, UINT64_MAX);
     s->job = job_new(s->verdict, s->name);
     timer_set(&l->timers, &s->timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, s->job);
@@ -173,7 +175,8 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
     } else if (!own) {
         if (l->now_us - s->since_us >= wait_us)
             list_misplaced(l, s, owner);
-    } else if (s->state == STRAY_WAITING && l->confirmed && l->now_us - s->since_us >= wait_us) {
+    } else if (s->state == STRAY_WAITING && l->confirmed &&
+               l->now_us - s->since_us >= MAX(wait_us, SURVEY_US)) {
         s->state = STRAY_LOOKING;
         effect_lookup(l->effects, id);
     } else if (s->state == STRAY_JUDGED && s->job == NULL) {
@@ -212,9 +215,16 @@ void survey_timer(struct liaison *l)
         l->survey->proof = liaison_journal_key(l, l->swept = from);
     l->survey->page = ids_next_page(l);
     witnesses_ask(l, l->survey);
+    fence_ask(l, l->survey);
     breaker_surveys(l);
     timer_set(&l->timers, &l->survey_timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, l->survey);
+}
+
+void survey_hasten(struct liaison *l)
+{
+    if (l->survey == NULL)
+        timer_set(&l->timers, &l->survey_timer, l->now_us);
 }
 
 /* Takes the next line off the problems of a survey. */
@@ -248,11 +258,12 @@ void survey_done(struct liaison *l)
     l->surveyed = l->survey;
     l->survey = NULL;
     timer_set(&l->timers, &l->survey_timer, l->now_us + SURVEY_US);
-    if (l->surveyed->status == ASSENT_OK)
+    fence_surveyed(l, l->surveyed);
+    if (l->surveyed->status == ASSENT_OK && !l->fence.up)
         witnesses_checked(l, l->surveyed);
     if (witnesses_note(l))
         finish_linger(l);
-    if (l->surveyed->status != ASSENT_OK)
+    if (l->surveyed->status != ASSENT_OK || l->fence.up)
         return;
     l->surveys++;
     ids_swept(l, &l->surveyed->page);

@@ -8,8 +8,6 @@
 #include "participant/database/adapter/part.h"
 
 #define CHECK_EVERY 10u /* So many surveys lie between two checks that only drop witnesses. */
-/* A transaction can begin this long before the database prepares it. */
-#define PREPARE_MS_MAX 300000u
 
 struct sentence {
     char text[DETAIL_BYTES_MAX];
@@ -204,6 +202,14 @@ bool witnesses_may_have_lost(const struct liaison *l, const struct txid *txid)
 {
     return txid_ms(txid) <= l->witnesses.lost_to_ms &&
            txid_ms(txid) + PREPARE_MS_MAX >= l->witnesses.lost_from_ms;
+}
+
+void witnesses_forget(struct liaison *l)
+{
+    l->witnesses.n = 0;
+    l->witnesses.lost_to_ms = 0;
+    l->witnesses.changed = true;
+    witnesses_note(l);
 }
 
 bool witnesses_mended(struct liaison *l, const struct txid *txid)

@@ -7,6 +7,7 @@
  *   exchange.c  the message with a decision and a transaction, and its answers
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
+ *   point.c     restore points
  *
  * XA PREPARE has to hand the transaction over to the server before it answers. Otherwise that
  * happens while the session ends, and an XA COMMIT of another one in that moment succeeds, commits
@@ -96,6 +97,12 @@ void maria_find_fate(struct mariadb *m, struct job *job);
 void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_check(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_survey(struct connection *c, struct job *job);
+
+/* point.c */
+uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
+void maria_write_mark(struct connection *c, uint64_t mark, struct job *job);
+void maria_position(struct connection *c, struct writer *out, struct job *job);
+void maria_discard(struct connection *c, struct job *job);
 
 /* journal.c */
 /* Appends a condition that begins with OR for each adoption that has an id. */

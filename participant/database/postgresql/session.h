@@ -6,6 +6,7 @@
  *   exchange.c  the pipeline of a decision and a transaction
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
+ *   point.c     restore points
  *
  * Names are letters, digits and dashes. They and the journal's name are the only text that is put
  * into a statement. The functions that struct server lists are described there. */
@@ -93,6 +94,12 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_check(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
+
+/* point.c */
+uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
+void pg_write_mark(struct connection *c, uint64_t mark, struct job *job);
+void pg_position(struct connection *c, struct writer *out, struct job *job);
+void pg_discard(struct connection *c, struct job *job);
 
 /* journal.c */
 void pg_record(struct connection *c, const struct adoptions *all, struct job *query);

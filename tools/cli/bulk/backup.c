@@ -46,6 +46,7 @@ struct backup_call {
     struct shelf shelf;
     assent_ts base; /* of the backup on which this one builds; 0: none */
     struct backup_copy copy;
+    backup_timer timer; /* It is NULL unless the backup is for a restore point. */
 };
 
 static const struct argp_option options[] = {
@@ -169,7 +170,7 @@ static int find_interrupted(struct backup_call *own, const struct backup *wanted
     for (size_t i = own->shelf.n; i-- > 0;) {
         const struct shelf_entry *entry = &own->shelf.entry[i];
         struct backup_writer *w =
-            entry->whole || copy->writer != NULL
+            entry->whole || copy->writer != NULL || own->timer != NULL
                 ? NULL
                 : backup_resume(&own->shelf, entry->name, copy->why, sizeof copy->why);
         /* Without a finished file, resuming would save no work and only give an older backup. */
@@ -282,8 +283,10 @@ static int copy_keys(struct backup_call *own)
     uint64_t until_us = 0;
     int rc = 0;
     for (int restarts = 0; rc == 0; restarts++) {
-        const struct backup b = describe(own);
-        rc = write_backup(own, &b, &status);
+        struct backup b = describe(own);
+        rc = own->timer == NULL ? 0 : own->timer(own->call, own->copy.db, &b.ts);
+        if (rc == 0)
+            rc = write_backup(own, &b, &status);
         if (rc != 0 || status != ASSENT_PRUNED)
             break;
         if (restarts >= RESTARTS_MIN && clock_now_us() >= until_us)
@@ -356,9 +359,8 @@ static int attempt(struct backup_call *own, bool *damaged)
     return EX_IOERR;
 }
 
-static int make(struct command_call *call)
+static int make(struct backup_call *own)
 {
-    struct backup_call *own = call->own;
     bool damaged;
     choose_time(own);
     int rc = find_base(own);
@@ -376,8 +378,8 @@ static int make(struct command_call *call)
         choose_time(own);
         rc = attempt(own, &damaged);
     }
-    if (rc == 0)
-        say_done(call, own);
+    if (rc == 0 && own->timer == NULL)
+        say_done(own->call, own);
     return rc;
 }
 
@@ -401,10 +403,9 @@ static void say_waits(struct backup_call *own)
     cluster_state_free(state);
 }
 
-static int run(struct command_call *call)
+static int back_up(struct command_call *call, struct backup_call *own, const char *path)
 {
-    struct backup_call *own = call->own;
-    own->path = call->word[0];
+    own->path = path;
     own->call = call;
     own->lock = -1;
     own->copy.shows_progress = isatty(STDERR_FILENO) != 0;
@@ -417,7 +418,7 @@ static int run(struct command_call *call)
         rc = command_open(call, &own->copy.db);
     if (rc == 0) {
         say_waits(own);
-        rc = make(call);
+        rc = make(own);
         assent_close(own->copy.db);
     }
     backup_stop(own->copy.writer);
@@ -427,6 +428,16 @@ static int run(struct command_call *call)
         close(own->lock);
     backup_prefixes_free(&own->prefixes);
     return rc;
+}
+
+int backup_for_point(struct command_call *call, const char *path, backup_timer timer)
+{
+    return back_up(call, &(struct backup_call){.since = "last", .timer = timer}, path);
+}
+
+static int run(struct command_call *call)
+{
+    return back_up(call, call->own, call->word[0]);
 }
 
 const struct command command_backup = {

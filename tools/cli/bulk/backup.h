@@ -20,4 +20,12 @@ int backup_prefix(struct backup_prefixes *p, const char *arg);
 void backup_prefixes_sort(struct backup_prefixes *p);
 void backup_prefixes_free(struct backup_prefixes *p);
 
+/* Chooses the timestamp of a backup. It may be called again, and returns 0 or an exit status. */
+typedef int (*backup_timer)(const struct command_call *call, assent *db, assent_ts *out);
+
+/* These two do the work on the keys for `assent point`. They print no result, and return 0 or an
+ * exit status. The backup is incremental, and the restore also resets all receipts. */
+int backup_for_point(struct command_call *call, const char *path, backup_timer timer);
+int restore_for_point(struct command_call *call, const char *path);
+
 #endif

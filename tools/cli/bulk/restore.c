@@ -48,6 +48,7 @@ struct restore_call {
     struct backup_prefixes prefixes;
     const char *as; /* NULL: the same prefix */
     bool replace, settings;
+    bool point; /* The databases have been restored too. */
     const char *token_dir;
     uint32_t given_timeout_ms;
     struct cluster *saved; /* The backup's cluster file, or NULL. */
@@ -260,8 +261,9 @@ static struct compare *compare_begin(struct restore_call *own)
 
 /* A restore takes back no rows and no calls of services, so it leaves the receipts of transactions
  * that had any (tools/gateway/api/receipt.h). It also leaves the result of verification. */
-static enum compare_result next_row(struct compare *c, struct compared *row, char *why,
-                                    size_t why_size, assent_status *status)
+static enum compare_result next_row(const struct restore_call *own, struct compare *c,
+                                    struct compared *row, char *why, size_t why_size,
+                                    assent_status *status)
 {
     for (;;) {
         const enum compare_result got = compare_next(c, row, why, why_size, status);
@@ -271,7 +273,8 @@ static enum compare_result next_row(struct compare *c, struct compared *row, cha
         if (bytes_equal(row->key, bytes_of_text(VERIFY_RESULT_KEY)))
             continue;
         memcpy(text, row->cluster.data, MIN(row->cluster.len, sizeof text - 1));
-        if (sscanf(text, "receipt %*32[0-9a-f] %*10[0-9] OK %*8[0-9a-f] SQL %c", &node) != 1)
+        if (own->point ||
+            sscanf(text, "receipt %*32[0-9a-f] %*10[0-9] OK %*8[0-9a-f] SQL %c", &node) != 1)
             return got;
     }
 }
@@ -304,7 +307,7 @@ static int count(struct restore_call *own, const char *what, struct counts *out)
     struct compare *c = compare_begin(own);
     *out = (struct counts){0};
     *own->example = '\0';
-    for (uint64_t n = 0; (got = next_row(c, &row, why, sizeof why, &status)) < COMPARE_END;) {
+    for (uint64_t n = 0; (got = next_row(own, c, &row, why, sizeof why, &status)) < COMPARE_END;) {
         out->same += got == COMPARE_SAME;
         out->missing += got == COMPARE_MISSING;
         out->other += got == COMPARE_OTHER;
@@ -363,7 +366,7 @@ static enum rows_result next_difference(struct load *l, struct row *row, char *w
     assent_status status;
     enum compare_result got;
     do
-        got = next_row(own->compare, &next, why, why_size, &status);
+        got = next_row(own, own->compare, &next, why, why_size, &status);
     while (got == COMPARE_SAME);
     if (got >= COMPARE_END)
         return got == COMPARE_END ? ROWS_END : ROWS_ERROR;
@@ -448,6 +451,11 @@ static int say_done(const struct restore_call *own, const struct counts *now)
                             " differ, because another client is writing to them; stop that client "
                             "and run the command again",
                             now->same, differ);
+    if (own->point && strcmp(own->recording, "recorded") != 0)
+        command_fail(0, "restore: the cluster could not record the restore, which needs leases and "
+                        "upgraded nodes, so do not rely on its outcomes of earlier transactions");
+    if (own->point)
+        return 0;
     uint64_t written = own->load.loaded - own->deleted;
     json_t *differences =
         own->saved == NULL ? NULL : settings_differences(own->saved, admin_view(own->db)->cluster);
@@ -527,11 +535,10 @@ static int restore(struct restore_call *own)
     return rc;
 }
 
-static int run(struct command_call *call)
+static int restore_from(struct command_call *call, struct restore_call *own, const char *path)
 {
-    struct restore_call *own = call->own;
     own->load.call = call;
-    own->load.path = call->word[0];
+    own->load.path = path;
     own->load.shows_progress = isatty(STDERR_FILENO) != 0;
     own->began_us = clock_now_us();
     own->given_timeout_ms = call->timeout_ms;
@@ -548,6 +555,16 @@ static int run(struct command_call *call)
     free(own->range);
     backup_prefixes_free(&own->prefixes);
     return rc;
+}
+
+int restore_for_point(struct command_call *call, const char *path)
+{
+    return restore_from(call, &(struct restore_call){.replace = true, .point = true}, path);
+}
+
+static int run(struct command_call *call)
+{
+    return restore_from(call, call->own, call->word[0]);
 }
 
 const struct command command_restore = {

@@ -248,12 +248,14 @@ static int run_get(struct command_call *call)
 
 #define OUTCOME_ASK_MS 500u
 
-/* Warns if something has interfered with a decided transaction. Returns whether it is mixed. */
-static bool is_mixed(assent *db, const assent_txid *id, assent_status status, assent_ts ts)
+/* Warns if something has interfered with a decided transaction. Returns EXIT_MIXED if it is mixed,
+ * EXIT_MAYBE if both its keys and one of its databases have been restored since, and otherwise 0. */
+static int interference(assent *db, const assent_txid *id, assent_status status, assent_ts ts)
 {
     struct doubts_query query = {.topic = DOUBT_NAMED, .timeout_ms = OUTCOME_ASK_MS};
     struct doubts doubts = {0};
     struct blob *history = NULL;
+    bool unsure = false, discarded = false;
     memcpy(query.txid.b, id->bytes, TXID_BYTES);
     bool mixed = admin_doubts(db, &query, &doubts) == ASSENT_OK && doubts.n == 1 &&
                  evidence_is_mixed(doubts.txn);
@@ -266,6 +268,7 @@ static bool is_mixed(assent *db, const assent_txid *id, assent_status status, as
             continue;
         const assent_status applied = admin_finished(db, node->name, id, OUTCOME_ASK_MS);
         mixed |= applied == ASSENT_SQL_FAILED;
+        unsure |= applied == ASSENT_UNKNOWN;
         if (applied == ASSENT_SQL_FAILED || applied == ASSENT_UNKNOWN)
             command_fail(0, "outcome: %s may not have this outcome: see 'assent status'",
                          node->name);
@@ -276,11 +279,13 @@ static bool is_mixed(assent *db, const assent_txid *id, assent_status status, as
     const struct losses_recorded all = loss_read_all(blob_bytes(history));
     for (size_t i = 0; i < all.n; i++)
         if ((all.loss[i].exact || all.loss[i].cause == LOSS_RESTORE) &&
-            loss_spans(&all.loss[i], &query.txid, ts))
+            loss_spans(&all.loss[i], &query.txid, ts)) {
             command_fail(0, "outcome: %s, so check its keys", loss_describe(&all.loss[i]).text);
+            discarded |= all.loss[i].cause == LOSS_RESTORE && all.loss[i].exact;
+        }
     free(all.loss);
     blob_unref(history);
-    return mixed;
+    return mixed ? EXIT_MIXED : unsure && discarded ? EXIT_MAYBE : 0;
 }
 
 static void show_outcome(const struct command_call *call, assent_status status, assent_ts ts)
@@ -302,6 +307,14 @@ static void show_outcome(const struct command_call *call, assent_status status, 
                status == ASSENT_EXPIRED ? assent_error() : assent_status_text(status));
 }
 
+static void show_undone(const struct command_call *call)
+{
+    if (call->output == OUTPUT_JSON)
+        command_json_print(command_json_outcome(call->word[0], ASSENT_EXPIRED, false, 0));
+    else
+        puts("unknown: EXPIRED: the transaction had committed, but a restore may have undone it");
+}
+
 static int run_outcome(struct command_call *call)
 {
     assent *db;
@@ -320,9 +333,13 @@ static int run_outcome(struct command_call *call)
         rc = status == ASSENT_OK              ? EXIT_SUCCESS
              : assent_maybe_committed(status) ? EXIT_MAYBE
                                               : EXIT_ABORTED;
-    if (!failed)
+    if (status == ASSENT_OK)
+        rc = interference(db, &id, status, ts);
+    if (status == ASSENT_OK && rc == EXIT_MAYBE)
+        show_undone(call);
+    else if (!failed)
         show_outcome(call, status, ts);
-    if (!failed && !assent_maybe_committed(status) && is_mixed(db, &id, status, ts))
+    if (!failed && rc == EXIT_ABORTED && interference(db, &id, status, ts) == EXIT_MIXED)
         rc = EXIT_MIXED;
     assent_close(db);
     return rc;

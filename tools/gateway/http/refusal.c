@@ -28,6 +28,8 @@ static unsigned code_of(assent_status status)
         return 403;
     case ASSENT_NOT_FOUND:
         return 404;
+    case ASSENT_NO_POINT:
+        return 409;
     case ASSENT_PRUNED:
     case ASSENT_BEHIND:
         return 410;

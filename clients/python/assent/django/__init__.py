@@ -8,8 +8,8 @@ With these settings, Django's own atomic blocks commit together if one is inside
 atomic() is a block that needs no settings.
 """
 
-from .block import atomic
+from .block import atomic, snapshot
 from .config import client
 from .nesting import current
 
-__all__ = ["atomic", "client", "current"]
+__all__ = ["atomic", "client", "current", "snapshot"]

@@ -10,7 +10,8 @@ from django.db import connections, transaction
 
 from ..atomic import WITHIN_SECONDS, Atomic, block_manager
 from ..client import Client
-from .config import named_aliases
+from ..snapshot import Snapshot
+from .config import config, named_aliases
 from .errors import advice_for_tests, django_errors, marked_for_rollback
 from .state import Wrapper, in_test_case, mark_closed, mark_open, run_hooks, take_hooks
 
@@ -46,6 +47,27 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
     run_hooks(hooks)
 
 
+@contextmanager
+def snapshot(client: Client | None = None, aliases: Mapping[str, str] | None = None, /, *,
+             limit: float | None = None, **named: str) -> Iterator[Snapshot]:
+    """Does what Client.snapshot() does, by default for the client and the aliases of the setting ASSENT.
+
+    In a TestCase, the block reads the test's own transactions, and the current keys.
+    """
+    client = client or config().client
+    aliases = {**(aliases or {}), **named} or {database: alias for alias, database in config().databases.items()}
+    wrappers = {database: connections[alias] for database, alias in aliases.items()}
+    named_aliases.update(aliases)
+    if all(map(in_test_case, wrappers.values())):
+        yield Snapshot(client, 0)
+        return
+    with ExitStack() as blocks:
+        for wrapper in wrappers.values():
+            blocks.enter_context(block_of(wrapper, "snapshot"))
+        drivers = {name: each.connection for name, each in wrappers.items()}
+        yield blocks.enter_context(client.snapshot(drivers, limit=limit))
+
+
 def check_unmarked(wrappers: Iterable[Wrapper]) -> None:
     for wrapper in wrappers:
         if wrapper.needs_rollback:
@@ -53,10 +75,10 @@ def check_unmarked(wrappers: Iterable[Wrapper]) -> None:
 
 
 @contextmanager
-def block_of(wrapper: Wrapper) -> Iterator[None]:
+def block_of(wrapper: Wrapper, function: str = "atomic") -> Iterator[None]:
     if wrapper.in_atomic_block or not wrapper.get_autocommit():
         raise RuntimeError(f"the database {wrapper.alias!r} is already in a transaction; "
-                           "assent.django.atomic() must be the outermost atomic block")
+                           f"assent.django.{function}() must be the outermost atomic block")
     wrapper.close_if_health_check_failed()
     wrapper.ensure_connection()
     mark_open(wrapper, transaction.atomic(using=wrapper.alias))

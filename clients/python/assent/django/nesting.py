@@ -19,6 +19,7 @@ from .state import Wrapper, in_test_case
 # group nor brings its alias into one. Otherwise delete() would join a transaction that save() does not join, and
 # MariaDB and MySQL would refuse migrations.
 INTERNAL = ("django.db.", "django.core.", "django.test.")
+SHELL = "django.core.management.commands.shell"  # It runs the user's scripts with its own globals.
 
 django_connect = BaseDatabaseWrapper.connect
 
@@ -59,7 +60,8 @@ def enter(block: Any) -> None:
     if alias is None:
         django_enter(block)
     else:
-        is_internal = sys._getframe(1).f_globals.get("__name__", "").startswith(INTERNAL)
+        module = sys._getframe(1).f_globals.get("__name__", "")
+        is_internal = module.startswith(INTERNAL) and module != SHELL
         alias.frames.append(frame_for(alias, block, is_internal))
 
 

@@ -76,6 +76,13 @@ class Driver:
         with db.atomic(self.c, within=WITHIN) as self.txn:
             self.block()
 
+    def snapshot(self):
+        with db.snapshot(self.c) as self.keys:
+            self.block()
+
+    def get(self, key):
+        assert self.keys.get(key)
+
     def steps(self):
         say("ok")
         while True:
@@ -129,6 +136,10 @@ class Django(Driver):
         with assent.django.atomic(db, bank.ALIASES, within=WITHIN) as self.txn:
             self.block()
 
+    def snapshot(self):
+        with assent.django.snapshot(db, bank.ALIASES) as self.keys:
+            self.block()
+
     def raw(self, name):
         return self.c[name].connection
 
@@ -138,6 +149,10 @@ class Django(Driver):
 
 class DjangoSettings(Django):
     txn = property(lambda _: assent.django.current())
+
+    def snapshot(self):
+        with assent.django.snapshot() as self.keys, transaction.atomic(using="ledger", savepoint=False):
+            self.block()
 
     def run(self):
         with ExitStack() as blocks:
@@ -162,6 +177,10 @@ class Sqlalchemy(Driver):
     def run(self):
         with Session(twophase=True) as self.session, self.session.begin():
             event.listen(self.session, "before_commit", lambda _: self.hooked and self.block())
+            self.block()
+
+    def snapshot(self):
+        with Session() as self.session, db.snapshot({name: self.raw(name) for name in self.c}) as self.keys:
             self.block()
 
     def raw(self, name):
@@ -208,10 +227,16 @@ class Asyncio(Driver):
         loop.run_until_complete(self.c["ledger"].close())
 
     def run(self):
-        loop.run_until_complete(self.block())
+        loop.run_until_complete(self.block(self.client.atomic(self.c, within=WITHIN)))
 
-    async def block(self):
-        async with self.client.atomic(self.c, within=WITHIN) as self.txn:
+    def snapshot(self):
+        loop.run_until_complete(self.block(self.client.snapshot(self.c)))
+
+    async def get(self, key):
+        assert await self.txn.get(key)
+
+    async def block(self, manager):
+        async with manager as self.txn:
             for step in self.steps():
                 with answering():
                     if inspect.isawaitable(result := step()):
@@ -247,7 +272,7 @@ while (fields := read()) != [""]:
         continue
     if fields[0] == "open":
         kind, os.environ["PGOPTIONS"] = fields[1:]
-    if fields[0] != "begin":
+    if fields[0] not in ("begin", "snapshot"):
         with answering():
             db = configure(fields[0])
             previous, driver = driver, KINDS.get(kind.split("+")[0], Driver)(kind)
@@ -255,7 +280,7 @@ while (fields := read()) != [""]:
                 previous.close()
         continue
     try:
-        driver.run()
+        driver.run() if fields[0] == "begin" else driver.snapshot()
         say("committed")
     except (Exception, asyncio.CancelledError) as error:
         answer = {assent.Mixed: "mixed", assent.Unknown: "unknown"}.get(type(error), "failed")

@@ -13,6 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 FORGOTTEN = 504, b'{"status": "unknown", "reason": "FORGOTTEN", "message": "from the relay"}'
+NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
 
 
 def background(function, *arguments):
@@ -35,7 +36,20 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         self.answer(*forward("GET", self.path))
 
+    def do_DELETE(self):
+        response = forward("DELETE", self.path)
+        fault, self.server.point_fault = self.server.point_fault, ""
+        if fault in ("lapsed", "proxied"):
+            self.server.after_lapse()
+            response = NO_POINT if fault == "lapsed" else (200, b"{}")
+        self.answer(*response)
+
     def do_POST(self):
+        if self.path.startswith("/v1/points"):
+            self.server.points += 1
+            refused = self.server.point_fault == "NO_POINT"
+            self.answer(*NO_POINT if refused else forward("POST", f"{self.path}&limit=5s"))
+            return
         self.server.step("request", b"POST")
         status, body = forward("POST", self.path.partition("?")[0] + "?within=2s" if self.server.hurried else self.path)
         branch = json.loads(body)
@@ -68,6 +82,7 @@ class Relay(ThreadingHTTPServer):
         self.faults = []  # One for each of the next commit requests.
         self.commits = []  # The id and the age of each commit request.
         self.branches = 0  # The number of branches in the last commit request.
+        self.points, self.point_fault, self.after_lapse = 0, "", None
         self.down = False  # Whether each connection is closed without an answer.
         self.hurried = False  # Whether branches get a short timeout.
         self.step = lambda moment, request: None  # It is called before a request or its response is forwarded.

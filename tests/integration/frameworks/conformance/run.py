@@ -38,8 +38,8 @@ DRIVERS = {
         "sqlalchemy": f"{STRICT} bypass hook after xa-readers",
         "django": f"{STRICT} bypass fork after robust xa-readers",
         "django-settings": f"{STRICT} fork after robust",
-        "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills",
-        "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills",
+        "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills no-snapshots",
+        "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills no-snapshots",
         "psycopg-async": f"{STRICT} cancel only-postgresql",
         "asyncpg": "cancel only-postgresql no-calls",
     },
@@ -155,6 +155,7 @@ class Trial:
         words = [[*step.split(), ""][:2] for step in steps]
         return all((verb != "needs" or word in self.traits) and (verb != "call" or "no-calls" not in self.traits)
                    and (verb != "kill" or "no-kills" not in self.traits)
+                   and (verb != "snapshot" or "no-snapshots" not in self.traits)
                    and (verb not in MODES or verb in self.traits)
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
 
@@ -177,7 +178,8 @@ class Trial:
         self.earlier = prepared()
         relay.faults, relay.commits, relay.branches = [], [], 0
         self.logged = LOG.stat().st_size
-        if self.expect(["ok"], "begin") == "ok":
+        snapshot = next((step[9:] for step in steps if step.startswith("snapshot")), None)
+        if (self.expect(["ok"], "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
             for step in steps:
                 self.step(*step.replace("ID", self.id).split(" ", 2))
         if self.faults or relay.down:
@@ -185,10 +187,36 @@ class Trial:
         relay.down = False
         return self.faults
 
+    def begin_snapshot(self, how):
+        self.step("commit", f"{self.id}-before")
+        relay.points, relay.point_fault = 0, how
+        relay.after_lapse = lambda: self.step("commit", f"{self.id}-during")
+        answer = self.expect(["failed" if how.isupper() else "ok"], "snapshot")
+        if how.isupper() and how not in self.answer:
+            self.faults.append(f"the error was {self.answer}")
+        return answer
+
+    def sees(self, id, count):
+        """Each statement fails unless the count is right."""
+        for name in self.databases:
+            self.step("sql", name, f"SELECT (SELECT {count} UNION SELECT count(*) FROM trial WHERE id = 'other-{id}')")
+        self.expect(["ok" if count == "1" else "error"], "get", f"dc1/trial/{id}")
+
     def step(self, verb, *rest):
         match verb:
-            case "needs" | "open" | "kill" | "one-phase" | "elsewhere" | "down":
+            case "needs" | "open" | "kill" | "one-phase" | "elsewhere" | "down" | "snapshot":
                 pass
+            case "commit":
+                txn = db.txn().put(f"dc1/trial/{rest[0]}", "")
+                for name in self.databases:
+                    txn.sql(name, f"INSERT INTO trial VALUES ('other-{rest[0]}')")
+                txn.commit()
+            case "sees":
+                self.sees(*rest)
+            case "ends":
+                ran = self.expect(["ok", "error"], "sql", *rest) == "ok"
+                self.end("return", "failed" if ran else "committed")
+                self.adapter.opened = None
             case "write":
                 for name in self.databases:
                     self.step("row", name)
@@ -199,7 +227,7 @@ class Trial:
             case "use":
                 self.expect(["ok"], "sql", *rest, "USE trial_schema")
                 self.adapter.opened = None
-            case "branches" | "notified" | "warnings" | "says":
+            case "branches" | "notified" | "warnings" | "says" | "points":
                 if (found := self.observe(verb)) != rest[0]:
                     self.faults.append(f"{verb} {found} instead of {rest[0]}")
             case "put":
@@ -230,6 +258,8 @@ class Trial:
         match what:
             case "branches":
                 return str(relay.branches) if relay.commits else "none"
+            case "points":
+                return str(relay.points)
             case "notified":
                 query("ledger", "NOTIFY trial")  # Notifications arrive in the order of their commits.
                 return str(notifications.count(self.id))

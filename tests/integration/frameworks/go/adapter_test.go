@@ -64,6 +64,9 @@ func adapt() {
 		case "one-phase":
 			c = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
 			c.OnePhase = true
+		case "snapshot":
+			say("committed", "failed", c.Snapshot(ctx, a.databases, a.read))
+			continue
 		default:
 			ctx, cancel := context.WithCancel(ctx)
 			_, err := c.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
@@ -115,4 +118,24 @@ func (a *app) call(b *assent.Block, name, method string) error {
 		return b.Tx(name).Commit()
 	}
 	return b.Tx(name).Rollback()
+}
+
+func (a *app) read(ctx context.Context, p *assent.Point) (err error) {
+	for {
+		say("ok", "error", err)
+		switch fields := readFields(); {
+		case fields[0] == "sql" && fields[1] == "ledger" && a.native != nil:
+			_, err = assentpgx.PointTx(p, fields[1]).Exec(ctx, fields[2])
+		case fields[0] == "sql":
+			_, err = p.Tx(fields[1]).ExecContext(ctx, fields[2])
+		case fields[0] == "get":
+			if err = nil; !must(p.Get(ctx, fields[1])).Found {
+				err = errOwn
+			}
+		case fields[0] == "return":
+			return nil
+		default:
+			return errOwn
+		}
+	}
 }

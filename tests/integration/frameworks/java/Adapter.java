@@ -1,3 +1,4 @@
+import assent.client.Snapshot;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.Synchronization;
 import jakarta.transaction.SystemException;
@@ -27,7 +28,8 @@ public record Adapter(boolean isAfter) implements Synchronization {
                 }
                 default -> { }
             }
-            System.out.println(fields[0].equals("begin") ? transaction().replace('\n', ' ') : "ok");
+            String answer = fields[0].equals("begin") ? transaction() : fields[0].equals("snapshot") ? snapshot() : "ok";
+            System.out.println(answer.replace('\n', ' '));
         }
         System.exit(0);
     }
@@ -68,6 +70,15 @@ public record Adapter(boolean isAfter) implements Synchronization {
         }
     }
 
+    /** The block runs in a transaction, as the queries of Spring Data do. */
+    private static String snapshot() {
+        try (Snapshot snapshot = Bank.CLIENT.snapshot(bank.sources)) {
+            return transaction() + " " + snapshot.timestamp();
+        } catch (SQLException | RuntimeException e) {
+            return "failed " + e;
+        }
+    }
+
     /** Returns the step that ends the block. */
     private static String block() {
         System.out.println("ok");
@@ -88,6 +99,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
     private static void step(String verb, String name, String text) throws SQLException {
         switch (verb.equals("call") ? text : verb) {
             case "put" -> bank.manager.operations().put(name, "");
+            case "get" -> Snapshot.current().orElseThrow().get(name).orElseThrow(SQLException::new);
             case "check" -> bank.manager.operations().checkValue(name, "");
             case "id" -> bank.manager.setTransactionId(name);
             case "after" -> bank.manager.registerInterposedSynchronization(new Adapter(true));

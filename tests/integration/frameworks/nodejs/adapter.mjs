@@ -22,6 +22,7 @@ async function block(controller, connections, txn) {
     bypass: (name, statement) => sql(sources[name], statement),
     // A client of node-postgres has no such methods, so applications send the statement.
     call: (name, method) => (method in connections[name] ? connections[name][method]() : steps.sql(name, method)),
+    get: async (key) => (await txn.get(key)).value,
     put: (key) => txn.put(key, ""),
     check: (key) => txn.check(key, { exists: true }),
     id: (id) => (txn.id = id),
@@ -51,8 +52,8 @@ function begin() {
 
 for (let fields; (fields = await read()); ) {
   const [verb, driver, options] = fields;
-  if (verb === "begin") {
-    await begin().then(
+  if (verb === "begin" || verb === "snapshot") {
+    await (verb === "begin" ? begin() : db.snapshot(sources, block.bind(null, null))).then(
       () => say("committed"),
       (error) => say(answerTo(error), error),
     );

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.security.SecureRandom;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -17,6 +18,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
+import javax.sql.DataSource;
 
 /** A client for assent-gateway. It is thread-safe. Failed calls throw an {@link AssentException}. */
 public final class AssentClient {
@@ -167,6 +169,20 @@ public final class AssentClient {
                 Transport.list(answer.path("prepare_with_id"), JsonNode::asText));
         List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
         return Stream.concat(Stream.of(first), more.stream()).toList();
+    }
+
+    /**
+     * Takes a connection from each data source, given by participant name, and makes all show the same instant.
+     *
+     * @throws RefusedException with the reason NO_POINT if something prevents such a point
+     */
+    public Snapshot snapshot(Map<String, ? extends DataSource> sources) throws SQLException {
+        return snapshot(sources, null);
+    }
+
+    /** Does the same, and pauses commits for at most this time, up to five seconds. Null selects the default. */
+    public Snapshot snapshot(Map<String, ? extends DataSource> sources, Duration limit) throws SQLException {
+        return new Snapshot(this, transport, sources, limit).makeCurrent();
     }
 
     public Optional<Entry> get(String key) {

@@ -1,5 +1,6 @@
 package assent.jta;
 
+import assent.client.Snapshot;
 import java.io.PrintWriter;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -10,7 +11,7 @@ import java.util.logging.Logger;
 import javax.sql.DataSource;
 
 /** The data source that {@link AssentTransactionManager#dataSource} returns. */
-public final class AssentDataSource implements DataSource {
+public final class AssentDataSource implements DataSource, Snapshot.Source {
     final String database;
     final DataSource pool;
     final BranchNames names;
@@ -61,9 +62,21 @@ public final class AssentDataSource implements DataSource {
         }
     }
 
-    /** Within one transaction, all results of this method share one physical connection. */
+    @Override
+    public Connection connectForSnapshot() throws SQLException {
+        if (manager.current() != null) {
+            throw new SQLException("a snapshot cannot begin inside a transaction", "25001");
+        }
+        return pool.getConnection();
+    }
+
+    /** Within one transaction or snapshot, all results of this method share one physical connection. */
     @Override
     public Connection getConnection() throws SQLException {
+        Snapshot snapshot = Snapshot.current().orElse(null);
+        if (snapshot != null && snapshot.has(database)) {
+            return snapshot.connection(database);
+        }
         AssentTransaction transaction = manager.current();
         if (transaction == null) {
             return new Handle(manager, null, pool.getConnection()).proxy;

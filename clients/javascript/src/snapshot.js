@@ -1,0 +1,159 @@
+// Reads several databases and the keys at one instant.
+import { driversOf } from "./atomic.js";
+import { currentScope } from "./context.js";
+import { postgresql } from "./dialects.js";
+import { sessionOn } from "./drivers.js";
+import { Refused, invalid } from "./errors.js";
+import { Guard } from "./guard.js";
+import { busy } from "./part.js";
+import { attempts, withQuery } from "./transport.js";
+
+/** @typedef {import("./drivers.js").Session} Session */
+/** @typedef {import("./values.js").Entry} Entry */
+/**
+ * @typedef {object} Snapshot Reads keys at the instant that the block's connections show.
+ * @property {string} timestamp
+ * @property {(key: import("./values.js").Data) => Promise<Entry | null>} get
+ * @property {(keys: import("./values.js").Keys & {descending?: boolean}) => AsyncGenerator<Entry, void, undefined>} scan
+ */
+
+/**
+ * The ORM believes that its own transaction is open, and the snapshot takes its place on the connection.
+ * @param {import("./orm/index.js").Orm} orm @returns {Promise<Session>}
+ */
+async function ormSession(orm) {
+  /** @type {any} */ const link = { unit: { ending: true } };
+  link.attach = (/** @type {unknown} */ connection) => (link.session = sessionOn(connection, orm.dialect));
+  const transaction = orm.create(link, {});
+  const release = async () => {
+    await transaction.rollBack().catch(() => {});
+    await transaction.release?.();
+  };
+  try {
+    await transaction.begin();
+    await link.session.query("ROLLBACK");
+  } catch (error) {
+    await release();
+    throw error;
+  }
+  return { ...link.session, expose: async () => transaction, release, discard: release };
+}
+
+class Reader {
+  #open = false;
+  /** Without a listener, the event of a lost connection would end the process. */
+  #ignoreLoss = () => {};
+
+  /** @param {ReturnType<typeof driversOf>[0]} driver @param {Session} session */
+  constructor(driver, session) {
+    if (busy.has(session.connection)) {
+      throw invalid(`the connection for ${driver.database} is in use by another block; pass a pool instead`);
+    }
+    busy.add(session.connection);
+    session.connection.on("error", this.#ignoreLoss);
+    this.database = driver.database;
+    this.dialect = driver.orm ? driver.orm.dialect : driver.dialect;
+    this.isOrm = Boolean(driver.orm);
+    this.session = session;
+  }
+
+  #wrongServer() {
+    const where = "a replica, or to another database than the one that its participant uses";
+    return new Refused({ reason: "WRONG_SERVER", message: `the connection for ${this.database} leads to ${where}` });
+  }
+
+  /** @param {string[]} begin */
+  async capture(begin) {
+    if (begin[0].startsWith("BEGIN") !== (this.dialect === postgresql)) throw this.#wrongServer();
+    this.#open = true;
+    try {
+      await this.dialect.begin(this.session.query, { branch: "", begin, prepare: [] }, "", this.session.isIdle?.());
+    } catch (error) {
+      this.#open = !(error instanceof Refused); // The caller's own open transaction is left alone.
+      throw error;
+    }
+  }
+
+  /** @param {string} check @param {Guard} guard */
+  async expose(check, guard) {
+    const result = await this.session.query(check);
+    if ((result.rows ?? result).length === 0) throw this.#wrongServer();
+    await this.session.query("SAVEPOINT assent_snapshot");
+    return this.session.expose(guard);
+  }
+
+  async verify() {
+    await this.session.query("ROLLBACK TO assent_snapshot").catch((cause) => {
+      const message = `the snapshot in ${this.database} ended inside the block, so discard what the block read`;
+      throw new Refused({ reason: "TRANSACTION_ENDED", message }, { cause });
+    });
+  }
+
+  async close() {
+    const { session } = this;
+    const usable = !this.#open || this.isOrm || (await session.query("ROLLBACK").catch(() => false));
+    busy.delete(session.connection);
+    session.settle?.();
+    await (usable ? session.release?.() : session.discard());
+    if (usable) session.connection.off("error", this.#ignoreLoss);
+  }
+}
+
+/**
+ * Returns a valid point, at which every reader has its snapshot.
+ * @param {import("./transport.js").Transport} transport @param {Reader[]} readers @param {number} [limitMs]
+ */
+async function capture(transport, readers, limitMs) {
+  const databases = readers.map(({ database }) => database).join();
+  const path = withQuery("/v1/points", { databases, limit: limitMs === undefined ? undefined : `${limitMs}ms` });
+  let answer;
+  for (const tries = attempts(transport.timeoutMs); !(await tries.next()).done; ) {
+    const point = await transport.call("POST", path);
+    const captures = readers.map((reader) => reader.capture(point.databases[reader.database].begin));
+    await Promise.allSettled(captures);
+    answer = await transport.call("DELETE", `/v1/points/${point.point}`).catch((error) => error);
+    await Promise.all(captures);
+    if (answer.valid === true) return point;
+    for (const { session } of readers) await session.query("ROLLBACK");
+  }
+  throw answer instanceof Error ? answer : invalid("the response to the end of the point is not a gateway's");
+}
+
+/**
+ * Implements Client.snapshot().
+ * @template T
+ * @param {import("./index.js").Client} client @param {import("./transport.js").Transport} transport
+ * @param {object} sources @param {(connections: any, snapshot: Snapshot) => T | Promise<T>} block
+ * @param {{limitMs?: number}} options @returns {Promise<T>}
+ */
+export async function snapshot(client, transport, sources, block, { limitMs, ...others }) {
+  const [unknown] = Object.keys(others);
+  if (unknown) throw new TypeError(`unknown option ${unknown}; the only option is limitMs`);
+  if (typeof block !== "function" || /GeneratorFunction/.test(Object.prototype.toString.call(block))) {
+    throw new TypeError("the second argument of snapshot() must be a function, and not a generator");
+  }
+  if (currentScope()) throw invalid("snapshot() is not allowed inside a transaction");
+  /** @type {Reader[]} */ const readers = [];
+  /** @type {Record<string, unknown>} */ const connections = {};
+  const guard = new Guard();
+  try {
+    for (const driver of driversOf(sources)) {
+      readers.push(new Reader(driver, await (driver.orm ? ormSession(driver.orm) : driver.open())));
+    }
+    const { timestamp, databases } = await capture(transport, readers, limitMs);
+    for (const reader of readers) {
+      connections[reader.database] = (await reader.expose(databases[reader.database].check, guard)).handle;
+    }
+    const result = await block(connections, {
+      timestamp,
+      get: (key) => client.get(key, { timestamp }),
+      scan: (keys) => client.scan({ ...keys, timestamp }),
+    });
+    guard.open = false;
+    for (const reader of readers) await reader.verify();
+    return result;
+  } finally {
+    guard.open = false;
+    await Promise.all(readers.map((reader) => reader.close()));
+  }
+}

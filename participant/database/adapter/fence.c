@@ -1,0 +1,192 @@
+/* Restore points (docs/internals/points.md). One row of the journal has a number, the mark, which
+ * only grows. A restore point's log position lies between two changes of it. A server with a lower
+ * mark than it has confirmed has therefore been restored, and the participant does not write to it
+ * until an operator says how to continue. All work on the mark is part of a survey. */
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/system/utc.h"
+#include "participant/core/point.h"
+#include "participant/database/adapter/part.h"
+
+struct sentence {
+    char text[DETAIL_BYTES_MAX];
+};
+
+static struct txid id_of_warning(const struct fence *f)
+{
+    return txid_make(hlc_to_ms(f->mark), 0, f->mark);
+}
+
+static struct sentence sentence_of(const struct liaison *l)
+{
+    const char *self = l->host.node_name(l->host.arg, l->config.self);
+    const struct txid id = id_of_warning(&l->fence);
+    char time[UTC_TEXT], txid[TXID_TEXT_BYTES];
+    struct sentence s;
+    snprintf(s.text, sizeof s.text,
+             "the database has been restored to its state of %.24s or earlier, so the participant "
+             "refuses transactions and leaves prepared ones alone. Restore every database to the "
+             "same point, and run 'assent point restore NAME DIR'. To continue with this state "
+             "instead, which can leave transactions half applied, run: assent mended %.64s %s",
+             utc_text(hlc_to_ms(l->fence.mark), time), self == NULL ? "DATABASE" : self,
+             txid_text(&id, txid));
+    return s;
+}
+
+static struct effect *note(struct liaison *l)
+{
+    const struct txid id = record_id(NOTE_FENCE);
+    struct writer w = {0};
+    writer_u64(&w, l->fence.mark);
+    writer_u64(&w, l->fence.discarded_from);
+    writer_u64(&w, l->fence.discarded_to);
+    l->fence.storing++;
+    return effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
+}
+
+bool fence_restore(struct liaison *l, struct bytes body)
+{
+    struct reader r = reader_of(body);
+    l->fence.mark = reader_u64(&r);
+    l->fence.discarded_from = reader_u64(&r);
+    l->fence.discarded_to = reader_u64(&r);
+    return reader_done(&r);
+}
+
+static void proceed(struct liaison *l)
+{
+    if (l->fence.request.step != 0 && l->fence.storing == 0)
+        survey_hasten(l);
+}
+
+void fence_noted(struct liaison *l)
+{
+    l->fence.storing--;
+    proceed(l);
+}
+
+bool fence_discarded(const struct liaison *l, hlc_ts ts)
+{
+    return ts > l->fence.discarded_from && ts < l->fence.discarded_to;
+}
+
+/* ---- requests ---- */
+
+/* This is durable before the server changes, so that an interrupted RESUME can be repeated. */
+static void discard_history(struct liaison *l, hlc_ts from)
+{
+    l->fence.discarded_from = from;
+    l->fence.discarded_to = point_clock(l->host.core(l->host.arg)) + 1;
+    diverged_forget(l);
+    witnesses_forget(l);
+    ids_blind(l, l->wall_ms);
+    finish_release(l);
+    note(l);
+}
+
+void fence_asked(struct liaison *l, const struct point_request *request, struct asker asker)
+{
+    struct fence *f = &l->fence;
+    if (f->request.step != 0 || (f->marker != request->token && hold_is_active(l, f->marker))) {
+        liaison_answer(l, asker, ASSENT_NO_POINT, "another command is working on a restore point");
+        return;
+    }
+    if (request->step == POINT_RESUME &&
+        (f->inspected == 0 || f->inspected != request->mark || (!f->up && l->witnesses.n > 0))) {
+        liaison_answer(l, asker, ASSENT_NO_POINT,
+                       "the participant has restarted or committed since the database was checked");
+        return;
+    }
+    if (request->step == POINT_RESUME)
+        discard_history(l, request->ts);
+    f->marker = request->token;
+    f->request = *request;
+    f->asker = asker;
+    proceed(l);
+}
+
+bool fence_mended(struct liaison *l, const struct txid *txid, struct asker asker)
+{
+    const struct txid id = id_of_warning(&l->fence);
+    if (!l->fence.up || !txid_equal(txid, &id))
+        return false;
+    l->fence.inspected = 0;
+    fence_asked(l, &(struct point_request){.step = POINT_PASS}, asker);
+    return true;
+}
+
+/* ---- surveys ---- */
+
+void fence_ask(struct liaison *l, struct job *survey)
+{
+    const struct fence *f = &l->fence;
+    if (f->mark == 0 && f->request.step == 0)
+        return;
+    survey->mark = xmalloc(sizeof *survey->mark);
+    *survey->mark =
+        (struct mark_work){.known = f->mark,
+                           .step = f->storing == 0 ? f->request.step : 0,
+                           .overrides = f->request.token == 0,
+                           .next = MAX(MAX(f->mark, f->request.mark) + 1, hlc_from_ms(l->wall_ms)),
+                           .owner = sql_name_of(f->request.cluster, f->request.node, NULL),
+                           .wanted = f->request.mark};
+}
+
+/* Returns why the database is not at the point of the request, or NULL. Without a fence, it is
+ * there only if the participant is new or has just resumed, and has committed nothing since. */
+static const char *mismatch(const struct liaison *l, const struct mark_work *work)
+{
+    const struct fence *f = &l->fence;
+    if (f->up ? work->found == work->wanted
+              : l->witnesses.n == 0 &&
+                    (work->found == work->wanted || f->discarded_from == f->request.ts))
+        return NULL;
+    return work->found < work->wanted
+               ? "the database is at an earlier state than the point: replay its log up to the "
+                 "point's position"
+               : "the database is at a later state than the point: restore it to the point's "
+                 "position";
+}
+
+static void answer(struct liaison *l, const struct job *survey)
+{
+    struct fence *f = &l->fence;
+    const struct mark_work *work = survey->mark;
+    const char *why = *work->refusal != '\0'        ? work->refusal
+                      : work->step == POINT_INSPECT ? mismatch(l, work)
+                                                    : NULL;
+    const struct point_report report = {.mark = work->next,
+                                        .position = writer_view(&work->position)};
+    f->request.step = 0;
+    if (survey->status != ASSENT_OK) {
+        liaison_answer(l, f->asker, ASSENT_NO_POINT, survey->detail);
+    } else if (why != NULL) {
+        liaison_answer(l, f->asker, work->overrides ? ASSENT_NO_POINT : ASSENT_SQL_FAILED, why);
+    } else if (work->step == POINT_INSPECT || work->step == POINT_POSITION) {
+        f->inspected = work->wanted;
+        effect_send(l->effects, f->asker.from, hold_reply(f->asker, &report));
+    } else {
+        f->mark = work->next;
+        effect_then_send(note(l), f->asker.from, hold_reply(f->asker, &report));
+    }
+}
+
+void fence_surveyed(struct liaison *l, const struct job *survey)
+{
+    const struct mark_work *work = survey->mark;
+    if (work != NULL && survey->status == ASSENT_OK) {
+        if (work->behind && !l->fence.up)
+            l->host.warn(l->host.arg, "database.restored", sentence_of(l).text);
+        l->fence.up = work->behind;
+    }
+    if (work != NULL && work->step != 0)
+        answer(l, survey);
+    proceed(l);
+}
+
+void fence_status(const struct liaison *l, struct writer *text, int *warnings)
+{
+    if (l->fence.up)
+        liaison_warning(text, warnings, "%s", sentence_of(l).text);
+}

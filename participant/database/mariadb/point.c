@@ -1,0 +1,47 @@
+/* The mark and the log position of a restore point. */
+#include <inttypes.h>
+#include <mysqld_error.h>
+
+#include "participant/database/mariadb/session.h"
+
+uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job)
+{
+    return maria_number(maria_query(maria_of(c), job,
+                                    "SELECT name FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "'",
+                                    c->setup->journal.text, owner->text));
+}
+
+void maria_write_mark(struct connection *c, uint64_t mark, struct job *job)
+{
+    struct mariadb *m = maria_of(c);
+    if (maria_is_primary(m, job) &&
+        !maria_command(m, "REPLACE INTO %s VALUES ('%s" SERVER_MARK_ENTRY "', '%" PRIu64 "')",
+                       c->setup->journal.text, c->setup->participant.text, mark))
+        maria_fail(m, job, false);
+}
+
+void maria_position(struct connection *c, struct writer *out, struct job *job)
+{
+    struct mariadb *m = maria_of(c);
+    MYSQL_RES *rows =
+        maria_query(m, job, "SELECT %s @@log_bin",
+                    m->is_mysql ? "REPLACE(@@gtid_executed, CHAR(10 USING ascii), '') "
+                                  "FROM DUAL WHERE @@gtid_mode = 'ON' AND"
+                                : "@@gtid_binlog_pos FROM DUAL WHERE");
+    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    if (row != NULL && row[0] != NULL && *row[0] != '\0')
+        writer_format(out, "gtid %s\n", row[0]);
+    else
+        job_fail(job, ASSENT_SQL_FAILED, "restore points need the binary log: set log_bin%s",
+                 m->is_mysql ? ", enforce_gtid_consistency = ON and gtid_mode = ON" : "");
+    mysql_free_result(rows);
+}
+
+/* The server reports the rollback of a transaction that has written nothing as an error. */
+void maria_discard(struct connection *c, struct job *job)
+{
+    struct mariadb *m = maria_of(c);
+    if (!maria_command(m, "XA ROLLBACK '%s'", job->name.text) &&
+        mysql_errno(m->conn) != ER_XA_RBROLLBACK)
+        maria_fail(m, job, false);
+}

@@ -1,0 +1,69 @@
+#include "participant/database/mark.h"
+
+#include <stdio.h>
+
+/* Everything that the owner had prepared at a point was decided after it. */
+static void discard_prepared(const struct server *server, struct connection *c,
+                             const struct sql_name *owner, struct job *job)
+{
+    struct job list = {.kind = JOB_SURVEY};
+    const size_t len = strlen(owner->text);
+    server->survey(c, &list);
+    if (list.status != ASSENT_OK)
+        job_fail(job, list.status, "%s", list.detail);
+    for (struct reader r = reader_of(writer_view(&list.found));
+         r.rest.len > 0 && job->status == ASSENT_OK;) {
+        const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
+        if (reader_u8(&r) == 0 || !bytes_has_prefix(name, bytes_of(owner->text, len)))
+            continue;
+        snprintf(job->name.text, sizeof job->name.text, "%.*s", (int)name.len,
+                 (const char *)name.data);
+        if (len + strspn(job->name.text + len, "0123456789abcdef") == name.len)
+            server->discard(c, job);
+    }
+    writer_free(&list.found);
+}
+
+static void take_step(const struct server *server, struct connection *c, struct mark_work *work,
+                      struct job *job)
+{
+    if (work->step >= POINT_INSPECT)
+        work->found = server->read_mark(c, &work->owner, job);
+    if (work->step == POINT_POSITION)
+        server->position(c, &work->position, job);
+    if (work->step == POINT_INSPECT || work->step == POINT_POSITION)
+        return;
+    if (work->step == POINT_RESUME && work->found == work->wanted)
+        discard_prepared(server, c, &work->owner, job);
+    else if (work->step == POINT_RESUME && work->behind)
+        job_fail(job, ASSENT_SQL_FAILED, "the database is no longer at the point");
+    if (job->status == ASSENT_OK)
+        server->write_mark(c, work->next, job);
+    if (job->status == ASSENT_OK) {
+        work->known = work->next;
+        work->behind = false;
+    }
+}
+
+bool mark_check(const struct server *server, struct connection *c, struct job *job)
+{
+    struct mark_work *work = job->mark;
+    struct job step = {.kind = JOB_ROLLBACK};
+    if (work == NULL || job->status != ASSENT_OK)
+        return job->status == ASSENT_OK;
+    if (work->known != 0 && *c->setup->journal.text != '\0')
+        work->behind = server->read_mark(c, &c->setup->participant, &step) < work->known &&
+                       step.status == ASSENT_OK;
+    if (work->step != 0 && !job->journaled)
+        job_fail(&step, ASSENT_SQL_FAILED,
+                 "restore points need a journal table that no publication includes");
+    if (work->step != 0 && work->behind && !work->overrides)
+        job_fail(&step, ASSENT_SQL_FAILED, JOB_FENCED);
+    if (work->step != 0 && step.status == ASSENT_OK)
+        take_step(server, c, work, &step);
+    if (step.status == ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
+        memcpy(work->refusal, step.detail, sizeof work->refusal);
+    else if (step.status != ASSENT_OK)
+        job_fail(job, step.status, "%s", step.detail);
+    return job->status == ASSENT_OK && !work->behind;
+}

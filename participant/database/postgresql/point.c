@@ -1,0 +1,42 @@
+/* The mark and the log position of a restore point. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "participant/database/postgresql/session.h"
+
+uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job)
+{
+    char text[QUERY_BYTES];
+    snprintf(text, sizeof text, "SELECT name FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "'",
+             c->setup->journal.text, owner->text);
+    PGresult *found = pg_query(pg_of(c), job, text, NULL);
+    const uint64_t mark = PQntuples(found) == 1 ? strtoull(PQgetvalue(found, 0, 0), NULL, 10) : 0;
+    PQclear(found);
+    return mark;
+}
+
+void pg_write_mark(struct connection *c, uint64_t mark, struct job *job)
+{
+    char text[QUERY_BYTES];
+    const char *journal = c->setup->journal.text, *prefix = c->setup->participant.text;
+    snprintf(text, sizeof text,
+             "SET LOCAL synchronous_commit = on; "
+             "DELETE FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "'; "
+             "INSERT INTO %s VALUES ('%s" SERVER_MARK_ENTRY "', '%" PRIu64 "')",
+             journal, prefix, journal, prefix, mark);
+    pg_rows(pg_of(c), job, text, NULL);
+}
+
+void pg_position(struct connection *c, struct writer *out, struct job *job)
+{
+    PGresult *found = pg_query(pg_of(c), job, "SELECT pg_current_wal_lsn(), " PG_TIMELINE, NULL);
+    if (found != NULL)
+        writer_format(out, "lsn %s\ntimeline %lu\n", PQgetvalue(found, 0, 0),
+                      strtoul(PQgetvalue(found, 0, 1), NULL, 16));
+    PQclear(found);
+}
+
+void pg_discard(struct connection *c, struct job *job)
+{
+    pg_finish_as_owner(pg_of(c), job);
+}
