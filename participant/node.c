@@ -6,6 +6,7 @@
 
 #include "lib/cluster/files.h"
 #include "lib/cluster/fingerprint.h"
+#include "lib/daemon/recorder/recorder.h"
 #include "lib/protocol/map.h"
 #include "participant/core/core.h"
 #include "participant/kv/resource.h"
@@ -25,6 +26,7 @@ struct participant_node {
     bool leased; /* so it was before this start */
     struct sql_key database_key;
     struct participant_database database;
+    struct recorder *recorder; /* It is NULL unless the core is running. */
 };
 
 struct participant_node *participant_node_new(void)
@@ -215,6 +217,32 @@ static bool lacks_map(void *arg, uint32_t number)
     return participant_map(n->core)->number < number;
 }
 
+/* ---- waits ---- */
+
+static void report_to(void *arg, struct recorder *recorder)
+{
+    ((struct participant_node *)arg)->recorder = recorder;
+}
+
+static void contended(void *arg, const struct lock_request *r, struct bytes key,
+                      const struct lock_request *other)
+{
+    const struct participant_node *n = arg;
+    if (n->recorder == NULL || r->reader)
+        return;
+    if (other != NULL)
+        recorder_blocked(n->recorder, &r->txid, key, &other->txid);
+    else
+        recorder_stage(n->recorder, &r->txid, STAGE_QUEUE);
+}
+
+static void paused(void *arg, const struct txid *txid)
+{
+    const struct participant_node *n = arg;
+    if (n->recorder != NULL)
+        recorder_stage(n->recorder, txid, STAGE_TAKEOVER);
+}
+
 /* ---- a new cluster file ---- */
 
 /* The one in this node's datacenter, or 0. */
@@ -293,6 +321,8 @@ static struct participant *core_new(struct participant_node *n, const struct nod
                                .followed = followed,
                                .part = part,
                                .placement_of = placement_of,
+                               .contended = contended,
+                               .paused = paused,
                                .majority = majority};
     memcpy(config.coordinator, cluster->coordinator, sizeof config.coordinator);
     n->cluster = cluster;
@@ -398,6 +428,7 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
 static void node_close(void *arg)
 {
     struct participant_node *n = arg;
+    n->recorder = NULL;
     participant_free(n->core);
     n->core = NULL;
     kv_resource_free(n->resource);
@@ -628,6 +659,7 @@ struct node_role participant_node_role(struct participant_node *n)
                               .store_role = store_role,
                               .open = node_open,
                               .close = node_close,
+                              .report_to = report_to,
                               .start = start,
                               .step = step,
                               .deadline = deadline,

@@ -16,7 +16,10 @@ $(BUILD)/assent: $(call objects,$(call files,tools/cli,*.c)) \
 
 GATEWAY_OBJECTS := $(call objects,$(call files,tools/gateway,*.c))
 GATEWAY_LAYERS  := tools/feed tools/status tools/common $(CLIENT_LAYERS)
-GATEWAY_LIBS    := $(call pkg,libmicrohttpd gnutls)
+# Without libcurl, the gateway exports no spans.
+GATEWAY_CURL    := $(call if-installed,'libcurl >= 7.87',libcurl)
+GATEWAY_LIBS    := $(call pkg,libmicrohttpd gnutls $(GATEWAY_CURL))
+$(BUILD)/tools/gateway/tracing/collector.o: override CFLAGS += $(if $(GATEWAY_CURL),-DASSENT_HAS_LIBCURL $(call pkg-cflags,libcurl))
 
 $(BUILD)/tools/gateway/routes.o: tools/gateway/openapi.json
 $(BUILD)/tools/gateway/monitor/page.o: $(wildcard tools/gateway/monitor/page/*)

@@ -129,6 +129,8 @@ const struct combining_counts *admin_combining(const assent *db);
 /* Makes the databases and services that are added afterwards keep evidence of this id, and refuse
  * it if it has committed before. The id must live as long as the transaction. */
 void admin_txn_set_id(assent_txn *t, const struct sql_id *id);
+/* Copies the label, the traceparent and the hash of the id, which must be valid. */
+void admin_txn_set_context(assent_txn *t, const struct txn_context *context);
 /* Returns false if `ts` is too far in the future to be the timestamp of any commit. */
 bool admin_txn_timestamp_possible(const assent_txn *t, assent_ts ts);
 /* Calls visit() for each key that a committed transaction read. `op` is the index of the operation
@@ -142,8 +144,8 @@ void admin_txn_each_read(const assent_txn *t,
 /* Begins the retries of one commit. A timeout_ms of 0 means the handle's timeout. */
 void admin_retry_begin(const assent *db, enum retry_policy policy, uint32_t timeout_ms,
                        struct retry *out);
-/* Like assent_txn_new(), for the next attempt of that commit. */
-assent_txn *admin_retry_txn(assent *db, const struct retry *retry);
+/* Like assent_txn_new(), for the next attempt of that commit. `retry` must outlive the attempt. */
+assent_txn *admin_retry_txn(assent *db, struct retry *retry);
 
 /* One attempt of admin_run() that has failed. */
 struct admin_attempt {
@@ -283,6 +285,9 @@ struct node_answers {
  * *out even if the call fails. */
 assent_status admin_ask(assent *db, const struct nodes_question *question, uint32_t timeout_ms,
                         struct node_answers *out);
+/* Does the same on the loop. done() is called once, on a later turn, and owns the answers. */
+void admin_ask_uv(assent *db, const struct nodes_question *question, uint32_t timeout_ms,
+                  void (*done)(struct node_answers answers, void *arg), void *arg);
 /* Like assent_nodes(). done() is called once, on a later turn of the loop, and owns the answers. */
 void admin_nodes_uv(assent *db, uint32_t timeout_ms,
                     void (*done)(struct node_answers answers, void *arg), void *arg);

@@ -38,8 +38,8 @@ static void on_nodes(struct call *call)
     free(u);
 }
 
-static void ask_nodes(assent *db, const struct nodes_question *question, uint32_t timeout_ms,
-                      void (*done)(struct node_answers answers, void *arg), void *arg)
+void admin_ask_uv(assent *db, const struct nodes_question *question, uint32_t timeout_ms,
+                  void (*done)(struct node_answers answers, void *arg), void *arg)
 {
     struct nodes_uv *u = xcalloc(1, sizeof *u);
     u->call.call.finished = on_nodes;
@@ -52,13 +52,13 @@ static void ask_nodes(assent *db, const struct nodes_question *question, uint32_
 void admin_nodes_uv(assent *db, uint32_t timeout_ms,
                     void (*done)(struct node_answers answers, void *arg), void *arg)
 {
-    ask_nodes(db, NULL, timeout_ms, done, arg);
+    admin_ask_uv(db, NULL, timeout_ms, done, arg);
 }
 
 void admin_map_uv(assent *db, uint32_t timeout_ms,
                   void (*done)(struct node_answers answers, void *arg), void *arg)
 {
-    ask_nodes(db, &(struct nodes_question){.type = MSG_STATUS}, timeout_ms, done, arg);
+    admin_ask_uv(db, &(struct nodes_question){.type = MSG_STATUS}, timeout_ms, done, arg);
 }
 
 static void on_doubts(struct call *call)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clients/c/token.h"
+#include "clients/c/txn/context.h"
 #include "clients/c/txn/look.h"
 #include "clients/c/txn/masters.h"
 #include "clients/c/txn/sql.h"
@@ -21,6 +22,7 @@ static void send_as_sealed(assent_txn *t, struct pursuit_config *config)
     config->placement_hash = t->view->cluster->placement_hash;
     config->priority_ms = t->priority_ms;
     config->databases = t->no_wait ? 0 : t->databases;
+    txn_context_attempt(t, config);
 }
 
 assent_status commit_begin(assent_txn *t, uint32_t timeout_ms, struct pursuit_config *config)
@@ -105,6 +107,7 @@ void commit_end(assent_txn *t, struct pursuit_call *c, uint64_t began_us, assent
     }
     explain_pruned(t, &c->call);
     t->culprit = s->culprit;
+    txn_context_ended(t, s);
     token_raise(&t->db->heard, s->commit_ts);
     token_raise(&t->db->clock.issued, s->commit_ts);
     if (s->status == ASSENT_OK)

@@ -14,11 +14,13 @@ void admin_retry_begin(const assent *db, enum retry_policy policy, uint32_t time
                 clock_cluster_ms(&db->clock), random_bits());
 }
 
-assent_txn *admin_retry_txn(assent *db, const struct retry *retry)
+assent_txn *admin_retry_txn(assent *db, struct retry *retry)
 {
     assent_txn *t = assent_txn_new(db);
-    if (t != NULL)
+    if (t != NULL) {
         t->priority_ms = retry->priority_ms;
+        t->history = &retry->history;
+    }
     return t;
 }
 

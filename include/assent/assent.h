@@ -133,6 +133,14 @@ ASSENT_API assent_status assent_add(assent_txn *t, const void *key, size_t key_l
  * empty. */
 ASSENT_API assent_status assent_txn_id(assent_txn *t, assent_txid *out);
 
+/* Gives the transaction a label, which conflicts, the slow log, `assent explain` and `assent top`
+ * show. The label is copied. Returns ASSENT_INVALID unless it has at most 64 bytes of UTF-8 without
+ * control characters, and ASSENT_SEALED after the commit. */
+ASSENT_API assent_status assent_txn_label(assent_txn *t, const char *label);
+/* Sets the W3C traceparent header of the transaction's calls to services. The text is copied.
+ * Returns ASSENT_INVALID if it is malformed, and ASSENT_SEALED after the commit. */
+ASSENT_API assent_status assent_txn_traceparent(assent_txn *t, const char *traceparent);
+
 /* ---- committing ---- */
 
 /* The time that one participant took in a commit, in microseconds. */

@@ -803,6 +803,7 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
     struct noise_keypair keys;
     process_fill_standard();
     daemon_args_parse(&d.args, role->program, role->summary, argc, argv);
+    d.driver.slow_log_ms = d.args.slow_log_ms;
     process_signals();
     index_seed(random_bits());
     const char *mistake = crashpoint_open();

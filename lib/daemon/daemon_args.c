@@ -6,8 +6,9 @@
 #include <sysexits.h>
 
 #include "lib/base/version.h"
+#include "lib/cluster/cluster.h"
 
-enum { OPTION_CHECK_CONFIG = 256, OPTION_LISTEN, OPTION_LOG_LEVEL };
+enum { OPTION_CHECK_CONFIG = 256, OPTION_LISTEN, OPTION_LOG_LEVEL, OPTION_SLOW_LOG };
 
 static const struct argp_option options[] = {
     {"cluster", 'c', "FILE", 0,
@@ -24,6 +25,10 @@ static const struct argp_option options[] = {
      "Check the cluster file, key and data directory, report the result, and exit", 0},
     {"log-level", OPTION_LOG_LEVEL, "LEVEL", 0,
      "The log level: debug, info, warn or error (default: $ASSENT_LOG_LEVEL, or info)", 0},
+    {"slow-log", OPTION_SLOW_LOG, "DURATION", 0,
+     "Log transactions that take at least this long, or none with `off` (default: "
+     "$ASSENT_SLOW_LOG, or 1s)",
+     0},
     {0},
 };
 
@@ -81,6 +86,13 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         }
         argp_error(state, "--log-level %s: must be debug, info, warn or error", arg);
         return EINVAL;
+    case OPTION_SLOW_LOG:
+        args->slow_log_ms = 0;
+        if (strcmp(arg, "off") == 0 ||
+            (duration_parse(arg, &args->slow_log_ms) && args->slow_log_ms > 0))
+            return 0;
+        argp_error(state, "--slow-log %s: must be off, or a duration of at least 1ms", arg);
+        return EINVAL;
     case ARGP_KEY_ARG:
         argp_error(state, "unexpected argument '%s'", arg);
         return EINVAL;
@@ -101,6 +113,7 @@ static error_t parse_with_environment(int key, char *arg, struct argp_state *sta
         int key;
     } variables[] = {{"ASSENT_DATA", 'd'},
                      {"ASSENT_LISTEN", OPTION_LISTEN},
+                     {"ASSENT_SLOW_LOG", OPTION_SLOW_LOG},
                      {"ASSENT_LOG_LEVEL", OPTION_LOG_LEVEL}};
     if (key != ARGP_KEY_INIT)
         return parse(key, arg, state);
@@ -124,7 +137,7 @@ void daemon_args_parse(struct daemon_args *args, const char *program, const char
                        char **argv)
 {
     const struct argp argp = {options, parse_with_environment, NULL, summary, NULL, NULL, NULL};
-    *args = (struct daemon_args){.level = LOGGER_INFO};
+    *args = (struct daemon_args){.level = LOGGER_INFO, .slow_log_ms = 1000};
     version_program = program;
     argp_program_version_hook = print_version;
     argp_err_exit_status = EX_USAGE;

@@ -14,6 +14,7 @@ struct daemon_args {
     char listen_host[256]; /* instead of the cluster file's; empty if not given */
     uint16_t listen_port;
     bool check_config;
+    uint32_t slow_log_ms; /* 0 turns the slow log off. */
     enum logger_level level;
 };
 

@@ -7,6 +7,7 @@
 #include "lib/base/mutant.h"
 #include "lib/daemon/continuity.h"
 #include "lib/daemon/crashpoint.h"
+#include "lib/daemon/recorder/recorder.h"
 #include "lib/protocol/health.h"
 
 enum work_kind { WORK_RECORD, WORK_PREPARE, WORK_LOOKUP, WORK_READ };
@@ -20,6 +21,7 @@ struct work {
     struct ballot ballot;
     struct blob *ops;
     uint64_t token;
+    uint64_t submitted_us;
     struct read_point point;
     struct node_verdict verdict;
     bool found;
@@ -59,7 +61,10 @@ static void step(struct driver *d, struct event *e, bool progress)
         e->disk_full = d->host.disk_full(d->host.arg);
     if (d->jobs == 0 || progress)
         d->progress_us = e->now_us;
+    d->step_us = e->now_us;
+    recorder_event(d->recorder, e);
     d->role->step(d->role->arg, e, &effects);
+    recorder_effects(d->recorder, e, &effects);
     run_effects(d, &effects);
     d->host.stepped(d->host.arg);
 }
@@ -71,7 +76,9 @@ static void deliver(struct driver *d, struct event *e)
 
 void driver_step(struct driver *d, struct event *e)
 {
-    if (d->continuity == NULL || continuity_admits(d->continuity, e))
+    if (e->kind == EVENT_MESSAGE && (e->msg->type == MSG_CONTEXT || e->msg->type == MSG_ACTIVITY))
+        recorder_message(d->recorder, e);
+    else if (d->continuity == NULL || continuity_admits(d->continuity, e))
         deliver(d, e);
 }
 
@@ -97,14 +104,19 @@ void driver_free(struct driver *d)
 {
     continuity_free(d->continuity);
     d->continuity = NULL;
+    recorder_free(d->recorder);
+    d->recorder = NULL;
 }
 
 void driver_start(struct driver *d, const struct node_start *start)
 {
     struct effects effects;
+    d->recorder = recorder_new(d, start->self->id, start->seed);
+    if (d->role->report_to != NULL)
+        d->role->report_to(d->role->arg, d->recorder);
     d->continuity = continuity_new(d, start, deliver);
     effects_init(&effects);
-    d->progress_us = d->host.now_us(d->host.arg);
+    d->step_us = d->progress_us = d->host.now_us(d->host.arg);
     d->role->start(d->role->arg, d->progress_us, d->host.wall_ms(d->host.arg), &effects);
     run_effects(d, &effects);
     d->host.stepped(d->host.arg);
@@ -254,6 +266,8 @@ static void work_done(struct storage_job *job)
     }
     d->jobs--;
     step(d, &e, job->status != ASSENT_OVERLOADED);
+    if (w->kind == WORK_RECORD && w->record.kind == RECORD_ACCEPT)
+        recorder_accepted(d->recorder, &w->record.txid, w->submitted_us);
     work_free(w);
 }
 
@@ -277,6 +291,7 @@ static void submit(struct driver *d, struct effect *effect)
     w->ballot = effect->ballot;
     w->ops = effect->ops;
     w->token = effect->token;
+    w->submitted_us = d->step_us;
     w->point = effect->point;
     effect->record.body = NULL;
     effect->ops = NULL;

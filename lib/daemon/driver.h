@@ -35,6 +35,9 @@ struct driver {
     bool closing;         /* finished jobs do not reach the core any more */
     uint32_t jobs;        /* submitted and not finished */
     uint64_t progress_us; /* when a job last finished, or the first of them was submitted */
+    uint64_t step_us;     /* When the last step began. */
+    uint32_t slow_log_ms; /* The host sets this threshold of txn.slow. With 0, nothing is logged. */
+    struct recorder *recorder;
     /* continuity.c maintains the rest. */
     struct continuity *continuity;
     bool unconfirmed; /* As in struct event. */

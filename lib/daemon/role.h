@@ -9,6 +9,8 @@
 #include "lib/storage/log/log_store.h"
 #include "lib/storage/marks.h"
 
+struct recorder;
+
 /* What the core needs to start, found on the disk or in the cluster file. */
 struct node_start {
     const struct cluster *cluster;
@@ -75,6 +77,8 @@ struct node_role {
     void (*close)(void *arg);
 
     /* the core, on the loop thread */
+    /* Lends the recorder before start(), for waits that only the role sees. It may be NULL. */
+    void (*report_to)(void *arg, struct recorder *recorder);
     void (*start)(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *effects);
     void (*step)(void *arg, const struct event *event, struct effects *effects);
     uint64_t (*deadline)(void *arg);

@@ -70,6 +70,8 @@ static size_t msg_size(enum msg_type type)
         PART(ROLLED_BACK, members);
         PART(READMIT, members);
         PART(ACCEPT_LOSS, doubt_ask);
+        PART(CONTEXT, members);
+        PART(ACTIVITY, doubt_ask);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
         PART(DOUBT_ASK, doubt_ask);
@@ -150,6 +152,7 @@ static void replicas_free(struct msg *m)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CONTEXT:
         blob_unref(m->members.body);
         break;
     default:
@@ -168,6 +171,7 @@ static void operator_free(struct msg *m)
     case MSG_FORCE:
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
+    case MSG_ACTIVITY:
         blob_unref(m->doubt_ask.body);
         break;
     case MSG_DOUBTS:
@@ -307,6 +311,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_MAJORITY;
     if (type >= MSG_MARK && type <= MSG_ACCEPT_LOSS)
         return UNDERSTANDS_MARKS;
+    if (type == MSG_CONTEXT || type == MSG_ACTIVITY)
+        return UNDERSTANDS_ACTIVITY;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -382,6 +388,8 @@ bool msg_has_head(enum msg_type type)
     case MSG_SECURED:
     case MSG_MARK:
     case MSG_ROLLED_BACK:
+    case MSG_CONTEXT:
+    case MSG_ACTIVITY:
     case MSG_READMIT:
         return false;
     default:

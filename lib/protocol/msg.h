@@ -84,7 +84,9 @@
     X(MARK,        66, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
     X(ROLLED_BACK, 67, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR)                      \
     X(READMIT,     68, ROLE_COORDINATOR,               ROLE_COORDINATOR)                           \
-    X(ACCEPT_LOSS, 69, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
+    X(ACCEPT_LOSS, 69, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
+    X(CONTEXT,     70, ROLE_CLIENT | ROLE_COORDINATOR, ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
+    X(ACTIVITY,    71, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -141,7 +143,7 @@ struct msg_keep {
 };
 
 /* STANDING, COLLECT, COLLECTED, SECURE and SECURED, between the replicas of a majority prefix.
- * MARK, ROLLED_BACK and READMIT have the same form. */
+ * MARK, ROLLED_BACK, READMIT and CONTEXT have the same form. */
 struct msg_members {
     struct blob *body; /* majority.h */
 };
@@ -559,7 +561,7 @@ struct msg {
         struct msg_base_ask base_ask;
         struct msg_base base;
         struct msg_failover failover;
-        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE, ACCEPT_LOSS too */
+        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE, ACCEPT_LOSS, ACTIVITY too */
         struct msg_doubts doubts;
         struct msg_health health;
         struct msg_detour detour;

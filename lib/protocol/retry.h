@@ -11,6 +11,7 @@
 #include <assent/status.h>
 
 #include "lib/base/prng.h"
+#include "lib/protocol/activity/attempts.h"
 
 enum retry_policy {
     /* No attempt begins in the last eighth of the time. Such an attempt could time out, which turns
@@ -22,6 +23,7 @@ enum retry_policy {
 
 struct retry {
     struct prng prng;
+    struct attempt_history history;
     uint32_t attempt;
     uint64_t began_us;
     uint64_t deadline_us;

@@ -125,6 +125,11 @@ void service_request_begin(struct service_request *r, const struct service_call 
     r->headers = NULL;
     add_header(r, "Content-Type: application/json");
     add_header(r, "Expect:");
+    if (*r->traceparent != '\0') {
+        char line[sizeof "traceparent: " + sizeof r->traceparent];
+        snprintf(line, sizeof line, "traceparent: %s", r->traceparent);
+        add_header(r, line);
+    }
     if (secrets != NULL) {
         snprintf(message_id, sizeof message_id, "%s-%s", call->id, service_step_name(call->step));
         const struct service_headers h =

@@ -10,6 +10,7 @@
 struct service_request {
     CURL *curl; /* Its CURLINFO_PRIVATE is this structure. */
     void *owner;
+    char traceparent[64]; /* Unless it is empty, the next call has a header with this value. */
 
     /* These describe the last call after service_request_end(). */
     bool sent;                   /* The request may have reached the service. */

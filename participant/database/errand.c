@@ -98,7 +98,10 @@ static void perform(struct errand *e)
         adopt(e);
         break;
     case ERRAND_SURVEY:
-        survey(e, c->job);
+        if (c->job->samples)
+            e->server->lock_waits(c, c->job);
+        else
+            survey(e, c->job);
         break;
     }
 }

@@ -14,6 +14,8 @@ static struct {
     uint32_t branch_timeout_ms; /* as in force at the start */
     struct sql_key key;
     struct liaison *liaison;
+    struct recorder *recorder;
+    uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
 } node;
 
 const struct cluster *backend_cluster(void)
@@ -32,12 +34,66 @@ const struct liaison *backend_liaison(void)
     return node.liaison;
 }
 
+/* ---- waits ---- */
+
+struct recorder *backend_recorder(void)
+{
+    return node.recorder;
+}
+
+const struct txid *backend_txid_of(const struct sql_name *name)
+{
+    return liaison_txid_of(node.liaison, name);
+}
+
+static void report_to(void *arg, struct recorder *recorder)
+{
+    node.recorder = recorder;
+    node.participant.report_to(arg, recorder);
+}
+
+static void waits(const struct txid *txid, enum stage stage, const struct txid *ahead)
+{
+    if (ahead != NULL)
+        recorder_blocked(node.recorder, txid, bytes_of(NULL, 0), ahead);
+    else
+        recorder_stage(node.recorder, txid, stage);
+}
+
+static void report_job(const struct job *job, enum stage stage)
+{
+    const struct txid *txid = backend_txid_of(&job->name);
+    if (txid != NULL)
+        recorder_stage(node.recorder, txid, stage);
+}
+
+void backend_run_begins(const struct job *run)
+{
+    recorder_read_clocks(node.recorder);
+    report_job(run, STAGE_WORK);
+}
+
+static void report_submitted(struct job *job)
+{
+    if (job->kind == JOB_RUN)
+        report_job(job, STAGE_CONNECTION);
+    else if (job->kind == JOB_ADOPT && job->branch)
+        report_job(job, STAGE_WORK);
+    else if (job->kind == JOB_COMMIT)
+        report_job(job, STAGE_COMMIT);
+    if (node.backend->connections.dialect == SQL_SERVICE)
+        job->parent = recorder_traceparent(node.recorder, &job->txid);
+    if (job->kind == JOB_RUN && node.sample_us == 0 && node.backend->sample != NULL)
+        node.sample_us = node.now_us + BACKEND_SAMPLE_US;
+}
+
 /* ---- the liaison's host ---- */
 
 static void submit(void *arg, struct job *job)
 {
     (void)arg;
     crashpoint("before-database", job_name(job->kind));
+    report_submitted(job);
     node.backend->submit(job);
 }
 
@@ -47,6 +103,8 @@ static struct job *done(void *arg)
     struct job *job = node.backend->done();
     if (job != NULL)
         crashpoint("after-database", job_name(job->kind));
+    if (job != NULL && job->kind == JOB_COMMIT && job->status == ASSENT_OK)
+        report_job(job, STAGE_OVER);
     return job;
 }
 
@@ -90,8 +148,8 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                char *why, size_t why_size)
 {
     const struct liaison_host host = {
-        arg,  node.participant.step,   submit, done, cut, granted, node_name,
-        warn, node.backend->is_payload};
+        arg,  node.participant.step,    submit, done, cut, granted, node_name,
+        warn, node.backend->is_payload, waits};
     struct liaison_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,
@@ -113,12 +171,17 @@ static void start(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *
 static void step(void *arg, const struct event *event, struct effects *effects)
 {
     (void)arg;
+    node.now_us = event->now_us;
     liaison_step(node.liaison, event, effects);
+    if (node.sample_us != 0 && node.now_us >= node.sample_us)
+        node.sample_us = node.backend->sample() ? node.now_us + BACKEND_SAMPLE_US : 0;
 }
 
 static uint64_t deadline(void *arg)
 {
     uint64_t core = node.participant.deadline(arg), own = liaison_deadline(node.liaison);
+    if (node.sample_us != 0 && node.sample_us < own)
+        own = node.sample_us;
     return own < core ? own : core;
 }
 
@@ -137,6 +200,7 @@ int backend_main(const struct backend *backend, int argc, char **argv)
     role.summary = backend->summary;
     role.database = &backend->connections;
     role.open = node_open;
+    role.report_to = report_to;
     role.start = start;
     role.step = step;
     role.deadline = deadline;

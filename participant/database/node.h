@@ -2,8 +2,11 @@
 #ifndef PARTICIPANT_DATABASE_NODE_H
 #define PARTICIPANT_DATABASE_NODE_H
 
+#include "lib/daemon/recorder/recorder.h"
 #include "lib/daemon/role.h"
 #include "participant/database/adapter/liaison.h"
+
+#define BACKEND_SAMPLE_US 50000u
 
 /* Carries out the adapter's jobs. */
 struct backend {
@@ -14,15 +17,22 @@ struct backend {
     struct job *(*done)(void);
     void (*cut)(struct job *job);
     bool (*is_payload)(struct bytes payload);
+    /* After a RUN, it is called every BACKEND_SAMPLE_US until it returns false. It may be NULL. */
+    bool (*sample)(void);
 };
 
 /* Runs the participant, and returns the exit status of the process. */
 int backend_main(const struct backend *backend, int argc, char **argv);
 
-/* The backend's functions may call these two. */
+/* The backend's functions may call these. */
 const struct cluster *backend_cluster(void);
 /* Returns the URL that the active file has for the participant. It stays valid. */
 const char *backend_url(const struct cluster_node *self);
 const struct liaison *backend_liaison(void);
+struct recorder *backend_recorder(void);
+/* As liaison_txid_of(). */
+const struct txid *backend_txid_of(const struct sql_name *name);
+/* Reports that a RUN has got a connection. */
+void backend_run_begins(const struct job *run);
 
 #endif

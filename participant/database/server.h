@@ -24,12 +24,14 @@ struct setup {
     const char *data_dir;
     bool checking; /* This is --check-config, which must not disturb a running participant. */
     bool always_combines;
+    void (*run_begins)(const struct job *run); /* The pool calls it, unless it is NULL. */
 };
 
 /* The first member of each driver's own structure. */
 struct connection {
     const struct setup *setup;
     int socket;
+    uint64_t session;   /* The number by which the server knows it. */
     bool broken;        /* Its state is not known, so it must be closed. */
     bool demoted;       /* The server is no longer a primary, so all connections must be closed. */
     struct job *finish; /* A COMMIT or ROLLBACK in progress, or NULL. */
@@ -107,6 +109,8 @@ struct server {
     void (*check)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
+    /* Calls sampler_found() for each session that waits for a lock. */
+    void (*lock_waits)(struct connection *c, struct job *job);
 };
 
 /* The whole process of a participant with such a server: returns its exit status. */

@@ -6,10 +6,11 @@
 #include "lib/wire/random.h"
 #include "participant/database/check.h"
 #include "participant/database/node.h"
-#include "participant/database/pool.h"
+#include "participant/database/sampler.h"
 
 static const struct server *driver;
 static struct pool *pool;
+static struct sampler sampler;
 static const struct cluster_node *own_entry;
 
 static struct setup setup_of(const struct cluster_node *self, const char *data_dir)
@@ -55,7 +56,8 @@ static uint32_t descriptors(const struct cluster_node *self)
 
 static int connect_pool(const struct cluster_node *self, const char *data_dir)
 {
-    const struct setup setup = setup_of(self, data_dir);
+    struct setup setup = setup_of(self, data_dir);
+    setup.run_begins = backend_run_begins;
     own_entry = self;
     pool = pool_new(driver, &setup, self->database.connections);
     return pool_fd(pool);
@@ -77,6 +79,7 @@ static void flush_pool(void)
 static void disconnect_pool(void)
 {
     pool_free(pool);
+    job_free(sampler.job);
     pool = NULL;
 }
 
@@ -87,7 +90,16 @@ static void submit(struct job *job)
 
 static struct job *done(void)
 {
+    struct job *job = pool_done(pool);
+    if (job == NULL || job != sampler.job)
+        return job;
+    sampler_done(&sampler, pool);
     return pool_done(pool);
+}
+
+static bool sample(void)
+{
+    return sampler_tick(&sampler, pool);
 }
 
 static void cut(struct job *job)
@@ -104,7 +116,8 @@ int server_main(const struct server *server, int argc, char **argv)
                                                     disconnect_pool, NULL},
                                     .submit = submit,
                                     .done = done,
-                                    .cut = cut};
+                                    .cut = cut,
+                                    .sample = sample};
     driver = server;
     return backend_main(&backend, argc, argv);
 }

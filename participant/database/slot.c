@@ -232,12 +232,14 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
     assign(s, job);
     s->runs = job != NULL && job->kind == JOB_RUN;
     p->running += s->runs;
+    if (s->runs && p->setup.run_begins != NULL)
+        p->setup.run_begins(job);
     s->runs_group = s->runs && job->group;
     p->running_groups += s->runs_group;
     if (job != NULL && p->facts.without_journal)
         job->proof = (struct proof){""};
     if (job != NULL && !s->runs)
-        send_away(s, ERRAND_SURVEY, p->inspect_in == 0 || --p->inspect_in == 0);
+        send_away(s, ERRAND_SURVEY, !job->samples && (p->inspect_in == 0 || --p->inspect_in == 0));
     else if (job != NULL && !p->server->knows(c, job))
         send_away(s, ERRAND_LEARN, false);
     else

@@ -97,6 +97,8 @@ struct locks {
     uint64_t arrivals;
     uint32_t held;
     uint32_t waiting;
+    locks_observer *observer;
+    void *observer_arg;
 };
 
 static int request_age(const struct lock_request *a, const struct lock_request *b)
@@ -263,12 +265,13 @@ struct look {
     bool refused;
     struct ticket_list *queue; /* one to wait in, or NULL */
     struct bytes key;          /* where either was found */
+    const struct spot *other;  /* It causes the refusal or the wait. */
 };
 
-static bool crowd_has_older(struct crowd *crowd, const struct lock_request *r)
+static const struct spot *crowd_older(struct crowd *crowd, const struct lock_request *r)
 {
     const struct spot *oldest = RB_MIN(spot_tree, &crowd->by_age);
-    return oldest != NULL && request_age(oldest->ticket->request, r) < 0;
+    return oldest != NULL && request_age(oldest->ticket->request, r) < 0 ? oldest : NULL;
 }
 
 /* The first waiter alone tells whether any came before. */
@@ -277,14 +280,21 @@ static void look_at_crowd(struct look *look, struct place *place, enum stand oth
     struct crowd *held = &place->held[other], *waiting = &place->waiting[other];
     const struct spot *waiter = TAILQ_FIRST(&waiting->in_order);
     const struct lock_request *r = look->ticket->request;
-    if (look->arriving && !r->reader)
-        look->refused =
-            crowd_has_older(waiting, r) || (other != STAND_READER && crowd_has_older(held, r));
-    if (!TAILQ_EMPTY(&held->in_order))
+    const struct spot *older = NULL;
+    if (look->arriving && !r->reader &&
+        (other == STAND_READER || (older = crowd_older(held, r)) == NULL))
+        older = crowd_older(waiting, r);
+    if (older != NULL) {
+        look->refused = true;
+        look->other = older;
+    } else if (!TAILQ_EMPTY(&held->in_order)) {
         look->queue = &held->behind;
-    else if (waiter != NULL && other != STAND_READER &&
-             waiter->ticket->arrival < look->ticket->arrival)
+        look->other = TAILQ_FIRST(&held->in_order);
+    } else if (waiter != NULL && other != STAND_READER &&
+               waiter->ticket->arrival < look->ticket->arrival) {
         look->queue = &waiter->ticket->behind;
+        look->other = waiter;
+    }
 }
 
 /* False when nothing further can change the answer. */
@@ -357,6 +367,9 @@ static struct look look_around(struct locks *l, const struct ticket *t, bool arr
         if (!(want->range ? look_at_range : look_at_key)(&look, l, want, stand))
             break;
     }
+    if (l->observer != NULL && (look.other != NULL || r->state == LOCKS_WAITING))
+        l->observer(l->observer_arg, r, look.key,
+                    look.other == NULL ? NULL : look.other->ticket->request);
     return look;
 }
 
@@ -390,6 +403,12 @@ static void ticket_enter(struct locks *l, struct ticket *t, enum lock_state stat
 struct locks *locks_new(void)
 {
     return xcalloc(1, sizeof(struct locks));
+}
+
+void locks_observe(struct locks *l, locks_observer *observer, void *arg)
+{
+    l->observer = observer;
+    l->observer_arg = arg;
 }
 
 void locks_free(struct locks *l)

@@ -53,6 +53,11 @@ struct lock_request {
 };
 
 struct locks *locks_new(void);
+/* It is called when a request is refused or has to wait because of `other`, and with a NULL `other`
+ * when a wait ends. It borrows its arguments, and must not call the table. */
+typedef void locks_observer(void *arg, const struct lock_request *r, struct bytes key,
+                            const struct lock_request *other);
+void locks_observe(struct locks *l, locks_observer *observer, void *arg);
 /* After all requests were released. */
 void locks_free(struct locks *l);
 

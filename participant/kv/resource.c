@@ -47,6 +47,7 @@ struct asking {
     bool eventual;                           /* a read that may be arbitrarily stale */
     bool has_standbys;                       /* as in PREPARE */
     struct kv_say say;
+    bool paused; /* A majority prefix is not being served. */
     bool shared; /* what they have found */
     hlc_ts begins;
     bool follows;
@@ -262,6 +263,7 @@ static assent_status ask_majority(struct asking *a, const struct op *op,
         return ASSENT_OK;
     a->shared = true;
     if (!serves) {
+        a->paused = true;
         kv_say(&a->say, "%s: the prefix is changing its primary or its mode; try again",
                subject_of(op, &s));
         return a->participants != NULL ? ASSENT_PENDING : ASSENT_MAP_CHANGED;
@@ -468,8 +470,9 @@ static enum claim_state claim_locks(struct kv_resource *r, struct claim *claim, 
         char key[KV_QUOTED_BYTES];
         struct kv_say say;
         kv_say(&say,
-               "key %s: an older transaction holds it or waits for it; try again under a new id"
+               "%s %s: an older transaction holds it or waits for it; try again under a new id"
                " and the same priority",
+               r->policy.database_key != NULL ? "guard" : "key",
                kv_quote(blob_bytes(claim->request.conflict), key));
         claim_free(claim);
         return refuse(refusal, ASSENT_CONFLICT, &say);
@@ -504,6 +507,8 @@ static enum claim_state kv_claim(void *arg, const struct tx_head *head, const st
         return refuse(refusal, ASSENT_WRONG_PLACEMENT, &a.say);
     }
     struct claim *claim = claim_ask(&a, m->ops, owner, refusal);
+    if (a.paused && r->policy.paused != NULL)
+        r->policy.paused(r->policy.arg, &head->txid);
     if (claim == NULL)
         return CLAIM_REFUSED;
     see_clock(r, m->ts);
@@ -834,6 +839,7 @@ struct kv_resource *kv_resource_new(const struct kv_policy *policy)
     struct kv_resource *r = xcalloc(1, sizeof *r);
     r->policy = *policy;
     r->locks = locks_new();
+    locks_observe(r->locks, policy->contended, policy->arg);
     return r;
 }
 

@@ -4,6 +4,7 @@
 
 #include "lib/protocol/map.h"
 #include "participant/core/resource.h"
+#include "participant/kv/locks.h"
 
 struct kv_resource;
 
@@ -45,6 +46,9 @@ struct kv_policy {
     const struct map_majority *(*majority)(void *arg, struct bytes key, bool *serves);
     /* It is NULL unless the participant has a service. */
     bool (*may_call)(void *arg, const char *client, struct bytes key);
+    /* These report waits for locks and for a change of the primary. They may be NULL. */
+    locks_observer *contended;
+    void (*paused)(void *arg, const struct txid *txid);
 };
 
 struct kv_resource *kv_resource_new(const struct kv_policy *policy);

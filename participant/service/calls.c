@@ -146,6 +146,9 @@ static void begin(struct calls *c, struct job *job)
     struct service_request *r = c->request[c->busy++];
     TAILQ_REMOVE(queue_of(c, job), job, link);
     r->owner = job;
+    traceparent_text(&job->parent, r->traceparent);
+    if (job->kind == JOB_RUN && c->config->run_begins != NULL)
+        c->config->run_begins(job);
     if (c->corrected_url != NULL)
         curl_easy_setopt(r->curl, CURLOPT_URL, c->corrected_url);
     c->repeating += job->retried;

@@ -19,6 +19,7 @@ struct calls_config {
     const struct cluster_node *self; /* It must outlive the calls. */
     struct service_secrets secrets;
     char ca_file[4096]; /* If it is empty, the system's certificates are trusted. */
+    void (*run_begins)(const struct job *run); /* It may be NULL. */
 };
 
 /* Does not copy the configuration. Aborts if the process has no descriptors left. */

@@ -63,6 +63,7 @@ static int open_calls(const struct cluster_node *self, const char *data_dir)
 {
     (void)data_dir;
     config.self = self;
+    config.run_begins = backend_run_begins;
     calls = calls_new(&config);
     return calls_fd(calls);
 }

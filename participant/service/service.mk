@@ -1,4 +1,4 @@
-# The participant for HTTP services. Only it needs libcurl, so `make` leaves it out if that is missing.
+# The participant for HTTP services. It needs libcurl, so `make` leaves it out if that is missing.
 SERVICE_PACKAGES := libcurl4-openssl-dev
 SERVICE_PROGRAMS := $(BUILD)/assent-service $(BUILD)/assent-service-check
 SERVICE_REQUEST  := $(BUILD)/lib/service/request.o

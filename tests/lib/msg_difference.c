@@ -172,6 +172,7 @@ static const char *majority_difference(const struct msg *a, const struct msg *b)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CONTEXT:
         SAME_BLOB(members.body);
         break;
     default:
@@ -319,6 +320,7 @@ static const char *map_difference(const struct msg *a, const struct msg *b)
     case MSG_FORCE:
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
+    case MSG_ACTIVITY:
         SAME(doubt_ask.request);
         SAME_BLOB(doubt_ask.body);
         break;

@@ -305,6 +305,7 @@ static void fill_maps(struct prng *p, struct msg *m)
     case MSG_FORCE:
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
+    case MSG_ACTIVITY:
         m->doubt_ask = (struct msg_doubt_ask){number(p), blob_or_null(p)};
         break;
     case MSG_DOUBTS:
@@ -437,6 +438,7 @@ static void fill_rest(struct prng *p, struct msg *m)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CONTEXT:
         m->members.body = blob(p);
         break;
     default:

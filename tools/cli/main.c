@@ -31,6 +31,8 @@ static const struct command *const commands[] = {
     &command_cluster_recover,
     &command_wait,
     &command_status,
+    &command_top,
+    &command_explain,
     &command_map,
     &command_apply,
     &command_get,

@@ -31,7 +31,9 @@ struct gateway {
     } tokens, certificate;
     bool revoked; /* It has logged that the cluster refuses its key. */
     struct monitor *monitor;
-    bool probing; /* A readiness probe is asking the nodes. */
+    struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */
+    struct exporter *exporter;  /* It is NULL unless spans are exported. */
+    bool probing;               /* A readiness probe is asking the nodes. */
     struct losses_recorded losses;
     uint32_t losses_map;    /* The map whose history they come from, or 0. */
     uint64_t losses_due_us; /* When to ask again even if no newer map has been heard of. */

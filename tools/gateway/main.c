@@ -13,6 +13,7 @@
 #include "lib/system/process.h"
 #include "lib/system/supervisor.h"
 #include "tools/gateway/secrets.h"
+#include "tools/gateway/tracing/exporter.h"
 
 static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 #define SIGNALS (sizeof signal_numbers / sizeof *signal_numbers)
@@ -36,6 +37,7 @@ static void on_map(struct node_answers answers, void *arg)
 /* What works beside the handlers. */
 static void start_parts(struct gateway *g)
 {
+    g->exporter = exporter_start();
     g->monitor = monitor_new(g);
     g->sweeper = sweeper_start(g);
     g->verifier = verifier_start(g);
@@ -117,6 +119,7 @@ int main(int argc, char **argv)
     int rc = start(&g);
     uv_run(g.loop, UV_RUN_DEFAULT);
     uv_loop_close(g.loop);
+    exporter_stop(g.exporter);
     free(g.access);
     free(g.losses.loss);
     tls_free();

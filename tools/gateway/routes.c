@@ -6,6 +6,7 @@
 #include "tools/gateway/api/keys.h"
 #include "tools/gateway/api/losses.h"
 #include "tools/gateway/http/access.h"
+#include "tools/gateway/monitor/activity.h"
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/api/once.h"
 #include "tools/gateway/monitor/page.h"
@@ -47,6 +48,8 @@ static const struct route routes[] = {
     {"GET", "/readyz", "", health_ready_get, ROUTE_PROBE},
     {"GET", "/", "", page_get, ROUTE_STATIC},
     {"GET", "/overview.json", "", monitor_overview_get, 0},
+    {"GET", "/top.json", "", activity_top_get, 0},
+    {"GET", "/explain/{txid}", "", activity_explain_get, 0},
     {"GET", "/page/{file}", "", page_get, ROUTE_STATIC},
 };
 

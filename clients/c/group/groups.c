@@ -208,6 +208,9 @@ static assent_status build_group(struct group *g, struct attempt *a, struct purs
     config->participants = &t->participants;
     config->ops = t->encoded;
     config->standbys = &t->standbys;
+    t->context = first->context;
+    t->context.members = g->n;
+    config->context = &t->context;
     return ASSENT_OK;
 }
 

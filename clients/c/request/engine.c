@@ -11,6 +11,7 @@
 #include "clients/c/request/explain.h"
 #include "clients/c/request/finishing.h"
 #include "clients/c/request/views.h"
+#include "clients/c/txn/context.h"
 #include "lib/cluster/keys.h"
 #include "lib/network/admission.h"
 #include "lib/protocol/clocks.h"
@@ -170,12 +171,23 @@ static bool engine_sent(struct engine *e, node_id to, struct msg *m, struct call
     return status == ASSENT_OK;
 }
 
+/* The transport drops it if the coordinator would not understand it. */
+static void send_context(struct engine *e, node_id to, const struct pursuit_config *config)
+{
+    struct msg *m = txn_context_message(config);
+    if (m != NULL)
+        transport_send(e->transport, addr_node(to), m);
+    msg_unref(m);
+}
+
 static void pursuit_call_step(struct engine *e, struct pursuit_call *c, struct call_event ev)
 {
     struct call_effects out;
-    do
+    do {
         pursuit_step(&c->pursuit, &ev, &out);
-    while (!engine_sent(e, out.to, out.msg, &ev));
+        if (out.msg != NULL && out.msg->type == MSG_COMMIT)
+            send_context(e, out.to, &c->pursuit.config);
+    } while (!engine_sent(e, out.to, out.msg, &ev));
     if (c->pursuit.state == PURSUIT_DONE)
         call_finish(e, &c->call, c->pursuit.status);
     else

@@ -41,6 +41,8 @@ struct pursuit_config {
     bool takes_branches;    /* They may hand their branches back instead of committing them. */
     uint64_t decide_by_us;  /* If not 0, it is sent and decided by then, or not at all. */
     struct assent_txn *txn; /* It is borrowed, and only groups_start() uses it. */
+    const struct txn_context *context; /* It is borrowed like ops, and may be NULL. */
+    uint64_t submitted_us;             /* When the attempt began, by clock_now_us(). */
 };
 
 enum call_event_kind {

@@ -14,6 +14,7 @@
 
 #include "clients/c/txn/standbys.h"
 #include "lib/cluster/view.h"
+#include "lib/protocol/activity/attempts.h"
 #include "lib/protocol/combining.h"
 #include "lib/protocol/ops.h"
 
@@ -77,6 +78,9 @@ struct assent_txn {
     bool try_elsewhere; /* the last attempt was refused, and another coordinator can lead it */
     bool sent;
     struct txid txid;
+    struct txn_context context;
+    struct attempt_history *history; /* That of its retry loop. If it is NULL, the next applies. */
+    struct attempt_history own_history;
 
     uint32_t n, cap;
     struct txn_op *op;

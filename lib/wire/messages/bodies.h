@@ -97,7 +97,9 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(MARK, members)                                                                               \
     X(ROLLED_BACK, members)                                                                        \
     X(READMIT, members)                                                                            \
-    X(ACCEPT_LOSS, doubt_ask)
+    X(ACCEPT_LOSS, doubt_ask)                                                                      \
+    X(CONTEXT, members)                                                                            \
+    X(ACTIVITY, doubt_ask)
 
 #define BODY_FUNCTIONS(type, functions)                                                            \
     void functions##_pack(struct pack *p, const struct msg *m);                                    \

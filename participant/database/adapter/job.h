@@ -5,6 +5,7 @@
 
 #include <bsd/sys/queue.h>
 
+#include "lib/protocol/activity/context.h"
 #include "lib/protocol/ops.h"
 #include "lib/wire/sql_id.h"
 
@@ -74,6 +75,7 @@ struct job {
     /* A job for a service has these. Its RUN puts the body of the response into `found`. */
     struct txid txid;
     struct blob *payload;
+    struct traceparent parent;
     bool retried; /* This commit or abort has failed before, or dates from before a restart. */
     enum job_retry retry;
     uint64_t retry_after_us; /* The pause that the service has asked for, or 0. */
@@ -95,6 +97,7 @@ struct job {
     uint32_t witnesses; /* SURVEY */
     struct witness *witness;
     struct id_page page;
+    bool samples; /* SURVEY: it only lists lock waits, for participant/database/sampler.h. */
 
     /* These four pass between the pool and a server's driver. */
     bool answered;    /* The server has sent all its answers for this job. */

@@ -5,6 +5,7 @@
 #ifndef PARTICIPANT_DATABASE_ADAPTER_LIAISON_H
 #define PARTICIPANT_DATABASE_ADAPTER_LIAISON_H
 
+#include "lib/protocol/activity/activity.h"
 #include "lib/protocol/effects.h"
 #include "participant/database/adapter/job.h"
 
@@ -27,6 +28,9 @@ struct liaison_host {
     void (*warn)(void *arg, const char *event, const char *sentence);
     /* Whether a service can be called with this payload. It is used only with SQL_SERVICE. */
     bool (*is_payload)(struct bytes payload);
+    /* Reports a wait that is not a job. `ahead` is the transaction that has the row, or NULL. The
+     * function may be NULL. */
+    void (*waits)(const struct txid *txid, enum stage stage, const struct txid *ahead);
 };
 
 struct liaison_config {
@@ -51,6 +55,8 @@ void liaison_step(struct liaison *l, const struct event *event, struct effects *
 uint64_t liaison_deadline(const struct liaison *l);
 /* The key in the journal of what was prepared at this timestamp: they sort as these do. */
 struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts);
+/* Returns the transaction that has this name in the database, or NULL. It is valid in this step. */
+const struct txid *liaison_txid_of(struct liaison *l, const struct sql_name *name);
 /* Appends lines "name value". */
 void liaison_status(const struct liaison *l, struct writer *text);
 

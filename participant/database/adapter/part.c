@@ -138,6 +138,12 @@ struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts)
     return key;
 }
 
+const struct txid *liaison_txid_of(struct liaison *l, const struct sql_name *name)
+{
+    const struct piece *piece = piece_named(l, name);
+    return piece == NULL ? NULL : &piece->part->head.txid;
+}
+
 /* ---- reading what the client has sent ---- */
 
 /* Returns how many branches the operations are, or 0 if they are anything else. */
@@ -436,6 +442,8 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     }
     part_add(l, p);
     p->queued_us = l->now_us;
+    if (l->host.waits != NULL && (is_service(l) || p->job->branch))
+        l->host.waits(&p->head.txid, STAGE_DISK, NULL);
     if (is_service(l))
         intent_write(l, p);
     else if (p->job->branch)

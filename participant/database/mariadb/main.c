@@ -26,6 +26,7 @@ int main(int argc, char **argv)
         .recall = maria_recall,
         .check = maria_check,
         .survey = maria_survey,
+        .lock_waits = maria_lock_waits,
     };
     mysql_library_init(0, NULL, NULL);
     int status = server_main(&server, argc, argv);

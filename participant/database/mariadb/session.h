@@ -97,6 +97,9 @@ void maria_adopt(struct connection *c, const struct adoptions *all, struct job *
 void maria_check(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_survey(struct connection *c, struct job *job);
 
+/* lock_waits.c */
+void maria_lock_waits(struct connection *c, struct job *job);
+
 /* journal.c */
 /* Appends a condition that begins with OR for each adoption that has an id. */
 void maria_match_ids(struct writer *condition, const struct adoptions *all);

@@ -109,6 +109,7 @@ struct connection *maria_connect(const struct setup *setup, struct job *job)
     }
     m->expects_tls = options.names_authority && url.socket == NULL;
     m->c.socket = mysql_get_socket(m->conn);
+    m->c.session = mysql_thread_id(m->conn);
     return &m->c;
 }
 

@@ -29,6 +29,7 @@ int main(int argc, char **argv)
         .record = pg_record,
         .check = pg_check,
         .survey = pg_survey,
+        .lock_waits = pg_lock_waits,
     };
     return server_main(&server, argc, argv);
 }

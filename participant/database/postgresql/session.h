@@ -94,6 +94,9 @@ void pg_adopt(struct connection *c, const struct adoptions *all, struct job *que
 void pg_check(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
 
+/* lock_waits.c */
+void pg_lock_waits(struct connection *c, struct job *job);
+
 /* journal.c */
 void pg_record(struct connection *c, const struct adoptions *all, struct job *query);
 /* Records a branch that has turned out to be committed. */

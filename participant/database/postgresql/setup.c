@@ -103,6 +103,7 @@ static void refuse_pooler(struct postgresql *pg, struct job *job)
 {
     static atomic_bool found_harmless;
     const long own = backend_of(pg->conn);
+    pg->c.session = (uint64_t)own;
     if (own == 0)
         pg_fail(pg, job, NULL, false);
     if (own == 0 || own == PQbackendPID(pg->conn) || found_harmless)

@@ -170,6 +170,13 @@ class Page:
         assert self.focused() == "Nodes" and self.js("return String(getSelection())") == "Node"
         self.js("getSelection().empty(); document.activeElement.blur()")
 
+    def click(self, selector: str) -> None:
+        self.js("document.querySelector(arguments[0]).click()", selector)
+
+    def enter(self, selector: str, text: str) -> None:
+        self.js("const e = document.querySelector(arguments[0]); e.value = ''; e.focus()", selector)
+        self.press(text, Keys.ENTER)
+
     def all_rows(self) -> None:
         self.js("document.getElementById('all').focus()")
         self.press(Keys.SPACE)
@@ -189,7 +196,8 @@ class Page:
     def is_given(self, file: str) -> None:
         """From now on the page gets the overviews of this file in turn, and then waits for ever."""
         self.js("const all = arguments[0];"
-                "window.fetch = () => new Promise((give) => all.length && give(Response.json(all.shift())))",
+                "window.fetch = (url) => new Promise((give) =>"
+                "  String(url).endsWith('overview.json') && all.length && give(Response.json(all.shift())))",
                 json.loads(Path(file).read_text()))
 
 

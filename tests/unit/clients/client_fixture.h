@@ -251,7 +251,7 @@ static void fake_start(struct fake *fake)
                  .incarnation = ++fake->incarnation,
                  .epoch = f->cluster->epoch,
                  .set_hash = f->cluster->set_hash,
-                 .understands = UNDERSTANDS_ALL},
+                 .understands = UNDERSTANDS_ALL & ~UNDERSTANDS_ACTIVITY},
         .wall_ms = fake_wall_ms,
     };
     snprintf(config.self.name, sizeof config.self.name, "%s", fake->name);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/daemon/driver.h"
+#include "lib/daemon/recorder/recorder.h"
 
 static struct {
     struct node_role role;
@@ -64,6 +65,7 @@ static void halt(void *arg, const char *why)
 static int setup(void **state)
 {
     (void)state;
+    driver_free(&r.driver);
     memset(&r, 0, sizeof r);
     r.role.step = core_step;
     r.driver.role = &r.role;
@@ -73,6 +75,7 @@ static int setup(void **state)
                                          .submit = submit,
                                          .stepped = stepped,
                                          .halt = halt};
+    r.driver.recorder = recorder_new(&r.driver, 1, 0);
     return 0;
 }
 

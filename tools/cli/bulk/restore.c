@@ -259,7 +259,7 @@ static struct compare *compare_begin(struct restore_call *own)
 }
 
 /* A restore takes back no rows and no calls of services, so it leaves the receipts of transactions
- * that had any (tools/gateway/api/receipt.h). It also leaves the result of verification. */
+ * that had any (tools/common/receipt.h). It also leaves the result of verification. */
 static enum compare_result next_row(struct compare *c, struct compared *row, char *why,
                                     size_t why_size, assent_status *status)
 {

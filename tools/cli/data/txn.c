@@ -10,13 +10,14 @@
 #include "tools/cli/data/sql.h"
 #include "lib/system/encoding.h"
 #include "lib/base/limits.h"
+#include "lib/protocol/activity/context.h"
 #include "tools/common/commit.h"
 #include "tools/common/show.h"
 
-enum { OPTION_FILE = 'f', OPTION_ONCE = 256 };
+enum { OPTION_FILE = 'f', OPTION_ONCE = 256, OPTION_LABEL };
 
 struct txn_call {
-    const char *file;
+    const char *file, *label;
     bool once;
     struct command_ops ops;
 };
@@ -25,14 +26,20 @@ static const struct argp_option options[] = {
     {"file", OPTION_FILE, "FILE", 0,
      "Read operations from FILE, one per line (- for standard input)", 0},
     {"once", OPTION_ONCE, NULL, 0, "Do not retry after a conflict or a lost connection", 0},
+    {"label", OPTION_LABEL, "TEXT", 0,
+     "Label the transaction for conflicts, `assent top` and `assent explain`", 0},
     {0},
 };
 
 static int option(struct command_call *call, int key, char *arg)
 {
     struct txn_call *own = call->own;
+    if (key == OPTION_LABEL && !label_valid(bytes_of_text(arg)))
+        return command_fail(EX_USAGE, "txn: --label: " LABEL_RULE);
     if (key == OPTION_FILE)
         own->file = arg;
+    else if (key == OPTION_LABEL)
+        own->label = arg;
     else
         own->once = true;
     return 0;
@@ -41,7 +48,7 @@ static int option(struct command_call *call, int key, char *arg)
 static assent_status build(assent_txn *t, void *arg)
 {
     const struct txn_call *own = arg;
-    assent_status status = ASSENT_OK;
+    assent_status status = own->label == NULL ? ASSENT_OK : assent_txn_label(t, own->label);
     for (size_t i = 0; status == ASSENT_OK && i < own->ops.n; i++)
         status = command_op_add(t, &own->ops.op[i]);
     return status;

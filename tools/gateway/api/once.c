@@ -28,6 +28,7 @@
 #include "tools/gateway/api/preferences.h"
 #include "tools/gateway/api/render.h"
 #include "tools/gateway/api/results.h"
+#include "tools/gateway/tracing/commit_trace.h"
 #include "lib/wire/random.h"
 #include "lib/base/text.h"
 
@@ -51,6 +52,7 @@ struct once {
     enum receipt_origin origin;
     json_t *yours; /* The branches that the caller is to commit, or NULL. */
     struct preferences preferences;
+    struct commit_trace trace;
     bool grouped; /* This request's own commit was that of a group. */
     int asked;    /* The index of the database that is being asked. */
 
@@ -92,6 +94,7 @@ static void on_closed(uv_handle_t *pause)
 static void answer(struct once *o, unsigned code, json_t *json)
 {
     json_object_set_new(json, "id", json_string((const char *)o->request->rest.data));
+    commit_trace_end(&o->trace, json);
     request_answer_json(o->request, code, json);
     uv_close((uv_handle_t *)&o->pause, on_closed);
 }
@@ -463,6 +466,8 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
                          const char *why, void *arg)
 {
     struct once *o = arg;
+    if (receipt_committed(&o->receipt))
+        commit_trace_attempt(&o->trace, status, info);
     if (status == ASSENT_OK) {
         o->version = (assent_version){.ts = info->commit_ts, .txid = info->txid};
         o->undone = admin_txn_state(t).undone;
@@ -501,6 +506,8 @@ static void attempt(struct once *o)
         return;
     }
     admin_txn_set_id(t, &o->inquiry.id);
+    if (receipt_committed(&o->receipt))
+        admin_txn_set_context(t, &o->trace.context);
     preferences_apply(&o->preferences, t);
     if (receipt_committed(&o->receipt) && !plan_build(&o->plan, t, &no))
         answer_refusal(o, &no);
@@ -558,7 +565,8 @@ void once_commit(struct request *r)
     struct once *o = once_new(r);
     if (o == NULL)
         return;
-    if (!plan_parse(writer_view(&r->body), receipts, &o->plan, &no) ||
+    if (!commit_trace_begin(&o->trace, r, &no) ||
+        !plan_parse(writer_view(&r->body), receipts, &o->plan, &no) ||
         !preferences_read(r, &o->plan, &o->preferences, &no)) {
         answer_refusal(o, &no);
         return;

@@ -3,7 +3,7 @@
 #ifndef TOOLS_GATEWAY_API_PLAN_H
 #define TOOLS_GATEWAY_API_PLAN_H
 
-#include "tools/gateway/api/receipt.h"
+#include "tools/common/receipt.h"
 #include "tools/gateway/api/span.h"
 #include "tools/gateway/api/statement.h"
 

@@ -4,7 +4,7 @@
 
 #include "clients/c/admin.h"
 #include "tools/common/range.h"
-#include "tools/gateway/api/receipt.h"
+#include "tools/common/receipt.h"
 #include "tools/gateway/api/span.h"
 #include "lib/system/log.h"
 #include "lib/wire/random.h"

@@ -13,11 +13,13 @@ static bool take_parameter(struct request *r, const char *name, const char *valu
             return target_add(&r->target, known[i], bytes_of(value, strlen(value)), no);
     if (strcasecmp(name, "Assent-Combine") == 0 || strcasecmp(name, "Assent-Finish") == 0)
         return true; /* See api/preferences.h. */
-    return refuse_invalid(
-        no,
-        "unknown header %.64s; the gateway accepts Assent-Level, Assent-Bound, "
-        "Assent-Session, Assent-Timestamp, Assent-Timeout, Assent-Combine and Assent-Finish",
-        name);
+    if (strcasecmp(name, "Assent-Label") == 0)
+        return true;
+    return refuse_invalid(no,
+                          "unknown header %.64s; the gateway accepts Assent-Level, Assent-Bound, "
+                          "Assent-Session, Assent-Timestamp, Assent-Timeout, Assent-Label, "
+                          "Assent-Combine and Assent-Finish",
+                          name);
 }
 
 /* Ignoring one of these headers could commit something that the caller did not ask for. */

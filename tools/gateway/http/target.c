@@ -26,6 +26,12 @@ static bool decode(char *text, char plus, struct bytes *out, struct refusal *no)
     return true;
 }
 
+bool percent_decode(char *text, struct bytes *out)
+{
+    struct refusal no;
+    return decode(text, '+', out, &no);
+}
+
 bool target_parse(char *text, struct target *out, struct refusal *no)
 {
     out->parameters = 0;

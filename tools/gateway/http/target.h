@@ -45,5 +45,7 @@ char *target_url(const struct target *t, const struct target *from, const char *
 bool timestamp_check(const char *name, uint64_t ts, struct refusal *no);
 /* Whether `word` is one of `words`, which spaces separate. */
 bool word_among(const char *word, const char *words);
+/* Decodes %XX in place, and points *out at the result. Returns false if an escape is malformed. */
+bool percent_decode(char *text, struct bytes *out);
 
 #endif

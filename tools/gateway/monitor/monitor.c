@@ -12,6 +12,7 @@
 #include "tools/gateway/monitor/metrics.h"
 #include "tools/gateway/monitor/overview.h"
 #include "tools/gateway/monitor/verifier.h"
+#include "tools/gateway/tracing/exporter.h"
 
 #define ASK_MS   2000u /* three such questions end within Prometheus's usual time-out */
 #define FRESH_MS 500u  /* so long the last text is given again */
@@ -90,6 +91,7 @@ static void on_all_heard(struct round *round)
     if (!round->for_page) {
         write_own_metrics(&round->gateway->counts, &round->text);
         group_metrics_write(admin_combining(round->gateway->db), &round->text);
+        exporter_write_metrics(round->gateway->exporter, &round->text);
         verifier_write_metrics(round->gateway->verifier, &round->text);
     }
     uv_queue_work(round->gateway->loop, &round->work, write_text, on_text);

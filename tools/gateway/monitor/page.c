@@ -4,6 +4,7 @@
     X(index, "html", "text/html")                                                                  \
     X(style, "css", "text/css")                                                                    \
     X(main, "js", "text/javascript")                                                               \
+    X(activity, "js", "text/javascript")                                                           \
     X(alarms, "js", "text/javascript")                                                             \
     X(rates, "js", "text/javascript")                                                              \
     X(sections, "js", "text/javascript")                                                           \

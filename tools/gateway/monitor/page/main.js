@@ -1,4 +1,5 @@
 // Asks the gateway once a second and keeps the page up to date.
+import { watchActivity } from './activity.js';
 import { alarmsOf, gatewayAlarm, quorumOf } from './alarms.js';
 import { byId, patch } from './dom.js';
 import { rateBetween } from './rates.js';
@@ -109,5 +110,6 @@ byId('pause').addEventListener('click', () => {
 });
 filter.addEventListener('input', showListings);
 allRows.addEventListener('change', showListings);
+watchActivity(() => paused);
 setInterval(showTime, EVERY_MS);
 refresh();

@@ -1,4 +1,5 @@
 // The contents of each section of the page, from an overview.
+import { txidButton } from './activity.js';
 import { faultsOf, quorumOf } from './alarms.js';
 import { el, table } from './dom.js';
 import { age, bytes, duration, number, quoted, sum } from './units.js';
@@ -162,7 +163,7 @@ export function slow(o) {
   const rows = [...o.slow].sort((a, b) => b.excess_us - a.excess_us).slice(0, FEW).map((commit) => [
     duration(commit.all_us), bar(commit),
     ...PHASES.map((phase) => el('span', {}, swatch(phase), duration(commit[`${phase}_us`]))),
-    commit.last, commit.leader, age(commit.age_ms), el('code', {}, commit.txid),
+    commit.last, commit.leader, age(commit.age_ms), txidButton(commit.txid),
   ]);
   const heads = ['Duration', 'Breakdown', ...PHASES.map((phase) => capital(wordsFor(phase))),
     'Last vote', 'Leader', 'Age', 'Transaction'];

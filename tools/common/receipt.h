@@ -14,8 +14,8 @@
  * receipts. It is therefore encrypted with a key that only this client has.
  *
  * Released gateways write no TAG, SQL or CIPHERTEXT, and ignore them when they read. */
-#ifndef TOOLS_GATEWAY_API_RECEIPT_H
-#define TOOLS_GATEWAY_API_RECEIPT_H
+#ifndef TOOLS_COMMON_RECEIPT_H
+#define TOOLS_COMMON_RECEIPT_H
 
 #include <assent/assent.h>
 

@@ -1,4 +1,4 @@
-#include "tools/gateway/api/receipt.h"
+#include "tools/common/receipt.h"
 
 #include <stdio.h>
 

@@ -1,0 +1,120 @@
+/* Notes the other party of each lock conflict, and decides which clients may learn of it. */
+#include <sys/param.h>
+
+#include "lib/base/text.h"
+#include "lib/daemon/recorder/entries.h"
+
+static uint64_t lock_wait_us(const struct entry *x)
+{
+    return (uint64_t)x->activity.spent_us[STAGE_LOCK] + x->activity.spent_us[STAGE_ROW_LOCK];
+}
+
+void blocker_keep_longest(struct entry *x)
+{
+    if (x->longest_us > lock_wait_us(x) - x->blocked_us)
+        x->activity.blocker = x->longest;
+}
+
+static void set_blocker(struct recorder *r, struct entry *x, struct blocker *next)
+{
+    struct blocker *b = &x->activity.blocker;
+    entry_enter(r, x, next->kind == BLOCKER_ROW ? STAGE_ROW_LOCK : STAGE_LOCK);
+    if (b->kind == next->kind && txid_equal(&b->txid, &next->txid) &&
+        strcmp(b->session, next->session) == 0)
+        return;
+    if (lock_wait_us(x) - x->blocked_us > x->longest_us) {
+        x->longest_us = lock_wait_us(x) - x->blocked_us;
+        x->longest = *b;
+    }
+    x->blocked_us = lock_wait_us(x);
+    const struct entry *holder = entry_find(r, &next->txid);
+    if (holder != NULL) {
+        next->client = holder->activity.client;
+        memcpy(next->label, holder->activity.context.label, sizeof next->label);
+    }
+    if (txid_valid(&next->txid) && r->wall_ms > txid_ms(&next->txid))
+        next->age_ms = (uint32_t)MIN(r->wall_ms - txid_ms(&next->txid), UINT32_MAX);
+    *b = *next;
+}
+
+void recorder_blocked(struct recorder *r, const struct txid *txid, struct bytes key,
+                      const struct txid *holder)
+{
+    struct entry *x = entry_find_open(r, txid);
+    struct blocker b = {.kind = BLOCKER_ROW, .txid = *holder};
+    if (x == NULL)
+        return;
+    if (key.len > 0) {
+        b.kind = r->driver->role->database != NULL ? BLOCKER_GUARD : BLOCKER_KEY;
+        b.cut = key.len > BLOCKER_KEY_BYTES;
+        b.key_len = (uint8_t)MIN(key.len, BLOCKER_KEY_BYTES);
+        memcpy(b.key, key.data, b.key_len);
+    }
+    set_blocker(r, x, &b);
+}
+
+void recorder_sampled(struct recorder *r, const struct txid *txid, const char *session,
+                      const struct txid *holder)
+{
+    struct entry *x = entry_find_open(r, txid);
+    struct blocker b = {.kind = BLOCKER_ROW};
+    if (x == NULL || (x->activity.stage != STAGE_WORK && x->activity.stage != STAGE_ROW_LOCK))
+        return;
+    x->activity.sampled = true;
+    if (session == NULL) {
+        entry_enter(r, x, STAGE_WORK);
+        return;
+    }
+    const size_t size = strnlen(session, BLOCKER_SESSION_BYTES);
+    memcpy(b.session, session, size);
+    for (size_t at = 0, len; at < size; at += MAX(len, 1))
+        if ((len = text_shown(bytes_of(b.session + at, size - at))) == 0)
+            b.session[at] = '?';
+    if (holder != NULL)
+        b.txid = *holder;
+    set_blocker(r, x, &b);
+}
+
+/* The rest of a cut key is not known, so the client needs the right for every possible rest. */
+static bool may_read_all(const struct cluster *cluster, const char *client, struct bytes prefix)
+{
+    uint8_t end[BLOCKER_KEY_BYTES];
+    size_t len = prefix.len;
+    memcpy(end, prefix.data, len);
+    while (len > 0 && ++end[len - 1] == 0)
+        len--;
+    return cluster_granted_range(cluster, client, prefix, bytes_of(end, len));
+}
+
+bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const char *client)
+{
+    const struct cluster *cluster = recorder_cluster(r);
+    const struct bytes key = bytes_of(b->key, b->key_len);
+    if (cluster_is_admin(cluster, client))
+        return true;
+    if (b->kind == BLOCKER_KEY)
+        return b->cut ? may_read_all(cluster, client, key)
+                      : cluster_granted(cluster, client, key, GRANT_READ);
+    const struct cluster_node *self = cluster_node(cluster, r->self);
+    if (self == NULL)
+        return false;
+    const struct sql_key database = sql_key_of(self->name);
+    return cluster_granted(cluster, client, bytes_of_text(database.text), GRANT_WRITE);
+}
+
+void blocker_amend_vote(const struct recorder *r, const struct entry *x, struct msg_vote *vote)
+{
+    const struct blocker *b = &x->activity.blocker;
+    struct writer text = {0};
+    if (vote->detail == NULL || !blocker_is_visible(r, b, x->activity.client.text))
+        return;
+    writer_raw(&text, vote->detail->data, vote->detail->len);
+    writer_format(&text, "; blocked by ");
+    blocker_write_holder(&text, b);
+    if (b->kind != BLOCKER_ROW && lock_wait_us(x) > 0) { /* An immediate refusal names the key. */
+        writer_format(&text, " on ");
+        blocker_write_subject(&text, b);
+    }
+    blob_unref(vote->detail);
+    vote->detail = writer_blob(&text);
+}
