@@ -175,7 +175,7 @@ func (b *Block) leave(names ...string) {
 
 // commitPrepared commits in two phases. The context patient ends prepareGrace later than ctx.
 func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
-	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, err: b.err}
+	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, label: b.label, err: b.err}
 	own := len(all.ops)
 	for _, name := range names {
 		all.Branch(b.branches[name].Name)

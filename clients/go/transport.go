@@ -107,6 +107,7 @@ type request struct {
 	method, path string
 	body         []byte
 	id           string
+	preference   string    // It is an element of the Prefer header, or empty.
 	untimed      bool      // The gateway takes no timeout for this path.
 	brief        bool      // Each gateway gets one short attempt.
 	sent         bool      // A copy has been given to a connection.
@@ -131,7 +132,9 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	if c.Combine {
-		req.Header.Set("Prefer", "assent-combine=true")
+		req.Header.Set("Prefer", strings.TrimSuffix("assent-combine=true, "+r.preference, ", "))
+	} else if r.preference != "" {
+		req.Header.Set("Prefer", r.preference)
 	}
 	if !r.untimed {
 		req.Header.Set("Assent-Timeout", milliseconds(limit))

@@ -21,6 +21,7 @@ type Ops struct {
 	seen     []op // the conditions that Get and Scan have added
 	written  []string
 	snapshot Timestamp
+	label    string
 	err      error
 	sealed   bool // No commit will send further operations.
 }
@@ -193,6 +194,9 @@ func (o *Ops) request(id string, noWait bool) (*request, error) {
 	}
 	r := txnRequest(http.MethodPut, id)
 	var err error
+	if r.preference, err = labelPreference(o.label); err != nil {
+		return nil, err
+	}
 	if r.body, err = json.Marshal(body); err != nil {
 		return nil, invalid("cannot encode the transaction: %v", err)
 	}

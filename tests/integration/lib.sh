@@ -23,7 +23,7 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 exec 3>&1 2>"$WORK/shell.err"
 export ASSENT_LOG=json
 export XDG_STATE_HOME=$WORK/state
-unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA
+unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA "${!OTEL_@}"
 children=()
 mounts=() # what cleanup() unmounts
 declare -A pid=() starts=() role=()

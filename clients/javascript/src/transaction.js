@@ -1,3 +1,4 @@
+import { labelPreference } from "./tracing.js";
 import { commitOf, encode, entryOf, hex, sqlParameter, strictJson } from "./values.js";
 
 /** @typedef {import("./values.js").Data} Data */
@@ -18,6 +19,7 @@ function operation(op, members) {
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
   #transport;
+  #preference = "";
   /** @type {(object | string)[]} A call is kept as JSON text. */ #ops = [];
   /** @type {object[]} */ #seen = [];
   /** @type {Set<string>} in hex, which sorts as keys do */ #written = new Set();
@@ -175,6 +177,15 @@ export class Transaction {
     return (await this.#look(written, keys)).flatMap((page) => page.entries.map(entryOf));
   }
 
+  /**
+   * Names the transaction in conflicts, the slow log, `assent top` and `assent explain`.
+   * @param {string} label It has at most 64 bytes of UTF-8 without control characters; otherwise this throws.
+   */
+  label(label) {
+    this.#preference = labelPreference(label);
+    return this;
+  }
+
   /** Whether there is nothing to commit. */
   get empty() {
     return this.#ops.length + this.#seen.length === 0;
@@ -189,7 +200,7 @@ export class Transaction {
     this.id = id;
     const ops = [...this.#ops, ...this.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op)));
     const body = `{"ops":[${ops.join()}]}`;
-    const commit = commitOf(await this.#transport.callId("PUT", id, body), this.#typed);
+    const commit = commitOf(await this.#transport.callId("PUT", id, body, undefined, this.#preference), this.#typed);
     commit.results.splice(this.#ops.length);
     this.committed = commit;
     return commit;

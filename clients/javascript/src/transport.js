@@ -1,5 +1,6 @@
 // Requests to gateways, repeated until one of them answers.
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
+import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
 
 const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
@@ -149,8 +150,9 @@ export class Transport {
    * The answer, also that a key or an outcome was not found.
    * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
    * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
+   * @param {Record<string, string>} [headers]
    */
-  async call(method, path, body, id, delivery = { possible: false }) {
+  async call(method, path, body, id, delivery = { possible: false }, headers = {}) {
     let failure;
     const tried = new Set();
     const holds = new Holds();
@@ -165,8 +167,8 @@ export class Transport {
       const repeated = (delivery.repeated = delivery.possible && decides);
       const ms = Math.min(left, this.timeoutMs / 3, 299_000);
       // An error at the target of a redirect would hide that the request was sent.
-      /** @type {RequestInit} */ const init = { method, body, redirect: decides ? "manual" : "follow" };
-      if (repeated && method === "PUT") init.headers = { "Idempotency-Age": `${Math.ceil(performance.now() - first)}` };
+      /** @type {RequestInit} */ const init = { method, body, headers, redirect: decides ? "manual" : "follow" };
+      if (repeated && method === "PUT") headers["Idempotency-Age"] = `${Math.ceil(performance.now() - first)}`;
       const { status, json, sent } = await this.#exchange(url, path, init, ms, holds);
       delivery.possible ||= sent;
       tried.add(url);
@@ -196,13 +198,15 @@ export class Transport {
   }
 
   /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */
-  callId(method, id, body, delivery) {
+  callId(method, id, body, delivery, preference = "") {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     if (body !== undefined && body.length > BODY_LENGTH_MAX) {
       const message = `the transaction is too large (${body.length} characters); split it`;
       throw new Refused({ reason: "TOO_LARGE", message, id });
     }
-    return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id, delivery);
+    const headers = traceHeaders();
+    if (preference) headers.Prefer = [this.headers.Prefer, preference].filter(Boolean).join(", ");
+    return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id, delivery, headers);
   }
 
   /** @param {object} parameters */

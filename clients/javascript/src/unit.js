@@ -53,7 +53,7 @@ export class Unit {
     /** @type {Pick<typeof transport, "pages" | "callId">} */
     const requests = {
       pages: (parameters) => transport.pages(parameters),
-      callId: (method, id, body) => transport.callId(method, id, body, this.#delivery),
+      callId: (method, id, body, _, preference) => transport.callId(method, id, body, this.#delivery, preference),
     };
     const txn = (this.#txn = new Transaction(requests, idPrefix));
     txn.commit = () => Promise.reject(this.guard.forbid("commit()"));

@@ -88,6 +88,11 @@ export class Transaction {
      * @param {Keys} keys @returns {Promise<import("./values.js").Entry[]>}
      */
     scan(keys: Keys): Promise<import("./values.js").Entry[]>;
+    /**
+     * Names the transaction in conflicts, the slow log, `assent top` and `assent explain`.
+     * @param {string} label It has at most 64 bytes of UTF-8 without control characters; otherwise this throws.
+     */
+    label(label: string): Transaction;
     /** Whether there is nothing to commit. */
     get empty(): boolean;
     /**

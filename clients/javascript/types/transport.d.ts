@@ -17,11 +17,12 @@ export class Transport {
      * The answer, also that a key or an outcome was not found.
      * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
      * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
+     * @param {Record<string, string>} [headers]
      */
     call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: {
         possible: boolean;
         repeated?: boolean | undefined;
-    } | undefined): Promise<any>;
+    } | undefined, headers?: Record<string, string> | undefined): Promise<any>;
     /**
      * Gives each gateway one short try.
      * @param {string} method @param {string} path
@@ -30,7 +31,7 @@ export class Transport {
     /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */
     callId(method: string, id: string, body?: string | undefined, delivery?: {
         possible: boolean;
-    } | undefined): Promise<any>;
+    } | undefined, preference?: string): Promise<any>;
     /** @param {object} parameters */
     pages(parameters: object): AsyncGenerator<any, void, unknown>;
     /**

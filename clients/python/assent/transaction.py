@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 from .payload import payload_text
 from .sql import SqlValue, sql_parameter
+from .tracing import label_preference, trace_headers
 from .transport import Transport, given
 from .values import Commit, Data, Entry, Json, as_bytes, commit_of, encode, entry_of
 
@@ -39,6 +40,16 @@ class Operations:
         self._seen: list[Json] = []
         self._written: set[bytes] = set()
         self._typed: set[int] = set()
+        self._headers: dict[str, str] = {}
+
+    def label(self: Self, label: str) -> Self:
+        """Names the transaction in conflicts, the slow log, `assent top` and `assent explain`.
+
+        Raises ValueError unless the label has at most 64 bytes of UTF-8 without control characters.
+        """
+        preferences = self._transport.headers.get("Prefer"), label_preference(label)
+        self._headers["Prefer"] = ", ".join(filter(None, preferences))
+        return self
 
     def _op(self: Self, op: str, **members: Any) -> Self:
         self._ops.append(given(op=op, **members))
@@ -128,10 +139,11 @@ class Operations:
         return not self._ops and not self._seen
 
     def _body(self) -> bytes:
+        self._headers.update(trace_headers())  # Another thread, which has no span, may send the body.
         return f'{{"ops": [{", ".join(map(_op_text, self._ops + self._seen))}]}}'.encode()
 
     def _commit(self, body: bytes) -> Commit:
-        commit = commit_of(self._transport.call_id("PUT", self.id, body), self._typed)
+        commit = commit_of(self._transport.call_id("PUT", self.id, body, self._headers), self._typed)
         del commit.results[len(self._ops):]
         return commit
 

@@ -173,7 +173,7 @@ class Transport:
         return answer
 
     def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None,
-             briefly: bool = False) -> Json:
+             briefly: bool = False, headers: dict[str, str] | None = None) -> Json:
         """The answer, also that a key or an outcome was not found. With `briefly`, each gateway gets one short try."""
         failure: Json = {}
         tls_refused: set[str] = set()
@@ -186,6 +186,7 @@ class Transport:
                 self.pass_over(url)
                 continue
             extra = {"Idempotency-Age": str(age_ms)} if repeated and method == "PUT" else {}
+            extra.update(headers or {})
             try:
                 response, text = self.exchange(url, method, path, body, min(left, self.timeout / 3, 299), extra)
             except (OSError, HTTPException) as error:
@@ -223,13 +224,13 @@ class Transport:
                 raise Refused(failure)
         raise Unknown({**failure, "id": id})
 
-    def call_id(self, method: str, id: str, body: bytes | None = None) -> Json:
+    def call_id(self, method: str, id: str, body: bytes | None = None, headers: dict[str, str] | None = None) -> Json:
         if not isinstance(id, str):
             raise TypeError("the id must be a str")
         if body is not None and len(body) > BODY_BYTES_MAX:
             raise Refused({"reason": "TOO_LARGE", "id": id,
                            "message": f"the transaction is too large ({len(body)} bytes); split it"})
-        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id)
+        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id, headers=headers)
 
     def pages(self, **parameters: Any) -> Iterator[Json]:
         path: str | None = with_query("/v1/keys", **parameters)

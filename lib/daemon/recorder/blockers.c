@@ -4,15 +4,26 @@
 #include "lib/base/text.h"
 #include "lib/daemon/recorder/entries.h"
 
-static uint64_t lock_wait_us(const struct entry *x)
+static uint64_t lock_wait_us(const struct recorder *r, const struct entry *x)
 {
-    return (uint64_t)x->activity.spent_us[STAGE_LOCK] + x->activity.spent_us[STAGE_ROW_LOCK];
+    return (uint64_t)entry_spent_us(r, x, STAGE_LOCK) + entry_spent_us(r, x, STAGE_ROW_LOCK);
 }
 
-void blocker_keep_longest(struct entry *x)
+struct blocker blocker_of(const struct recorder *r, const struct entry *x)
 {
-    if (x->longest_us > lock_wait_us(x) - x->blocked_us)
-        x->activity.blocker = x->longest;
+    if (x->activity.blocker.kind == BLOCKER_NONE)
+        return (struct blocker){0};
+    struct blocker b = x->activity.blocker;
+    b.age_ms += (uint32_t)((lock_wait_us(r, x) - x->blocked_us) / 1000);
+    return b;
+}
+
+void blocker_keep_longest(const struct recorder *r, struct entry *x)
+{
+    if (x->longest_us == 0 || x->longest_us <= lock_wait_us(r, x) - x->blocked_us)
+        return;
+    x->activity.blocker = x->longest;
+    x->blocked_us = lock_wait_us(r, x);
 }
 
 static void set_blocker(struct recorder *r, struct entry *x, struct blocker *next)
@@ -22,11 +33,11 @@ static void set_blocker(struct recorder *r, struct entry *x, struct blocker *nex
     if (b->kind == next->kind && txid_equal(&b->txid, &next->txid) &&
         strcmp(b->session, next->session) == 0)
         return;
-    if (lock_wait_us(x) - x->blocked_us > x->longest_us) {
-        x->longest_us = lock_wait_us(x) - x->blocked_us;
-        x->longest = *b;
+    if (lock_wait_us(r, x) - x->blocked_us > x->longest_us) {
+        x->longest_us = lock_wait_us(r, x) - x->blocked_us;
+        x->longest = blocker_of(r, x);
     }
-    x->blocked_us = lock_wait_us(x);
+    x->blocked_us = lock_wait_us(r, x);
     const struct entry *holder = entry_find(r, &next->txid);
     if (holder != NULL) {
         next->client = holder->activity.client;
@@ -104,14 +115,15 @@ bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const
 
 void blocker_amend_vote(const struct recorder *r, const struct entry *x, struct msg_vote *vote)
 {
-    const struct blocker *b = &x->activity.blocker;
+    const struct blocker aged = blocker_of(r, x), *b = &aged;
     struct writer text = {0};
     if (vote->detail == NULL || !blocker_is_visible(r, b, x->activity.client.text))
         return;
     writer_raw(&text, vote->detail->data, vote->detail->len);
     writer_format(&text, "; blocked by ");
     blocker_write_holder(&text, b);
-    if (b->kind != BLOCKER_ROW && lock_wait_us(x) > 0) { /* An immediate refusal names the key. */
+    if (b->kind != BLOCKER_ROW &&
+        lock_wait_us(r, x) > 0) { /* An immediate refusal names the key. */
         writer_format(&text, " on ");
         blocker_write_subject(&text, b);
     }

@@ -3,7 +3,7 @@
 #define SLOW_US      100000u
 #define VERY_SLOW_US 1000000u
 
-static const uint32_t capacity[KEPT_LISTS] = {[KEPT_OPEN] = 2048,
+static const uint32_t capacity[KEPT_LISTS] = {[KEPT_OPEN] = 1024,
                                               [KEPT_RECENT] = 1024,
                                               [KEPT_ABORTED] = 512,
                                               [KEPT_SLOW] = 256,
@@ -114,6 +114,12 @@ struct entry *entry_begin(struct recorder *r, const struct tx_head *head, enum a
     x->activity.status = ASSENT_PENDING;
     x->activity.home = head->home.node;
     return x;
+}
+
+uint32_t entry_spent_us(const struct recorder *r, const struct entry *x, enum stage stage)
+{
+    return us_clamped(x->activity.spent_us[stage] +
+                      (stage == x->activity.stage ? r->now_us - x->stage_us : 0));
 }
 
 void entry_enter(const struct recorder *r, struct entry *x, enum stage stage)

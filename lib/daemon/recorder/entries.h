@@ -65,10 +65,14 @@ struct entry *entry_begin(struct recorder *r, const struct tx_head *head, enum a
                           enum stage stage);
 void entry_enter(const struct recorder *r, struct entry *x, enum stage stage);
 void entry_end(struct recorder *r, struct entry *x);
+/* Returns the time in a stage up to now. */
+uint32_t entry_spent_us(const struct recorder *r, const struct entry *x, enum stage stage);
 
 /* blockers.c */
+/* Returns the entry's blocker, with its age at the end of the wait, or now if that continues. */
+struct blocker blocker_of(const struct recorder *r, const struct entry *x);
 /* Makes the party for which the entry has waited longest its blocker. */
-void blocker_keep_longest(struct entry *x);
+void blocker_keep_longest(const struct recorder *r, struct entry *x);
 bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const char *client);
 /* Appends the other party to the message of an abort, if the entry's client may see it. */
 void blocker_amend_vote(const struct recorder *r, const struct entry *x, struct msg_vote *vote);

@@ -19,13 +19,6 @@ static bool owns(const struct answer *to, const struct entry *x)
            cluster_is_admin(recorder_cluster(to->recorder), to->client);
 }
 
-/* Returns the time in a stage up to now. */
-static uint32_t spent_us(const struct recorder *r, const struct entry *x, enum stage stage)
-{
-    return us_clamped(x->activity.spent_us[stage] +
-                      (stage == x->activity.stage ? r->now_us - x->stage_us : 0));
-}
-
 static void add_transaction(struct answer *to, const struct entry *x)
 {
     if (x == NULL || !x->begun)
@@ -33,7 +26,8 @@ static void add_transaction(struct answer *to, const struct entry *x)
     struct activity_item item = {.kind = ITEM_TRANSACTION, .transaction = x->activity};
     struct activity *a = &item.transaction;
     if (a->stage != STAGE_OVER)
-        a->spent_us[a->stage] = spent_us(to->recorder, x, a->stage);
+        a->spent_us[a->stage] = entry_spent_us(to->recorder, x, a->stage);
+    a->blocker = blocker_of(to->recorder, x);
     if (a->blocker.kind != BLOCKER_NONE &&
         !blocker_is_visible(to->recorder, &a->blocker, to->client))
         a->blocker.kind = BLOCKER_HIDDEN;
@@ -101,8 +95,8 @@ static size_t tally_keys(const struct recorder *r, struct tally *all)
             if (x->activity.blocker.kind != BLOCKER_NONE &&
                 r->now_us - x->stage_us < 2 * VOTES_WINDOW_US)
                 all[n++] = (struct tally){x, 1, x->activity.status == ASSENT_CONFLICT,
-                                          (uint64_t)spent_us(r, x, STAGE_LOCK) +
-                                              spent_us(r, x, STAGE_ROW_LOCK)};
+                                          (uint64_t)entry_spent_us(r, x, STAGE_LOCK) +
+                                              entry_spent_us(r, x, STAGE_ROW_LOCK)};
     qsort(all, n, sizeof *all, by_key);
     for (const struct tally *next = all; next < all + n; next++) {
         if (keys == 0 || by_key(&all[keys - 1], next) != 0) {
@@ -129,8 +123,9 @@ static void add_keys(struct answer *to)
         const struct blocker *b = &t->latest->activity.blocker;
         if (!blocker_is_visible(to->recorder, b, to->client))
             continue;
-        const struct activity_item item = {.kind = ITEM_KEY,
-                                           .key = {*b, t->conflicts, t->aborts, t->wait_us}};
+        const struct activity_item item = {
+            .kind = ITEM_KEY,
+            .key = {blocker_of(to->recorder, t->latest), t->conflicts, t->aborts, t->wait_us}};
         activity_item_write(&to->body, &item);
         added++;
     }

@@ -90,7 +90,9 @@ static void recovery_begins(struct recorder *r, const struct tx_head *head)
         entry_begin(r, head, ACTIVITY_RECOVERER, STAGE_RECOVERY);
         return;
     }
-    const struct activity *a = &x->activity;
+    struct activity *a = &x->activity;
+    if (a->home == 0) /* The record of its own promise has not named it. */
+        a->home = head->home.node;
     for (int i = 0; a->stage == STAGE_VOTES && i < a->votes; i++)
         if (a->vote[i].asked && !a->vote[i].voted)
             count_vote(r, a->vote[i].node,
@@ -202,7 +204,7 @@ static void vote_sent(struct recorder *r, struct msg *m)
     else if (reason == ASSENT_CONFLICT) /* An earlier blocker has not caused this conflict. */
         x->activity.blocker.kind = BLOCKER_NONE;
     else
-        blocker_keep_longest(x);
+        blocker_keep_longest(r, x);
     if (m->vote.vote.kind == VOTE_ABORTED)
         x->activity.culprit = r->self;
     else if (!m->vote.one_phase)
@@ -281,6 +283,9 @@ void recorder_effects(struct recorder *r, const struct event *e, struct effects 
         else if (effect->kind == EFFECT_PERSIST)
             coordinator_stores(r, effect);
     }
+    /* Without a lease, a participant withholds the vote of a one-phase commit. */
+    if (e->kind == EVENT_STORED && e->stored.kind == RECORD_APPLIED)
+        participant_ends(r, &e->stored.txid);
     if (r->coordinator || e->kind != EVENT_MESSAGE || e->msg->type != MSG_DECIDE)
         return;
     struct entry *x = entry_find_open(r, &e->msg->head.txid);

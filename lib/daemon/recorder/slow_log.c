@@ -11,7 +11,7 @@ static const char *longest_stage(const struct recorder *r, const struct activity
             longest = stage;
     const struct txn_context *c = &a->context;
     if (r->coordinator && (uint64_t)c->retries_us + c->queue_us > a->spent_us[longest])
-        return c->retries_us > c->queue_us ? "retries" : "client";
+        return c->retries_us > c->queue_us ? "retries" : "queue";
     return stage_name(longest, database != NULL && database->dialect == SQL_SERVICE);
 }
 

@@ -35,7 +35,7 @@ struct blocker {
     bool cut; /* The key is longer than BLOCKER_KEY_BYTES. */
     uint8_t key_len, key[BLOCKER_KEY_BYTES];
     struct txid txid; /* For a key, zeros mean a strong read. */
-    uint32_t age_ms;  /* Its age when the conflict arose. */
+    uint32_t age_ms;  /* In an answer, it includes the wait. */
     struct client_name client;
     char label[LABEL_BYTES_MAX + 1];
     char session[BLOCKER_SESSION_BYTES + 1];

@@ -15,6 +15,8 @@ sets_always() {
     "$ASSENT" apply --yes "$WORK/next.yaml"
 }
 shares_txid() { jq -r --arg way "$1" 'select(.way == $way).txid' "$WORK/members" | sort | uniq -d | grep -q .; }
+labeled() { txn --timeout "${DEADLINE}s" --label mixed "$@" put dc1/label 1 , put dc3/label 1 && [ "$answer" = committed ]; }
+explains() { labeled --dc dc2 && "$ASSENT" explain "$txid" >"$WORK/explained"; }
 
 ok 'the release builds' build_released 24ae6015 0.2.0 build/release/assent-{gateway,postgresql,mariadb} || finish
 old=$RELEASED/build/release
@@ -29,7 +31,13 @@ BUILD=$old gateway_start --listen "$address"
 PYTHONPATH=clients/python members_start statements python-new
 PYTHONPATH=$RELEASED/clients/python members_start own python-old
 ok 'the old gateway ignores the new preferences' all_commit
+ok 'old nodes commit a transaction with a label' labeled
+fails 'explain asks for their upgrade' 69 'upgrade it' "$ASSENT" explain --timeout "${DEADLINE}s" "$txid"
 ok 'dc2-c is upgraded' upgrades dc2-c
+ok 'a new coordinator commits one at old participants' eventually explains
+like 'explain uses their votes, and names the nodes without records' "$(cat "$WORK/explained")" \
+    '^label +mixed$' '^dc1-p +disk ' '^No answer from dc3-p: '
+is 'no old node has received a message that it does not know' "$(cat "$cluster"/*.log | grep -c peer.misbehaved)" 0
 gateway_from "$BUILD"
 ok 'the new gateway works with old participants' all_commit
 ok 'ledger is upgraded' upgrades ledger

@@ -6,7 +6,7 @@ has taken effect. A file DIRECTORY/STEP with a misbehaviour in it does the same 
 step. The file DIRECTORY/pause, with "before STEP" or "after STEP", stops the process there once.
 While the file DIRECTORY/stale exists, each connection is closed when its second request arrives.
 A list of misbehaviours applies to successive calls. The member "retry-after" becomes that header, and
-DIRECTORY/times has the time of each call.
+DIRECTORY/times has the time of each call, and DIRECTORY/traces its traceparent header.
 """
 
 import base64
@@ -119,6 +119,8 @@ class Handler(BaseHTTPRequestHandler):
         if not self.is_signed(body):
             return self.respond(401)
         call = json.loads(body)
+        with lock, (directory / "traces").open("a") as log:
+            print(call["id"], call["step"], self.headers["traceparent"], file=log)
         wishes = call["payload"] if isinstance(call["payload"], dict) else {}
         how = read(call["step"]) or wishes.get(call["step"], "")
         self.retry_after = wishes.get("retry-after")

@@ -16,6 +16,7 @@
 #include "chaos/config/fault.h"
 #include "chaos/config/scenario.h"
 #include "lib/cluster/schema.h"
+#include "lib/protocol/activity/activity.h"
 #include "lib/protocol/msg.h"
 #include "lib/protocol/ops.h"
 #include "lib/protocol/record.h"
@@ -195,6 +196,18 @@ static void every_key_of_the_cluster_file_has_its_row(void **state)
     test_free(page);
 }
 
+static void every_stage_is_explained(void **state)
+{
+    (void)state;
+    static const char path[] = "docs/guides/troubleshooting.md";
+    char *page = read_page(path, "\n## Explain a transaction\n"), name[32];
+    for (enum stage stage = 0; stage < STAGES; stage++) {
+        snprintf(name, sizeof name, " `%s`", stage_name(stage, false));
+        assert_row(page, path, name);
+    }
+    test_free(page);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +215,7 @@ int main(void)
         cmocka_unit_test(every_message_has_its_row),
         cmocka_unit_test(every_operation_has_its_row),
         cmocka_unit_test(every_record_has_its_row),
+        cmocka_unit_test(every_stage_is_explained),
         cmocka_unit_test(every_fault_has_its_row),
         cmocka_unit_test(every_workload_has_its_row),
         cmocka_unit_test(every_key_of_the_cluster_file_has_its_row),

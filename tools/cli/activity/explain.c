@@ -32,12 +32,12 @@ static void print_timeline(struct screen *s, const json_t *json)
     const long long total_us = MAX(field_number(json, "total_us"), 1);
     int names = (int)strlen("client");
     size_t i;
-    json_array_foreach(all, i, row) names = MAX(names, (int)strlen(field_text(row, "node", "")));
+    json_array_foreach (all, i, row)
+        names = MAX(names, (int)strlen(field_text(row, "node", "")));
     const int columns = MIN(BAR_COLUMNS, s->columns - names - NUMBER_COLUMNS);
     if (json_array_size(all) > 0)
         printf("\n%-*s  %-11s %8s %9s\n", names, "NODE", "WAIT", "START", "DURATION");
-    json_array_foreach(all, i, row)
-    {
+    json_array_foreach (all, i, row) {
         char bar[BAR_COLUMNS + 3] = "";
         if (columns > 0) {
             const long long from =
@@ -72,8 +72,9 @@ static void print(const json_t *json)
     printf("total        %s\n", field_duration(json, "total_us").text);
     print_timeline(&s, json);
     putchar('\n');
-    json_array_foreach(json_object_get(json, "silent"), i, node) screen_line(
-        &s, 2, "No answer from %s: %s", field_text(node, "node", ""), field_text(node, "why", ""));
+    json_array_foreach (json_object_get(json, "silent"), i, node)
+        screen_line(&s, 2, "No answer from %s: %s", field_text(node, "node", ""),
+                    field_text(node, "why", ""));
     screen_line(&s, 0, "%s", field_text(json_object_get(json, "cause"), "sentence", ""));
 }
 

@@ -265,7 +265,7 @@ static json_t *forced_json(const struct growth *g)
 {
     const char *txid;
     json_t *list = json_array(), *transaction;
-    json_object_foreach(json_object_get(g->intake.notes, FORCED), txid, transaction)
+    json_object_foreach (json_object_get(g->intake.notes, FORCED), txid, transaction)
         json_array_append(list, transaction);
     return json_pack("{s:o}", FORCED, list);
 }

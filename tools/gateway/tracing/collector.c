@@ -52,7 +52,8 @@ struct collector *collector_new(const struct tracing_settings *s, const _Atomic 
         abort();
     c->stop_us = stop_us;
     add_header(c, "Content-Type", "application/x-protobuf");
-    json_object_foreach(s->headers, name, value) add_header(c, name, json_string_value(value));
+    json_object_foreach (s->headers, name, value)
+        add_header(c, name, json_string_value(value));
     curl_easy_setopt(c->curl, CURLOPT_URL, s->url);
     curl_easy_setopt(c->curl, CURLOPT_PROXY, ""); /* Like calls to services, it uses no proxy. */
     curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, c->headers);

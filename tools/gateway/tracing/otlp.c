@@ -92,7 +92,7 @@ void otlp_write_request(struct writer *out, json_t *resource, struct bytes spans
     struct writer all = {0}, attributes = {0}, scope = {0}, scope_spans = {0};
     const char *name;
     const json_t *value;
-    json_object_foreach(resource, name, value)
+    json_object_foreach (resource, name, value)
         put_attribute(&attributes, RESOURCE_ATTRIBUTES, name, json_string_value(value));
     put_message(&all, RESOURCE_SPANS_RESOURCE, &attributes);
     put_bytes(&scope, SCOPE_NAME, bytes_of_text("assent"));

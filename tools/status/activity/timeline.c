@@ -167,7 +167,7 @@ static void add_client(struct lane *lane, const struct txn_context *c)
                      c->costliest.culprit == 0
                          ? ""
                          : records_name(lane->timeline->records, c->costliest.culprit)));
-    add(lane, "client", c->queue_us, json_string("its client to reach a coordinator and send it"));
+    add(lane, "queue", c->queue_us, json_string("its client to reach a coordinator and send it"));
 }
 
 /* A later question about the outcome can also start a recovery, which has delayed nothing. */

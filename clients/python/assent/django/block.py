@@ -17,7 +17,7 @@ from .state import Wrapper, in_test_case, mark_closed, mark_open, run_hooks, tak
 
 @block_manager
 def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: str | None = None,
-           within: float = WITHIN_SECONDS, **named: str) -> Iterator[Atomic]:
+           within: float = WITHIN_SECONDS, label: str = "", **named: str) -> Iterator[Atomic]:
     """Does what Client.atomic() does, for the database aliases that are given by participant name.
 
     It is also a decorator. It must be the outermost atomic block of each alias. Functions that are registered with
@@ -25,13 +25,15 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
     which commits nothing, the block is a savepoint and its operations are not sent.
     """
     aliases = {**(aliases or {}), **named}
+    if label in connections.settings and label not in aliases.values():
+        aliases["label"], label = label, ""  # This is the alias of a participant whose name is "label".
     wrappers = {database: connections[alias] for database, alias in aliases.items()}
     named_aliases.update(aliases)
     with ExitStack() as blocks:
         if wrappers and all(map(in_test_case, wrappers.values())):
             for alias in aliases.values():
                 blocks.enter_context(transaction.atomic(using=alias))
-            yield Atomic(client, id)
+            yield Atomic(client, id).label(label)
             check_unmarked(wrappers.values())
             return
         for wrapper in wrappers.values():
@@ -39,7 +41,7 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
         drivers = {name: each.connection for name, each in wrappers.items()}
         with (advice_for_tests(wrappers.values()), ExitStack() as translation,
               client.atomic(drivers, id=id, within=within) as txn):
-            yield txn
+            yield txn.label(label) if label else txn
             check_unmarked(wrappers.values())
             translation.enter_context(django_errors(wrappers.values()))  # It covers only the commit.
         hooks = [hook for wrapper in wrappers.values() for hook in take_hooks(wrapper)]

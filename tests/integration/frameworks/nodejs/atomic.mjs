@@ -470,3 +470,10 @@ test("a TLS failure after an attempt that may have arrived gives Unknown", async
   intercept((step, perform) => (++requests === 1 ? Promise.reject(failure) : perform()));
   await assert.rejects(new Client(process.env.TLS_GATEWAY, { timeoutMs: 300 }).txn().put("dc1/k", "").commit(), Unknown);
 });
+
+test("a block's label is sent with its commit", async (t) => {
+  const requests = t.mock.method(globalThis, "fetch");
+  await db.atomic({ ledger: observers.ledger }, (_, txn) => void txn.label("a b").put("dc1/label", "1"), patient);
+  const [, commit] = requests.mock.calls.find((call) => call.arguments[1].method === "PUT").arguments;
+  assert.match(commit.headers.Prefer, /assent-label=a%20b/);
+});

@@ -90,6 +90,10 @@ public final class AssentClient {
         if (operations.combine != null) {
             headers.merge("Prefer", "assent-combine=" + operations.combine, (first, second) -> first + ", " + second);
         }
+        if (operations.labelPreference != null) {
+            headers.merge("Prefer", operations.labelPreference, (first, second) -> first + ", " + second);
+        }
+        Tracing.traceparent().ifPresent(value -> headers.put("traceparent", value));
         return call("PUT", id, body.toString().getBytes(UTF_8), headers);
     }
 

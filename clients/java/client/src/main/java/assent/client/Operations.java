@@ -29,6 +29,7 @@ public sealed class Operations permits Transaction {
     /** If this is null, the cluster file decides. */
     Boolean combine;
     boolean waits = true;
+    String labelPreference;
 
     public Operations() {
     }
@@ -192,6 +193,16 @@ public sealed class Operations permits Transaction {
     /** Allows or forbids the gateway to commit these operations in one group with those of other requests. */
     public Operations combine(boolean allowed) {
         combine = allowed;
+        return this;
+    }
+
+    /**
+     * Names the transaction in conflicts, the slow log, {@code assent top} and {@code assent explain}.
+     *
+     * @throws IllegalArgumentException unless the label has at most 64 bytes of UTF-8 without control characters
+     */
+    public Operations label(String label) {
+        labelPreference = Tracing.labelPreference(label);
         return this;
     }
 
