@@ -85,7 +85,7 @@ run_java() {
         LC_ALL=C.UTF-8 java -XX:TieredStopAtLevel=1 -cp "$libraries:$WORK/classes" Traced "$@"
 }
 run_python() { /usr/bin/python3 -B "$HERE/traced.py" "$@"; }
-for ids in 'python asyncio django' javascript 'go go-block' java; do
+for ids in 'python asyncio django' javascript go java; do
     ok "the ${ids%% *} program commits" "run_${ids%% *}" "$gateway_url" $TRACE $SPAN "$LABEL" || continue
     for id in $ids; do
         explain "$id"

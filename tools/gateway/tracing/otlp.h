@@ -1,4 +1,4 @@
-/* Encodes spans as the Protocol Buffers messages of opentelemetry/proto/trace/v1. It does no I/O. */
+/* Encodes spans as the Protocol Buffers messages of opentelemetry/proto/trace/v1. */
 #ifndef TOOLS_GATEWAY_TRACING_OTLP_H
 #define TOOLS_GATEWAY_TRACING_OTLP_H
 

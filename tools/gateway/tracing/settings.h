@@ -17,7 +17,7 @@ struct tracing_settings {
 };
 
 /* Returns false, with nothing to free, unless spans are to be exported. The variables may be meant
- * for other programs too, so an unusable one is logged and never keeps the gateway from starting. */
+ * for other programs too, so an unusable one is only logged. */
 bool tracing_settings_read(struct tracing_settings *out);
 void tracing_settings_free(struct tracing_settings *s);
 

@@ -45,6 +45,23 @@ func TestA_block_commits_in_all_databases_with_its_keys_and_events(t *testing.T)
 	})
 }
 
+func TestA_block_sends_its_label(t *testing.T) {
+	withEachDriver(t, func(t *testing.T, a *app) {
+		var preference string
+		observed := intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+			if r.Method == http.MethodPut {
+				preference = r.Header.Get("Prefer")
+			}
+			return next.RoundTrip(r)
+		})
+		must(observed.Atomic(ctx, a.databases, a.work(rand.Text(), func(_ context.Context, b *assent.Block) error {
+			b.Label("a b")
+			return nil
+		}), patient))
+		equal(t, preference, "assent-label=a%20b")
+	})
+}
+
 func TestA_block_may_leave_its_databases_unchanged(t *testing.T) {
 	withEachDriver(t, func(t *testing.T, a *app) {
 		commit := must(client.Atomic(ctx, a.databases, func(context.Context, *assent.Block) error { return nil }, patient))

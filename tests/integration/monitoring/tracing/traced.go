@@ -1,4 +1,4 @@
-// Usage: traced URL TRACE SPAN LABEL. It commits in that span, under the ids go and go-block.
+// Usage: traced URL TRACE SPAN LABEL. It commits in that span, under the id go.
 package main
 
 import (
@@ -27,6 +27,7 @@ func main() {
 	client := must(assent.NewClient(os.Args[1], assent.Config{
 		WrapTransport: func(base http.RoundTripper) http.RoundTripper { return otelhttp.NewTransport(base) },
 	}))
+	client.Combine = true
 	txn := client.Txn()
 	txn.ID = "go"
 	txn.Put("a", nil)
@@ -36,10 +37,4 @@ func main() {
 	}
 	txn.Label(os.Args[4])
 	must(txn.Commit(ctx))
-	client.Combine = true
-	must(client.Atomic(ctx, nil, func(_ context.Context, b *assent.Block) error {
-		b.Label(os.Args[4])
-		b.Put("a", nil)
-		return nil
-	}, assent.WithID("go-block")))
 }
