@@ -177,6 +177,16 @@ class Page:
         self.js("const e = document.querySelector(arguments[0]); e.value = ''; e.focus()", selector)
         self.press(text, Keys.ENTER)
 
+    def explains(self, *patterns: str) -> None:
+        """On a busy machine a node can answer too late, so this asks again."""
+        def timeline() -> str:
+            self.shows("#timeline", ".")
+            self.click("#explain button")
+            time.sleep(1)
+            return self.text("#timeline")
+
+        self.until(timeline, lambda text: all(re.search(p, text) for p in patterns))
+
     def all_rows(self) -> None:
         self.js("document.getElementById('all').focus()")
         self.press(Keys.SPACE)

@@ -20,18 +20,19 @@ receive() {
 # top_has FILTER [OPTION...]: the filter is true of the report, which stays in $WORK/top.
 top_has() { "$ASSENT" top --client app -o json "${@:2}" >"$WORK/top" && jq -e "$1" "$WORK/top" >/dev/null; }
 
-# waits LABEL KIND [SECONDS]: the transaction is in this stage, and at least that old.
-waits() { top_has "any(.waiting[]; .label == \"$1\" and .kind == \"$2\" and .age_us >= ${3-0}e6)"; }
+# waits LABEL REGEX [SECONDS]: the transaction is in such a stage, and at least that old.
+waits() { top_has "any(.waiting[]; .label == \"$1\" and (.kind | test(\"^($2)$\")) and .age_us >= ${3-0}e6)"; }
 
 # explain ID [OPTION...] keeps the explanation, and explained FILTER reads it.
 explain() { "$ASSENT" explain --client app -o json "${T[@]}" "$@" >"$WORK/explained" 2>&1; }
 explained() { jq -r "$1" "$WORK/explained"; }
 
 # names_cause SENTENCE 'KIND NODE' COMMAND...: the command gets a number of seconds, delays a transaction by that time,
-# and sets txid. On a busy machine, another wait can really be the longest, so the delay then grows.
+# and sets txid. On a busy machine, another wait can really be the longest, or another coordinator can lead. The
+# command is then repeated with a longer delay.
 names_cause() {
     local seconds named
-    for seconds in 1 3 9; do
+    for seconds in 1 2 4 6 9; do
         "${@:3}" "$seconds"
         explain "$txid"
         named=$(explained '"\(.cause.kind) \(.cause.node)"')

@@ -60,21 +60,21 @@ release
 
 # ---- disks and links ----
 
-# slow_disk 'NODE...' STAGE SECONDS
+# slow_disk NODE SECONDS
 slow_disk() {
-    for node in $1; do touch "$WORK/stall.$node"; done
+    touch "$WORK/stall.$1"
     send victim put dc1/a 1 , put dc2/a 1
-    eventually waits victim "$2" "$3"
+    eventually waits victim 'disk|acceptors' "$2"
     rm "$WORK"/stall.*
     receive victim
 }
-names_cause 'a slow disk' 'disk dc2-p' slow_disk dc2-p disk
+names_cause 'a slow disk' 'disk dc2-p' slow_disk dc2-p
 ok 'the slow log has it' eventually logged dc2-p "txn.slow.*$txid.*\"label\":\"victim\",\"stage\":\"disk\""
 like 'the text has a timeline' "$("$ASSENT" explain "${T[@]}" "$txid" | tee "$WORK/text")" '^dc2-p +disk .* #{5}' '^dc1-p +disk .* -+$' '^dc2-p +link '
 as_shown troubleshooting 'Explain a transaction' 1 "$(tail -n 1 "$WORK/text")"
 stop dc3-c
-names_cause "the leader's disk" 'disk dc1-c' slow_disk dc1-c disk
-names_cause "an acceptor's disk" 'disk dc2-c' slow_disk dc2-c acceptors
+names_cause "the leader's disk" 'disk dc1-c' slow_disk dc1-c
+names_cause "an acceptor's disk" 'disk dc2-c' slow_disk dc2-c
 start dc3-c && connected
 
 slow_link() {

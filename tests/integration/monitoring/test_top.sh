@@ -70,7 +70,7 @@ terminal() { tmux -u -f /dev/null -S "$WORK/tmux.$columns" "$@"; }
 is_drawn() { terminal capture-pane -p -J >"$SHOTS/top-$columns.txt" && grep -q '^Slowest' "$SHOTS/top-$columns.txt"; }
 mkdir -p "$SHOTS"
 for columns in 48 160; do
-    terminal new-session -d -x "$columns" -y 30 "timeout --foreground $DEADLINE '$ASSENT' top"
+    terminal new-session -d -x "$columns" -y 30 "timeout --foreground $DEADLINE '$ASSENT' top ${T[*]}"
     eventually is_drawn
     terminal send-keys C-c
     like "top shows everything in $columns columns" "$(cat "$SHOTS/top-$columns.txt")" Ctrl-C "$victim" '<b>注文' 'x1b\[2J' '^Contended keys'
@@ -82,7 +82,7 @@ contend
 page 'the page shows the wait' shows '#waiting' "refund key 'dc1/<i>.* $holder .*$LABEL"
 page 'and the key' shows '#contended' 'dc1/<i>'
 page 'a txid is a button' click "#waiting [value='$victim']"
-page 'that draws its timeline' shows '#timeline' "$victim" 'dc1-p lock' 'The transaction'
+page 'that draws its timeline' explains "$victim" 'dc1-p lock' 'The transaction'
 page 'labels and keys stay text' count '#figures b, #figures i' 0
 page 'the page is legible' looks waiting
 release
@@ -110,7 +110,7 @@ is 'by its latest attempt' "$(explained .label)" stuck
 rm "$WORK/stall.dc2-p"
 wait "$request"
 page 'the page takes an id' enter '#explained' order-4
-page 'and explains it' shows '#timeline' 'committed.*label stuck' 'dc2-p link'
+page 'and explains it' explains 'committed.*label stuck' 'dc2-p link'
 page 'legibly' looks timeline
 page 'without errors' console_is_empty
 page 'the page closes' leave
