@@ -7,7 +7,7 @@ from typing import Awaitable, Callable, TypeVar, cast
 
 from sqlalchemy.util import concurrency
 
-from .aio import uninterrupted
+from .aio_drivers import uninterrupted
 from .aio_drivers import AsyncpgBranch, PsycopgBranch
 from .drivers import Connection, OpenBranch, is_psycopg, is_xa, wrong_kind
 from .errors import Error

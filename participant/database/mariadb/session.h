@@ -104,6 +104,9 @@ void maria_write_mark(struct connection *c, uint64_t mark, struct job *job);
 void maria_position(struct connection *c, struct writer *out, struct job *job);
 void maria_discard(struct connection *c, struct job *job);
 
+/* lock_waits.c */
+void maria_lock_waits(struct connection *c, struct job *job);
+
 /* journal.c */
 /* Appends a condition that begins with OR for each adoption that has an id. */
 void maria_match_ids(struct writer *condition, const struct adoptions *all);

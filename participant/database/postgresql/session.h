@@ -101,6 +101,9 @@ void pg_write_mark(struct connection *c, uint64_t mark, struct job *job);
 void pg_position(struct connection *c, struct writer *out, struct job *job);
 void pg_discard(struct connection *c, struct job *job);
 
+/* lock_waits.c */
+void pg_lock_waits(struct connection *c, struct job *job);
+
 /* journal.c */
 void pg_record(struct connection *c, const struct adoptions *all, struct job *query);
 /* Records a branch that has turned out to be committed. */
