@@ -9,6 +9,7 @@
 #include "lib/cluster/keys.h"
 #include "lib/system/file.h"
 #include "lib/system/file_stamp.h"
+#include "lib/system/secret_mode.h"
 #include "lib/wire/armor.h"
 
 /* The application may change its directory. Symbolic links stay unresolved, as they may change. */
@@ -35,7 +36,7 @@ static bool load(const char *path, const struct cluster *cluster, const char *cl
     bool good = file_read(path, CLUSTER_FILE_BYTES_MAX, "the key", &text, why, sizeof why);
     if (good && credentials_recognize(writer_view(&text))) {
         struct credentials *c = xcalloc(1, sizeof *c);
-        good = stat(path, &st) == 0 && (st.st_mode & CREDENTIALS_MODE_REFUSED) == 0 &&
+        good = stat(path, &st) == 0 && (secret_mode(st.st_mode) & CREDENTIALS_MODE_REFUSED) == 0 &&
                credentials_read(writer_view(&text), c) && strcmp(c->client, client) == 0 &&
                memcmp(c->cluster_id, cluster->id, CLUSTER_ID_BYTES) == 0;
         *out = c->keys;

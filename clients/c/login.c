@@ -9,6 +9,7 @@
 #include "clients/c/fetch.h"
 #include "lib/cluster/keys.h"
 #include "lib/system/file.h"
+#include "lib/system/secret_mode.h"
 #include "lib/wire/armor.h"
 
 #define WHY_BYTES 1024u
@@ -38,11 +39,11 @@ static assent_status read_credentials(const char *source, struct bytes text,
 {
     struct stat st;
     if (stat(source, &st) == 0 && S_ISREG(st.st_mode) &&
-        (st.st_mode & CREDENTIALS_MODE_REFUSED) != 0)
+        (secret_mode(st.st_mode) & CREDENTIALS_MODE_REFUSED) != 0)
         return error_set(ASSENT_KEY_FILE,
                          "%s: other users can access these credentials (the mode is %04o): run: "
-                         "chmod 600 %s",
-                         source, st.st_mode & 07777, source);
+                         "chmod 600 %s%s",
+                         source, st.st_mode & 07777, source, secret_mode_advice(st.st_mode));
     if (credentials_read(text, out))
         return ASSENT_OK;
     const char *wrapping = credentials_wrapping(text);

@@ -7,6 +7,7 @@
 #include "lib/base/text.h"
 #include "lib/system/encoding.h"
 #include "lib/system/file.h"
+#include "lib/system/secret_mode.h"
 #include "lib/wire/armor.h"
 
 #define PREFIX           "assent-credentials-1."
@@ -180,7 +181,7 @@ bool credentials_save(const struct credentials *c, const char *path)
 {
     struct stat st;
     struct writer text = {0};
-    if (stat(path, &st) == 0 && (st.st_mode & CREDENTIALS_MODE_REFUSED) != 0 &&
+    if (stat(path, &st) == 0 && (secret_mode(st.st_mode) & CREDENTIALS_MODE_REFUSED) != 0 &&
         chmod(path, 0600) != 0)
         return false;
     credentials_write(c, &text);

@@ -12,6 +12,7 @@
 #include <sodium/utils.h>
 
 #include "lib/system/file.h"
+#include "lib/system/secret_mode.h"
 
 #define HEX_BYTES (2 * NOISE_KEY_BYTES)
 
@@ -52,10 +53,10 @@ static bool key_file_check(int fd, const char *path, char *why, size_t why_size)
         return key_refuse(path, strerror(errno), why, why_size);
     if (!S_ISREG(st.st_mode))
         return key_refuse(path, "not a regular file: give the path of a key file", why, why_size);
-    if ((st.st_mode & 077) != 0) {
+    if ((secret_mode(st.st_mode) & 077) != 0) {
         snprintf(why, why_size,
-                 "%s: other users can access this key file (its mode is %04o): run: chmod 600 %s",
-                 path, st.st_mode & 07777, path);
+                 "%s: other users can access this key file (its mode is %04o): run: chmod 600 %s%s",
+                 path, st.st_mode & 07777, path, secret_mode_advice(st.st_mode));
         return false;
     }
     return true;

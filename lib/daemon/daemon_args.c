@@ -6,6 +6,7 @@
 #include <sysexits.h>
 
 #include "lib/base/version.h"
+#include "lib/daemon/listen_file.h"
 
 enum { OPTION_CHECK_CONFIG = 256, OPTION_LISTEN, OPTION_LOG_LEVEL };
 
@@ -53,6 +54,7 @@ static bool listen_parse(struct daemon_args *args, const char *text)
 static error_t parse(int key, char *arg, struct argp_state *state)
 {
     struct daemon_args *args = state->input;
+    char why[512];
     static const char *const levels[] = {"debug", "info", "warn", "error"};
     switch (key) {
     case 'c':
@@ -87,6 +89,10 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (args->data_dir == NULL)
             argp_error(state, "a data directory is required: give --data, or set ASSENT_DATA");
+        else if (args->listen_host[0] == '\0' &&
+                 !listen_file_read(args->data_dir, args->listen_host, &args->listen_port, why,
+                                   sizeof why))
+            argp_failure(state, EX_CONFIG, 0, "%s", why);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "lib/daemon/daemon.h"
+#include "lib/system/secret_mode.h"
 
 static uint64_t file_bytes(const char *dir, const char *name)
 {
@@ -23,7 +24,7 @@ static assent_status run(struct storage_job *job, struct log_store *store)
     (void)store;
     p->found_database_bytes = file_bytes(p->dir, "node.db") + file_bytes(p->dir, "node.db-wal");
     snprintf(path, sizeof path, "%s/" NODE_KEY_FILE, p->dir);
-    p->found_key_mode = stat(path, &key) == 0 ? key.st_mode & 0777 : 0;
+    p->found_key_mode = stat(path, &key) == 0 ? secret_mode(key.st_mode) : 0;
     return statfs(p->dir, &p->found) == 0 ? ASSENT_OK : ASSENT_SYSTEM;
 }
 

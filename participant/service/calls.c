@@ -11,16 +11,21 @@
 #include <unistd.h>
 
 #include "lib/system/clock.h"
+#include "lib/system/file_stamp.h"
+#include "lib/system/log.h"
 #include "participant/service/verdict.h"
 
 #define EVENTS        128
 #define NEVER         UINT64_MAX
-#define REPEAT_GAP_US 5000u /* Each failed repetition delays the next one by this much. */
+#define REPEAT_GAP_US 5000u    /* Each failed repetition delays the next one by this much. */
+#define SECRET_GAP_US 1000000u /* The secret file is examined at most this often. */
 
 TAILQ_HEAD(jobs, job);
 
 struct calls {
     const struct calls_config *config;
+    struct service_secrets secrets;
+    uint64_t secret_stamp, secret_due_us;
     CURLM *multi;
     const char *corrected_url;
     bool has_succeeded;
@@ -68,6 +73,7 @@ struct calls *calls_new(const struct calls_config *config)
     const uint32_t n = config->self->database.connections;
     struct calls *c = xcalloc(1, sizeof *c + n * sizeof(struct service_request *));
     c->config = config;
+    c->secrets = config->secrets;
     c->due_us = c->armed_us = NEVER;
     TAILQ_INIT(&c->prepares);
     TAILQ_INIT(&c->finishes);
@@ -130,6 +136,25 @@ void calls_correct_url(struct calls *c, const char *url)
         c->corrected_url = url;
 }
 
+/* A file that is missing or malformed leaves the previous secrets in use. */
+static void reload_secrets(struct calls *c)
+{
+    char why[512];
+    struct service_secrets secrets;
+    const uint64_t now_us = clock_now_us();
+    if (now_us < c->secret_due_us)
+        return;
+    c->secret_due_us = now_us + SECRET_GAP_US;
+    const uint64_t stamp = file_stamp(c->config->secret_file);
+    if (stamp == c->secret_stamp)
+        return;
+    c->secret_stamp = stamp;
+    if (service_secrets_load(c->config->secret_file, &secrets, why, sizeof why))
+        c->secrets = secrets;
+    else
+        LOG(LOGGER_ERROR, "service.not_reloaded", why);
+}
+
 static void begin(struct calls *c, struct job *job)
 {
     const struct cluster_node *self = c->config->self;
@@ -149,7 +174,8 @@ static void begin(struct calls *c, struct job *job)
     if (c->corrected_url != NULL)
         curl_easy_setopt(r->curl, CURLOPT_URL, c->corrected_url);
     c->repeating += job->retried;
-    service_request_begin(r, &call, &c->config->secrets, clock_wall_ms() / 1000);
+    reload_secrets(c);
+    service_request_begin(r, &call, &c->secrets, clock_wall_ms() / 1000);
     if (curl_multi_add_handle(c->multi, r->curl) != CURLM_OK)
         abort(); /* Only a lack of memory can cause this. */
 }

@@ -18,7 +18,8 @@ struct calls;
 struct calls_config {
     const struct cluster_node *self; /* It must outlive the calls. */
     struct service_secrets secrets;
-    char ca_file[4096]; /* If it is empty, the system's certificates are trusted. */
+    char secret_file[4096]; /* When it changes, its secrets replace those above. */
+    char ca_file[4096];     /* If it is empty, the system's certificates are trusted. */
 };
 
 /* Does not copy the configuration. Aborts if the process has no descriptors left. */

@@ -16,8 +16,8 @@ static struct calls *calls;
 
 static void configure(const char *data_dir, struct writer *problems)
 {
-    char path[sizeof config.ca_file], why[512];
-    snprintf(path, sizeof path, "%s/" SERVICE_SECRET_FILE, data_dir);
+    char *path = config.secret_file, why[512];
+    snprintf(path, sizeof config.secret_file, "%s/" SERVICE_SECRET_FILE, data_dir);
     if (!service_secrets_load(path, &config.secrets, why, sizeof why))
         writer_format(problems, "%s\n", why);
     if (access(path, F_OK) != 0 && errno == ENOENT)

@@ -102,28 +102,47 @@ static json_t *common_obstacles(const struct cluster_state *state)
     return all;
 }
 
-json_t *readiness_of_cluster(const struct cluster_state *state)
+/* Adds at most one obstacle for each node that is not skipped, and returns `all`. */
+static json_t *check_nodes(json_t *all, const struct cluster_state *state, struct node_set skipped)
 {
     const struct view *view = state->view;
-    json_t *all = common_obstacles(state);
-    struct node_set named = {0};
     EACH_NODE (node, state) {
+        if (node_set_has(&skipped, node->id))
+            continue;
         const char *fault = fault_of(state, node, &(struct node_set){0});
-        node_set_put(&named, node->id, fault != NULL);
+        node_set_put(&skipped, node->id, fault != NULL);
         if (fault != NULL)
             OBSTACLE(all, "%s %s", node->name, fault);
     }
     for (int p = 0; p < view->map->placements; p++) {
         const struct map_placement *m = &view->map->placement[p];
         for (const struct map_replica *r = m->replica; r < m->replica + m->replicas; r++) {
-            if (r->going || node_set_has(&named, r->node) || is_in_sync(state, p, r))
+            if (r->going || node_set_has(&skipped, r->node) || is_in_sync(state, p, r))
                 continue;
-            node_set_add(&named, r->node);
+            node_set_add(&skipped, r->node);
             OBSTACLE(all, "%s is not in sync for %s", cluster_state_node(state, r->node)->name,
                      cluster_word_prefix(view->cluster->placement[p].prefix).text);
         }
     }
     return all;
+}
+
+json_t *readiness_of_cluster(const struct cluster_state *state)
+{
+    return check_nodes(common_obstacles(state), state, (struct node_set){0});
+}
+
+json_t *readiness_of_nodes(const struct cluster_state *state, const struct node_set *nodes)
+{
+    json_t *all = json_array();
+    struct node_set others = {0};
+    if (state->view->fault != NULL)
+        OBSTACLE(all, "this command cannot follow the cluster map");
+    if (!readiness_has_quorum(state))
+        OBSTACLE(all, "no quorum of the coordinators answers");
+    EACH_NODE (node, state)
+        node_set_put(&others, node->id, !node_set_has(nodes, node->id));
+    return check_nodes(all, state, others);
 }
 
 /* Without leases, no replica is ever dropped, so writes need all of them. */

@@ -9,10 +9,12 @@ bool readiness_has_quorum(const struct cluster_state *state);
 /* Returns whether a follower or standby has answered, and has finished its initial copy. */
 bool readiness_is_complete(const struct cluster_state *state, node_id node, int placement);
 
-/* Both return a new JSON array with a sentence for each obstacle. */
+/* These return a new JSON array with a sentence for each obstacle. */
 
 /* Are all nodes up and all replicas in sync, with no change in progress? */
 json_t *readiness_of_cluster(const struct cluster_state *state);
+/* Are these nodes up and their replicas in sync, as confirmed by a quorum? */
+json_t *readiness_of_nodes(const struct cluster_state *state, const struct node_set *nodes);
 /* Would everything that these nodes serve remain readable and writable without them? */
 json_t *readiness_to_stop(const struct cluster_state *state, const struct node_set *nodes);
 

@@ -12,15 +12,16 @@
 #define ANSWER_MS 3000u /* This is enough for handshakes across the world. */
 #define TURN_MS   250u
 
-enum { OPTION_CHECK = 256, OPTION_CAN_STOP };
+enum { OPTION_CHECK = 256, OPTION_CAN_STOP, OPTION_READY };
 
 struct wait_call {
-    bool check, can_stop;
+    bool check, can_stop, ready;
 };
 
 static const struct argp_option options[] = {
     {"check", OPTION_CHECK, NULL, 0, "Test once, and do not wait", 0},
     {"can-stop", OPTION_CAN_STOP, NULL, 0, "Wait until the given nodes can be stopped together", 0},
+    {"ready", OPTION_READY, NULL, 0, "Wait only until the given nodes are up and in sync", 0},
     {0},
 };
 
@@ -30,12 +31,14 @@ static int option(struct command_call *call, int key, char *arg)
     (void)arg;
     own->check |= key == OPTION_CHECK;
     own->can_stop |= key == OPTION_CAN_STOP;
+    own->ready |= key == OPTION_READY;
     return 0;
 }
 
 /* Returns the obstacles, or NULL after reporting a name that the cluster does not have. */
 static json_t *obstacles_of(const struct command_call *call, const struct cluster_state *state)
 {
+    const struct wait_call *own = call->own;
     struct node_set nodes = {0};
     for (int i = 0; i < call->words; i++) {
         const node_id id = cluster_state_named(state, call->word[i])->id;
@@ -46,16 +49,20 @@ static json_t *obstacles_of(const struct command_call *call, const struct cluste
         }
         node_set_add(&nodes, id);
     }
-    return call->words > 0 ? readiness_to_stop(state, &nodes) : readiness_of_cluster(state);
+    if (own->ready)
+        return readiness_of_nodes(state, &nodes);
+    return own->can_stop ? readiness_to_stop(state, &nodes) : readiness_of_cluster(state);
 }
 
 static int report(const struct command_call *call, json_t *obstacles)
 {
+    const struct wait_call *own = call->own;
     const size_t n = json_array_size(obstacles);
     if (call->output == OUTPUT_JSON)
         command_json_print(json_pack("{s:b, s:O}", "ready", n == 0, "obstacles", obstacles));
     else if (n == 0)
-        puts(call->words > 0
+        puts(own->ready ? "up and in sync"
+             : own->can_stop
                  ? "safe to stop"
                  : "all nodes are up, all replicas are in sync, and no change is in progress");
     for (size_t i = 0; i < n && call->output != OUTPUT_JSON; i++)
@@ -69,8 +76,9 @@ static int run(struct command_call *call)
     const struct wait_call *own = call->own;
     const uint32_t wait_ms = call->timeout_ms == 0 ? WAIT_MS : call->timeout_ms;
     const uint64_t end_us = clock_now_us() + wait_ms * UINT64_C(1000);
-    if (own->can_stop != (call->words > 0))
-        return command_fail(EX_USAGE, "wait: give --can-stop together with the names of nodes");
+    if (own->can_stop + own->ready != (call->words > 0))
+        return command_fail(
+            EX_USAGE, "wait: give either --ready or --can-stop together with the names of nodes");
     assent *db;
     const int rc = command_open(call, &db);
     if (rc != 0)
@@ -90,7 +98,7 @@ static int run(struct command_call *call)
 
 const struct command command_wait = {
     .name = "wait",
-    .words = "[--can-stop NODE...]",
+    .words = "[--can-stop NODE... | --ready NODE...]",
     .words_max = -1,
     .summary = "Wait until the cluster is healthy, or until nodes can be stopped",
     .detail = "The command waits until all nodes are up, all replicas are in sync, and no change "

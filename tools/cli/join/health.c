@@ -3,6 +3,7 @@
 
 #include <limits.h>
 
+#include "lib/daemon/listen_file.h"
 #include "tools/cli/join/link.h"
 #include "tools/cli/join/local.h"
 #include "tools/common/show.h"
@@ -11,7 +12,14 @@ static bool answers(const char *dir, const char *name, char why[LINK_WHY_BYTES])
 {
     const struct cluster_node *node;
     struct cluster *cluster = local_node_load(dir, name, &node, why, LINK_WHY_BYTES);
-    const bool good = cluster != NULL && link_probe(cluster->id, node, node->host, node->port, why);
+    if (cluster == NULL)
+        return false;
+    char data[PATH_MAX], host[sizeof node->host];
+    uint16_t port = node->port;
+    memcpy(host, node->host, sizeof host);
+    snprintf(data, sizeof data, "%s/%s", dir, name);
+    const bool good = listen_file_read(data, host, &port, why, LINK_WHY_BYTES) &&
+                      link_probe(cluster->id, node, host, port, why);
     cluster_free(cluster);
     return good;
 }

@@ -8,6 +8,7 @@
 #include "clients/c/admin.h"
 #include "lib/cluster/write.h"
 #include "lib/system/clock.h"
+#include "lib/system/secret_mode.h"
 #include "tools/cli/repair/doctor_nodes.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
@@ -35,7 +36,7 @@ static void look_at_files(const struct checkup *c, const char *file)
                      file);
     for (int i = 0; i < c->view->cluster->clients; i++) {
         snprintf(path, sizeof path, "%s/%s.key", dir, c->view->cluster->client[i].name);
-        if (stat(path, &st) == 0 && (st.st_mode & 077) != 0)
+        if (stat(path, &st) == 0 && (secret_mode(st.st_mode) & 077) != 0)
             findings_add(c->findings, true, "keys",
                          "%s has mode %04o, so other users can access it and Assent refuses to use "
                          "it: run 'chmod 600 %s'",

@@ -8,6 +8,7 @@
 #include "lib/system/file.h"
 #include "lib/system/utc.h"
 #include "tools/cli/join/link.h"
+#include "tools/cli/join/secret.h"
 #include "tools/common/interrupt.h"
 #include "tools/common/show.h"
 
@@ -38,7 +39,9 @@ __attribute__((format(printf, 3, 4))) static void tell(struct report *r, const s
 static void tell_failure(struct report *r, const struct machine *m, enum link_result result,
                          const char *why)
 {
-    if (result == LINK_OTHER_TOKEN)
+    if (result == LINK_OTHER_TOKEN && m->token.expires_ms == JOIN_SECRET_EXPIRY)
+        tell(r, m, "'assent join' runs there with another join secret or another ADDRESS");
+    else if (result == LINK_OTHER_TOKEN)
         tell(r, m, "'assent join' runs there with another token: stop it, and use the token above");
     else if (result == LINK_NODE)
         tell(r, m, "another node is running at that address: stop it before you run 'assent join'");
@@ -74,6 +77,15 @@ static int show_token(const struct intake *in, const struct change *c, int machi
     const bool v6 = strchr(node->host, ':') != NULL;
     snprintf(address, sizeof address, "%s%s%s:%u", v6 ? "[" : "", node->host, v6 ? "]" : "",
              node->port);
+    if (m->token.expires_ms == JOIN_SECRET_EXPIRY) { /* Such a token must stay out of logs. */
+        if (c->call->output == OUTPUT_JSON)
+            command_json_print(json_pack("{s:s, s:s}", "machine", m->name, "address", address));
+        else
+            printf("The machine of %s must be running this command, with the join secret:\n  "
+                   "assent join %s%s%s\n",
+                   m->name, v6 ? "'" : "", address, v6 ? "'" : "");
+        return 0;
+    }
     join_token_text(&m->token, token);
     utc_text(m->token.expires_ms, time);
     if (in->token_dir != NULL) {
@@ -97,9 +109,19 @@ static int show_token(const struct intake *in, const struct change *c, int machi
 static int issue_tokens(struct intake *in, const struct change *c)
 {
     const uint64_t now_ms = clock_wall_ms();
-    for (int m = 0; m < in->machines; m++)
-        if (!has_keys(in, m) && in->machine[m].token.expires_ms <= now_ms)
-            in->machine[m].token = join_token_new(now_ms + in->ttl_ms);
+    for (int m = 0; m < in->machines; m++) {
+        char why[LINK_WHY_BYTES];
+        struct join_token *token = &in->machine[m].token;
+        const struct cluster_node *first = &intake_first_of(in, m)->node;
+        if (has_keys(in, m))
+            continue;
+        if (join_secret_is_set() && in->token_dir == NULL) {
+            if (!join_secret_token(first->host, first->port, token, why, sizeof why))
+                return task_fail(c, EX_NOINPUT, "%s", why);
+        } else if (token->expires_ms <= now_ms || token->expires_ms == JOIN_SECRET_EXPIRY) {
+            *token = join_token_new(now_ms + in->ttl_ms);
+        }
+    }
     int rc = intake_save(in, c);
     for (int m = 0; rc == 0 && m < in->machines; m++)
         if (c->before == NULL || !intake_is_member(c->before, intake_first_of(in, m)))
