@@ -188,7 +188,8 @@ $(BUILD)/assent-participant: $(BUILD)/participant/main.o $(call archives,$(PARTI
 
 # The two lowest layers define some public functions, so all their objects are linked.
 LIB := $(BUILD)/libassent.so.$(VERSION)
-$(LIB): LIBS = -shared -Wl,-soname,libassent.so.$(SOVERSION) -Wl,--no-undefined \
+# The thread of a name lookup can outlive its handle, so the library is never unloaded.
+$(LIB): LIBS = -shared -Wl,-z,nodelete -Wl,-soname,libassent.so.$(SOVERSION) -Wl,--no-undefined \
                -Wl,--version-script=clients/c/libassent.map
 $(LIB): $(call objects,$(call files,clients/c lib/protocol lib/base,*.c)) $(call archives,$(SHARED_LAYERS)) \
         clients/c/libassent.map

@@ -23,14 +23,8 @@ static void derive_data_key(assent *db, const struct noise_keypair *keys)
 }
 
 /* Takes over the cluster. */
-static assent_status handle_new(assent **out, const struct admin_login *login,
-                                struct cluster *cluster)
+static assent *handle_new(const struct admin_login *login, struct cluster *cluster)
 {
-    const assent_status status = room_for_threads(cluster);
-    if (status != ASSENT_OK) {
-        cluster_free(cluster);
-        return status;
-    }
     assent *db = xcalloc(1, sizeof *db);
     db->pid = getpid();
     db->timeout_ms = login->timeout_ms == 0 ? TXN_TIMEOUT_MS_DEFAULT : login->timeout_ms;
@@ -45,8 +39,7 @@ static assent_status handle_new(assent **out, const struct admin_login *login,
     db->clock.ahead_ms_max = cluster->clock_ahead_ms / 2;
     memcpy(db->key, login->keys.public, sizeof db->key);
     derive_data_key(db, &login->keys);
-    *out = db;
-    return ASSENT_OK;
+    return db;
 }
 
 assent_status open_handle(assent **out, const assent_options *options, struct noise_keypair *keys)
@@ -61,12 +54,10 @@ assent_status open_handle(assent **out, const assent_options *options, struct no
         status = admin_login_load(options, &login);
     if (status != ASSENT_OK)
         return status;
-    status = handle_new(out, &login, login.cluster);
+    *out = handle_new(&login, login.cluster);
     login.cluster = NULL;
-    if (status == ASSENT_OK) {
-        *keys = login.keys;
-        key_watch_init(&(*out)->key_watch, login.key_path, keys->public);
-    }
+    *keys = login.keys;
+    key_watch_init(&(*out)->key_watch, login.key_path, keys->public);
     admin_login_free(&login);
     return status;
 }
@@ -76,7 +67,10 @@ assent_status open_handle_as(assent **out, const struct admin_login *login, stru
     char why[1024];
     struct cluster *cluster =
         cluster_parse((const char *)text.data, text.len, "the cluster file", why, sizeof why);
-    return cluster == NULL ? error_set(ASSENT_CONFIG, "%s", why) : handle_new(out, login, cluster);
+    if (cluster == NULL)
+        return error_set(ASSENT_CONFIG, "%s", why);
+    *out = handle_new(login, cluster);
+    return ASSENT_OK;
 }
 
 static bool new_keys(void *arg, struct noise_keypair *out)

@@ -1,16 +1,20 @@
 /* See lib/network/dialer.h.
  *
- *   IDLE -> LOOKING_UP (names only) -> TRYING -> UP        dialer_start, on_found, dialer_up
+ *   IDLE -> LOOKING_UP (names only) -> TRYING -> UP        dialer_start, on_poll, dialer_up
  *   LOOKING_UP or TRYING -> WAITING -> LOOKING_UP ...      dialer_wait, on_wait_over
  *   UP -> WAITING                                          dialer_again
  *   any -> IDLE                                            dialer_stop
  *
- * A lookup runs on libuv's thread pool and cannot always be cancelled, so it may end in any state:
- * it counts only in LOOKING_UP. */
+ * A lookup cannot be cancelled. If the dialer is stopped and started while one runs, it waits for
+ * that one again, so that threads do not pile up. */
 #include "lib/network/dialer.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#include "lib/network/lookup.h"
+
+#define POLL_MS_MAX 50u
 
 static void dialer_look_up(struct dialer *d);
 
@@ -55,40 +59,32 @@ bool dialer_is_reserved(const char *host)
     return domain != NULL && strcmp(domain, ".invalid") == 0;
 }
 
-static void dialer_lookup_failed(struct dialer *d, int err)
+static void dialer_lookup_failed(struct dialer *d, const char *reason)
 {
     char why[512];
-    snprintf(why, sizeof why, "looking up %.255s: %s", d->host, uv_strerror(err));
+    snprintf(why, sizeof why, "looking up %.255s: %s", d->host, reason);
     dialer_wait(d);
     d->lookup_failed(d, why);
 }
 
-static void dialer_lookup_ended(struct dialer *d)
+static void on_poll(uv_timer_t *timer)
 {
-    if (d->closing && d->timer_closed && !d->looking_up)
-        d->closed(d);
-}
-
-static void on_found(uv_getaddrinfo_t *req, int status, struct addrinfo *found)
-{
-    struct dialer *d = req->data;
-    bool moved = d->moved;
-    d->looking_up = d->moved = false;
-    if (d->closing || d->state != DIALER_LOOKING_UP) {
-        uv_freeaddrinfo(found);
-        dialer_lookup_ended(d);
-        return;
-    }
-    if (moved) {
-        uv_freeaddrinfo(found);
+    const char *why;
+    struct dialer *d = timer->data;
+    if (!lookup_is_for(d->lookup, d->host, d->port)) {
         dialer_look_up(d);
         return;
     }
-    if (status != 0) {
-        dialer_lookup_failed(d, status);
+    if (!lookup_is_done(d->lookup)) {
+        d->poll_ms += d->poll_ms < POLL_MS_MAX;
+        uv_timer_start(timer, on_poll, d->poll_ms, 0);
         return;
     }
-    d->found = d->next = found;
+    d->found = d->next = lookup_take(d->lookup, &why);
+    if (d->found == NULL) {
+        dialer_lookup_failed(d, why);
+        return;
+    }
     d->state = DIALER_TRYING;
     d->attempt(d, d->next->ai_addr);
 }
@@ -103,23 +99,21 @@ static void dialer_look_up(struct dialer *d)
     }
     d->state = DIALER_LOOKING_UP;
     if (dialer_is_reserved(d->host)) {
-        dialer_lookup_failed(d, UV_EAI_NONAME);
+        dialer_lookup_failed(d, uv_strerror(UV_EAI_NONAME));
         return;
     }
-    if (d->looking_up)
-        return; /* an earlier one, stopped meanwhile, will do */
-    char port[8];
-    snprintf(port, sizeof port, "%u", d->port);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    int err = uv_getaddrinfo(d->loop, &d->lookup, on_found, d->host, port, &hints);
-    d->looking_up = err == 0;
-    if (err != 0)
-        dialer_lookup_failed(d, err);
+    if (d->lookup == NULL || lookup_is_done(d->lookup) ||
+        !lookup_is_for(d->lookup, d->host, d->port)) {
+        lookup_free(d->lookup);
+        d->lookup = lookup_start(d->host, d->port);
+    }
+    d->poll_ms = 1;
+    uv_timer_start(&d->timer, on_poll, d->poll_ms, 0);
 }
 
 void dialer_init(struct dialer *d)
 {
-    d->lookup.data = d->timer.data = d;
+    d->timer.data = d;
     uv_timer_init(d->loop, &d->timer);
 }
 
@@ -133,7 +127,6 @@ void dialer_turn(struct dialer *d, const char *host, uint16_t port)
 {
     d->host = host;
     d->port = port;
-    d->moved = d->looking_up;
 }
 
 void dialer_move(struct dialer *d, const char *host, uint16_t port)
@@ -191,8 +184,7 @@ void dialer_stop(struct dialer *d)
 static void on_timer_closed(uv_handle_t *handle)
 {
     struct dialer *d = handle->data;
-    d->timer_closed = true;
-    dialer_lookup_ended(d);
+    d->closed(d);
 }
 
 void dialer_close(struct dialer *d)
@@ -200,6 +192,6 @@ void dialer_close(struct dialer *d)
     dialer_stop(d);
     d->closing = true;
     uv_close((uv_handle_t *)&d->timer, on_timer_closed);
-    if (d->looking_up)
-        uv_cancel((uv_req_t *)&d->lookup);
+    lookup_free(d->lookup);
+    d->lookup = NULL;
 }

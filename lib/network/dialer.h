@@ -27,13 +27,11 @@ struct dialer {
     enum dialer_state state;
     uint32_t failures;
     uint64_t up_since_ms;
-    bool looking_up; /* `lookup` belongs to the loop */
-    bool moved;      /* since then: what it finds is not where the peer is */
     bool closing;
-    bool timer_closed;
     struct addrinfo *found, *next;
     uv_timer_t timer;
-    uv_getaddrinfo_t lookup;
+    struct lookup *lookup; /* The latest one, or NULL. */
+    uint32_t poll_ms;
 };
 
 /* Set the first part, zero the rest. */

@@ -9,8 +9,10 @@ fi
 . "$(dirname "$0")/../lib.sh"
 PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
-printf '%s\n' '127.0.0.2 fra.test' >hosts
-ip link set lo up && mount --bind hosts /etc/hosts
+printf '%s\n' '127.0.0.2 fra.test' '127.0.0.1 lhr.test' >hosts
+printf '%s\n' 'nameserver 127.0.0.1' 'options timeout:30 attempts:5' >resolv.conf
+echo 'hosts: files dns' >nsswitch.conf
+ip link set lo up && printf '%s\n' hosts resolv.conf nsswitch.conf | xargs -I FILE mount --bind FILE /etc/FILE
 report $? 'the network is made' || finish
 
 # mount_secret DIR <TEXT: creates or replaces DIR/file as the kubelet does.
@@ -46,8 +48,8 @@ python3 "$ROOT/tests/integration/services/scripted.py" 8001 service/file . &
 children+=($!)
 ASSENT_DATA=ams launch ams assent join 127.0.0.1 --listen 127.0.0.9:8100
 ASSENT_DATA=fra launch fra assent join fra.test:7200
-ASSENT_DATA=lhr ASSENT_LISTEN=0.0.0.0 ASSENT_JOIN_SECRET_FILE=other/file launch lhr assent join 127.0.0.1:7300
-launch create assent cluster create town fra=fra.test:7200 ams=127.0.0.1 lhr=127.0.0.1:7300 --service seats=http://127.0.0.1:8001/assent --yes
+ASSENT_DATA=lhr ASSENT_LISTEN=0.0.0.0 ASSENT_JOIN_SECRET_FILE=other/file launch lhr assent join lhr.test:7300
+launch create assent cluster create town fra=fra.test:7200 ams=127.0.0.1 lhr=lhr.test:7300 --service seats=http://127.0.0.1:8001/assent --yes
 ok 'a machine with another secret is refused' says create 'lhr: .*another join secret'
 printf '%032d' 1 | mount_secret other
 ok 'it joins when its secret is replaced, as does the machine behind forwarded ports' succeeds create || finish
@@ -72,6 +74,21 @@ halt fra
 fails 'unless they have no quorum' 1 'no quorum' assent wait --check --ready lhr-c --timeout "${DEADLINE}s"
 fails 'the two conditions exclude each other' 64 either assent wait --ready --can-stop lhr-c
 
+# For one client, a lookup of fra's name takes 150 seconds, because the name server never answers.
+launch dns python3 -uc 'import signal, socket
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(("127.0.0.1", 53))
+print("bound")
+signal.pause()'
+says dns bound
+grep -v fra hosts >fewer-hosts
+reaches_lhr() {
+    timeout "$DEADLINE" unshare --mount sh -c 'mount --bind fewer-hosts /etc/hosts && exec assent status -o json' >status.json &&
+        jq -e '.. | objects | select(.name == "lhr-p").reachable' status.json
+}
+ok 'names that do not resolve delay neither the others nor the end of a client' eventually reaches_lhr
+halt dns
+
 echo '127.0.0.3 fra.test' 1<>hosts
 printf '%032d' 3 | mount_secret secret
 ASSENT_DATA=fra launch fra assent join fra.test:7200
@@ -91,7 +108,7 @@ is 'the doctor accepts their keys' "$(assent doctor 2>&1 | grep -c 'node.key')" 
 
 halt lhr
 rm -r lhr
-ASSENT_DATA=lhr launch lhr assent join 127.0.0.1:7300
+ASSENT_DATA=lhr launch lhr assent join lhr.test:7300
 ok 'a machine that has lost its disk names the remedy' says lhr 'assent datacenter replace'
 is 'and creates no node with the secret alone' "$(ls lhr)" ''
 ok 'one command replaces it' eventually timeout "$DEADLINE" assent datacenter replace lhr --yes

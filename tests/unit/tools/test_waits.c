@@ -174,6 +174,16 @@ static void assert_obstacle(node_id node, const char *wanted)
     json_decref(all);
 }
 
+static bool is_ready(node_id node)
+{
+    struct node_set nodes = {0};
+    node_set_add(&nodes, node);
+    json_t *all = readiness_of_nodes(state_of_nodes(&w.view, w.node), &nodes);
+    const bool ready = json_array_size(all) == 0;
+    json_decref(all);
+    return ready;
+}
+
 static void a_node_can_stop_only_if_others_can_do_its_work(void **state)
 {
     (void)state;
@@ -185,7 +195,10 @@ static void a_node_can_stop_only_if_others_can_do_its_work(void **state)
     all->least = 2;
     assert_obstacle(5, "'' needs 2 in-sync replicas, and would have 1");
     all->least = 1;
+    assert_true(is_ready(4));
     all->replica[0].state = REPLICA_JOINING;
+    assert_false(is_ready(4));
+    assert_true(is_ready(5));
     assert_obstacle(0, "p1 is not in sync for ''");
     assert_obstacle(5, "'' needs 1 in-sync replica, and would have 0");
     says(1, "rolled_back 1");
