@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/cluster/cluster.h"
+#include "lib/cluster/keys.h"
+#include "lib/daemon/daemon.h"
+#include "lib/network/dialer.h"
 #include "lib/system/file.h"
 
 #define LISTEN_FILE "listen"
@@ -41,4 +43,21 @@ bool listen_file_read(const char *dir, char host[256], uint16_t *port, char *why
     }
     writer_free(&text);
     return good;
+}
+
+bool listen_file_of_neighbor(const char *dir, const struct cluster_node *node,
+                             struct sockaddr_storage *out)
+{
+    char path[PATH_MAX - 16], host[256] = "", why[512];
+    uint16_t port = 0;
+    struct noise_keypair pair;
+    snprintf(path, sizeof path, "%s/../%s", dir, node->name);
+    if (!listen_file_read(path, host, &port, why, sizeof why) || !dialer_numeric(host, port, out))
+        return false;
+    /* A replaced node of the same name may have left the directory behind. */
+    snprintf(path, sizeof path, "%s/../%s/" NODE_KEY_FILE, dir, node->name);
+    const bool same = key_file_load(path, &pair, why, sizeof why) == ASSENT_OK &&
+                      cluster_node_has_key(node, pair.public);
+    keypair_wipe(&pair);
+    return same;
 }

@@ -65,6 +65,10 @@ struct transport_config {
     const char *datacenter; /* where this is, for cluster_reach(); borrowed; NULL: not said */
     struct transport_bounds bounds;
     uint64_t (*wall_ms)(void); /* Unix milliseconds, for pings; NULL: the system's clock */
+    /* If this is set, it may give a local address for a node that has the same host as this one. */
+    bool (*find_neighbor)(const char *data_dir, const struct cluster_node *node,
+                          struct sockaddr_storage *out);
+    const char *data_dir; /* It is borrowed, and only passed to find_neighbor(). */
 };
 
 struct transport *transport_new(uv_loop_t *loop, const struct transport_config *config,

@@ -61,11 +61,23 @@ void dial_failed(struct dial *dial, bool refused, const char *why)
         t->handlers.unreachable(t->handlers.arg, dial->node, refused, why);
 }
 
+/* Many NAT devices do not forward a machine's connections to its own public address. */
+static bool find_neighbor(const struct transport_config *config, const struct cluster_node *node,
+                          struct sockaddr_storage *out)
+{
+    const struct cluster_node *self = cluster_node(config->cluster, config->self.node);
+    return config->find_neighbor != NULL && self != NULL && strcmp(self->host, node->host) == 0 &&
+           config->find_neighbor(config->data_dir, node, out);
+}
+
 static void dial_attempt(struct dialer *d, const struct sockaddr *address)
 {
     struct dial *dial = dial_of(d);
     struct transport *t = dial->t;
     const struct cluster_node *node = cluster_node(t->config.cluster, dial->node);
+    struct sockaddr_storage local;
+    if (find_neighbor(&t->config, node, &local))
+        address = (const struct sockaddr *)&local;
     struct contact *s = contact_new(t, dial);
     uint8_t version = dial->version != 0 ? dial->version : CHANNEL_VERSION;
     dial->version = 0; /* by the next time it may have been upgraded */
