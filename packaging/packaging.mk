@@ -26,7 +26,8 @@ INSTALL_SETTINGS = $(foreach name,DESTDIR prefix bindir libdir includedir datadi
 
 $(if $(word 2,$(DESTDIR)$(prefix)),$(error prefix and DESTDIR must not contain spaces: choose another directory))
 
-.PHONY: install uninstall dist deb test-deb test-fresh test-conda container-programs test-container cli-reference
+.PHONY: install uninstall dist deb test-deb test-fresh test-conda container-programs test-image test-container test-kubernetes \
+        cli-reference
 
 install: all $(INSTALLED) ## install: install the programs, libassent, the manual, completions and systemd units; prefix=/usr/local DESTDIR=
 	$(Q)$(INSTALL_SETTINGS) packaging/install $(LIB) $(INSTALLED)
@@ -74,8 +75,15 @@ container-programs:
 	  $(CONTAINER_PROGRAMS)
 	install -D -s -t $(OUT) $(CONTAINER_PROGRAMS)
 
-test-container: ## long: build the container image on a bootstrapped Debian, and run its compose files (as root)
-	@$(call install-missing,buildah mmdebstrap chromium curl iproute2 jq procps $(SERVER_PACKAGES))
+test-image:
+	@$(call install-missing,mmdebstrap dpkg-dev runc catatonit curl iproute2 iptables jq procps)
 	@mkdir -p build/container
-	bash tests/integration/packages/image.sh build/container
-	bash tests/integration/packages/compose.sh build/container
+	PACKAGES='$(PACKAGES)' bash tests/integration/containers/image.sh build/container
+
+test-container: test-image ## long: build the container image with Podman, and type the container guide (as root)
+	@$(call install-missing,chromium)
+	bash tests/integration/containers/compose.sh build/container
+
+test-kubernetes: test-image all ## long: install the Helm chart on three kubelets, and type the Kubernetes guides (as root)
+	@$(call install-missing,containerd containernetworking-plugins openssl python3)
+	bash tests/integration/containers/kubernetes.sh $(BUILD)

@@ -111,7 +111,8 @@ test-all: deps-test-all ## test: all tests, including the models, browsers, brok
 	@tests/kafka/broker fetch
 	tests/run $(BUILD)
 
-RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-conda asan tsan planted mutants sim-long
+RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-kubernetes test-conda \
+                   asan tsan planted mutants sim-long
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
 	@LONG_SEEDS=$${LONG_SEEDS:-5000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 

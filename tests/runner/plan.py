@@ -19,7 +19,7 @@ SLOW_UNITS = r"/test_(check_register|history|kv_store_model|sim_disks)$"
 # The scripts that the gate runs without a sanitizer. Faster ones run the same programs with it.
 SLOW_SCRIPTS = r"/test_(broker|chaos|packaging|replicas|report_page|techniques|upgrade)\."
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
-NOT_SANITIZED = r"/frameworks/|/test_helper_|/tooling/test_(?!cli_reference|layers|scaling)"
+NOT_SANITIZED = r"/frameworks/|/test_helper_|/test_chart|/tooling/test_(?!cli_reference|layers|scaling)"
 # These scripts run only some of their cases under a sanitizer.
 PARTLY_SANITIZED = r"/test_(scaling|service_crash)\."
 # The tests for the thread sanitizer. Add one when a program gets a thread that none of these starts.

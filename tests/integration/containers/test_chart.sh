@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Lints and renders the Helm chart, and gives it bad values. kubernetes.sh installs it.
+. "$(dirname "$0")/../lib.sh"
+ok 'the schema of the values is JSON' jq -e .properties packaging/helm/values.schema.json
+command -v micromamba >/dev/null || { echo '# The chart is not rendered: Helm comes from conda-forge, which needs micromamba' && finish; }
+PATH=$(packaging/conda-server kubernetes-helm 4.2.0):$PATH
+export HOME=$WORK KUBECONFIG=$WORK/none
+blocks_of kubernetes 'Add databases and services' yaml >"$WORK/participants.yaml"
+blocks_of kubernetes-datacenters 'Install the datacenters' yaml >"$WORK/datacenters.yaml"
+
+render() { helm template assent packaging/helm --set image.repository=assent "$@"; }
+everything=(-f "$WORK/participants.yaml" --set 'backup.existingClaim=backups,prometheus.serviceMonitor=true'
+    --set-file prometheus.rules=packaging/monitoring/alerts.yml)
+separate=(-f "$WORK/datacenters.yaml" --set localDatacenter=fra)
+ok 'the chart passes the linter' helm lint --strict packaging/helm --set image.repository=assent "${everything[@]}"
+ok 'also for one of several datacenters' helm lint --strict packaging/helm "${separate[@]}"
+all=$(render "${everything[@]}")
+like 'it has the optional objects' "$all" '^kind: '{CronJob,ServiceMonitor,PrometheusRule}'$' 'name: assent-'{ledger,seats}'$'
+is 'with all alerts' "$(grep -c -- '- alert:' <<<"$all")" "$(grep -c -- '- alert:' packaging/monitoring/alerts.yml)"
+like 'only the first datacenter creates the cluster' "$(render "${separate[@]}")" 'CREATE, value: ""' 'PLACES, value: "fra"'
+like "a MariaDB participant gets its client's variable" \
+    "$(render -f "$WORK/participants.yaml" --set participants.ledger.database=mariadb://app@db/bank)" 'name: MYSQL_PWD'
+
+while read -r setting message; do
+    fails "$setting is refused" 1 "$message" render -f "$WORK/participants.yaml" --set "$setting"
+done <<'END'
+image.repository= set image.repository
+gateway.replica=3 'replica' not allowed
+backup.keep=0 /backup/keep
+datacenters[0].name=A/B /datacenters/0/name
+datacenters[0].name=a,datacenters[1].name=a lists a twice
+localDatacenter=dc1 needs existingJoinSecret
+localDatacenter=dc1,existingJoinSecret=join must have an address
+participants.ledger.datacenter=dc9 datacenters does not list
+participants.ledger.service=http://a /participants/ledger
+participants.ledger.database=postgresql://app:secret@db/bank contains a password
+participants.dc1-p.datacenter=dc1,participants.dc1-p.database=mysql://db/bank name of a datacenter
+admin.mountBackups=true needs backup.existingClaim
+END
+finish
