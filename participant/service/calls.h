@@ -18,7 +18,8 @@ struct calls;
 struct calls_config {
     const struct cluster_node *self; /* It must outlive the calls. */
     struct service_secrets secrets;
-    char ca_file[4096]; /* If it is empty, the system's certificates are trusted. */
+    char secret_file[4096]; /* When it changes, its secrets replace those above. */
+    char ca_file[4096];     /* If it is empty, the system's certificates are trusted. */
     void (*run_begins)(const struct job *run); /* It may be NULL. */
 };
 
