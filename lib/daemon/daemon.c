@@ -33,6 +33,7 @@
 #include "lib/daemon/database.h"
 #include "lib/daemon/driver.h"
 #include "lib/daemon/figures.h"
+#include "lib/daemon/listen_file.h"
 #include "lib/daemon/membership.h"
 #include "lib/daemon/reload.h"
 #include "lib/daemon/signals.h"
@@ -718,6 +719,8 @@ static int open_network(struct daemon *d, const struct noise_keypair *keys)
                                       .keys = *keys,
                                       .datacenter = own->datacenter[d->self->datacenter],
                                       .bounds = d->room,
+                                      .find_neighbor = listen_file_of_neighbor,
+                                      .data_dir = d->args.data_dir,
                                       .wall_ms = test_clock_wall_ms};
     struct transport_handlers handlers = {d, on_up, on_down, on_message, on_unreachable};
     char why[WHY_BYTES];
