@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the four helper libraries for services, their guides, and the call operation of each client package.
-# Each language runs two services: `rooms`, which helper_cases.py describes, and `seats`, the example in its guide.
+# Tests the four helper libraries for services, their guide, and the call operation of each client package.
+# Each language runs two services: `rooms`, which helper_cases.py describes, and `seats`, the example in the guide.
 # LANGUAGES='python java' selects some of the languages.
 # Needs: PostgreSQL, MariaDB, MySQL, Node.js, Go 1.25, a JDK 17, Maven, and each language's registry for the first run.
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
@@ -95,7 +95,7 @@ check_client() {
     local trips charged
     trips=$(value_of dc1/trips) charged=$(charges)
     ledger "SET client_min_messages = warning; DROP TABLE IF EXISTS flight;
-        $(blocks_of "services-$1" 'Write the service' sql)"
+        $(blocks_of service-libraries 'Set up the example' sql)"
     shop 'UPDATE stock SET reserved = 0, sold = 0'
     in_background seats "$1_seats"
     service_ready seats "$seats_port"

@@ -8,12 +8,12 @@ go_build() {
     directory=$(packaging/current-go) || return
     PATH=$directory:$PATH
     cp -r "$here/go" "$WORK/go" && mkdir "$WORK/go/seats" "$WORK/bin" || return
-    blocks_of services-go 'Write the service' go >"$WORK/go/seats/main.go"
+    blocks_of service-libraries Go go >"$WORK/go/seats/main.go"
     cat >"$WORK/go/seats/call.go" <<END
 package main
 import ("context"; "assent.example/assent")
 func _(ctx context.Context, client *assent.Client) error {
-$(blocks_of services-go 'Call the service' go)
+$(blocks_of service-libraries 'Call the service' go)
 return err }
 END
     go -C "$WORK/go" mod edit -replace "assent.example/assent=$ROOT/clients/go" &&

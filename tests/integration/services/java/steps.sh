@@ -9,12 +9,12 @@ java_build() {
     libraries=$("$JAVA_FRAMEWORKS/classpath" | tr : '\n' |
         grep -E '/(jackson|postgresql|mariadb|mysql|HikariCP|slf4j-api|jakarta.transaction)[^/]*$' | paste -sd :)
     echo "-cp \"$WORK/classes:$libraries\" ${JVM[*]}" >"$WORK/java.options"
-    blocks_of services-java 'Write the service' java >"$WORK/Seats.java"
+    blocks_of service-libraries Java java 1 >"$WORK/Seats.java"
     cat >"$WORK/Trip.java" <<END
 import assent.client.*;
 import java.util.Map;
 class Trip { void book(AssentClient client) {
-$(blocks_of services-java 'Call the service' java)
+$(blocks_of service-libraries 'Call the service' java)
 } }
 END
     javac "${JVM[@]/#/-J}" -encoding UTF-8 -proc:none -cp "$libraries" -d "$WORK/classes" \

@@ -22,7 +22,7 @@ javascript_build() {
 javascript_rooms() { exec node "$NODE_APP/rooms.mjs" "$1"; }
 
 javascript_seats() {
-    blocks_of services-javascript 'Write the service' js | sed "s/8001/$seats_port/" >"$NODE_APP/seats.js"
+    blocks_of service-libraries JavaScript js | sed "s/8001/$seats_port/" >"$NODE_APP/seats.js"
     exec node "$NODE_APP/seats.js"
 }
 
@@ -32,6 +32,6 @@ javascript_check_client() {
     status=$?
     while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
     report $status 'all tests in library.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
-    blocks_of services-javascript 'Call the service' js 1 | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$NODE_APP/client.js"
+    blocks_of service-libraries 'Call the service' js 1 | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$NODE_APP/client.js"
     check_guide_client node "$NODE_APP/client.js"
 }

@@ -11,7 +11,7 @@ python_build() {
         "${pip[@]}" --target "$PYTHON_PACKAGES.$$" -r "$here/python/requirements.txt" || return
         mv -T "$PYTHON_PACKAGES.$$" "$PYTHON_PACKAGES"
     fi
-    blocks_of services-python 'Write the service' python >"$WORK/seats.py"
+    blocks_of service-libraries Python python >"$WORK/seats.py"
     cp -r clients/python "$WORK/source" &&
         "${pip[@]}" --no-index --no-build-isolation --target "$WORK/site" "$WORK/source"
 }
@@ -24,6 +24,6 @@ python_seats() {
 
 python_check_client() {
     PYTHONPATH=$PYTHON_PATH python_tests library_cases
-    blocks_of services-python 'Call the service' python | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$WORK/client.py"
+    blocks_of service-libraries 'Call the service' python | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$WORK/client.py"
     check_guide_client env PYTHONPATH="$PYTHON_PATH" /usr/bin/python3 -B "$WORK/client.py"
 }
