@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A coordinator is lost with its disk, and another one takes its place while the cluster works, with the commands
-# of docs/guides/replace-a-node.md.
+# of docs/guides/reconfigure.md.
 #
 #     tests/integration/cluster/test_coordinator.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
@@ -20,7 +20,7 @@ PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
 # step TEXT: the command of the page that begins so
 step() {
-    bash -c "$(commands_of manual-procedures 'Replace a coordinator' | grep "^$1")"
+    bash -c "$({ commands_of reconfigure 'Apply a change' && commands_of reconfigure 'Replace a coordinator'; } | grep "^$1")"
 }
 step 'assent map' >/dev/null
 lost=$(awk '$1 == "name:" { name = $2 } name == "\"dc3-c\"" && /- "/ { gsub(/"/, "", $2); print $2; exit }' "$next")
@@ -28,7 +28,7 @@ sed -i "s/- \"$lost\"/- \"lost:$lost\"\n      - new/" "$next"
 fails 'the data directory of the lost one is in the way' 64 'move that directory away' step 'assent node init'
 mv "$cluster/dc3-c" "$WORK/lost"
 ok 'the new one gets its key and its data directory' step 'assent node init'
-as_shown manual-procedures 'Replace a coordinator' 1 "$(cat "$WORK/ok.out")"
+as_shown reconfigure 'Replace a coordinator' 1 "$(cat "$WORK/ok.out")"
 ok 'the file comes into force at the two others' "$ASSENT" apply "$next" --yes
 step mv
 start dc3-c

@@ -19,7 +19,7 @@ told=$txid
 
 # step TEXT: the command of the page that begins so
 step() {
-    bash -c "$(commands_of reconfigure 'Add coordinators' | grep "^$1")"
+    bash -c "$({ commands_of reconfigure 'Apply a change' && commands_of reconfigure 'Add coordinators'; } | grep "^$1")"
 }
 # so many coordinators are there: there N
 there() {
@@ -57,7 +57,7 @@ fails 'it cannot come into force before they run' 69 'dc2-c, dc3-c: no answer.*s
     "$ASSENT" apply "$next" --yes
 for name in dc2-c dc3-c; do daemon_file=$next start "$name"; done
 ok 'the file comes into force' "$ASSENT" apply local/next.yaml --yes
-as_shown reconfigure 'Add coordinators' 1 "$(cat "$WORK/ok.out")"
+as_shown reconfigure 'Apply a change' 1 "$(cat "$WORK/ok.out")"
 step mv
 ok 'three coordinators are there' eventually there 3
 ok 'they commit' eventually commits 2

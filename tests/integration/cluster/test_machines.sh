@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# From `assent init` to three machines, with the commands of docs/guides/manual-procedures.md. The
+# From `assent init` to three machines, with the commands of docs/guides/reconfigure.md. The
 # machines are addresses of this one.
 #
 #     tests/integration/cluster/test_machines.sh BUILD_DIR
@@ -7,7 +7,7 @@
 
 PATH=$BUILD:$PATH
 cd "$WORK" || exit 1
-section=(manual-procedures 'Deploy on three machines')
+section=(reconfigure 'Deploy on three machines')
 commands=$(commands_of "${section[@]}")
 # command TEXT: the one of the page that begins so
 command() { grep "^$1" <<<"$commands"; }

@@ -29,6 +29,11 @@ type_lines() {
 }
 # follow GUIDE HEADING [SED-SCRIPT...]
 follow() { type_lines "${@:3}" < <(commands_of "$1" "$2"); }
+# add_participant NAME SED-SCRIPT: applies a change, and creates and starts this participant after the edit.
+add_participant() {
+    commands_of reconfigure 'Add a participant' | sed "s/dc2-p2/$1/g; /^assent-participant/s/\$/ \\&/" >new-node
+    type_lines "$2" < <(commands_of reconfigure 'Apply a change' | sed '/^vi /r new-node')
+}
 shows() { "${@:2}" 2>&1 | grep -qE -- "$1"; } # REGEX COMMAND...
 entry() {                                     # ID NAME
     echo "  - {id: $1, name: $2, role: participant, datacenter: dc4, address: \"127.0.0.1:$((base_port + $1))\", keys: [new]}"
@@ -45,21 +50,21 @@ for n in 1 2; do as_shown import-export 'Import a file' $n "$(cat said)"; done
 ok 'export keys' follow import-export 'Export keys'
 like 'the row is under the other prefix' "$(value_of dc2/customers/1)" Bern
 
-ok 'add a datacenter' follow reconfigure 'Add a datacenter' "s/^datacenters:/&\\n  - dc4/; s/^nodes:/&\\n$(entry 7 dc4-p)/
+ok 'add a datacenter' add_participant dc4-p "s/^datacenters:/&\\n  - dc4/; s/^nodes:/&\\n$(entry 7 dc4-p)/
     /prefix: \"\"/{n; s/\$/\\n      - dc4-p/}"
 like 'it is said what that takes' "$(cat said)" 'dc4-p copies 1 prefix from the others, out of [0-9.]+ MiB on disk'
 as_shown reconfigure 'Add a datacenter' 1 "$(cat said)"
 ok 'the keys are read there' eventually shows '^1$' assent get everywhere --at dc4
 
-ok 'move a prefix' follow prefixes 'Edit the cluster file instead' "\$a\\$(blocks_of prefixes 'Edit the cluster file instead' yaml)"
+ok 'move a prefix' follow reconfigure 'Apply a change' "\$a\\$(blocks_of reconfigure 'Move a prefix' yaml)"
 is 'its keys are at the other participant' "$(value_of dc1/orders/7 dc2-p)" seven
 
 kill -9 "${children[0]}"
 wait "${children[0]}"
 rm -r local/dc4-p
-ok 'lose a disk' follow manual-procedures 'Replace a participant' \
+ok 'lose a disk' add_participant dc4-p2 \
     "s/^  - {id: 7.*/$(entry 8 dc4-p2)/; s/- dc4-p\$/- dc4-p2/"
-as_shown manual-procedures 'Replace a participant' 1 "$(cat said)"
+as_shown reconfigure 'Replace a participant' 1 "$(cat said)"
 ok 'the new participant has the keys' eventually shows '^1$' assent get everywhere --at dc4-p2
 
 mkdir old && cp -p local/app.key local/cluster.yaml old
@@ -123,7 +128,7 @@ settled
 kill9 dc3-c
 stop_all
 sed -i 's/epoch: 1/epoch: 2/; /- id: 3$/,+6{s/id: 3/id: 9/; s/dc3-c/dc3-c2/; s/"[0-9a-f]\{64\}"/new/}' local/cluster.yaml
-ok 'another coordinator is made' follow manual-procedures 'Replace a node in a cluster without leases'
+ok 'another coordinator is made' follow reconfigure 'Replace a node in a cluster without leases'
 cluster_nodes
 start_all
 kill9 dc1-c

@@ -15,7 +15,8 @@ cd "$WORK" || exit 1
 written() {
     {
         commands_of disaster-recovery 'Assess the situation'
-        commands_of manual-procedures 'Recover from the loss of a quorum'
+        commands_of disaster-recovery 'Force an outcome'
+        commands_of disaster-recovery 'Recover with a cluster file'
         commands_of disaster-recovery 'Repair a heuristic mixed outcome'
         commands_of troubleshooting 'Report a bug'
     } | awk '{ printf "%s%s", $0, /\|$/ ? "" : "\n" }' | grep "^$1" || echo 'exit 99'

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 PATH=$BUILD:$PATH
-section=(manual-procedures 'Recover a prefix that has no other replica')
+section=(reconfigure 'Recover a prefix that has no other replica')
 { read -r give_up; read -r restore; } < <(commands_of "${section[@]}")
 leases=1 cluster_make given
 cluster_nodes

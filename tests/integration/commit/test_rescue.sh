@@ -91,7 +91,7 @@ ok 'none of that has changed anything' eventually in_doubt 2
 moved=$id
 forced=$(at_terminal "$(written 'assent force')" 'to do it: ' " $id \n")
 like 'one is forced, with its id typed' "$forced" 'dc1-p: committed by force' 'dc2-p: committed by force'
-as_shown manual-procedures 'Recover from the loss of a quorum' 1 "$forced"
+as_shown disaster-recovery 'Force an outcome' 1 "$forced"
 ok 'its keys are free' has dc1/a 70
 ok 'the same again does no harm' step 'assent force'
 ok 'the rest is forced by a script' step 'assent indoubt --limit'

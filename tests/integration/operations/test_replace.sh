@@ -33,16 +33,16 @@ fails 'a node without its database says how to replace it' 78 "assent node repla
     on 10.2.0.5 assent-participant --data $data
 rm 10.2.0.5/$data/*
 fails 'and so does one with an empty disk' 78 "assent node replace NAME'" on 10.2.0.5 assent-participant --data $data
-ok 'replace a participant' follow replace-a-node 'Replace a node' "${admission[@]}"
-as_shown replace-a-node 'Replace a node' 1 "$(cat said)"
+ok 'replace a participant' follow nodes 'Replace a node' "${admission[@]}"
+as_shown nodes 'Replace a node' 1 "$(cat said)"
 ok 'its successor has the keys' assent get account/0 --at fra-p2
 
 destroy 10.3.0.5
-ok 'replace a datacenter' follow replace-a-node 'Replace a datacenter' "${admission[@]}" ACTIVATED
+ok 'replace a datacenter' follow nodes 'Replace a datacenter' "${admission[@]}" ACTIVATED
 is 'its nodes are new' "$(members)" 'ams-c ams-p fra-c fra-p2 lhr-c lhr-p2'
 ok 'the bank runs' bank_runs
 
-ok 'move a running coordinator' follow replace-a-node 'Move a node' "${admission[@]}" COMPLETED
+ok 'move a running coordinator' follow nodes 'Move a node' "${admission[@]}" COMPLETED
 ok 'the old one learns of it' eventually test -e 10.1.0.5/assent-data/ams-c/removed
 halt 10.1.0.5:7100
 join_at 10.1.0.5:7100 'assent up assent-data'
@@ -80,7 +80,7 @@ answer=$(assent node replace lhr-p2=10.3.0.7 --dry-run 2>&1)
 report $? 'a node that is leaving gets no second successor' "$answer"
 ok 'a prefix is emptied' killed_at EMPTIED 'assent node replace lhr-p2 --accept-data-loss'
 join_at 10.2.0.5:7101 "${join_line[10.2.0.5:7101]}"
-ok 'recover the prefix' follow replace-a-node 'Recover a prefix that has no other replica'
+ok 'recover the prefix' follow nodes 'Recover a prefix that has no other replica'
 is 'the other prefix was not emptied' "$(assent get fra/key)" kept
 is 'it has its keys again' "$(assent get lhr/key)" kept
 
