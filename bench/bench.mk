@@ -68,6 +68,11 @@ bench-databases: all ## bench: commits in PostgreSQL, MariaDB and MySQL, compare
 	bench/peers $(BUILD) --databases "$(or $(IN),postgres mariadb mysql)" --participants 2 --clients "$(or $(CLIENTS),1 64)" \
 	  --seconds $(or $(SECONDS),3) $(call pass,ROUNDS,--rounds)
 
+.PHONY: bench-points
+bench-points: with-servers ## bench: the cost of one consistent point per second; ROUNDS SECONDS
+	@$(call install-missing,python3-psycopg2)
+	bench/points/run $(BUILD) '$(SECONDS)' '$(ROUNDS)'
+
 bench-managers: with-servers ## bench: Java transfers, compared with Narayana and Atomikos; ROUNDS SECONDS PARTS
 	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \

@@ -6,6 +6,7 @@ TEST_PACKAGES := libcmocka-dev curl git iproute2 jq procps python3 sqlite3 xz-ut
 EXTENDED_PACKAGES = spin $(SINK_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
                     redis-server prometheus nginx-light haproxy chromium chromium-driver valgrind gnuplot-nox \
                     openssl pgbouncer python3-dev python3-pymysql zsh mandoc systemd node-typescript $(call unless-there,npm,npm) \
+                    mariadb-backup mariadb-client tmux \
                     python3-jsonschema python3-pip python3-psycopg2 python3-selenium python3-setuptools python3-wheel \
                     $(call unless-there,javac,default-jdk-headless)
 LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv mypy python3-typeshed

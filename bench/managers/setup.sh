@@ -62,9 +62,9 @@ cluster_start() {
         --database "${order[0]}=${url[${order[0]}]}" --database "${order[1]}=${url[${order[1]}]}" >"$work/cluster.log"
     if [ -n "$far" ]; then
         : >"$work/links.log"
-        links_start 50ms
+        links_start "${one_way:-50ms}"
         [ -p "$work/hold" ] || mkfifo "$work/hold"
-        "$build/assent-chaos" links --listen $link_port --to "127.0.0.1:${port[$far]}" --delay 50ms \
+        "$build/assent-chaos" links --listen $link_port --to "127.0.0.1:${port[$far]}" --delay "${one_way:-50ms}" \
             <>"$work/hold" >"$work/link.log" 2>&1 &
         cluster_pids+=($!)
         reached[$far]=$link_port

@@ -1,4 +1,4 @@
-/* The storage thread: runs jobs in group commit (docs/internals/storage.md). The loop thread
+/* The storage thread: runs jobs in group commit (docs/internals/disk-format.md). The loop thread
  * submits jobs and gets each back, in submission order, once all of its batch is durable.
  *
  * One batch: take all queued jobs; one SQLite transaction; run() each under a savepoint; one sync,

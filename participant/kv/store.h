@@ -1,5 +1,5 @@
 /* The store half of the key-value resource: keys and values in SQLite, behind the log, with what is
- * not applied yet in memory (docs/internals/storage.md). Called only where the storage runs,
+ * not applied yet in memory (docs/internals/disk-format.md). Called only where the storage runs,
  * never concurrently; blobs that come in are copied, blobs that go out belong to the receiver
  * alone.
  *

@@ -48,3 +48,16 @@ members_summary() {
     echo "# $(members_count true) answers: $(members_count '.group > 1') from groups, $(members_count '.finished > 0')" \
         "with own commits, $(members_count '.status == "aborted"') aborted, $(members_count '.status == "unknown"') unknown"
 }
+
+points() { (PYTHONPATH=$ROOT/clients/python members_exec points.py "$@"); }
+
+# points_start READERS: reads at consistent points, and without them, until members_stop.
+points_start() {
+    : >"$WORK/points"
+    PYTHONPATH=$ROOT/clients/python members_exec points.py load "$1" 2>>"$WORK/members.err" &
+    member_loads+=($!) children+=($!)
+}
+
+points_count() { grep -c "^$1" "$WORK/points"; }
+points_exceed() { [ "$(points_count "$2")" -gt "$1" ]; }
+points_continue() { eventually points_exceed $(($(points_count point) + 5)) point; }

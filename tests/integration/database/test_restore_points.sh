@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# Types docs/guides/restore-points.md against servers whose point was taken under load.
+# shellcheck disable=SC1091,SC2016,SC2119,SC2154,SC2317 # The sourced files set variables and call functions.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/../members.sh"
+
+backup=$WORK/backup
+PATH=$BUILD:$PG_BIN:$PATH
+
+systemctl() {
+    case $* in
+    'stop postgresql') kill -INT "${server[ledger]}" && wait "${server[ledger]}" ;;
+    'stop mariadb') kill "${server[shop]}" && wait "${server[shop]}" ;;
+    'start postgresql') server_start ledger -c archive_mode=on -c "archive_command=cp %p $backup/wal/%f" ;;
+    'start mariadb') server_start shop --log-bin=binlog ;;
+    esac
+}
+
+# typed HEADING [N]: runs the guide's commands with this test's paths and accounts.
+typed() {
+    local maria="--no-defaults -S $WORK/shop/socket -u root"
+    eval "$(blocks_of restore-points "$1" sh "${2-0}" | sed -E "s|/srv/backup|$backup|g
+        s|/var/lib/postgresql/15/main|$WORK/ledger/data|; s|/var/lib/mysql|$WORK/shop/data|
+        s/pg_basebackup|psql/& -h \$WORK\/ledger -U root/; s#^mariadb-(backup|binlog)|\| mariadb#& $maria#")"
+}
+
+contents() { ledger 'SELECT count(*) FROM joined' && shop 'SELECT count(*) FROM joined' && prepared | sort; }
+refuses() { "$ASSENT" point restore "$1" "$backup/assent" 2>&1 | tee /dev/stderr | grep -q "$2"; }
+commits() { "$ASSENT" txn "$@" sql ledger 'UPDATE account SET balance = 5' , sql shop 'UPDATE account SET balance = 5'; }
+agree() { points restored "$(jq -r .timestamp "$backup/assent/monday.point")"; }
+restore_servers() { rm -rf "$WORK"/{ledger,shop}/data.old && typed 'Restore to a point' 1 && typed 'Restore to a point' 2; }
+
+servers_make
+members_make
+mkdir -p "$backup/wal" && chmod 777 "$backup/wal"
+for name in postgresql mariadb; do systemctl stop $name && systemctl start $name; done
+leases=1 databases_cluster c
+ok 'the cluster starts' start_all || finish
+gateway_start
+export MEMBER_KEYS=members/
+members_start statements
+members_start own branches
+ok 'the load runs' members_combine
+ok 'the base backups are taken' typed 'Take base backups'
+ok 'an earlier point is created' eventually "$ASSENT" point create sunday "$backup/assent"
+ok 'the load continues' members_combine
+
+# This transaction is prepared in only one database at the point, and commits later.
+branch_prepare "UPDATE account SET balance = balance - 30 WHERE name = 'alice'" ledger --within 10m
+creates() { typed 'Create a point' >"$WORK/listed" && [ -e "$backup/assent/monday.point" ]; }
+ok 'the point is created' eventually creates
+like 'the points are listed' "$(cat "$WORK/listed")" '^sunday ' '^monday ' 'ledger +lsn +[0-9A-F]+/' 'shop +gtid +0-1-'
+txn --timeout "${DEADLINE}s" branch "$branch" , sql shop "UPDATE account SET balance = balance + 30 WHERE name = 'bob'"
+is 'the prepared transaction commits after it' "$answer" committed
+ok 'so do others' members_combine
+members_stop
+fails 'a name is not used twice' 73 exists "$ASSENT" point create monday "$backup/assent"
+ok 'the last step is refused before the others' refuses monday 'ledger: .*later state'
+
+ok 'PostgreSQL is restored' typed 'Restore to a point' 1
+ok 'its participant says how to continue' eventually warns 'ledger: .*has been restored.*assent point restore'
+is_fenced() { commits --timeout 1s 2>&1 | grep 'has been restored'; }
+ok 'it refuses transactions' eventually is_fenced
+ok 'the last step is refused before MariaDB is restored' refuses monday 'shop: .*later state'
+ok 'MariaDB is restored' typed 'Restore to a point' 2
+before=$(contents)
+for name in ledger shop; do
+    kill9 $name && start $name
+    ok "$name still waits after a restart" eventually logged $name database.restored
+done
+ok 'another point is refused' refuses sunday 'later state'
+is 'the participants have changed nothing' "$(contents)" "$before"
+like 'the transaction is still prepared' "$before" "$branch"
+
+ok 'the restore is finished' typed 'Restore to a point' 3
+ok 'that can be repeated' typed 'Restore to a point' 3
+is 'the transaction is in neither database' "$(balance ledger alice) $(balance shop bob) $(prepared)" '1000 1000 '
+is 'it is no longer reported as committed' "$(outcome_of "$txid")" expired
+ok 'rows, keys and receipts agree' agree
+ok 'transactions commit again' eventually commits
+is 'no warning remains' "$(warns '.*assent mended')" ''
+
+ok 'the servers are restored again' restore_servers
+eventually warns 'shop: .*has been restored' >"$WORK/warning"
+read -r -a command < <(grep -o 'assent mended shop .*' "$WORK/warning")
+ok 'the other command in the warning accepts such a state' "${command[@]}"
+ok 'that database then commits' eventually "$ASSENT" txn sql shop 'UPDATE account SET balance = 6'
+gateway_stop
+ok 'all stop cleanly' stop_all
+
+ok 'the servers are restored for a new cluster' restore_servers
+leases=1 databases_cluster new
+ok 'it starts' start_all || finish
+gateway_start
+ok 'it finishes the restore' typed 'Restore to a point' 3
+is 'nothing of the old cluster stays prepared' "$(prepared)" ''
+ok 'rows, keys and receipts agree there too' agree
+gateway_stop
+ok 'it stops cleanly' stop_all
+finish
