@@ -26,7 +26,7 @@ def throughput(with_points: bool) -> float:
             if load.poll() is None:
                 with db.snapshot(ledger=ledger, shop=shop):
                     pass
-        return float(json.loads(load.communicate()[0])["per_second"])
+        return float(json.loads(load.communicate()[0])["committed_per_s"])
 
 
 def ratio(points_first: bool) -> float:

@@ -29,7 +29,7 @@ typedef struct assent_point_options {
 } assent_point_options;
 
 /* Pauses commits, and returns when every transaction is either in all of its databases or in none.
- * `options` may be NULL. After ASSENT_OK, pass *out to assent_point_end before you close the handle.
+ * `options` may be NULL. After ASSENT_OK, pass *out to assent_point_end before assent_close.
  * After ASSENT_NO_POINT, assent_error() names the database or transaction that is in the way. */
 ASSENT_API assent_status assent_point_begin(assent *db, const assent_point_options *options,
                                             assent_point **out);

@@ -15,8 +15,8 @@ struct pool;
 /* The pool's own file descriptors. Each connection takes two more. */
 #define POOL_DESCRIPTORS 7
 
-/* `connections` may run statements, and SQL_CONNECTIONS_SPARE more are for other jobs. The pool copies the
- * setup, but not the texts that it points to. Aborts if the process has no descriptors left. */
+/* `connections` may run statements, and SQL_CONNECTIONS_SPARE more are for other jobs. The pool
+ * copies the setup, but not the texts that it points to. Aborts if no descriptors are left. */
 struct pool *pool_new(const struct server *server, const struct setup *setup, uint32_t connections);
 /* Cuts off what is under way, and waits for the errands. Jobs stay their owners'. NULL is fine. */
 void pool_free(struct pool *p);

@@ -77,8 +77,8 @@ json_t *point_file_parse(struct bytes text, char *why, size_t why_size)
     json_t *databases = json_object_get(point, "databases"), *database;
     const json_int_t format = json_integer_value(json_object_get(point, "assent_point"));
     bool good = format == FORMAT && json_object_size(databases) > 0;
-    json_object_foreach(databases, name, database) good =
-        good && point_file_request(point, name, &request);
+    json_object_foreach (databases, name, database)
+        good = good && point_file_request(point, name, &request);
     if (good)
         return point;
     if (point == NULL)

@@ -13,7 +13,7 @@
 json_t *point_file_new(const char *name, const struct cluster *c, const assent_point *point);
 /* Returns a reference to a description that has all its members, or NULL with `why` filled. */
 json_t *point_file_parse(struct bytes text, char *why, size_t why_size);
-/* Fills all but the step of a request about one of its databases. Returns false if it is damaged. */
+/* Fills all but the step of a request about one database. Returns false if it is damaged. */
 bool point_file_request(json_t *point, const char *database, struct point_request *out);
 
 #endif

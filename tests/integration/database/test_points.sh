@@ -23,7 +23,7 @@ export CLIENT=app ASSENT LEDGER PG_BIN
 ok 'a key is written' "$ASSENT" txn --timeout "${DEADLINE}s" put vouchers/a 7
 is "the guide's example adds up rows and keys" "$(blocks_of consistent-points 'Read at a point' python | points example 2>&1)" 4007
 ok 'a C program reads a key at its point, and checks the server' eventually point_says '^7 1 OK' 5000 \
-    '$ASSENT get --timestamp $TIMESTAMP vouchers/a && $PG_BIN/psql -XAt $LEDGER -c "$CHECK"'
+    '$ASSENT get --level snapshot=$TIMESTAMP vouchers/a && $PG_BIN/psql -XAt $LEDGER -c "$CHECK"'
 ok 'a commit outlasts the limit, and the point is then void' eventually point_says 'committed.*NO_POINT .*time limit' 300 \
     '$ASSENT txn sql ledger "UPDATE account SET balance = balance"'
 ok 'a requester dies during its pause' eventually point_says dies 1000 'echo dies; kill -9 $PPID'

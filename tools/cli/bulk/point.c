@@ -61,8 +61,8 @@ static void show(const struct command_call *call, json_t *point)
         return;
     }
     command_print_line(stdout, "%s  %s", text_of(point, "name"), text_of(point, "time"));
-    json_object_foreach(json_object_get(point, "databases"), name, database)
-        json_object_foreach(json_object_get(database, "position"), key, value)
+    json_object_foreach (json_object_get(point, "databases"), name, database)
+        json_object_foreach (json_object_get(database, "position"), key, value)
             command_print_line(stdout, "  %-12s %-8s %s", name, key,
                                json_is_string(value) ? json_string_value(value) : "?");
     command_print_line(stdout, "  %-12s %-8s %s", "(keys)", "backup", text_of(point, "backup"));
@@ -73,8 +73,7 @@ static void show(const struct command_call *call, json_t *point)
 static const struct argp_option create_options[] = {
     {"limit", OPTION_LIMIT, "DURATION", 0,
      "The longest time for which commits may pause, up to 5s (default: 2s, or more if the "
-     "databases "
-     "are far apart)",
+     "databases are far apart)",
      0},
     {0},
 };
@@ -206,8 +205,7 @@ static int ask_all(assent *db, json_t *point, enum point_step step)
     const char *name;
     json_t *database;
     int rc = 0;
-    json_object_foreach(json_object_get(point, "databases"), name, database)
-    {
+    json_object_foreach (json_object_get(point, "databases"), name, database) {
         struct point_request request;
         struct writer value = {0};
         point_file_request(point, name, &request);

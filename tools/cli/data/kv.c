@@ -249,7 +249,7 @@ static int run_get(struct command_call *call)
 #define OUTCOME_ASK_MS 500u
 
 /* Warns if something has interfered with a decided transaction. Returns EXIT_MIXED if it is mixed,
- * EXIT_MAYBE if both its keys and one of its databases have been restored since, and otherwise 0. */
+ * EXIT_MAYBE if its keys and one of its databases have been restored since, and otherwise 0. */
 static int interference(assent *db, const assent_txid *id, assent_status status, assent_ts ts)
 {
     struct doubts_query query = {.topic = DOUBT_NAMED, .timeout_ms = OUTCOME_ASK_MS};

@@ -11,7 +11,7 @@ static void fail(struct request *r, assent_status status, const char *why)
     request_refuse(r, &no);
 }
 
-/* PostgreSQL takes the snapshot at the first query. The other servers fix one only at this level. */
+/* PostgreSQL takes the snapshot at the first query. The others fix one only at this level. */
 static json_t *statements_of(enum sql_dialect dialect)
 {
     if (dialect == SQL_POSTGRESQL)
