@@ -46,7 +46,13 @@ start dc1-p ASSENT_CRASH_AT=after-store:FORCED
 eventually logged dc1-p daemon.listening
 fails 'a participant dies while it is forced' 2 'stopped at dc1-p' assent force "$id" abort --confirm "$id"
 reap dc1-p
-for node in dc1-c dc1-p dc2-p; do start $node; done
+for node in dc1-c dc2-p; do start $node; done
+ok 'the other participant commits' eventually has dc2/m 1
+stop dc1-c
+start dc1-p
+ok 'the mixed outcome is listed without a coordinator' eventually says "^$id  MIXED" step 'assent indoubt --mixed'
+start dc1-c
+ok 'the participant learns the decision' eventually says 'the coordinators say committed' step 'assent indoubt --mixed'
 ok 'the coordinator had committed: it is mixed' eventually says "^$id  MIXED" step 'assent indoubt --mixed'
 ok 'no node stops, and all settles' settled
 is 'nothing is undone' "$(value_of dc1/m) $(value_of dc2/m)" '- 1'

@@ -67,6 +67,33 @@ static void show(const struct command_call *call, assent *db, const struct doubt
     json_decref(calls);
 }
 
+/* A participant reports only the contradictions that a coordinator has told it about. Comparing the
+ * outcomes of all forced transactions also finds the others. */
+static int ask_mixed(const struct command_call *call, assent *db, struct doubts_query query,
+                     struct doubts *d)
+{
+    const int rc = doubt_ask(call, db, (struct doubts_query){.topic = DOUBT_FORCED}, d);
+    uint32_t kept = 0;
+    if (rc != 0)
+        return rc;
+    if (d->more) {
+        command_fail(0, "indoubt: too many transactions were forced to compare their outcomes, so "
+                        "this list has only those that the coordinators have contradicted");
+        admin_doubts_free(d);
+        return doubt_ask(call, db, query, d);
+    }
+    for (uint32_t i = 0; i < d->n; i++) {
+        const bool mixed = evidence_is_mixed(&d->txn[i]);
+        d->more |= mixed && kept == query.limit;
+        if (mixed && kept < query.limit)
+            d->txn[kept++] = d->txn[i];
+        else
+            evidence_free(&d->txn[i]);
+    }
+    d->n = kept;
+    return 0;
+}
+
 static int run(struct command_call *call)
 {
     const struct indoubt_call *own = call->own;
@@ -86,7 +113,8 @@ static int run(struct command_call *call)
         rc = command_open(call, &db);
     if (rc != 0)
         return rc;
-    rc = doubt_ask(call, db, query, &d);
+    rc = query.topic == DOUBT_MIXED ? ask_mixed(call, db, query, &d)
+                                    : doubt_ask(call, db, query, &d);
     if (rc == 0)
         show(call, db, &query, &d);
     admin_doubts_free(&d);
