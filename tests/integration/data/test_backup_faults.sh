@@ -48,7 +48,9 @@ is 'so the backup is current' "$(restored empty dc1/a/)" '1=1 2=2'
 for attempt in partial complete; do
     like "a $attempt attempt is resumed with a notice" "$("$ASSENT" backup --prefix dc1/a/ $attempt -o json 2>&1)" \
         "$attempt/20.*resuming .* earlier time" '"resumed":true'
-    is 'at its own time' "$(restored $attempt dc1/a/)" '1=1'
+    taken=("$attempt"/20*)
+    is 'at its own time' "$(restored "${taken[0]}" dc1/a/)" '1=1'
+    is 'and a second backup adds the later commits' "${#taken[@]} $(restored $attempt dc1/a/)" '2 1=1 2=2'
 done
 fails 'a damaged attempt is replaced' 0 'failed verification.*000001.zst' "$ASSENT" backup --prefix dc1/a/ rotten
 is 'by a current backup' "$(restored rotten dc1/a/)" '1=1 2=2'

@@ -372,14 +372,33 @@ static int make(struct backup_call *own)
     bool resumed = own->resumed;
     if (resumed)
         notice(own, "resuming this interrupted backup at its earlier time",
-               "it will not contain later commits, so take another backup afterwards");
+               "an incremental backup will then add the later commits");
     rc = attempt(own, &damaged);
     if (damaged && resumed) { /* The damage may be from before this run. */
         choose_time(own);
         rc = attempt(own, &damaged);
     }
-    if (rc == 0 && own->timer == NULL)
-        say_done(own->call, own);
+    return rc;
+}
+
+/* Follows a resumed backup with an incremental one, so that the newest backup in the directory has
+ * every commit from before the command. */
+static int add_later_commits(struct backup_call *own)
+{
+    struct backup_copy *copy = &own->copy;
+    backup_stop(copy->writer);
+    chain_close(copy->base);
+    shelf_close(&own->shelf);
+    *copy = (struct backup_copy){
+        .db = copy->db, .shows_progress = copy->shows_progress, .began_us = clock_now_us()};
+    own->since = "last";
+    own->base = 0;
+    own->resumed = false;
+    if (!shelf_open(own->path, &own->shelf, copy->why, sizeof copy->why))
+        return cannot_write(own);
+    const int rc = make(own);
+    if (rc == 0)
+        notice(own, "this is the newest backup", "it adds the later commits");
     return rc;
 }
 
@@ -419,6 +438,10 @@ static int back_up(struct command_call *call, struct backup_call *own, const cha
     if (rc == 0) {
         say_waits(own);
         rc = make(own);
+        if (rc == 0 && own->timer == NULL)
+            say_done(call, own);
+        if (rc == 0 && own->resumed)
+            rc = add_later_commits(own);
         assent_close(own->copy.db);
     }
     backup_stop(own->copy.writer);
