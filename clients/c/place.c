@@ -75,7 +75,7 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
                          (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE);
     config->replicas = 0;
     config->not_full = 0;
-    config->only_followers = where != NULL && config->level == READ_STRONG && !config->watch.on;
+    config->only_followers = where != NULL && (config->level == READ_STRONG || config->watch.on);
     for (int i = 0; i < p->replicas; i++) {
         const struct cluster_node *node = cluster_node(c, p->replica[i].node);
         if (node == NULL || (named != NULL && node != named) ||

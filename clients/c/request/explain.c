@@ -130,6 +130,11 @@ void explain_read(const struct explain *x, const struct read *r, char out[ERROR_
                   sizeof fault);
     if (r->status == ASSENT_OK)
         out[0] = '\0';
+    else if (r->status == ASSENT_INVALID && r->config.only_followers && r->config.watch.on)
+        snprintf(out, ERROR_TEXT_MAX,
+                 "%s only follows these keys, so it cannot serve a watch or a feed: use another "
+                 "replica, such as the primary of a majority prefix",
+                 node_name(x, r->answered));
     else if (r->status == ASSENT_INVALID && r->config.only_followers)
         snprintf(out, ERROR_TEXT_MAX,
                  "%s only follows these keys, so it cannot serve strong reads: read at level "

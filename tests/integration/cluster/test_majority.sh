@@ -57,6 +57,7 @@ ok 'the first participant is its primary' eventually placed dc1-p 'dc2-p dc3-p' 
 ok 'the load continues' load_moves
 is 'the prefix keeps its data' "$(value_of m/before)" old
 fails 'a strong read at a standby is refused with advice' 64 'level eventual' "$ASSENT" get --at dc3-p m/before
+fails 'so is a watch' 64 'dc3-p .* cannot serve a watch' "$ASSENT" watch --at dc3-p m/before --timeout "${DEADLINE}s"
 ok 'another primary is preferred' place majority 'dc2-p, dc1-p, dc3-p'
 ok 'the primary hands over' eventually placed dc2-p 'dc1-p dc3-p'
 ok 'the load continues after the handover' load_moves
