@@ -130,6 +130,11 @@ like 'with its value, time and transaction' "$(cat "$WORK/left")" \
     "^dc1-p2  20[^ ]*Z  [0-9a-f-]{36}  b/$(head -n 1 "$WORK/lost") = $(head -n 1 "$WORK/lost")$"
 like 'programs get it, too' "$("$ASSENT" failover leftovers --client app -o json)" \
     '"participant":"dc1-p2","key":"b/[0-9]+","time"'
+removal() { # This shows what the removal of dc1-p2 would do.
+    sed '/^  - id: 13$/,/keys:/d; s/\["dc1-p2"\]/["dc1-p"]/' "$cluster/cluster.yaml" >"$WORK/without.yaml"
+    "$ASSENT" apply --client app --dry-run "$WORK/without.yaml" 2>&1
+}
+like 'the removal of that participant warns of them' "$(removal)" '^! dc1-p2 holds divergent writes'
 for form in table json; do
     fails "what cannot be shown as $form is not forgotten" 74 'nothing is forgotten' \
         bash -c "'$ASSENT' failover leftovers --client app --forget -o $form >/dev/full"
@@ -139,6 +144,7 @@ like 'when somebody has dealt with it' "$("$ASSENT" failover leftovers --client 
     "^forgotten: $(wc -l <"$WORK/left")$"
 kill9 dc1-p2 && start dc1-p2 && connected
 is 'it is gone, also after a crash' "$("$ASSENT" failover leftovers --client app)" 'nothing is kept apart'
+is 'the removal no longer warns' "$(removal | grep -oE 'removes participant|divergent')" 'removes participant'
 is 'programs are told that it is forgotten' "$("$ASSENT" failover leftovers --client app --forget -o json)" \
     '{"leftovers":[],"forgotten":true}'
 

@@ -310,6 +310,17 @@ static void warn_of_connected(struct change *c, const struct cluster_client *was
     }
 }
 
+static void warn_of_divergent_writes(struct change *c)
+{
+    EACH_NODE (node, c->state)
+        if (node->divergent_writes > 0 && cluster_node(change_base(c), node->id) != NULL &&
+            cluster_node(c->next, node->id) == NULL)
+            change_note(c, true,
+                        "%s holds divergent writes, which you cannot list after its removal: "
+                        "first review them with 'assent failover leftovers'",
+                        node->name);
+}
+
 /* Until a file has been applied, the client's own file stands for the active one. */
 static bool lacks_a_replica(const struct view *view)
 {
@@ -436,6 +447,7 @@ int change_check(struct change *c)
                             "your changes in a copy",
                             name, c->login.source);
     change_compare(c);
+    warn_of_divergent_writes(c);
     int rc = c->accepts_loss ? losses_check(c, view->map, true) : 0;
     if (rc == 0 && !c->only_clients)
         rc = check_steps(c);
