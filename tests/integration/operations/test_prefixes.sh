@@ -60,5 +60,13 @@ ok 'Remove a prefix' follow prefixes 'Remove a prefix' ACTIVATED COMPLETED
 as_shown prefixes 'Remove a prefix' 1 "$(cat said)"
 is 'the prefix is gone' "$(entry accounts/)" ''
 is 'the follower is back' "$(entry '')" "''  ams-p full, fra-p full, lhr-p following"
+
+# ---- warnings ----
+
+warnings() { assent prefix set "$@" --dry-run 2>&1 | grep -oE '^! (drops comments|commits through the gateway)|^assent:.*'; }
+is 'generated comments cause no warning' "$(warnings new/)" ''
+assent map --save - | sed 's/retention: .*/retention: 47m # The auditors need this./' >commented.yaml
+ok 'a file with a comment is applied' assent apply commented.yaml --yes
+is 'a task warns before it drops the comment' "$(warnings new/)" '! drops comments'
 bank_stop
 finish

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <sys/stat.h>
 
+#include "lib/cluster/change/origin.h"
 #include "lib/cluster/credentials.h"
 #include "lib/cluster/keys.h"
 #include "lib/cluster/write.h"
@@ -56,8 +57,42 @@ int task_propose(struct change *c, task_edit *edit, void *arg)
     return rc;
 }
 
+/* Returns whether the text has a comment that `generated` lacks. A # inside a prefix is in both. */
+static bool has_own_comment(struct bytes text, struct bytes generated)
+{
+    for (size_t at = 0; at < text.len; at++) {
+        size_t end = at;
+        if (text.data[at] != '#' || (at > 0 && text.data[at - 1] > ' '))
+            continue;
+        while (end < text.len && strchr("\r\n'\"", text.data[end]) == NULL)
+            end++;
+        if (memmem(generated.data, generated.len, text.data + at, end - at) == NULL)
+            return true;
+    }
+    return false;
+}
+
+static void warn_of_comments(struct change *c)
+{
+    struct writer text = {0}, generated = {0};
+    const struct blob *file = c->wanted.file != NULL ? c->wanted.text : c->state->view->map->text;
+    if (file == NULL)
+        return;
+    origin_strip(blob_bytes(file), &text);
+    cluster_text(change_base(c), &generated);
+    if (has_own_comment(writer_view(&text), writer_view(&generated)))
+        change_note(c, true,
+                    "drops comments from the active cluster file: to keep a copy, first run "
+                    "'assent map --save FILE'");
+    writer_free(&text);
+    writer_free(&generated);
+}
+
 int task_review(struct change *c)
 {
+    if (c->differences > 0 && c->state != NULL) {
+        warn_of_comments(c);
+    }
     if (c->differences > 0)
         change_show(c);
     else if (c->call->output != OUTPUT_JSON)
