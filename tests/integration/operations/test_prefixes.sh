@@ -64,6 +64,9 @@ is 'the follower is back' "$(entry '')" "''  ams-p full, fra-p full, lhr-p follo
 # ---- warnings ----
 
 warnings() { assent prefix set "$@" --dry-run 2>&1 | grep -oE '^! (drops comments|commits through the gateway)|^assent:.*'; }
+convert=(--participants 'ams-p,fra-p,lhr-p' --writes majority)
+is 'a conversion warns of the receipts' "$(warnings new/ "${convert[@]}")" '! commits through the gateway'
+is 'unless it includes them' "$(warnings '' "${convert[@]}")" ''
 is 'generated comments cause no warning' "$(warnings new/)" ''
 assent map --save - | sed 's/retention: .*/retention: 47m # The auditors need this./' >commented.yaml
 ok 'a file with a comment is applied' assent apply commented.yaml --yes

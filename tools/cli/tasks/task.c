@@ -88,10 +88,28 @@ static void warn_of_comments(struct change *c)
     writer_free(&generated);
 }
 
+/* The gateway adds a receipt to each transaction, by default under _txn/. */
+static void warn_of_receipts(struct change *c)
+{
+    const struct placement *receipts = cluster_place(c->next, bytes_of_text("_txn/"));
+    bool converts = false;
+    for (int i = 0; i < c->next->placements; i++) {
+        const struct placement *is = &c->next->placement[i];
+        const struct placement *was = cluster_place(change_base(c), is->prefix);
+        converts |= is->majority && (was == NULL || !was->majority);
+    }
+    if (converts && receipts != NULL && !receipts->majority)
+        change_note(c, true,
+                    "commits through the gateway still wait for all replicas of its receipts: also "
+                    "run 'assent prefix set _txn/ --writes majority' with the same --participants");
+}
+
 int task_review(struct change *c)
 {
     if (c->differences > 0 && c->state != NULL) {
         warn_of_comments(c);
+        if (c->next != NULL)
+            warn_of_receipts(c);
     }
     if (c->differences > 0)
         change_show(c);
