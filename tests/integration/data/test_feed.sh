@@ -63,6 +63,16 @@ start dc1-p
 is 'a restarted participant tells the same' "$(feed --since "$since" --count 7 | brief)" "$everything"
 fails 'a timestamp from the time before the cluster is behind or answered, never skipped' 64 'whole number' \
     feed --since 0
+ms=$((since >> 16))
+for zone in UTC0 EAST-5:30 WEST8; do
+    date=$(TZ=$zone date -d "@${ms%???}.${ms: -3}" +%FT%T.%N%:z | sed 's/+00:00/Z/')
+    is "a date in the zone $zone is a position" "$(feed --positions --since "$date" --until "$date" | jq -r .position)" \
+        $(((ms << 16) - 1))
+done
+is 'a feed since a date has the commits of that moment' "$(feed --since "$date" --count 1 | brief)" '1/1 dc1/start=x'
+for date in 2026-01-31 2026-01-31T10:00:00 2026-02-30T10:00:00Z 2026-01-31T10:00:00Zx {1969,9999}-01-01T00:00:00Z; do
+    fails "$date is refused" 64 'not a valid date' feed --since "$date"
+done
 fails 'one from the future is refused' 1 'ahead' feed --since 9000000000000000000
 
 # ---- one after the other ----

@@ -2,7 +2,9 @@
 #include "tools/feed/follow.h"
 
 #include <inttypes.h>
+#include <time.h>
 
+#include "lib/protocol/hlc.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
@@ -38,10 +40,10 @@ struct feed_call {
 };
 
 static const struct argp_option options[] = {
-    {"since", OPTION_SINCE, "TIMESTAMP", 0, "Print the commits after this timestamp (default: now)",
-     0},
-    {"until", OPTION_UNTIL, "TIMESTAMP", 0, "Exit after printing all commits up to this timestamp",
-     0},
+    {"since", OPTION_SINCE, "TIMESTAMP", 0,
+     "Print the commits after this timestamp or RFC 3339 date (default: now)", 0},
+    {"until", OPTION_UNTIL, "TIMESTAMP", 0,
+     "Exit after printing all commits up to this timestamp or date", 0},
     {"from", OPTION_FROM, "KEY", 0, "Start at this key (default: the first key with the prefix)",
      0},
     {"to", OPTION_TO, "KEY", 0, "Stop before this key", 0},
@@ -59,14 +61,46 @@ static const struct argp_option options[] = {
     {0},
 };
 
+/* Reads an RFC 3339 time as Unix milliseconds. Returns 0 if the text is not such a time. */
+static int64_t date_ms(const char *text)
+{
+    char normal[32];
+    struct tm date = {0}, zone = {0};
+    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &date);
+    int64_t ms = (int64_t)timegm(&date) * 1000; /* This moves a day that does not exist. */
+    const size_t len = strftime(normal, sizeof normal, "%Y-%m-%dT%H:%M:%S", &date);
+    if (rest == NULL || strncmp(text, normal, len) != 0)
+        return 0;
+    if (*rest == '.')
+        for (int64_t unit = 100; *++rest >= '0' && *rest <= '9'; unit /= 10)
+            ms += (*rest - '0') * unit;
+    rest = strptime(rest, "%z", &zone);
+    return rest == NULL || *rest != '\0' ? 0 : ms - (int64_t)zone.tm_gmtoff * 1000;
+}
+
+/* A date stands for the position just before the commits of its millisecond. */
+static int position_option(const char *name, const char *arg, int64_t *out)
+{
+    if (*arg == '-' || strchr(arg, '-') == NULL)
+        return command_number(name, arg, 1, INT64_MAX, out);
+    const int64_t ms = date_ms(arg);
+    if (ms <= 0 || (uint64_t)ms > hlc_to_ms(INT64_MAX))
+        return command_fail(
+            EX_USAGE,
+            "%s: '%.80s' is not a valid date with a time and a zone, such as 2026-01-31T23:59:59Z",
+            name, arg);
+    *out = (int64_t)hlc_from_ms((uint64_t)ms) - 1;
+    return 0;
+}
+
 static int option(struct command_call *call, int key, char *arg)
 {
     struct feed_call *own = call->own;
     switch (key) {
     case OPTION_SINCE:
-        return command_number("--since", arg, 1, INT64_MAX, &own->since);
+        return position_option("--since", arg, &own->since);
     case OPTION_UNTIL:
-        return command_number("--until", arg, 1, INT64_MAX, &own->until);
+        return position_option("--until", arg, &own->until);
     case OPTION_COUNT:
         return command_number("--count", arg, 1, INT64_MAX, &own->count);
     case OPTION_FROM:
