@@ -12,6 +12,7 @@ from unittest import mock
 import assent.django
 from assent.transport import Transport
 from bank import DATABASES, Case, connect, execute, insert, places, query
+from django.core.management import call_command
 from django.db import IntegrityError, OperationalError, connections
 from django.db.transaction import atomic, on_commit, set_rollback
 
@@ -210,6 +211,15 @@ class Settings(Case):
 
         for function in coroutine, lambda: (yield):
             self.assertRaisesRegex(TypeError, "after the commit", atomic("ledger"), function)
+
+    def test_blocks_in_a_command_of_the_shell_roll_back_together(self):
+        script = ("from django.db import connections, transaction\n"
+                  "with transaction.atomic('ledger'):\n"
+                  "    with transaction.atomic('shop'):\n"
+                  f"        connections['shop'].cursor().execute({insert(self.id_)!r})\n"
+                  "    raise ZeroDivisionError\n")
+        self.assertRaises(ZeroDivisionError, call_command, "shell", command=script, verbosity=0)
+        self.nowhere()
 
     def test_there_is_no_current_transaction_outside_a_block(self):
         self.assertRaisesRegex(RuntimeError, "transaction.atomic", assent.django.current)
