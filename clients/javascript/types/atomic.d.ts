@@ -1,4 +1,19 @@
 /**
+ * Returns the drivers in the order of their names, so that blocks cannot deadlock while they wait for pools.
+ * @param {object} sources
+ */
+export function driversOf(sources: object): ({
+    database: string;
+    identity: any;
+    orm: import("./orm/index.js").Orm;
+} | {
+    dialect: import("./dialects.js").Dialect;
+    identity: object;
+    open: () => Promise<import("./drivers.js").Session>;
+    database: string;
+    orm: undefined;
+})[];
+/**
  * Implements Client.atomic().
  * @template T
  * @param {import("./index.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources

@@ -51,6 +51,20 @@ export class Client {
      */
     atomic<S extends Record<string, object>, T_1>(databases: S, block: (connections: { [N in keyof S]: import("./atomic.js").Connection<S[N]>; }, txn: Transaction) => T_1 | Promise<T_1>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_1>;
     /**
+     * Runs a read-only block in which your own connections and the keys show the same instant. Commits pause before the
+     * block begins, for at most `limitMs`. If something prevents such a point, it rejects with the reason NO_POINT.
+     * @template {Record<string, object>} S
+     * @template T
+     * @param {S} databases As for atomic().
+     * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>},
+     *   keys: import("./snapshot.js").Snapshot) => T | Promise<T>} block
+     * @param {{limitMs?: number}} [options]
+     * @returns {Promise<T>} The block's result.
+     */
+    snapshot<S_1 extends Record<string, object>, T_2>(databases: S_1, block: (connections: { [N_1 in keyof S_1]: import("./atomic.js").Connection<S_1[N_1]>; }, keys: import("./snapshot.js").Snapshot) => T_2 | Promise<T_2>, options?: {
+        limitMs?: number | undefined;
+    } | undefined): Promise<T_2>;
+    /**
      * Takes charge of the ORMs' own transactions. A transaction() call inside the callback of another database's
      * transaction() then commits together with it. The client needs `onePhase`.
      * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
@@ -120,7 +134,7 @@ export type ReadOptions = {
     /**
      * strong, unless the others imply one
      */
-    level?: "snapshot" | "strong" | "session" | "bounded" | "eventual" | undefined;
+    level?: "snapshot" | "session" | "strong" | "bounded" | "eventual" | undefined;
     /**
      * a time such as "500ms"
      */

@@ -1,3 +1,6 @@
+/** @typedef {import("./values.js").Branch} Branch */
+/** @type {WeakSet<object>} The connections on which a block is running. */
+export const busy: WeakSet<object>;
 export class Part {
     /**
      * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect

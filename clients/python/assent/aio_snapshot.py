@@ -70,6 +70,6 @@ async def read_at_point(client: AsyncClient, connections: Mapping[str, AsyncConn
                     except Exception as cause:
                         raise ended_early(reader.database) from cause
                 return
-        if time.monotonic() >= end:
-            raise error
+            if time.monotonic() >= end:
+                raise error
         await asyncio.sleep(pause)

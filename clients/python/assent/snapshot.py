@@ -79,6 +79,10 @@ class Reader:
             cleanup.callback(self.restore, self.connection.autocommit)
             self.connection.autocommit = False
         cleanup.callback(self.roll_back)
+        if type(given).__module__.startswith("dbutils."):  # It would repeat a failed statement on a new connection.
+            steady = given.cursor()._con
+            cleanup.callback(vars(steady).update, _transaction=steady._transaction, _failures=steady._failures)
+            steady._transaction, steady._failures = True, ()
 
     def has_rows(self, statement: str) -> bool:
         with closing(self.connection.cursor()) as cursor:
