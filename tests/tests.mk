@@ -85,6 +85,12 @@ $(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/databa
                  $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 
+POINTS_SIM := $(BUILD)/tests/sim/points/sim
+$(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*.c participant/database/adapter/*.c) \
+                 participant/core/point.c clients/c/point/requester.c) \
+               $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
+	$(LINK)
+
 SINK_TESTS := $(BUILD)/tests/integration/sinks
 $(SINK_TESTS)/%.o: CFLAGS += $(SINK_CFLAGS)
 $(SINK_TESTS)/kafka_%: LIBS = $(call pkg,rdkafka)
@@ -96,7 +102,7 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 
 quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.
-tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) \
+tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers)
 

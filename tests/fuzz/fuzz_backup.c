@@ -1,5 +1,5 @@
-/* libFuzzer target: any bytes as what a backup has: a manifest, finished or not, or a file of rows.
- * What is refused is refused with a reason; a manifest that is read is the same when it is written
+/* libFuzzer target: any bytes as what a backup has: a manifest, finished or not, a file of rows,
+ * or the file of a restore point. What is refused is refused with a reason; a manifest that is read is the same when it is written
  * and read again.
  *
  *     clang -fsanitize=fuzzer,address ... tests/fuzz/fuzz_backup.c
@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "tools/backup/manifest.h"
+#include "tools/backup/point_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -73,8 +74,48 @@ static void read_rows(struct bytes file)
     segment_close(r);
 }
 
+static bool read_point(struct bytes text)
+{
+    char why[512] = "";
+    json_t *point = point_file_parse(text, why, sizeof why);
+    json_t *all = json_object_get(point, "databases");
+    require((point == NULL) == (why[0] != '\0'), "a point is refused without a reason");
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        struct point_request request;
+        struct writer sent = {0};
+        require(point_file_request(point, json_object_iter_key(at), &request), "a damaged point is accepted");
+        request.step = POINT_INSPECT;
+        point_request_write(&sent, &request);
+        require(point_request_read(writer_view(&sent), &request), "a point gives a bad request");
+        writer_free(&sent);
+    }
+    json_decref(point);
+    return why[0] == '\0';
+}
+
+/* The fuzzer gets no coverage from the JSON library, so the input also edits a valid file. Its
+ * first two bytes say where the rest is inserted, and how many bytes it replaces. */
+static void edit_point(struct bytes edit)
+{
+    static const char valid[] =
+        "{\"assent_point\":1,\"name\":\"n\",\"time\":\"t\",\"timestamp\":\"1\","
+        "\"backup\":\"19700101T000000.000Z\",\"cluster\":\"0123456789abcdef\","
+        "\"databases\":{\"d\":{\"node\":2,\"mark\":\"3\",\"position\":{}}}}";
+    struct reader r = reader_of(edit);
+    struct writer text = {0};
+    const size_t from = reader_u8(&r) % sizeof valid;
+    const size_t to = from + reader_u8(&r) % (sizeof valid - from);
+    writer_raw(&text, valid, from);
+    writer_raw(&text, r.rest.data, r.rest.len);
+    writer_raw(&text, valid + to, strlen(valid + to));
+    require(read_point(writer_view(&text)) || edit.len > 0, "a valid point is refused");
+    writer_free(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    read_point(bytes_of(data, size));
+    edit_point(bytes_of(data, size));
     read_manifest(bytes_of(data, size));
     read_rows(bytes_of(data, size));
     return 0;

@@ -1,13 +1,31 @@
 /* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name, a
- * URL, the evidence of an id and the record of a loss. A statement that is read gives the same
+ * URL, the evidence of an id, the record of a loss and the values of a point. A statement that is read gives the same
  * bytes when it is written again. */
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/loss.h"
 #include "lib/wire/sql_id.h"
+#include "lib/protocol/sql/point.h"
 #include "lib/protocol/sql/sql_text.h"
 #include "participant/database/adapter/row_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* The readers ignore trailing bytes, which a later version may add. */
+static void read_point(struct bytes all)
+{
+    struct point_request request;
+    struct point_report report;
+    struct writer again[2] = {0};
+    if (point_request_read(all, &request))
+        point_request_write(&again[0], &request);
+    if (point_report_read(all, &report))
+        point_report_write(&again[1], &report);
+    for (int i = 0; i < 2; i++) {
+        if (!bytes_has_prefix(all, writer_view(&again[i])))
+            abort();
+        writer_free(&again[i]);
+    }
+}
 
 static void read_outcomes(struct bytes all, const char *text)
 {
@@ -51,6 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
     }
     free(s.parameter);
+    read_point(all);
     free(sql_rows_read(all, &(assent_rows){0}));
     sql_name_read((const uint8_t[SQL_CLUSTER_BYTES]){0}, all, &(node_id){0}, &(struct txid){{0}});
     again.len = 0;

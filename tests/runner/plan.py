@@ -92,13 +92,14 @@ def seeds(build: str, first: int, last: int) -> Iterator[Test]:
                       f"{build}/tests/sim/sim --from {start} --seeds {count} --quiet")
 
 
-def database_sim(build: str, count: int) -> Test:
-    return untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count}")
+def database_sims(build: str, count: int) -> Iterator[Test]:
+    yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count}")
+    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count}")
 
 
 def other_sims(build: str, count: int) -> Iterator[Test]:
     yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100}")
-    yield database_sim(build, count)
+    yield from database_sims(build, count)
 
 
 def of_kind(build: str, kind: str) -> Iterator[Test]:
@@ -137,7 +138,7 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             yield from matching(SLOW_UNITS, units(build), False)
             yield from of_kind(build, "scenario")
             yield from seeds(build, 1, GATE_SANITIZED_SEEDS)
-            yield database_sim(build, ALL_SANITIZED_SEEDS)
+            yield from database_sims(build, ALL_SANITIZED_SEEDS)
         case "unsanitized":
             others = (test for test in scripts(build) if test.name.split("/test_")[1] not in QUICK_SCRIPTS)
             yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}|{SLOW_SCRIPTS}", others)
