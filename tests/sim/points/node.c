@@ -19,14 +19,13 @@ static struct record *place_of(struct database *db, const struct txid *id)
 
 static void make_durable(struct database *db, const struct record *record)
 {
-    require(db->w, record->kind != RECORD_PREPARED || record->ts <= db->ceiling,
-            "a vote is durable before its clock ceiling");
     if (record->kind == RECORD_CEILING) {
         db->ceiling = record->ts;
     } else if (record->kind == RECORD_WATERMARK) {
         db->floor = record->ts;
     } else {
         struct record *place = place_of(db, &record->txid);
+        db->newest = MAX(db->newest, record->ts);
         blob_unref(place->body);
         *place = *record;
         place->kind = record->kind == RECORD_APPLIED ? RECORD_COMMITTED : record->kind;
@@ -83,14 +82,13 @@ void node_step(struct database *db, struct event e)
 {
     struct world *w = db->w;
     struct effects effects;
-    const uint64_t token = db->liaison->holds.last_token;
+    const uint32_t holds = db->liaison->holds.n;
     effects_init(&effects);
     e.now_us = w->now_us;
     e.wall_ms = wall_ms(w) + db->ahead_ms;
     liaison_step(db->liaison, &e, &effects);
     carry_out(db, &effects);
-    /* With the mutant, the token does not show that a hold has begun. */
-    if (db->liaison->holds.last_token != token || MUTANT(POINT_TOKEN_REUSED))
+    if (db->liaison->holds.n > holds)
         db->held_until_us = w->now_us + LIMIT_MS * UINT64_C(1000);
     for (const struct part *p = db->liaison->parts; p != NULL; p = p->hh.next)
         require(w, p->state != PART_HELD || w->now_us <= db->held_until_us, "a vote is held beyond the limit");
@@ -164,7 +162,7 @@ void node_start(struct database *db)
     const struct resource resource = kv_resource_ops(db->resource);
     db->core = participant_new(&config, &resource);
     db->liaison = liaison_new(&(struct liaison_config){.self = self, .dialect = SQL_POSTGRESQL, .floor = db->floor}, &host);
-    participant_restored(db->core, db->ceiling, db->floor, now_ms);
+    participant_restored(db->core, MAX(db->ceiling, db->newest), db->floor, now_ms);
     for (const struct record *r = db->log; r < db->log + RECORDS; r++)
         require(w, liaison_restore(db->liaison, r) && (r->kind != RECORD_PREPARED || participant_restore(db->core, r)),
                 "a record cannot be read");

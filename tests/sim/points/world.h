@@ -48,12 +48,12 @@ struct database {
     int index;
     uint32_t incarnation;
     uint64_t ahead_ms;
-    uint64_t held_until_us; /* The limits of all requested holds have passed after this time. */
+    uint64_t held_until_us; /* The limits of all granted holds have passed after this time. */
     struct kv_resource *resource;
     struct participant *core;
     struct liaison *liaison;
     struct effects storage;
-    hlc_ts ceiling, floor;
+    hlc_ts ceiling, newest, floor;
     struct record log[RECORDS]; /* It has the latest record for each id. */
     struct job *done;
 };
