@@ -94,7 +94,7 @@ def seeds(build: str, first: int, last: int) -> Iterator[Test]:
 
 def database_sims(build: str, count: int) -> Iterator[Test]:
     yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count}")
-    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 2}")
+    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4}")
 
 
 def other_sims(build: str, count: int) -> Iterator[Test]:

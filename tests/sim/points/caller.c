@@ -47,9 +47,20 @@ static void end_round_if_answered(struct world *w, struct caller *c)
     proceed(w, c);
 }
 
+/* Even without faults, transactions can deadlock across the databases until their timeout. */
+static bool has_old_vote(const struct database *db)
+{
+    for (const struct txn *t = db->w->txn; t < db->w->txn + TXNS; t++)
+        if (t->share[db->index].vote.kind == VOTE_PREPARED && 
+            t->open_ms >= txid_ms(&t->head.txid) + LIMIT_MS && t->open_ms + LIMIT_MS >= wall_ms(db->w))
+            return true;
+    return false;
+}
+
 static void take_reply(struct caller *c, struct database *db, assent_status status, struct bytes value)
 {
-    require(db->w, db->w->faulty || status == ASSENT_OK, "a hold fails without a fault");
+    const bool may_refuse = c->requester.step <= POINT_HOLD && has_old_vote(db);
+    require(db->w, db->w->faulty || status == ASSENT_OK || may_refuse, "a hold fails without a fault");
     c->awaited[db->index] = 0;
     requester_reply(&c->requester, (size_t)db->index, status, value, "it has failed");
     end_round_if_answered(db->w, c);

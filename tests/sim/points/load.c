@@ -43,13 +43,14 @@ static void send_decision(struct database *db, const struct txn *t)
 }
 
 /* Returns false once every participant has acknowledged the outcome. */
-static bool send_all(struct world *w, const struct txn *t)
+static bool send_all(struct world *w, struct txn *t)
 {
     bool open = false;
     for (int d = 0; d < DATABASES; d++) {
         if (t->share[d].kind == UNUSED || t->share[d].settled)
             continue;
         open = true;
+        t->open_ms = wall_ms(w);
         if (t->outcome.kind != OUTCOME_NONE)
             send_decision(&w->db[d], t);
         else if (t->share[d].vote.kind == VOTE_NONE)
@@ -80,7 +81,7 @@ void load_begin(struct world *w, const struct action *a)
         if (d == unused)
             continue;
         t->participants.id[t->participants.n++] = node;
-        s->kind = (enum share_kind)(PLAIN + below(w, SHARE_KINDS - PLAIN));
+        s->kind = below(w, 2) == 0 ? w->usual : (enum share_kind)(PLAIN + below(w, SHARE_KINDS - PLAIN));
         s->id = s->kind >= BRANCH ? txid_make(wall_ms(w), SQL_BRANCH_ROUTE, prng_u64(&w->prng)) : t->head.txid;
         s->state = s->kind >= BRANCH ? PREPARED : ABSENT;
         s->name = sql_name_of(cluster, node, &s->id);

@@ -131,6 +131,7 @@ static const char *run_seed(uint64_t seed)
     static struct world w;
     w = (struct world){.now_us = 1, .requests = TXNS, .faulty = seed % 4 != 0};
     prng_seed(&w.prng, seed);
+    w.usual = (enum share_kind)(PLAIN + below(&w, SHARE_KINDS - PLAIN));
     TAILQ_INIT(&w.actions);
     for (int d = 0; d < DATABASES; d++) {
         w.db[d] = (struct database){.w = &w, .index = d, .ahead_ms = below(&w, 200)};

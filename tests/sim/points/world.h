@@ -39,6 +39,7 @@ struct txn {
     struct tx_head head;
     struct participants participants;
     uint64_t deadline_us, priority_ms;
+    uint64_t open_ms; /* The last time at which its coordinator was seen waiting. */
     struct outcome outcome;
     struct share share[DATABASES];
 };
@@ -89,6 +90,7 @@ struct world {
     struct prng prng;
     uint64_t now_us, requests;
     bool faulty;
+    enum share_kind usual; /* More than half of the shares have this kind. */
     const char *violation; /* The first one. */
     TAILQ_HEAD(, action) actions;
     struct database db[DATABASES];
