@@ -83,7 +83,8 @@ static bool read_point(struct bytes text)
     for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
         struct point_request request;
         struct writer sent = {0};
-        require(point_file_request(point, json_object_iter_key(at), &request), "a damaged point is accepted");
+        require(point_file_request(point, json_object_iter_key(at), &request),
+                "a damaged point is accepted");
         request.step = POINT_INSPECT;
         point_request_write(&sent, &request);
         require(point_request_read(writer_view(&sent), &request), "a point gives a bad request");

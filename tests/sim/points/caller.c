@@ -12,7 +12,8 @@ static void proceed(struct world *w, struct caller *c);
 static void begin_later(struct world *w, struct caller *c)
 {
     const bool rests = w->now_us >= LOAD_US && w->now_us < HEALED_US;
-    sim_after(w, rests ? HEALED_US - w->now_us : 15000 + below(w, 150000), (struct action){.run = caller_begin, .caller = c});
+    sim_after(w, rests ? HEALED_US - w->now_us : 15000 + below(w, 150000),
+              (struct action){.run = caller_begin, .caller = c});
 }
 
 void caller_begin(struct world *w, const struct action *a)
@@ -21,8 +22,11 @@ void caller_begin(struct world *w, const struct action *a)
     struct requester *r = &c->requester;
     requester_free(r);
     *c = (struct caller){.began_us = w->now_us};
-    *r = (struct requester){.n = DATABASES, .member = xcalloc(DATABASES, sizeof *r->member), .limit_ms = LIMIT_MS,
-                            .deadline_us = w->now_us + PATIENCE_US, .marks = c == w->caller};
+    *r = (struct requester){.n = DATABASES,
+                            .member = xcalloc(DATABASES, sizeof *r->member),
+                            .limit_ms = LIMIT_MS,
+                            .deadline_us = w->now_us + PATIENCE_US,
+                            .marks = c == w->caller};
     prng_seed(&r->prng, prng_u64(&w->prng));
     for (int i = 0; i < TXNS; i++)
         c->point.decided |= (uint64_t)(w->txn[i].outcome.kind == OUTCOME_COMMITTED) << i;
@@ -35,7 +39,10 @@ static void send_request(struct database *db, uint64_t number, const struct poin
     const struct sql_key key = sql_key_of("db");
     struct writer value = {0};
     point_request_write(&value, request);
-    sim_send_read(db, number, &(struct op){.kind = OP_POINT, .key = bytes_of_text(key.text), .value = writer_view(&value)});
+    sim_send_read(db, number,
+                  &(struct op){.kind = OP_POINT,
+                               .key = bytes_of_text(key.text),
+                               .value = writer_view(&value)});
     writer_free(&value);
 }
 
@@ -43,7 +50,8 @@ static void end_round_if_answered(struct world *w, struct caller *c)
 {
     if (c->awaited[0] != 0 || c->awaited[1] != 0)
         return;
-    requester_advance(&c->requester, w->now_us, hlc_from_ms(wall_ms(w) + (fault(w, 3) ? below(w, 4000) : 0)));
+    requester_advance(&c->requester, w->now_us,
+                      hlc_from_ms(wall_ms(w) + (fault(w, 3) ? below(w, 4000) : 0)));
     proceed(w, c);
 }
 
@@ -51,16 +59,19 @@ static void end_round_if_answered(struct world *w, struct caller *c)
 static bool has_old_vote(const struct database *db)
 {
     for (const struct txn *t = db->w->txn; t < db->w->txn + TXNS; t++)
-        if (t->share[db->index].vote.kind == VOTE_PREPARED && 
-            t->open_ms >= txid_ms(&t->head.txid) + LIMIT_MS && t->open_ms + LIMIT_MS >= wall_ms(db->w))
+        if (t->share[db->index].vote.kind == VOTE_PREPARED &&
+            t->open_ms >= txid_ms(&t->head.txid) + LIMIT_MS &&
+            t->open_ms + LIMIT_MS >= wall_ms(db->w))
             return true;
     return false;
 }
 
-static void take_reply(struct caller *c, struct database *db, assent_status status, struct bytes value)
+static void take_reply(struct caller *c, struct database *db, assent_status status,
+                       struct bytes value)
 {
     const bool may_refuse = c->requester.step <= POINT_HOLD && has_old_vote(db);
-    require(db->w, db->w->faulty || status == ASSENT_OK || may_refuse, "a hold fails without a fault");
+    require(db->w, db->w->faulty || status == ASSENT_OK || may_refuse,
+            "a hold fails without a fault");
     c->awaited[db->index] = 0;
     requester_reply(&c->requester, (size_t)db->index, status, value, "it has failed");
     end_round_if_answered(db->w, c);
@@ -73,7 +84,8 @@ void caller_receive(struct world *w, const struct action *a)
     const bool has_value = encoded != NULL && results_decode(encoded, &results) == ASSENT_OK;
     for (struct caller *c = w->caller; c < w->caller + CALLERS; c++)
         if (c->awaited[a->db->index] == a->msg->read_result.request)
-            take_reply(c, a->db, a->msg->read_result.status, has_value ? results.result->value : bytes_of(NULL, 0));
+            take_reply(c, a->db, a->msg->read_result.status,
+                       has_value ? results.result->value : bytes_of(NULL, 0));
     results_free(&results);
 }
 
@@ -101,7 +113,8 @@ static void begin_round(struct world *w, const struct action *a)
             continue;
         c->awaited[db->index] = ++w->requests;
         send_request(db, w->requests, &request);
-        sim_after(w, REPEAT_US, (struct action){.run = repeat, .db = db, .caller = c, .request = w->requests});
+        sim_after(w, REPEAT_US,
+                  (struct action){.run = repeat, .db = db, .caller = c, .request = w->requests});
     }
     end_round_if_answered(w, c);
 }
@@ -115,9 +128,12 @@ static void capture(struct world *w, const struct action *a)
     c->point.seen[d] = r->marks ? reader_u64(&position) : server_snapshot(a->db);
     c->point.ts = r->ts;
     if (MUTANT(POINT_RELEASES_EARLY))
-        send_request(a->db, ++w->requests, &(struct point_request){.step = POINT_RELEASE, .token = r->member[d].token, .ts = r->ts});
+        send_request(a->db, ++w->requests,
+                     &(struct point_request){
+                         .step = POINT_RELEASE, .token = r->member[d].token, .ts = r->ts});
     if (d + 1 < DATABASES) {
-        sim_after(w, below(w, fault(w, 10) ? 400000 : 15000), (struct action){.run = capture, .db = a->db + 1, .caller = c});
+        sim_after(w, below(w, fault(w, 10) ? 400000 : 15000),
+                  (struct action){.run = capture, .db = a->db + 1, .caller = c});
         return;
     }
     requester_end(r, w->now_us);

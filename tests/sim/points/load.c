@@ -20,12 +20,16 @@ static void send_prepare(struct database *db, const struct txn *t)
     struct writer statement = {0};
     sql_statement_write(&statement, bytes_of_text(text), 1, NULL, 0);
     const struct op op[] = {
-        {.kind = s->kind >= BRANCH ? OP_BRANCH : OP_SQL, .key = bytes_of_text(key.text),
+        {.kind = s->kind >= BRANCH ? OP_BRANCH : OP_SQL,
+         .key = bytes_of_text(key.text),
          .value = s->kind >= BRANCH ? bytes_of(s->id.b, TXID_BYTES) : writer_view(&statement)},
         {.kind = OP_GUARD, .key = bytes_of_text("g")}};
     struct msg *m = msg_new(MSG_PREPARE, &t->head);
-    m->prepare = (struct msg_prepare){.participants = t->participants, .priority_ms = t->priority_ms,
-        .time_left_ms = TIMEOUT_MS, .pin = s->pin, .ops = ops_encode(op, s->kind == GUARDED ? 2 : 1)};
+    m->prepare = (struct msg_prepare){.participants = t->participants,
+                                      .priority_ms = t->priority_ms,
+                                      .time_left_ms = TIMEOUT_MS,
+                                      .pin = s->pin,
+                                      .ops = ops_encode(op, s->kind == GUARDED ? 2 : 1)};
     writer_free(&statement);
     sim_send_to(db, m);
 }
@@ -39,7 +43,9 @@ static void send_decision(struct database *db, const struct txn *t)
     sim_send_to(db, m);
     if (s->kind == OWN_BRANCH && t->outcome.kind == OUTCOME_COMMITTED)
         sim_send_read(db, (uint64_t)(t - db->w->txn) + 1,
-            &(struct op){.kind = OP_FINISHED, .key = bytes_of_text(key.text), .value = bytes_of(t->head.txid.b, TXID_BYTES)});
+                      &(struct op){.kind = OP_FINISHED,
+                                   .key = bytes_of_text(key.text),
+                                   .value = bytes_of(t->head.txid.b, TXID_BYTES)});
 }
 
 /* Returns false once every participant has acknowledged the outcome. */
@@ -81,8 +87,10 @@ void load_begin(struct world *w, const struct action *a)
         if (d == unused)
             continue;
         t->participants.id[t->participants.n++] = node;
-        s->kind = below(w, 2) == 0 ? w->usual : (enum share_kind)(PLAIN + below(w, SHARE_KINDS - PLAIN));
-        s->id = s->kind >= BRANCH ? txid_make(wall_ms(w), SQL_BRANCH_ROUTE, prng_u64(&w->prng)) : t->head.txid;
+        s->kind =
+            below(w, 2) == 0 ? w->usual : (enum share_kind)(PLAIN + below(w, SHARE_KINDS - PLAIN));
+        s->id = s->kind >= BRANCH ? txid_make(wall_ms(w), SQL_BRANCH_ROUTE, prng_u64(&w->prng))
+                                  : t->head.txid;
         s->state = s->kind >= BRANCH ? PREPARED : ABSENT;
         s->name = sql_name_of(cluster, node, &s->id);
         s->pin = w->db[d].incarnation;

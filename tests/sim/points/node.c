@@ -67,7 +67,8 @@ static void carry_out(struct database *db, struct effects *effects)
             continue;
         }
         TAILQ_INSERT_TAIL(&db->storage, effect, link);
-        sim_after(db->w, sim_latency_us(db->w), (struct action){.run = store, .db = db, .incarnation = db->incarnation});
+        sim_after(db->w, sim_latency_us(db->w),
+                  (struct action){.run = store, .db = db, .incarnation = db->incarnation});
     }
 }
 
@@ -91,8 +92,9 @@ void node_step(struct database *db, struct event e)
     if (db->liaison->holds.n > holds)
         db->held_until_us = w->now_us + LIMIT_MS * UINT64_C(1000);
     for (const struct part *p = db->liaison->parts; p != NULL; p = p->hh.next)
-        require(w, p->state != PART_HELD || w->now_us <= db->held_until_us, "a vote is held beyond the limit");
-    if (fault(w, 500))
+        require(w, p->state != PART_HELD || w->now_us <= db->held_until_us,
+                "a vote is held beyond the limit");
+    if (fault(w, db->liaison->holds.n < holds ? 8 : 700))
         sim_after(w, below(w, 500), (struct action){.run = crash, .db = db});
 }
 
@@ -153,18 +155,36 @@ void node_start(struct database *db)
     struct effects effects;
     const node_id self = (node_id)(FIRST_NODE + db->index);
     const uint64_t now_ms = wall_ms(w) + db->ahead_ms;
-    const struct participant_config config = {.self = self, .incarnation = ++db->incarnation,
-        .coordinators = 1, .coordinator = {HOME}, .in_doubt_timeout_ms = 1000, .retention_ms = 120000,
-        .clock_ahead_ms = 5000, .txid_skew_ms = 30000, .changes_max = 16};
-    const struct liaison_host host = {.arg = db, .step = core_step, .submit = server_submit,
-        .done = server_done, .cut = server_cut, .granted = granted, .node_name = name_of, .warn = warn, .core = core_of};
-    db->resource = kv_resource_new(&(struct kv_policy){.arg = db, .self = self, .database_key = "db", .granted = granted_key});
+    const struct participant_config config = {.self = self,
+                                              .incarnation = ++db->incarnation,
+                                              .coordinators = 1,
+                                              .coordinator = {HOME},
+                                              .in_doubt_timeout_ms = 1000,
+                                              .retention_ms = 120000,
+                                              .clock_ahead_ms = 5000,
+                                              .txid_skew_ms = 30000,
+                                              .changes_max = 16};
+    const struct liaison_host host = {.arg = db,
+                                      .step = core_step,
+                                      .submit = server_submit,
+                                      .done = server_done,
+                                      .cut = server_cut,
+                                      .granted = granted,
+                                      .node_name = name_of,
+                                      .warn = warn,
+                                      .core = core_of};
+    db->resource = kv_resource_new(
+        &(struct kv_policy){.arg = db, .self = self, .database_key = "db", .granted = granted_key});
     const struct resource resource = kv_resource_ops(db->resource);
     db->core = participant_new(&config, &resource);
-    db->liaison = liaison_new(&(struct liaison_config){.self = self, .dialect = SQL_POSTGRESQL, .floor = db->floor}, &host);
+    db->liaison = liaison_new(
+        &(struct liaison_config){.self = self, .dialect = SQL_POSTGRESQL, .floor = db->floor},
+        &host);
     participant_restored(db->core, MAX(db->ceiling, db->newest), db->floor, now_ms);
     for (const struct record *r = db->log; r < db->log + RECORDS; r++)
-        require(w, liaison_restore(db->liaison, r) && (r->kind != RECORD_PREPARED || participant_restore(db->core, r)),
+        require(w,
+                liaison_restore(db->liaison, r) &&
+                    (r->kind != RECORD_PREPARED || participant_restore(db->core, r)),
                 "a record cannot be read");
     effects_init(&effects);
     effects_init(&db->storage);

@@ -103,7 +103,8 @@ void server_submit(void *database, struct job *job)
     struct database *db = database;
     job->journaled = true;
     job->connection = 1;
-    sim_after(db->w, sim_latency_us(db->w), (struct action){.run = work, .db = db, .incarnation = db->incarnation, .job = job});
+    sim_after(db->w, sim_latency_us(db->w),
+              (struct action){.run = work, .db = db, .incarnation = db->incarnation, .job = job});
 }
 
 struct job *server_done(void *database)

@@ -49,7 +49,8 @@ void sim_send_to(struct database *db, struct msg *m)
 void sim_send_from(struct database *db, struct msg *m)
 {
     const bool of_point = m->type == MSG_READ_RESULT && m->read_result.request > TXNS;
-    transmit(db->w, (struct action){.run = of_point ? caller_receive : load_receive, .db = db, .msg = m});
+    transmit(db->w,
+             (struct action){.run = of_point ? caller_receive : load_receive, .db = db, .msg = m});
 }
 
 void sim_send_read(struct database *db, uint64_t request, const struct op *op)
@@ -88,7 +89,8 @@ static void check_point(struct world *w, const struct point *p)
             uses[d] |= (uint64_t)(t->share[d].kind != UNUSED) << i;
     }
     const uint64_t seen = p->seen[0] | p->seen[1];
-    require(w, (p->seen[0] & uses[1]) == (p->seen[1] & uses[0]), "a point shows half a transaction");
+    require(w, (p->seen[0] & uses[1]) == (p->seen[1] & uses[0]),
+            "a point shows half a transaction");
     require(w, (p->decided & ~seen) == 0, "a point lacks a commit from before its request");
     require(w, (seen & ~earlier) == 0, "a point shows a commit above its timestamp");
     require(w, (earlier & ~seen) == 0, "a point lacks a commit up to its timestamp");
@@ -104,7 +106,9 @@ static void check(struct world *w)
         const bool committed = t->outcome.kind == OUTCOME_COMMITTED;
         commits += committed;
         for (const struct share *s = t->share; s < t->share + DATABASES; s++)
-            require(w, s->kind == UNUSED || (s->settled && s->state != PREPARED && (s->state == COMMITTED) == committed),
+            require(w,
+                    s->kind == UNUSED || (s->settled && s->state != PREPARED &&
+                                          (s->state == COMMITTED) == committed),
                     "a transaction does not finish as decided");
     }
 }
