@@ -1,6 +1,6 @@
-/* libFuzzer target: any bytes as what a backup has: a manifest, finished or not, a file of rows,
- * or the file of a restore point. What is refused is refused with a reason; a manifest that is read is the same when it is written
- * and read again.
+/* libFuzzer target: any bytes as what a backup has: a manifest, finished or not, a file of rows, or
+ * the file of a restore point. What is refused is refused with a reason; a manifest that is read is
+ * the same when it is written and read again.
  *
  *     clang -fsanitize=fuzzer,address ... tests/fuzz/fuzz_backup.c
  *     ./fuzz_backup corpus          (the files of a backup are good seeds) */

@@ -1,6 +1,6 @@
 /* libFuzzer target: any bytes as the text of a statement, an encoded statement, rows, a name, a
- * URL, the evidence of an id, the record of a loss and the values of a point. A statement that is read gives the same
- * bytes when it is written again. */
+ * URL, the evidence of an id, the record of a loss and the values of a point. A statement that is
+ * read gives the same bytes when it is written again. */
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/loss.h"
 #include "lib/wire/sql_id.h"

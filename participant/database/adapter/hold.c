@@ -58,10 +58,13 @@ bool hold_delays(struct liaison *l, struct part *p)
         h->delayed_us = h->delayed_us == 0 ? l->now_us : h->delayed_us;
         return true;
     }
-    if (p->held->record.ts > h->point || MUTANT(POINT_KEEPS_TIMESTAMP))
+    if (MUTANT(POINT_KEEPS_TIMESTAMP))
+        return false;
+    if (p->held->record.ts > h->point)
         return false;
     p->held->record.ts = point_restamp(core_of(l), &p->head.txid, &l->asked);
-    p->job->restamped = !MUTANT(POINT_LOSES_JOURNAL_KEY);
+    if (!MUTANT(POINT_LOSES_JOURNAL_KEY))
+        p->job->restamped = true;
     return false;
 }
 
@@ -71,7 +74,9 @@ static void set_timer(struct liaison *l)
     uint64_t first_us = UINT64_MAX;
     for (uint32_t i = 0; i < h->n; i++)
         first_us = MIN(first_us, h->active[i].until_us);
-    if (h->n == 0 || MUTANT(POINT_NO_LIMIT))
+    if (MUTANT(POINT_NO_LIMIT))
+        return;
+    if (h->n == 0)
         timer_clear(&l->timers, &h->timer);
     else
         timer_set(&l->timers, &h->timer, first_us);

@@ -191,8 +191,9 @@ void node_start(struct database *db)
     participant_start(db->core, w->now_us, now_ms, &effects);
     liaison_start(db->liaison, BRANCH_MS, w->now_us, now_ms, &effects);
     carry_out(db, &effects);
-    node_step(db, (struct event){.kind = EVENT_PEER_UP, .peer = {HOME, 1}});
-    node_step(db, (struct event){.kind = EVENT_PEER_CLOCK, .peer = {HOME, 1, 0, 100}});
+    node_step(db, (struct event){.kind = EVENT_PEER_UP, .peer = {.node = HOME, .incarnation = 1}});
+    node_step(db, (struct event){.kind = EVENT_PEER_CLOCK,
+                                 .peer = {.node = HOME, .incarnation = 1, .rtt_us = 100}});
 }
 
 void node_stop(struct database *db)

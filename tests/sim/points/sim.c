@@ -1,4 +1,6 @@
 /* sim [SEEDS [FIRST]]: that many runs of world.h must pass, and each mutant must fail one. */
+#define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
+
 #include <stdio.h>
 #include <sys/param.h>
 
