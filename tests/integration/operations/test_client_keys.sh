@@ -63,6 +63,7 @@ is 'so there is no such client' "$(assent names clients | xargs)" 'app old'
 ok 'printing is interrupted' crashes KEY_ACTIVE assent client add reports --read dc1/ --save - --yes
 line=$(assent client add reports --read dc1/ --save - --yes 2>/dev/null)
 is 'and repeated: the line works in the variable' "$(in_variable "$line" assent get dc1/a 2>&1)" 1
+ok "a new shell's first transaction commits under the changed map" eventually sh -c "echo 'begin; put first 1; commit' | $ASSENT shell"
 is 'no copy of the secret is left' "$(ls state/assent)" ''
 fails 'it cannot be printed twice' 1 'assent client rotate' assent client add reports --read dc1/ --save - --yes
 fails 'adding with other rights is no repetition' 1 'other rights' assent client add reports --admin --yes

@@ -277,6 +277,9 @@ static int run_begin(struct shell *s, const struct shell_line *line)
     assent_status status = ASSENT_OK;
     if (rc != 0)
         return rc;
+    if (!s->has_begun) /* Nobody retries this transaction if the cluster file is out of date. */
+        command_learn_map(s->db);
+    s->has_begun = true;
     s->txn = assent_txn_new(s->db);
     if (line->has_ts)
         status = assent_txn_read_at(s->txn, line->ts);

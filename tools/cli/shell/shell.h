@@ -37,6 +37,7 @@ struct shell {
     unsigned long line_number;
     int rc; /* of the first error */
     bool quits;
+    bool has_begun;
 
     json_t *json; /* with -o json: what the command that runs will print */
 
