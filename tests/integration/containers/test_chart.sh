@@ -14,6 +14,7 @@ everything=(-f "$WORK/participants.yaml" --set 'backup.existingClaim=backups,pro
 separate=(-f "$WORK/datacenters.yaml" --set localDatacenter=fra)
 ok 'the chart passes the linter' helm lint --strict packaging/helm --set image.repository=assent "${everything[@]}"
 ok 'also for one of several datacenters' helm lint --strict packaging/helm "${separate[@]}"
+ok 'it accepts the values that a parent chart passes down' render --set enabled=true,global.team=bank
 all=$(render "${everything[@]}")
 like 'it has the optional objects' "$all" '^kind: '{CronJob,ServiceMonitor,PrometheusRule}'$' 'name: assent-'{ledger,seats}'$'
 is 'with all alerts' "$(grep -c -- '- alert:' <<<"$all")" "$(grep -c -- '- alert:' packaging/monitoring/alerts.yml)"
