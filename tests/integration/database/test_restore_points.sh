@@ -5,29 +5,9 @@
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/../members.sh"
-
-backup=$WORK/backup
-PATH=$BUILD:$PG_BIN:$PATH
-
-systemctl() {
-    case $* in
-    'stop postgresql') kill -INT "${server[ledger]}" && wait "${server[ledger]}" ;;
-    'stop mariadb') kill "${server[shop]}" && wait "${server[shop]}" ;;
-    'start postgresql') server_start ledger -c archive_mode=on -c "archive_command=cp %p $backup/wal/%f" ;;
-    'start mariadb') server_start shop --log-bin=binlog ;;
-    esac
-}
-
-# typed HEADING [N]: runs the guide's commands with this test's paths and accounts.
-typed() {
-    local maria="--no-defaults -S $WORK/shop/socket -u root"
-    eval "$(blocks_of restore-points "$1" sh "${2-0}" | sed -E "s|/srv/backup|$backup|g
-        s|/var/lib/postgresql/15/main|$WORK/ledger/data|; s|/var/lib/mysql|$WORK/shop/data|
-        s/pg_basebackup|psql/& -h \$WORK\/ledger -U root/; s#^mariadb-(backup|binlog)|\| mariadb#& $maria#")"
-}
+. "$(dirname "$0")/restore_guide.sh"
 
 contents() { ledger 'SELECT count(*) FROM joined' && shop 'SELECT count(*) FROM joined' && prepared | sort; }
-refuses() { "$ASSENT" point restore "$1" "$backup/assent" 2>&1 | tee /dev/stderr | grep -q "$2"; }
 commits() { "$ASSENT" txn "$@" sql ledger 'UPDATE account SET balance = 5' , sql shop 'UPDATE account SET balance = 5'; }
 agree() { points restored "$(jq -r .timestamp "$backup/assent/monday.point")"; }
 restore_servers() { rm -rf "$WORK"/{ledger,shop}/data.old && typed 'Restore to a point' 1 && typed 'Restore to a point' 2; }
