@@ -26,6 +26,8 @@ for name in "${databases[@]:1}"; do
 done
 creates() { typed 'Create a point' && [ -e "$backup/assent/monday.point" ]; }
 ok 'the point is created' eventually creates
+segment=$(ledger_root "SELECT pg_walfile_name('$(jq -r .databases.ledger.position.lsn "$backup/assent/monday.point")')")
+ok 'an idle PostgreSQL archives the segment with the point' eventually test -f "$backup/wal/$segment"
 ok 'PostgreSQL is restored' typed 'Restore to a point' 1
 
 systemctl stop mariadb && systemctl start mariadb # The server no longer needs the older logs afterwards.
