@@ -46,4 +46,6 @@ if [ -n "${MYSQL_BIN-}" ]; then
     is 'its check notices a missing log' "$(typed 'Restore MySQL')" 0
 fi
 
+sed -i 's/"ledger"/"eu-ledger"/' "$backup/assent/monday.point"
+is 'a name can contain a hyphen' "$(position eu-ledger.position.timeline)" 1
 finish
