@@ -29,6 +29,8 @@ static void take_step(const struct server *server, struct connection *c, struct 
 {
     if (work->step >= POINT_INSPECT)
         work->found = server->read_mark(c, &work->owner, job);
+    if (work->step == POINT_INSPECT && work->found == work->wanted && server->check_gtids != NULL)
+        server->check_gtids(c, writer_view(&work->position), job);
     if (work->step == POINT_POSITION)
         server->position(c, &work->position, job);
     if (work->step == POINT_INSPECT || work->step == POINT_POSITION)

@@ -100,6 +100,8 @@ struct server {
     void (*write_mark)(struct connection *c, uint64_t mark, struct job *job);
     /* Appends the position of the server's log, as in struct point_report. */
     void (*position)(struct connection *c, struct writer *out, struct job *job);
+    /* Fails the job if the server knows that it lacks any of these transactions. It may be NULL. */
+    void (*check_gtids)(struct connection *c, struct bytes gtids, struct job *job);
     /* Rolls back the prepared transaction job->name. */
     void (*discard)(struct connection *c, struct job *job);
     /* Has the session parse the statements of a RUN that it will keep. */

@@ -50,17 +50,19 @@ static bool read_number(const char *text, uint64_t *out)
 
 bool point_file_request(json_t *point, const char *database, struct point_request *out)
 {
-    const char *name, *time, *ts, *backup, *cluster, *mark;
+    const char *name, *time, *ts, *backup, *cluster, *mark, *gtids = "";
     char expected[UTC_TEXT];
     json_int_t node;
     *out = (struct point_request){0};
-    if (json_unpack(point, "{s:s, s:s, s:s, s:s, s:s, s:{s:{s:I, s:s, s:{}}}}", "name", &name,
+    if (json_unpack(point, "{s:s, s:s, s:s, s:s, s:s, s:{s:{s:I, s:s, s:{s?s}}}}", "name", &name,
                     "time", &time, "timestamp", &ts, "backup", &backup, "cluster", &cluster,
-                    "databases", database, "node", &node, "mark", &mark, "position") != 0)
+                    "databases", database, "node", &node, "mark", &mark, "position", "gtid",
+                    &gtids) != 0)
         return false;
     out->node = (node_id)node;
-    return node > 0 && node <= NODES_MAX && read_number(ts, &out->ts) &&
-           read_number(mark, &out->mark) &&
+    out->gtids = bytes_of_text(gtids);
+    return out->gtids.len <= VALUE_BYTES_MAX && node > 0 && node <= NODES_MAX &&
+           read_number(ts, &out->ts) && read_number(mark, &out->mark) &&
            strcmp(backup, utc_name(hlc_to_ms(out->ts), expected)) == 0 &&
            bytes_from_hex(cluster, out->cluster, sizeof out->cluster);
 }

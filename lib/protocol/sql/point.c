@@ -9,6 +9,7 @@ void point_request_write(struct writer *w, const struct point_request *request)
     writer_u64(w, request->mark);
     writer_raw(w, request->cluster, sizeof request->cluster);
     writer_u16(w, request->node);
+    writer_bytes(w, request->gtids);
 }
 
 bool point_request_read(struct bytes from, struct point_request *out)
@@ -21,6 +22,7 @@ bool point_request_read(struct bytes from, struct point_request *out)
     out->mark = reader_u64(&r);
     reader_raw(&r, out->cluster, sizeof out->cluster);
     out->node = reader_u16(&r);
+    out->gtids = reader_bytes(&r, VALUE_BYTES_MAX);
     return !r.bad && out->step >= POINT_PROBE && out->step <= POINT_RESUME &&
            out->limit_ms <= POINT_LIMIT_MS_MAX && out->ts <= INT64_MAX && out->mark <= INT64_MAX &&
            out->node <= NODES_MAX;

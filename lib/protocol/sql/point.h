@@ -33,6 +33,7 @@ struct point_request {
     uint64_t mark;
     uint8_t cluster[SQL_CLUSTER_BYTES];
     node_id node;
+    struct bytes gtids; /* Their position in a binary log, or empty. */
 };
 
 struct point_report {
@@ -46,7 +47,7 @@ struct point_report {
 
 void point_request_write(struct writer *w, const struct point_request *request);
 void point_report_write(struct writer *w, const struct point_report *report);
-/* These return false if the value is malformed. The bytes of a report point into `from`. */
+/* These return false if the value is malformed. The bytes in `out` point into `from`. */
 bool point_request_read(struct bytes from, struct point_request *out);
 bool point_report_read(struct bytes from, struct point_report *out);
 

@@ -102,6 +102,9 @@ void fence_asked(struct liaison *l, const struct point_request *request, struct 
         discard_history(l, request->ts);
     f->marker = request->token;
     f->request = *request;
+    f->gtids.len = 0;
+    writer_raw(&f->gtids, request->gtids.data, request->gtids.len);
+    f->request.gtids = writer_view(&f->gtids);
     f->asker = asker;
     proceed(l);
 }
@@ -131,6 +134,8 @@ void fence_ask(struct liaison *l, struct job *survey)
                            .next = MAX(MAX(f->mark, f->request.mark) + 1, hlc_from_ms(l->wall_ms)),
                            .owner = sql_name_of(f->request.cluster, f->request.node, NULL),
                            .wanted = f->request.mark};
+    if (f->request.step == POINT_INSPECT)
+        writer_raw(&survey->mark->position, f->gtids.data, f->gtids.len);
 }
 
 /* Returns why the database is not at the point of the request, or NULL. Without a fence, it is

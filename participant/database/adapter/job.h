@@ -66,7 +66,7 @@ struct mark_work {
     struct sql_name owner; /* INSPECT and RESUME look for `wanted` under this prefix. */
     uint64_t wanted, found;
     bool behind; /* The server has a lower mark than `known`, so it has not been surveyed. */
-    struct writer position;
+    struct writer position;             /* For INSPECT, it has the GTIDs of the request instead. */
     char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
 };
 

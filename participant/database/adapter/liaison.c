@@ -40,6 +40,7 @@ void liaison_free(struct liaison *l)
     while (l->parts != NULL)
         part_remove(l, l->parts);
     effects_free(&l->breaker.deferred);
+    writer_free(&l->fence.gtids);
     effects_free(&l->asked);
     survey_free(l);
     ids_free(l);

@@ -23,6 +23,7 @@ int main(int argc, char **argv)
         .read_mark = maria_read_mark,
         .write_mark = maria_write_mark,
         .position = maria_position,
+        .check_gtids = maria_check_gtids,
         .discard = maria_discard,
         .learn = maria_learn,
         .settle = maria_settle,

@@ -37,6 +37,22 @@ void maria_position(struct connection *c, struct writer *out, struct job *job)
     mysql_free_result(rows);
 }
 
+/* MariaDB keeps only the last GTID of each domain, so it cannot show a gap. */
+void maria_check_gtids(struct connection *c, struct bytes gtids, struct job *job)
+{
+    struct mariadb *m = maria_of(c);
+    if (!m->is_mysql)
+        return;
+    char *hex = xmalloc(2 * gtids.len + 1);
+    bytes_hex(gtids, hex);
+    if (maria_number(
+            maria_query(m, job, "SELECT GTID_SUBSET(_ascii x'%s', @@gtid_executed)", hex)) == 0)
+        job_fail(job, ASSENT_SQL_FAILED,
+                 "the server lacks transactions from before the point: restore it again, and "
+                 "replay every binary log");
+    free(hex);
+}
+
 /* The server reports the rollback of a transaction that has written nothing as an error. */
 void maria_discard(struct connection *c, struct job *job)
 {

@@ -102,6 +102,7 @@ void maria_survey(struct connection *c, struct job *job);
 uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
 void maria_write_mark(struct connection *c, uint64_t mark, struct job *job);
 void maria_position(struct connection *c, struct writer *out, struct job *job);
+void maria_check_gtids(struct connection *c, struct bytes gtids, struct job *job);
 void maria_discard(struct connection *c, struct job *job);
 
 /* lock_waits.c */

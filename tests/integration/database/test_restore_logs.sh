@@ -34,17 +34,20 @@ systemctl stop mariadb && systemctl start mariadb # The server no longer needs t
 rm "$(log_with_carol "$WORK/shop/data")"
 typed 'Restore to a point' 2 >"$WORK/replayed" 2>&1
 ok 'a restore of MariaDB that lacks a log is refused' eventually refuses monday 'shop: .*earlier state'
-ok 'all stop cleanly' stop_all
 
 if [ -n "${MYSQL_BIN-}" ]; then
     mysql_tools=$(packaging/conda-server mysql-client 9.6.0)
     cp "$WORK/depot/data"/binlog.[0-9]* "$backup/binlog"
     restore_mysql_backup
     is 'MySQL is restored from rotated logs' "$(typed 'Restore MySQL') $(balance depot carol)" '1 7'
+    accepts_mysql() { said=$(assent point restore monday "$backup/assent" 2>&1); [[ $said = *shop:* && $said != *depot:* ]]; }
+    ok 'Assent accepts it' eventually accepts_mysql
     rm "$(log_with_carol "$backup/binlog")"
     restore_mysql_backup
     is 'its check notices a missing log' "$(typed 'Restore MySQL')" 0
+    ok 'so does Assent' eventually refuses monday 'depot: .*lacks transactions'
 fi
+ok 'all stop cleanly' stop_all
 
 sed -i 's/"ledger"/"eu-ledger"/' "$backup/assent/monday.point"
 is 'a name can contain a hyphen' "$(position eu-ledger.position.timeline)" 1
