@@ -31,6 +31,7 @@ DATABASES, DEADLINE = os.environ["DATABASES"].split(), int(os.environ["DEADLINE"
 PARTICIPANT = dict(zip(DATABASES, os.environ.get("PARTICIPANTS", "").split() or DATABASES, strict=False))
 KEYS = os.environ.get("MEMBER_KEYS")  # If it is set, each member also writes a key under this prefix.
 SQL_ERRORS, HTTP_ERRORS = (psycopg2.Error, pymysql.Error), (OSError, http.client.HTTPException)
+TIMEOUT = os.environ.get("MEMBER_TIMEOUT", "20s")
 SIZE = 8
 sessions = {}
 
@@ -127,7 +128,7 @@ class Member:
             self.ops[-1]["expect_rows"] = 2
 
     def request(self):
-        return "PUT", f"/v1/txn/{self.id}?timeout=20s", json.dumps({"ops": self.ops}).encode()
+        return "PUT", f"/v1/txn/{self.id}?timeout={TIMEOUT}", json.dumps({"ops": self.ops}).encode()
 
     def headers(self, again=True):
         prefer = "assent-combine=true" + (", assent-finish=caller" if self.way in ("own", "bare") else "")
