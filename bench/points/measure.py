@@ -37,7 +37,8 @@ def ratio(points_first: bool) -> float:
 
 result = median(ratio(number % 2 == 0) for number in range(int(rounds)))
 status = json.loads(subprocess.run(["assent", "status", "-o", "json"], stdout=subprocess.PIPE, check=False).stdout)
-held_us, points = max((node.get("database_held_us", 0), node.get("database_points", 0)) for node in status["nodes"])
+counters = [node["counters"] for node in status["nodes"]]
+held_us, points = max((node.get("database_held_us", 0), node.get("database_points", 0)) for node in counters)
 print(f"{'75 ms apart' if place == 'far' else 'On loopback'}: {points} points, a mean pause of "
       f"{held_us / points / 1000:.0f} ms, and {result:.2f} of the throughput")
 if place == "near" and result < REQUIRED_RATIO:
