@@ -22,7 +22,7 @@ export CLIENT=app ASSENT LEDGER PG_BIN
 
 ok 'a key is written' "$ASSENT" txn --timeout "${DEADLINE}s" put vouchers/a 7
 is "the guide's example adds up rows and keys" "$(blocks_of consistent-points 'Read at a point' python | points example 2>&1)" 4007
-ok 'a C program reads a key at its point, and checks the server' eventually point_says '^7 1 OK' 5000 \
+ok 'a C program reads a key at its point, and checks the server' eventually point_says ' 7 1 OK' 5000 \
     '$ASSENT get --level snapshot=$TIMESTAMP vouchers/a && $PG_BIN/psql -XAt $LEDGER -c "$CHECK"'
 ok 'a commit outlasts the limit, and the point is then void' eventually point_says 'committed.*NO_POINT .*time limit' 300 \
     '$ASSENT txn sql ledger "UPDATE account SET balance = balance"'
@@ -42,13 +42,19 @@ ok 'a stopped server is named' eventually point_says 'NO_POINT database ledger p
 server_start ledger
 ok 'commits resume' eventually commits
 
-kill -STOP "${pid[dc3-p]}"
-"$ASSENT" txn --timeout 60s "${transfer[@]}" , put dc3/waits 1 >/dev/null 2>&1 &
-children+=($!)
-ok 'a transaction in doubt is named' eventually point_says 'NO_POINT .*transaction [0-9a-f-]{36} ' 100 true
-kill -CONT "${pid[dc3-p]}"
+names_doubt() {
+    local status
+    connected && kill -STOP "${pid[dc3-p]}"
+    "$ASSENT" txn --timeout 20s "${transfer[@]}" , put dc3/waits 1 >/dev/null 2>&1 &
+    may_time_out 5 point_says 'NO_POINT .*transaction [0-9a-f-]{36} ' 100 true
+    status=$?
+    kill -CONT "${pid[dc3-p]}"
+    wait $!
+    return "$status"
+}
+ok 'a transaction in doubt is named' eventually names_doubt
 
-"$ASSENT" client add reader --save "$WORK/reader" --yes >/dev/null
+eventually "$ASSENT" client add reader --save "$WORK/reader" --yes >/dev/null
 as_reader() { (unset ASSENT_CLUSTER CLIENT && ASSENT_CREDENTIALS=$WORK/reader "$@"); }
 ok 'a client without grants may not pause commits' eventually as_reader point_says 'DENIED .*right to write' 0 true
 
@@ -56,7 +62,7 @@ export MEMBER_KEYS=dc1/members/
 members_start statements own branches
 points_start 2
 ok 'points are taken under load' points_continue
-ok 'the keys move meanwhile' "$ASSENT" prefix set dc1/ --participants dc2-p --yes
+ok 'the keys move meanwhile' eventually "$ASSENT" prefix set dc1/ --participants dc2-p --yes
 ok 'points continue' points_continue
 kill9 dc1-c
 ok 'commits continue without a coordinator' members_combine

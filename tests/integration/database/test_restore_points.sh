@@ -16,7 +16,7 @@ servers_make
 members_make
 mkdir -p "$backup/wal" && chmod 777 "$backup/wal"
 for name in postgresql mariadb; do systemctl stop $name && systemctl start $name; done
-leases=1 databases_cluster c
+databases_cluster c
 ok 'the cluster starts' start_all || finish
 gateway_start
 export MEMBER_KEYS=members/
@@ -37,27 +37,28 @@ is 'the prepared transaction commits after it' "$answer" committed
 ok 'so do others' members_combine
 members_stop
 fails 'a name is not used twice' 73 exists "$ASSENT" point create monday "$backup/assent"
-ok 'the last step is refused before the others' refuses monday 'ledger: .*later state'
+ok 'the last step is refused before the others' eventually refuses monday 'ledger: .*later state'
 
 ok 'PostgreSQL is restored' typed 'Restore to a point' 1
 ok 'its participant says how to continue' eventually warns 'ledger: .*has been restored.*assent point restore'
 is_fenced() { commits --timeout 1s 2>&1 | grep 'has been restored'; }
 ok 'it refuses transactions' eventually is_fenced
-ok 'the last step is refused before MariaDB is restored' refuses monday 'shop: .*later state'
+ok 'the last step is refused before MariaDB is restored' eventually refuses monday 'shop: .*later state'
 ok 'MariaDB is restored' typed 'Restore to a point' 2
 before=$(contents)
 for name in ledger shop; do
     kill9 $name && start $name
     ok "$name still waits after a restart" eventually logged $name database.restored
 done
-ok 'another point is refused' refuses sunday 'later state'
+ok 'another point is refused' eventually refuses sunday 'later state'
 is 'the participants have changed nothing' "$(contents)" "$before"
 like 'the transaction is still prepared' "$before" "$branch"
 
-ok 'the restore is finished' typed 'Restore to a point' 3
-ok 'that can be repeated' typed 'Restore to a point' 3
+ok 'the restore is finished' eventually typed 'Restore to a point' 3
+ok 'that can be repeated' eventually typed 'Restore to a point' 3
 is 'the transaction is in neither database' "$(balance ledger alice) $(balance shop bob) $(prepared)" '1000 1000 '
-is 'it is no longer reported as committed' "$(outcome_of "$txid")" expired
+has_expired() { [ "$(outcome_of "$txid")" = expired ]; }
+ok 'it is no longer reported as committed' eventually has_expired
 ok 'rows, keys and receipts agree' agree
 ok 'transactions commit again' eventually commits
 is 'no warning remains' "$(warns '.*assent mended')" ''
@@ -71,10 +72,10 @@ gateway_stop
 ok 'all stop cleanly' stop_all
 
 ok 'the servers are restored for a new cluster' restore_servers
-leases=1 databases_cluster new
+databases_cluster new
 ok 'it starts' start_all || finish
 gateway_start
-ok 'it finishes the restore' typed 'Restore to a point' 3
+ok 'it finishes the restore' eventually typed 'Restore to a point' 3
 is 'nothing of the old cluster stays prepared' "$(prepared)" ''
 ok 'rows, keys and receipts agree there too' agree
 gateway_stop

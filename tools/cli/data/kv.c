@@ -249,7 +249,7 @@ static int run_get(struct command_call *call)
 #define OUTCOME_ASK_MS 500u
 
 /* Warns if something has interfered with a decided transaction. Returns EXIT_MIXED if it is mixed,
- * EXIT_MAYBE if its keys and one of its databases have been restored since, and otherwise 0. */
+ * EXIT_MAYBE if its keys and one of its databases may have been restored, and otherwise 0. */
 static int interference(assent *db, const assent_txid *id, assent_status status, assent_ts ts)
 {
     struct doubts_query query = {.topic = DOUBT_NAMED, .timeout_ms = OUTCOME_ASK_MS};
@@ -283,6 +283,7 @@ static int interference(assent *db, const assent_txid *id, assent_status status,
             command_fail(0, "outcome: %s, so check its keys", loss_describe(&all.loss[i]).text);
             discarded |= all.loss[i].cause == LOSS_RESTORE && all.loss[i].exact;
         }
+    discarded |= history == NULL; /* A cluster without leases cannot record a restore. */
     free(all.loss);
     blob_unref(history);
     return mixed ? EXIT_MIXED : unsure && discarded ? EXIT_MAYBE : 0;
