@@ -13,7 +13,8 @@ for db in "${databases[@]}"; do
         INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)'
 done
 ledger 'CREATE TABLE slow (pause text DEFAULT pg_sleep(2))'
-leases=1 databases_cluster c
+# Only the leader has the rows that the workload checks. On a busy machine, another coordinator could answer first.
+leases=1 databases_cluster c --coordinators 1
 ok 'the cluster starts' start_all || finish
 
 build_program combining
