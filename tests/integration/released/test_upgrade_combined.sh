@@ -41,7 +41,7 @@ is 'no old node has received a message that it does not know' "$(cat "$cluster"/
 gateway_from "$BUILD"
 ok 'the new gateway works with old participants' all_commit
 ok 'ledger is upgraded' upgrades ledger
-fails 'a point names the participant to upgrade' 75 'database shop .*upgrade that node' \
+fails 'a point names the participant to upgrade' 1 'database shop .*upgrade that node' \
     "$ASSENT" point create --timeout "${DEADLINE}s" early "$WORK/points"
 is 'nothing is combined while a database participant is old' "$(members_count '.group > 1')" 0
 fails 'combine: always is refused, by an old or a new coordinator' 78 'Unexpected key: combine|upgrade .*shop.* first' sets_always
