@@ -9,6 +9,8 @@
 leases=1
 cluster_make removed
 sed -i 's/retention: .*/retention: 8s/; s/txid-skew: .*/txid-skew: 2s/' "$cluster/cluster.yaml"
+# If the other two were down for longer than a lease, dc3-p would become the only replica of '', and the change would wait.
+sed -i '/prefix: ""/,/"dc3-p"/{/"dc3-p"/d}' "$cluster/cluster.yaml"
 cat >>"$cluster/cluster.yaml" <<'YAML'
   - prefix: 'views/'
     participants: [dc1-p, dc2-p, dc3-p]
