@@ -208,4 +208,4 @@ PROGRAMS += $(call if-installed,'libpq >= 14',$(BUILD)/assent-postgresql) \
 all: $(PROGRAMS) $(LIB)
 $(PROGRAMS) $(BUILD)/assent-kafka $(BUILD)/assent-redis: $(VERSION_ARCHIVE)
 
--include $(if $(wildcard $(BUILD)),$(call files,$(BUILD),*.d))
+-include $(if $(wildcard $(BUILD)),$(filter-out $(BUILD)/failed/%,$(call files,$(BUILD),*.d)))
