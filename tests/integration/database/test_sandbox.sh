@@ -29,6 +29,18 @@ fails 'a wrong password is reported' 69 'password authentication failed' \
 fails 'so is a wrong URL' 64 'is not a URL' "${sandbox[@]}" --database sqlite:///bank -- true
 fails 'and a missing command' 127 'cannot run no-such-program' "${sandbox[@]}" -- no-such-program
 
+# The sandbox waits for a stopped server, so its gateway has not started. Its port precedes those of the nodes.
+kill -STOP "${server[ledger]}"
+"${sandbox[@]}" "${both[@]}" -- true &
+waiting=$!
+children+=("$waiting")
+eventually compgen -G "$WORK/tmp/*/ledger.log" >/dev/null
+port=$(($(grep -oP '127\.0\.0\.1:\K\d+' "$WORK"/tmp/*/cluster/cluster.yaml | sort -n | head -n 1) - 1))
+fails "the gateway's port is reserved from the start" 1 'in use' python3 -c "import socket; socket.socket().bind(('127.0.0.1', $port))"
+sleep 22
+kill -CONT "${server[ledger]}"
+ok 'a slow database does not end the sandbox' wait "$waiting"
+
 serve
 ok 'without a command, the gateway answers at the printed URL' answers
 exec 7>&-

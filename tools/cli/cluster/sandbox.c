@@ -20,11 +20,12 @@
 #include "tools/cli/subcommands.h"
 
 #define DATABASES_MAX 32
-#define OWN_NODES     2 /* The coordinator, and the participant for keys. */
-#define PORT_FIRST    10000
-#define PORTS         20000 /* They end below the kernel's range for outgoing connections. */
+#define OWN_NODES     2     /* The coordinator, and the participant for keys. */
+#define PORT_FIRST    61000 /* These ports lie above the kernel's range for outgoing connections. */
+#define PORTS         4000
 #define PAUSE_MS      20
-#define REACH_NS      UINT64_C(10000000000)
+#define REACH_TRIES   50
+#define REACH_NS      UINT64_C(60000000000)
 #define LOG_BYTES_MAX (1u << 20)
 
 enum { OPTION_DATABASE = 256 };
@@ -144,25 +145,38 @@ static int start_daemon(struct sandbox *s, const char *name, const char *passwor
 
 /* ---- the cluster ---- */
 
-static bool is_taken(int port)
+/* Returns a bound socket, or -1 and sets errno. */
+static int bind_port(int port, int shared)
 {
     const struct sockaddr_in at = {.sin_family = AF_INET,
                                    .sin_port = htons((uint16_t)port),
                                    .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return false;
-    const bool taken =
-        bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 && errno == EADDRINUSE;
+        return -1;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &shared, sizeof shared);
+    if (bind(fd, (const struct sockaddr *)&at, sizeof at) == 0)
+        return fd;
     close(fd);
-    return taken;
+    return -1;
+}
+
+/* Returns false if the port is taken. Otherwise a socket stays bound to it until this process ends,
+ * so that other sandboxes skip the port although its daemon has not started yet. */
+static bool reserve(int port)
+{
+    const int probe = bind_port(port, 0);
+    if (probe < 0)
+        return errno != EADDRINUSE;
+    close(probe);
+    return bind_port(port, 1) >= 0;
 }
 
 static int find_ports(int n)
 {
     int first = PORT_FIRST + (int)(random_bits() % PORTS);
     for (int port = first; port < first + n; port++)
-        if (is_taken(port))
+        if (!reserve(port))
             first = port + 1;
     return first;
 }
@@ -199,18 +213,23 @@ static int start_node(struct sandbox *s, const struct cluster_node *node, const 
     return start_daemon(s, node->name, password, argv);
 }
 
-static int reach(const struct sandbox *s, const char *database)
+/* Waits until the participant takes part in a transaction. A wrong setting fails every try at once,
+ * so it uses up the tries long before a slow machine uses up the time. */
+static int reach(const struct sandbox *s, const struct cluster_node *node)
 {
-    const char *const argv[] = {"assent", "txn", "--once", "sql", database, "SELECT 1", NULL};
+    const char *const sql[] = {"assent", "txn", "--once", "sql", node->name, "SELECT 1", NULL};
+    const char *const key[] = {"assent", "txn", "--once", "absent", "sandbox", NULL};
+    const bool database = cluster_has_database(node);
     const uint64_t until = uv_hrtime() + REACH_NS;
-    while (!caught && await(spawn(s, ".command", NULL, argv)) != 0) {
-        if (uv_hrtime() > until) {
-            show_log(s, database);
+    for (int tries = 1; !caught && await(spawn(s, ".command", NULL, database ? sql : key)) != 0;
+         tries++) {
+        if (tries == REACH_TRIES || uv_hrtime() > until) {
+            show_log(s, node->name);
             show_log(s, ".command");
-            return command_fail(EX_UNAVAILABLE, "sandbox: the database '%s' cannot commit",
-                                database);
+            return command_fail(EX_UNAVAILABLE, "sandbox: the %s '%s' cannot commit",
+                                database ? "database" : "participant", node->name);
         }
-        uv_sleep(5 * PAUSE_MS);
+        uv_sleep(10 * PAUSE_MS);
     }
     return 0;
 }
@@ -240,8 +259,9 @@ static int start(struct sandbox *s)
         return rc != 0 ? rc : command_fail(EX_CONFIG, "sandbox: %s", why);
     for (int i = 0; rc == 0 && i < c->nodes; i++)
         rc = start_node(s, &c->node[i], i < OWN_NODES ? NULL : s->password[i - OWN_NODES]);
-    for (int i = OWN_NODES; rc == 0 && i < c->nodes; i++)
-        rc = reach(s, c->node[i].name);
+    for (int i = 0; rc == 0 && i < c->nodes; i++)
+        if (c->node[i].role == ROLE_PARTICIPANT)
+            rc = reach(s, &c->node[i]);
     cluster_free(c);
     const char *const gateway[] = {"assent-gateway", "--listen", s->url + strlen("http://"), NULL};
     return rc != 0 ? rc : start_daemon(s, ".gateway", NULL, gateway);
