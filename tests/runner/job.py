@@ -19,6 +19,8 @@ FAILED = re.compile(r"^\[  FAILED  \] (\d+) test|^(?:scenarios: )?\d+ passed, (\
 NOTES = re.compile(r"^\d+ instructions for.*|(?<= - )skipped: .*|(?<=^# )MySQL is not tested.*", re.M)
 # The variables that change what a test does, and so belong to the command that repeats it.
 SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE"]
+# The exceptions in the details of a failed check.
+EXCEPTIONS = re.compile(r"^    # \s*([\w.]*(?:Error|Exception|Aborted|Refused|Unknown|Mixed)[:(].*)", re.M)
 CLEANUP_SECONDS = 60
 REPORT_START = "runtime error: |(ERROR|WARNING): [A-Za-z]+Sanitizer|Sanitizer has encountered"
 
@@ -116,11 +118,12 @@ class Job:
         return f"{self.test.label:44} {self.passed:5} checks {times}"
 
     def cause(self) -> list[str]:
-        """Returns the first failed checks, and the start of a sanitizer's report from any of the test's files."""
-        checks = re.findall(r"^not ok .*", (self.folder / "output").read_text(errors="replace"), re.M)
+        """Returns the first failed checks and exceptions, and the start of a sanitizer's report from any file."""
+        output = (self.folder / "output").read_text(errors="replace")
+        checks = re.findall(r"^not ok .*", output, re.M)
         search = ["grep", "-rhIE", "-m1", "-A12", REPORT_START, str(self.folder)]
         report = subprocess.run(search, capture_output=True, text=True, errors="replace", check=False).stdout
-        return checks[:3] + report.splitlines()[:13]
+        return checks[:3] + list(dict.fromkeys(EXCEPTIONS.findall(output)))[:5] + report.splitlines()[:13]
 
     def advice(self) -> str:
         """The cause is repeated here, because a CI service may keep only the end of the output."""
