@@ -9,6 +9,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "clients/c/admin.h"
+#include "lib/cluster/loss.h"
 #include "lib/wire/random.h"
 
 #define HOLD_US   5000000u
@@ -31,6 +33,7 @@ struct bookmark {
     assent_ts position;
     uint64_t began_us; /* to write it */
     bool is_new;
+    bool was_stored;    /* The first position came from the key. */
     bool lost;          /* the right: as a rule another one has taken over */
     int refused_rc;     /* not 0: it is lost as the cluster has refused to write, which was said */
     struct blob **gone; /* to be removed: so many now, the others when the position is past them */
@@ -148,7 +151,8 @@ int bookmark_open(const struct command_call *call, const char *key, assent_ts *p
         k->position = *position != 0 ? *position : assent_now(k->db);
         k->is_new = true;
         feed = 0;
-        if (k->value[0] != '\0' && !value_read(k->value, &k->position, &feed, &k->is_new))
+        k->was_stored = k->value[0] != '\0';
+        if (k->was_stored && !value_read(k->value, &k->position, &feed, &k->is_new))
             return command_fail(EX_DATAERR,
                                 "%s: the value of %s is not a feed position; use another key",
                                 call->command->name, key);
@@ -198,6 +202,40 @@ static bool bookmark_renew(struct bookmark *k)
 bool bookmark_is_new(const struct bookmark *k)
 {
     return k->is_new;
+}
+
+/* Returns whether the key was restored from a backup that was taken after the position. */
+static bool was_restored(const struct bookmark *k)
+{
+    struct blob *history = NULL;
+    bool restored = false;
+    if (admin_view(k->db)->map->number > 1)
+        admin_history(k->db, 0, &history);
+    const struct losses_recorded all = loss_read_all(blob_bytes(history));
+    for (size_t i = 0; i < all.n; i++)
+        restored |= all.loss[i].cause == LOSS_RESTORE &&
+                    all.loss[i].from_ms >= hlc_to_ms(k->position) &&
+                    loss_may_cover(&all.loss[i], bytes_of_text(k->key));
+    free(all.loss);
+    blob_unref(history);
+    return restored;
+}
+
+/* If the backup is this cluster's own, the key already existed here at the time of the position. */
+bool bookmark_is_foreign(const struct bookmark *k)
+{
+    assent_list *list = NULL;
+    if (k == NULL || !k->was_stored || !was_restored(k))
+        return false;
+    const assent_read_options then = {.level = ASSENT_SNAPSHOT, .snapshot = k->position};
+    const assent_status status = assent_get_with(k->db, k->key, strlen(k->key), &then, &list);
+    assent_list_free(list);
+    if (status != ASSENT_OK)
+        command_fail(0,
+                     "%s: the position at %s was restored from a backup, and this cluster does not "
+                     "have the changes that followed it",
+                     k->call->command->name, k->key);
+    return status != ASSENT_OK;
 }
 
 bool bookmark_holds(struct bookmark *k)

@@ -17,6 +17,9 @@ int bookmark_open(const struct command_call *call, const char *key, assent_ts *p
                   struct bookmark **out);
 /* Whether events may wait that were committed before there was a position: they come first. */
 bool bookmark_is_new(const struct bookmark *k);
+/* Returns whether a restore has brought the position from another cluster, and then says so. The
+ * caller must begin with a gap. It blocks, and returns false for NULL. */
+bool bookmark_is_foreign(const struct bookmark *k);
 /* Whether it has the right, for some seconds more: renews that if need be. False: another one has
  * taken over, or nobody can be asked. */
 bool bookmark_holds(struct bookmark *k);

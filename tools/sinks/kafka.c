@@ -663,6 +663,7 @@ static int run(struct sink *s)
                                              .prefix = s->prefix,
                                              .prefixes = s->prefixes,
                                              .since = s->since,
+                                             .anew = bookmark_is_foreign(s->bookmark),
                                              .events = s->bookmark != NULL &&
                                                        bookmark_is_new(s->bookmark),
                                              .pulse_ms = 250,

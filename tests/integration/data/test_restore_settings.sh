@@ -14,7 +14,14 @@ END
 "$ASSENT" client init reports >/dev/null
 ok 'the first cluster starts' start_all || finish
 eventually "$ASSENT" put orders/1 paid >/dev/null
+# The feed ends at a new commit. It has no gap unless its position is foreign, because this prefix has one replica.
+feed_all() { "$ASSENT" feed dc1/ --keep dc1/position --until "$(eventually "$ASSENT" txn put dc1/last 1 -o json | grep -oP '"timestamp": ?\K\d+')"; }
+ok 'a feed stores its position' eventually feed_all
+ok 'and advances it' eventually feed_all
 ok 'a backup is taken' eventually "$ASSENT" backup "$WORK/backups"
+ok 'the feed advances again' eventually feed_all
+ok 'the backup is restored in place' eventually "$ASSENT" restore --replace --prefix dc1/ "$WORK/backups"
+ok 'the feed continues without a gap' eventually feed_all
 stop_all
 
 leases=1 cluster_make small --datacenters 1
@@ -27,6 +34,10 @@ ok 'a new cluster starts' start_all || finish
 differences() { "$ASSENT" restore -o json "$WORK/backups" | jq -r '.settings_that_differ | join("; ")'; }
 is 'a restore of keys lists the other settings' "$(differences)" \
     "client reports is missing; the placement of 'orders/' is missing; the placement of 'stock/' is missing; service seats is missing"
+
+fails 'a feed does not continue from the position of another cluster' 3 'restored from a backup' feed_all
+fails 'it resynchronizes if it may' 0 '"gap"' "$ASSENT" feed dc1/ --keep dc1/position --count 1
+"$ASSENT" restore --replace "$WORK/backups" >/dev/null
 
 restore_start() {
     : >"$WORK/restored"

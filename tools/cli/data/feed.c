@@ -272,6 +272,7 @@ static int run(struct command_call *call)
                                    .gap = repairs ? gap : NULL};
     own->call = call;
     int rc = own->keep == NULL ? 0 : bookmark_open(call, own->keep, &config.since, &own->bookmark);
+    config.anew = rc == 0 && bookmark_is_foreign(own->bookmark);
     config.events = own->bookmark != NULL && bookmark_is_new(own->bookmark);
     if (own->until != 0 && (assent_ts)own->until < config.since)
         own->until = (int64_t)config.since; /* The last position must not precede the first. */
