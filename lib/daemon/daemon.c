@@ -177,6 +177,8 @@ static void send_message(void *arg, struct addr to, struct msg *m)
     crashpoint("before-send", msg_name(m->type));
     if (m->type == MSG_RESULT && to.node == 0)
         count_result(d, m);
+    if (m->type == MSG_VOTE)
+        figures_vote(&d->figures, m, to.node, now_us());
     struct msg *older = NULL;
     if (m->type == MSG_MAP_CHOSEN && to.node == 0)
         older = d->role->map_for_client(d->role->arg, m, transport_understood(d->transport, to));

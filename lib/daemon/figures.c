@@ -83,6 +83,12 @@ void figures_result(struct figures *f, const struct msg *m, uint32_t floor_us, u
         f->ended[r->status]++;
 }
 
+void figures_vote(struct figures *f, const struct msg *m, node_id to, uint64_t now_us)
+{
+    if (to == m->head.home.node && m->vote.sync_us > 0)
+        recent_add(&f->syncs, now_us, m->vote.sync_us);
+}
+
 void figures_feed(struct figures *f, hlc_ts since, uint64_t wall_ms, uint64_t now_us)
 {
     struct figures_feed *kept = &f->feed[span_of(now_us) % FIGURES_FEED_SPANS];
@@ -140,6 +146,9 @@ static void say_slowest(const struct figures *f, uint64_t now_us, struct writer 
 void figures_say(const struct figures *f, enum role role, uint64_t now_us, struct writer *text)
 {
     if (role == ROLE_PARTICIPANT) {
+        const struct recent_sum syncs = recent_total(&f->syncs, now_us);
+        writer_format(text, "recent_votes %" PRIu64 "\nrecent_votes_sync_us %" PRIu64 "\n", syncs.n,
+                      syncs.us);
         say_feeds(f, now_us, text);
         return;
     }

@@ -3,6 +3,7 @@
 #ifndef LIB_DAEMON_FIGURES_H
 #define LIB_DAEMON_FIGURES_H
 
+#include "lib/base/recent.h"
 #include "lib/protocol/figures.h"
 #include "lib/protocol/msg.h"
 
@@ -44,10 +45,13 @@ struct figures {
     struct figures_feed {
         uint64_t at_us, lag_ms;
     } feed[FIGURES_FEED_SPANS];
+    struct recent syncs; /* A participant's time to make each vote durable. */
 };
 
 /* A RESULT that goes to a client. floor_us: the round trip to its farthest participant. */
 void figures_result(struct figures *f, const struct msg *m, uint32_t floor_us, uint64_t now_us);
+/* Counts a VOTE that a participant sends to the node `to`. */
+void figures_vote(struct figures *f, const struct msg *m, node_id to, uint64_t now_us);
 /* A client's feed asks for what was committed after `since`. */
 void figures_feed(struct figures *f, hlc_ts since, uint64_t wall_ms, uint64_t now_us);
 /* Appends the lines of a node in this role. */

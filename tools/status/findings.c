@@ -91,7 +91,7 @@ static void look_at_server(const struct patient *p)
                      service ? "service" : "database", p->node->name, sum_us / votes / 1000);
 }
 
-/* As the coordinators have heard it with the votes. */
+/* For a released participant, only the coordinators' totals since their start are available. */
 static void look_at_syncs(const struct patient *p)
 {
     uint64_t votes = 0, sum_us = 0;
@@ -106,6 +106,9 @@ static void look_at_syncs(const struct patient *p)
         votes = p->own->own_votes;
         sum_us = p->own->own_votes_sync_us;
         look_at_server(p);
+    } else if (p->own->has.recent_votes) {
+        votes = p->own->recent_votes;
+        sum_us = p->own->recent_votes_sync_us;
     }
     if (votes >= SYNCS_COUNTED && sum_us / votes >= SYNC_SLOW_US)
         findings_add(p->all, false, "syncs",

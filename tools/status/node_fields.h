@@ -63,6 +63,8 @@
     X(own_votes_sync_us)                                                                           \
     X(reads)                                                                                       \
     X(reads_waiting)                                                                               \
+    X(recent_votes)                                                                                \
+    X(recent_votes_sync_us)                                                                        \
     X(recoveries)                                                                                  \
     X(recovering)                                                                                  \
     X(replicas_away)                                                                               \

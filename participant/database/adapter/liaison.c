@@ -393,10 +393,11 @@ void liaison_status(const struct liaison *l, struct writer *text)
 {
     char line[160];
     int warnings = 0;
+    const struct recent_sum server = recent_total(&l->votes.server, l->now_us);
     writer_format(text,
                   "own_votes %" PRIu64 "\nown_votes_server_us %" PRIu64
                   "\nown_votes_sync_us %" PRIu64 "\n",
-                  l->votes.n, l->votes.server_us, l->votes.sync_us);
+                  server.n, server.us, recent_total(&l->votes.sync, l->now_us).us);
     writer_format(text, "breaker_open %d\nbreaker_refused %" PRIu64 "\n", breaker_is_open(l),
                   l->breaker.refused);
     if (is_service(l)) {

@@ -540,9 +540,8 @@ void part_store(struct liaison *l, struct part *p)
 void part_stored(struct liaison *l, struct part *p, const struct event *e)
 {
     struct event stored = *e;
-    l->votes.n++;
-    l->votes.server_us += p->ran_us - p->queued_us;
-    l->votes.sync_us += l->now_us - p->ran_us;
+    recent_add(&l->votes.server, l->now_us, p->ran_us - p->queued_us);
+    recent_add(&l->votes.sync, l->now_us, l->now_us - p->ran_us);
     stored.stored.results = p->results;
     liaison_tell_core(l, stored);
     blob_unref(p->results);

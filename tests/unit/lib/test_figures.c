@@ -100,6 +100,23 @@ static void the_lag_of_feeds_is_the_greatest_of_the_last_minute(void **state)
     assert_false(says(ROLE_PARTICIPANT, 90 * SECOND, "feed_lag_ms"));
 }
 
+static void a_slow_sync_counts_once_and_for_at_most_five_minutes(void **state)
+{
+    (void)state;
+    struct msg *m = msg_new(MSG_VOTE, NULL);
+    m->head.home.node = 1;
+    m->vote.sync_us = 9000;
+    figures_vote(&figures, m, 1, SECOND);
+    figures_vote(&figures, m, 2, SECOND);
+    m->vote.sync_us = 5;
+    figures_vote(&figures, m, 1, 200 * SECOND);
+    assert_true(says(ROLE_PARTICIPANT, 299 * SECOND, "votes 2\nrecent_votes_sync_us 9005\n"));
+    figures_vote(&figures, m, 1, 300 * SECOND);
+    assert_true(says(ROLE_PARTICIPANT, 300 * SECOND, "votes 2\nrecent_votes_sync_us 10\n"));
+    assert_true(says(ROLE_PARTICIPANT, 600 * SECOND, "votes 0\nrecent_votes_sync_us 0\n"));
+    msg_unref(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +124,7 @@ int main(void)
         cmocka_unit_test_setup(a_bucket_includes_its_bound_and_the_last_has_no_bound, fresh),
         cmocka_unit_test_setup(the_commit_farthest_above_its_floor_is_kept_for_five_minutes, fresh),
         cmocka_unit_test_setup(the_lag_of_feeds_is_the_greatest_of_the_last_minute, fresh),
+        cmocka_unit_test_setup(a_slow_sync_counts_once_and_for_at_most_five_minutes, fresh),
     };
     return cmocka_run_group_tests_name("figures", tests, NULL, NULL);
 }

@@ -48,6 +48,8 @@ static void what_a_node_says_is_judged(void **state)
         {P1, "storage_stalled_ms 5000" WELL, "problem: the disk of p1"},
         {C1, "\nvotes.5 100 1 1 3000000" WELL, "advice: p2 takes 30 ms"},
         {C1, "\nvotes.5 100 3000000 3000000 1" WELL, NULL},
+        {P1, "recent_votes 100\nrecent_votes_sync_us 3000000" WELL, "advice: p1 takes 30 ms"},
+        {P1, "recent_votes 0\nrecent_votes_sync_us 0" WELL, NULL},
         {C1, "\nvotes.5 2 1 1 3000000" WELL, NULL},
         {P1, "file_system 16914836" WELL, "problem: the data directory of p1 is on tmpfs"},
         {P1, "file_system 2435016766" WELL, "advice: the data directory of p1 is on btrfs"},
