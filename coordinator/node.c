@@ -180,14 +180,19 @@ static bool are_neighbors(void *arg, node_id a, node_id b)
     return x != NULL && y != NULL && x->datacenter == y->datacenter;
 }
 
-static void note_full_disks(const struct coordinator_node *n, const struct map *next,
-                            struct writer *text)
+/* Adds a line that begins with `words`, and lists the dropped replicas that have the fault. */
+static void note_disks(const struct coordinator_node *n, const struct map *next, const char *words,
+                       bool (*has_fault)(const struct coordinator *, node_id), struct writer *text)
 {
+    const size_t start = text->len;
     for (int i = 0; i < n->cluster->nodes; i++) {
         const struct cluster_node *node = &n->cluster->node[i];
-        if (next->closed_at[node->id] == next->number &&
-            coordinator_hears_no_room(n->core, node->id))
-            writer_format(text, "%s%s", text->len == 0 ? MAP_FULL_DISK_WORDS : ", ", node->name);
+        if (next->closed_at[node->id] != next->number || !has_fault(n->core, node->id))
+            continue;
+        if (text->len == start)
+            writer_format(text, "%s%s%s", start == 0 ? "" : "\n", words, node->name);
+        else
+            writer_format(text, ", %s", node->name);
     }
 }
 
@@ -208,8 +213,10 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
     writer_raw(&text, restore.data, restore.len);
     if (next->cause == MAP_FAILOVER)
         loss_write_failover(&text, cluster, now, next);
-    if (next->cause == MAP_LOST)
-        note_full_disks(arg, next, &text);
+    if (next->cause == MAP_LOST) {
+        note_disks(arg, next, MAP_FULL_DISK_WORDS, coordinator_hears_no_room, &text);
+        note_disks(arg, next, "hung disk: ", coordinator_hears_hung_disk, &text);
+    }
     cluster_changes(cluster, described, now, next, &text);
     change.text = writer_view(&text);
     struct blob *all = abandoned_history_add(cluster, described, now, next, change);

@@ -126,6 +126,8 @@ const struct rollback *coordinator_rollback(const struct coordinator *c, node_id
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us);
 /* Whether the participant is heard, and reports that its disk is full. */
 bool coordinator_hears_no_room(const struct coordinator *c, node_id participant);
+/* Whether the participant has reported a hung disk since it was last heard. */
+bool coordinator_hears_hung_disk(const struct coordinator *c, node_id participant);
 /* The participants that have never asked for a lease, where all must before the map can change. */
 struct node_set coordinator_unleased(const struct coordinator *c);
 

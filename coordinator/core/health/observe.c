@@ -213,6 +213,13 @@ bool health_assess(struct coordinator *c)
     return changed;
 }
 
+bool coordinator_hears_hung_disk(const struct coordinator *c, node_id participant)
+{
+    const struct health_node *n = &c->health.node[participant];
+    return c->is_participant[participant] && n->last.kind == TROUBLE_STALLED_DISK &&
+           n->last_us >= c->maps.heard_us[participant];
+}
+
 struct node_trouble coordinator_trouble(const struct coordinator *c, node_id node, uint64_t now_us)
 {
     const struct health_node *n = &c->health.node[node];

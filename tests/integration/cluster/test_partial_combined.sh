@@ -101,6 +101,7 @@ ok 'the feed continues at the other replicas' eventually has m.feed '"m/moved"'
 touch "$WORK/hung.dc2-p"
 ok 'status recommends the follower whose disk works' eventually prints "'f/'.*'assent failover dc3'" status
 fails 'and so does a failover to the other one' 64 "'assent failover dc3'" run dc2 failover --yes dc2 f/
+ok 'the history names a hung disk' eventually prints '^  hung disk: dc[12]-p' map --history
 rm "$WORK/hung.dc2-p"
 promote() {
     run dc3 failover --yes dc3 f/ 2>&1 | tee "$WORK/promoted" | grep -q '^done'
