@@ -93,6 +93,8 @@ forced=$(at_terminal "$(written 'assent force')" 'to do it: ' " $id \n")
 like 'one is forced, with its id typed' "$forced" 'dc1-p: committed by force' 'dc2-p: committed by force'
 as_shown disaster-recovery 'Force an outcome' 1 "$forced"
 ok 'its keys are free' has dc1/a 70
+is 'a file has them, and nothing from the refused commands' \
+    "$(jq -r '.txid, .participants[].keys[].key' "$XDG_STATE_HOME/assent/forced.jsonl" | xargs)" "$id dc1/a dc2/a"
 ok 'the same again does no harm' step 'assent force'
 ok 'the rest is forced by a script' step 'assent indoubt --limit'
 ok 'nothing is in doubt any more' in_doubt 0

@@ -3,10 +3,17 @@
  * is, and again afterwards. */
 #include "tools/cli/repair/force.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "lib/system/file.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
+#include "tools/common/state_dir.h"
 
 enum { OPTION_CONFIRM = 0x100 };
 
@@ -90,10 +97,37 @@ static int force_at(const struct command_call *call, assent *db, const struct tx
     return rc;
 }
 
+/* The nodes forget the keys of a transaction when it ends. A recovery must not depend on this
+ * machine's disk, so a failure is only reported. */
+static void save_keys(const struct command_call *call, const struct doubts *d,
+                      const struct evidence *e)
+{
+    char path[PATH_MAX] = "forced.jsonl";
+    struct writer line = {0};
+    json_t *json = doubt_json(d, e, true);
+    char *text = json_dumps(json, JSON_COMPACT);
+    writer_raw(&line, text, strlen(text));
+    writer_u8(&line, '\n');
+    const int fd = state_dir_path("forced.jsonl", true, path, sizeof path)
+                       ? open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600)
+                       : -1;
+    if (fd < 0 || !file_write_all(fd, writer_view(&line)) || fsync(fd) != 0)
+        command_fail(0,
+                     "%s: cannot add the transaction's keys to %s (%s), so save them yourself: %s",
+                     call->command->name, path, strerror(errno), text);
+    if (fd >= 0)
+        close(fd);
+    writer_free(&line);
+    free(text);
+    json_decref(json);
+}
+
 int force_transaction(const struct command_call *call, assent *db, const struct doubts *d,
                       const struct evidence *e, enum outcome_kind outcome)
 {
     int rc = judge(call, d, e, outcome);
+    if (rc == 0)
+        save_keys(call, d, e);
     struct blob *order =
         force_encode(&e->head.txid, &(struct outcome){outcome, e->commit_ts, ASSENT_OK});
     for (int i = 0; i < e->parts && rc == 0; i++) {
@@ -162,7 +196,9 @@ const struct command command_force = {
               "transaction id. It refuses (exit status 1) if a majority of the coordinators "
               "responds, or if a node knows a different outcome. If the coordinators later turn "
               "out to have decided otherwise, the transaction is permanently reported as mixed (a "
-              "heuristic mixed outcome). The command requires an admin client.",
+              "heuristic mixed outcome). The command adds the transaction's keys to "
+              "$XDG_STATE_HOME/assent/forced.jsonl (by default under ~/.local/state), and requires "
+              "an admin client.",
     .connects = true,
     .options = options,
     .option = option,

@@ -15,6 +15,8 @@
 
 #include <histedit.h>
 
+#include "tools/common/state_dir.h"
+
 #define HISTORY_LINES 1000
 
 struct shell_edit {
@@ -201,24 +203,6 @@ static unsigned char complete(EditLine *el, int character)
 
 /* ---- history ---- */
 
-/* $XDG_STATE_HOME/assent/shell_history or ~/.local/state/assent/shell_history, its folders made. */
-static bool history_path(char *out, size_t size)
-{
-    const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-    int len = state != NULL && *state == '/' ? snprintf(out, size, "%s/assent/shell_history", state)
-              : home != NULL && *home == '/'
-                  ? snprintf(out, size, "%s/.local/state/assent/shell_history", home)
-                  : -1;
-    if (len < 0 || (size_t)len >= size)
-        return false;
-    for (char *slash = strchr(out + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        mkdir(out, 0700);
-        *slash = '/';
-    }
-    return true;
-}
-
 static void enter(struct shell_edit *e, const char *line)
 {
     HistEvent event;
@@ -245,7 +229,7 @@ static void history_load(struct shell_edit *e)
     size_t cap = 0;
     ssize_t len;
     int lines = 0, copy;
-    if (!history_path(path, sizeof path))
+    if (!state_dir_path("shell_history", true, path, sizeof path))
         return;
     e->file = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     copy = e->file < 0 ? -1 : dup(e->file);

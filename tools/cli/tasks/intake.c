@@ -5,6 +5,7 @@
 
 #include "lib/system/file.h"
 #include "lib/wire/hash.h"
+#include "tools/common/state_dir.h"
 
 #define TTL_MS_DEFAULT (15u * 60 * 1000)
 #define FORMAT         1
@@ -131,12 +132,10 @@ static bool read_file(struct intake *in)
     return good;
 }
 
-/* The XDG Base Directory Specification ignores a relative path in its variables. */
 static bool find_path(struct intake *in, const struct command_call *call, struct bytes scope)
 {
-    char name[2 * 12 + 1];
+    char name[2 * 12 + 1], file[sizeof name + sizeof ".json"];
     struct writer task = {0};
-    const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
     writer_bytes(&task, scope);
     writer_bytes(&task, bytes_of_text(call->command->name));
     for (int i = 0; i < call->words; i++)
@@ -145,11 +144,8 @@ static bool find_path(struct intake *in, const struct command_call *call, struct
         hash_of((struct bytes[]){writer_view(&task), writer_view(&in->signature)}, 2);
     writer_free(&task);
     bytes_hex(bytes_of(hash.b, sizeof name / 2), name);
-    if (state != NULL && *state == '/')
-        snprintf(in->path, sizeof in->path, "%s/assent/%s.json", state, name);
-    else if (home != NULL && *home != '\0')
-        snprintf(in->path, sizeof in->path, "%s/.local/state/assent/%s.json", home, name);
-    return in->path[0] != '\0';
+    snprintf(file, sizeof file, "%s.json", name);
+    return state_dir_path(file, false, in->path, sizeof in->path);
 }
 
 int intake_load(struct intake *in, const struct change *c, struct bytes scope)
