@@ -496,10 +496,11 @@ static void find_unheard(struct seen *s)
             struct wait *w = add(s);
             w->node = node->name;
             since(w, s->silent_ms[node->id]);
-            put(w,
-                "%s runs, and no coordinator has heard it since %s: look for peer.refused and "
-                "peer.unreachable in its log and in theirs",
-                node->name, w->since);
+            const bool missed = node_of(s, node->id)->map / MAP_ERA < map_era(s->view->map->number);
+            put(w, "%s runs, and no coordinator has heard it since %s: %s", node->name, w->since,
+                missed ? "it has missed a recovery, so run 'assent rescue' to give it the new "
+                         "coordinators"
+                       : "look for peer.refused and peer.unreachable in its log and in theirs");
         }
         if (node_of(s, node->id)->disk_full != 0) {
             struct wait *w = add(s);

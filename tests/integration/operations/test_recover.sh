@@ -18,6 +18,7 @@ assent map --save next.yaml && echo '  - {prefix: "fast/", participants: [ams-p,
 ok 'a prefix commits at a majority' assent apply --yes next.yaml
 rm next.yaml
 bank_start account/ fast/
+fails 'there is no recovery to pass on' 64 'name the FILE' assent rescue
 fails 'a cluster with a quorum needs no recovery' 0 '^nothing to change' assent cluster recover fra lhr
 
 # Stopped coordinators keep their connections, so the next transactions are prepared and never decided.
@@ -41,6 +42,8 @@ bank_stop
 
 # ---- all coordinators are lost ----
 
+ok 'a participant without keys is added' run_task 'assent node add ams participant 10.1.0.7 --name late'
+halt 10.1.0.7:7100
 assent map --save old.yaml >/dev/null
 for host in 10.1.0.5 10.2.0.7 10.3.0.7; do
     signal_coordinator KILL $host
@@ -50,6 +53,9 @@ ok 'recover without any coordinator' \
     run_task 'assent cluster recover ams-c=10.1.0.6 fra-c=10.2.0.6 lhr-c=10.3.0.6 --cluster old.yaml'
 like 'the command says that its cluster file is outdated' "$(cat said)" 'old.yaml names none of the present'
 ok 'the cluster commits' assent txn add account/0 -1 , add fast/0 1
+join_at 10.1.0.7:7100 'assent up assent-data'
+ok 'status knows that a returning participant has missed the recovery' eventually shows "late runs.*'assent rescue'" assent status
+ok 'that command needs no file' assent rescue
 ok 'and the doctor finds no problem' eventually assent doctor
 
 # ---- the majority returns while the command waits for the machines ----

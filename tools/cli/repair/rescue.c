@@ -31,7 +31,8 @@ struct rescue_call {
     const struct admin_login *next_login; /* The client that connects with the new one. */
     const char *file;                     /* The name of the new one, for messages. */
     bool quiet;                           /* Another command asks, and reports the result. */
-    struct node_set restored;             /* These coordinators were rolled back. */
+    bool passes_on;           /* It only passes the active map to nodes that missed a rescue. */
+    struct node_set restored; /* These coordinators were rolled back. */
     struct writer text;
     assent *before;            /* by the cluster file that was in use */
     assent *next;              /* by the new one: it reaches the new coordinators */
@@ -351,6 +352,8 @@ static int finish(const struct command_call *call)
         return rc;
     if (rc == 0 && call->output == OUTPUT_JSON)
         command_json_print(json_pack("{s:I, s:b}", "map", (json_int_t)own->map->number, "done", 1));
+    else if (rc == 0 && own->passes_on)
+        printf("done: all nodes that answer have map %u\n", own->map->number);
     else if (rc == 0)
         printf("done: %s is active, with map %u. Give it to the applications that use a "
                "cluster file\n",
@@ -380,13 +383,17 @@ static int rescue(const struct command_call *call)
     if (rc == 0)
         rc = look_first(call);
     const bool in_place = !node_set_empty(&own->restored);
-    if (rc == 0 && in_place && own->newest->text != NULL)
+    if (rc == 0 && (in_place || own->passes_on) && own->newest->text != NULL)
         rc = take_newest_file(call);
     if (rc != 0)
         return rc;
     if (!in_place && map_era(own->newest->number) > 0 &&
         bytes_equal(blob_bytes(own->newest->text), writer_view(&own->text)))
         own->map = map_copy(own->newest);
+    else if (own->passes_on)
+        rc = command_fail(EX_USAGE,
+                          "rescue: no node that answers knows of an earlier recovery: name the "
+                          "FILE with the new coordinators, or use 'assent cluster recover'");
     else if ((rc = begin(call)) == 0)
         task_step("RESCUE_BEGUN");
     return rc == 0 ? finish(call) : rc;
@@ -438,10 +445,15 @@ static int run(struct command_call *call)
     struct rescue_call *own = call->own;
     struct admin_login login = {0}, next_login = {0};
     struct command_call with_next = *call;
-    with_next.cluster_file = own->file = call->word[0];
-    int rc = file_read(own->file, MAP_TEXT_MAX, "the cluster file", &own->text, why, sizeof why)
+    own->passes_on = call->words == 0;
+    if (!own->passes_on)
+        with_next.cluster_file = own->file = call->word[0];
+    int rc = own->passes_on || file_read(own->file, MAP_TEXT_MAX, "the cluster file", &own->text,
+                                         why, sizeof why)
                  ? command_login(call, &login)
                  : command_fail(EX_NOINPUT, "rescue: %s", why);
+    if (rc == 0 && own->passes_on)
+        writer_raw(&own->text, login.text->data, login.text->len);
     if (rc == 0 && login.credentials == NULL)
         rc = command_login(&with_next, &next_login);
     own->login = &login;
@@ -456,15 +468,15 @@ static int run(struct command_call *call)
 
 const struct command command_rescue = {
     .name = "rescue",
-    .words = "FILE",
-    .words_min = 1,
+    .words = "[FILE]",
     .words_max = 1,
     .summary = "Recover from the permanent loss of a majority of coordinators",
     .detail = "FILE is a copy of the cluster file in which each lost coordinator has keys: "
               "[\"lost:ITS KEY\", new]. Create the new coordinators with 'assent node init' and "
               "start them before you run this command. The command refuses (exit status 1) if a "
               "majority of the coordinators responds, or if a transaction is in doubt. The "
-              "participants keep their data. The command requires an admin client.",
+              "participants keep their data. Without FILE, the command tells the participants that "
+              "missed a recovery about the new coordinators. It requires an admin client.",
     .connects = true,
     .options = options,
     .option = option,
