@@ -24,8 +24,8 @@
 #define PORT_FIRST    61000 /* These ports lie above the kernel's range for outgoing connections. */
 #define PORTS         4000
 #define PAUSE_MS      20
-#define REACH_TRIES   50
 #define REACH_NS      UINT64_C(60000000000)
+#define FAULTY_NS     UINT64_C(10000000000)
 #define LOG_BYTES_MAX (1u << 20)
 
 enum { OPTION_DATABASE = 256 };
@@ -213,23 +213,22 @@ static int start_node(struct sandbox *s, const struct cluster_node *node, const 
     return start_daemon(s, node->name, password, argv);
 }
 
-/* Waits until the participant takes part in a transaction. A wrong setting fails every try at once,
- * so it uses up the tries long before a slow machine uses up the time. */
+/* Waits until the participant takes part in a transaction. The wait is shorter if it has reported a problem of its database, because the machine is not merely slow then. */
 static int reach(const struct sandbox *s, const struct cluster_node *node)
 {
     const char *const sql[] = {"assent", "txn", "--once", "sql", node->name, "SELECT 1", NULL};
     const char *const key[] = {"assent", "txn", "--once", "absent", "sandbox", NULL};
     const bool database = cluster_has_database(node);
-    const uint64_t until = uv_hrtime() + REACH_NS;
-    for (int tries = 1; !caught && await(spawn(s, ".command", NULL, database ? sql : key)) != 0;
-         tries++) {
-        if (tries == REACH_TRIES || uv_hrtime() > until) {
+    const uint64_t began = uv_hrtime();
+    while (!caught && await(spawn(s, ".command", NULL, database ? sql : key)) != 0) {
+        if (uv_hrtime() - began >
+            (has_logged(s, node->name, "warn: database.") ? FAULTY_NS : REACH_NS)) {
             show_log(s, node->name);
             show_log(s, ".command");
             return command_fail(EX_UNAVAILABLE, "sandbox: the %s '%s' cannot commit",
                                 database ? "database" : "participant", node->name);
         }
-        uv_sleep(10 * PAUSE_MS);
+        uv_sleep(5 * PAUSE_MS);
     }
     return 0;
 }
