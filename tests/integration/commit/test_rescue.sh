@@ -94,7 +94,7 @@ like 'one is forced, with its id typed' "$forced" 'dc1-p: committed by force' 'd
 as_shown disaster-recovery 'Force an outcome' 1 "$forced"
 ok 'its keys are free' has dc1/a 70
 is 'a file has them, and nothing from the refused commands' \
-    "$(jq -r '.txid, .participants[].keys[].key' "$XDG_STATE_HOME/assent/forced.jsonl" | xargs)" "$id dc1/a dc2/a"
+    "$(jq -r '.txid, .participants[].keys[].key' "$XDG_STATE_HOME/assent/forced.jsonl" | xargs)" "$id dc1/a dc2/a dc2/hidden-name"
 ok 'the same again does no harm' step 'assent force'
 ok 'the rest is forced by a script' step 'assent indoubt --limit'
 ok 'nothing is in doubt any more' in_doubt 0

@@ -126,7 +126,10 @@ int force_transaction(const struct command_call *call, assent *db, const struct 
                       const struct evidence *e, enum outcome_kind outcome)
 {
     int rc = judge(call, d, e, outcome);
-    if (rc == 0)
+    bool has_keys = false; /* Only an admin client sees them. */
+    for (int i = 0; i < e->parts; i++)
+        has_keys |= e->part[i].account.locks_told > 0;
+    if (rc == 0 && has_keys)
         save_keys(call, d, e);
     struct blob *order =
         force_encode(&e->head.txid, &(struct outcome){outcome, e->commit_ts, ASSENT_OK});
