@@ -80,4 +80,15 @@ is 'nothing of the old cluster stays prepared' "$(prepared)" ''
 ok 'rows, keys and receipts agree there too' agree
 gateway_stop
 ok 'it stops cleanly' stop_all
+
+# After a recorded restore, only its database can confirm a later commit.
+leases=1 databases_cluster recorded --datacenters 1
+ok 'a cluster with leases starts' start_all || finish
+ok 'its keys are backed up' eventually "$ASSENT" backup "$WORK/keys"
+txid=$(eventually commits -o json put later 1 , 2>/dev/null | jq -rs '.[-1].txid')
+ok 'and restored' eventually "$ASSENT" restore --replace "$WORK/keys"
+is_committed() { [ "$(outcome_of "$txid")" = committed ]; }
+ok 'the databases confirm the commit' eventually is_committed
+kill9 ledger && kill9 shop
+ok 'without them, its outcome is unknown' eventually has_expired
 finish

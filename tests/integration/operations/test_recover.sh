@@ -42,7 +42,7 @@ bank_stop
 
 # ---- all coordinators are lost ----
 
-ok 'a participant without keys is added' run_task 'assent node add ams participant 10.1.0.7 --name late'
+ok 'a participant without keys is added' run_task 'assent node add late=10.1.0.7 --datacenter ams'
 halt 10.1.0.7:7100
 assent map --save old.yaml >/dev/null
 for host in 10.1.0.5 10.2.0.7 10.3.0.7; do
