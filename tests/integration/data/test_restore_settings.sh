@@ -36,7 +36,7 @@ is 'a restore of keys lists the other settings' "$(differences)" \
     "client reports is missing; the placement of 'orders/' is missing; the placement of 'stock/' is missing; service seats is missing"
 
 fails 'a feed does not continue from the position of another cluster' 3 'restored from a backup' feed_all
-fails 'it resynchronizes if it may' 0 '"gap"' "$ASSENT" feed dc1/ --keep dc1/position --count 1
+fails 'it resynchronizes if it may' 0 '"gap"' timeout "$DEADLINE" "$ASSENT" feed dc1/ --keep dc1/position --count 1
 "$ASSENT" restore --replace "$WORK/backups" >/dev/null
 
 restore_start() {

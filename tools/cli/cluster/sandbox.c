@@ -213,7 +213,8 @@ static int start_node(struct sandbox *s, const struct cluster_node *node, const 
     return start_daemon(s, node->name, password, argv);
 }
 
-/* Waits until the participant takes part in a transaction. The wait is shorter if it has reported a problem of its database, because the machine is not merely slow then. */
+/* Waits until the participant takes part in a transaction. The wait is shorter if it has
+ * reported a problem of its database, because the machine is not merely slow then. */
 static int reach(const struct sandbox *s, const struct cluster_node *node)
 {
     const char *const sql[] = {"assent", "txn", "--once", "sql", node->name, "SELECT 1", NULL};
