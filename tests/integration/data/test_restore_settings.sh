@@ -37,7 +37,7 @@ is 'a restore of keys lists the other settings' "$(differences)" \
 
 fails 'a feed does not continue from the position of another cluster' 3 'restored from a backup' feed_all
 fails 'it resynchronizes if it may' 0 '"gap"' timeout "$DEADLINE" "$ASSENT" feed dc1/ --keep dc1/position --count 1
-"$ASSENT" restore --replace "$WORK/backups" >/dev/null
+eventually "$ASSENT" restore --replace "$WORK/backups" >/dev/null
 
 restore_start() {
     : >"$WORK/restored"

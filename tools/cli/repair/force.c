@@ -199,7 +199,7 @@ const struct command command_force = {
               "transaction id. It refuses (exit status 1) if a majority of the coordinators "
               "responds, or if a node knows a different outcome. If the coordinators later turn "
               "out to have decided otherwise, the transaction is permanently reported as mixed (a "
-              "heuristic mixed outcome). The command adds the transaction's keys to "
+              "heuristic mixed outcome). The command adds the transaction's first keys to "
               "$XDG_STATE_HOME/assent/forced.jsonl (by default under ~/.local/state), and requires "
               "an admin client.",
     .connects = true,
