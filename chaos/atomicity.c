@@ -342,6 +342,8 @@ void atomicity_judge_dirs(const char *const *dir, const enum role *role,
         judge_open(&b, ROLE_COORDINATOR, "SELECT txid FROM undecided", "not settled",
                    judgements_add(out, "nothing-open",
                                   "no coordinator has an unacknowledged transaction"));
+    else
+        judgements_skip(out, "nothing-open", "a lost node cannot acknowledge its transactions");
     free(b.fact);
     free(b.told);
 }

@@ -156,6 +156,7 @@ void replicas_judge_dirs(const struct cluster *cluster, const struct map *map,
         return;
     if (keys == 0) { /* nothing in this run was meant for two */
         out->n--;
+        judgements_skip(out, "replicas", "no key has two surviving replicas");
         return;
     }
     j->verdict = VERDICT_HELD;
@@ -209,10 +210,17 @@ void replicas_verify(const struct site *site, assent *observer, struct judgement
         const int node = site_node(site, cluster->node[i].name);
         node_set_put(&v.failed, cluster->node[i].id, node < 0 || !site_has(site, node));
     }
-    if (!verify_run(&v) || v.counts.compared == 0)
+    const bool finished = verify_run(&v);
+    if (finished && v.counts.compared == 0) {
+        judgements_skip(out, "verify", "no key has two readable replicas");
         return;
+    }
     struct judgement *j =
         judgements_add(out, "verify", "all readable replicas return the same data");
+    if (!finished) {
+        snprintf(j->text, sizeof j->text, "no coordinator supplied the cluster map");
+        return;
+    }
     j->verdict = v.counts.differing == 0 ? VERDICT_HELD : VERDICT_FAILED;
     snprintf(j->text, sizeof j->text, "%" PRIu64 " keys compared%s", v.counts.compared, notes);
 }

@@ -327,6 +327,8 @@ bool run_scenario(const struct scenario *scenario, const struct run_options *opt
         site_learn_primaries(r.site, r.observer);
         if (options->plant == NULL)
             replicas_verify(r.site, r.observer, &out->judgements);
+        else
+            judgements_skip(&out->judgements, "verify", "it does not run with --plant");
         if (options->keep && !interrupted)
             wait_for_signal(&r);
         good = true;

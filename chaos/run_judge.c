@@ -77,5 +77,7 @@ void run_judge(struct result *r, const struct run_end *end, const char *planted)
         backups_judge(end->backups, &r->judgements);
     if (end->stopped) /* else some have not put all into their tables */
         replicas_judge(end->site, end->observer, &r->judgements);
+    else
+        judgements_skip(&r->judgements, "replicas", "a node did not shut down cleanly");
     judge_answers(end, planted, &r->judgements);
 }

@@ -59,6 +59,8 @@ static enum verdict read_ended(const struct history *h, struct counter *c, uint3
 static enum verdict say_held(const struct history *h, const struct counter *all,
                              struct finding *out)
 {
+    if (all == NULL)
+        return finding_unjudged(out, "the history is empty");
     for (const struct counter *c = all; c != NULL; c = c->hh.next)
         if (c->last_read <= c->last_ended)
             return finding_unjudged(

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct judgement *judgements_add(struct judgements *j, const char *name, const char *check)
 {
@@ -14,6 +15,16 @@ struct judgement *judgements_add(struct judgements *j, const char *name, const c
     snprintf(one->name, sizeof one->name, "%s", name);
     snprintf(one->check, sizeof one->check, "%s", check);
     return one;
+}
+
+void judgements_skip(struct judgements *j, const char *name, const char *reason)
+{
+    for (int i = 0; i < j->skips; i++)
+        if (strcmp(j->skipped[i].name, name) == 0)
+            return;
+    if (j->skips == SKIPPED_CHECKS_MAX)
+        abort();
+    j->skipped[j->skips++] = (struct skipped_check){name, reason};
 }
 
 enum verdict judgements_verdict(const struct judgements *j)

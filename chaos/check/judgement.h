@@ -16,13 +16,23 @@ struct judgement {
     char history[64]; /* file name of the history that it judged, or "" */
 };
 
+/* A check whose subject the run did not have, such as a second replica. It has no verdict. */
+struct skipped_check {
+    const char *name, *reason;
+};
+
+#define SKIPPED_CHECKS_MAX 8
+
 struct judgements {
-    int n;
+    int n, skips;
     struct judgement judgement[JUDGEMENTS_MAX];
+    struct skipped_check skipped[SKIPPED_CHECKS_MAX];
 };
 
 /* A new one at the end, zeroed but for its names. Aborts if there are too many. */
 struct judgement *judgements_add(struct judgements *j, const char *name, const char *check);
+/* Records that a check does not apply, once for each name. Both strings must be static. */
+void judgements_skip(struct judgements *j, const char *name, const char *reason);
 /* FAILED if any failed, else UNJUDGED if any is or there is none, else HELD. */
 enum verdict judgements_verdict(const struct judgements *j);
 

@@ -167,5 +167,7 @@ enum verdict check_watches(const struct history *lists, const struct watch_log *
             check_order(log, i, out) != VERDICT_HELD)
             return out->verdict;
     }
+    if (watches == 0)
+        return finding_unjudged(out, "no watch began");
     return finding_held(out, "%u watches, %u events", watches, log->n);
 }

@@ -192,6 +192,26 @@ bool technique_held(const struct finding check[TECHNIQUE_CHECKS])
     return true;
 }
 
+static const struct finding *worse(const struct finding *so_far, const struct finding *next)
+{
+    if (next->verdict == VERDICT_HELD || (so_far != NULL && so_far->verdict == VERDICT_FAILED))
+        return so_far;
+    return so_far == NULL || next->verdict == VERDICT_FAILED ? next : so_far;
+}
+
+/* A technique without a promise of its own is linearizable until the loss. If it needs no operator,
+ * it also stays so and loses no write. */
+const struct finding *technique_shortfall(const struct technique_result *r)
+{
+    if (r->promises)
+        return worse(NULL, &r->promise);
+    const bool survives = r->technique->mend == NULL;
+    const struct finding *worst = survives ? worse(NULL, &r->journal) : NULL;
+    for (int i = 0; i < TECHNIQUE_CHECKS; i++)
+        worst = worse(worst, survives ? &r->whole[i] : &r->calm[i]);
+    return worst;
+}
+
 /* ---- for programs ---- */
 
 static json_t *finding_json(const struct finding *f)

@@ -64,6 +64,9 @@ struct technique_result {
 void technique_measure(const struct trial *t, struct technique_result *out);
 /* Whether all checks of one of the two tapes held. */
 bool technique_held(const struct finding check[TECHNIQUE_CHECKS]);
+/* Returns the first of the technique's guarantees that failed, or else the first that could not be
+ * judged, or else NULL. The result points into `r`. */
+const struct finding *technique_shortfall(const struct technique_result *r);
 json_t *technique_json(const struct technique_result *r);
 
 #endif

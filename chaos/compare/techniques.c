@@ -234,8 +234,8 @@ int techniques_main(int argc, char **argv)
         "Compare six ways of keeping data in several datacenters. Each runs the same workload and "
         "then loses a datacenter. The resulting table shows consistency, read and write latency, "
         "lost writes, and the time until writes resume.\v"
-        "Exit status: 0 if all techniques were measured, 1 if one violated its guarantees, 2 if "
-        "one could not be measured, 64 for invalid arguments.",
+        "Exit status: 0 if all techniques kept their guarantees, 1 if one violated them, 2 if "
+        "one could not be measured or judged, 64 for invalid arguments.",
         NULL,
         NULL,
         NULL};
@@ -262,8 +262,13 @@ int techniques_main(int argc, char **argv)
         fprintf(stderr,
                 "assent-chaos: cannot print the table, because not every technique was measured\n");
     for (int i = 0; i < n; i++) {
-        if (rc == 0 && result[i].promise.verdict == VERDICT_FAILED)
-            rc = 1;
+        const struct finding *shortfall = technique_shortfall(&result[i]);
+        if (shortfall != NULL) {
+            const bool failed = shortfall->verdict == VERDICT_FAILED;
+            fprintf(stderr, "assent-chaos: %s: a guarantee %s: %s\n", result[i].technique->id,
+                    failed ? "was violated" : "could not be judged", shortfall->text);
+            rc = failed || rc == 1 ? 1 : 2;
+        }
         free(result[i].written);
     }
     return rc;

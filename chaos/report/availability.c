@@ -52,6 +52,10 @@ void availability_judge(struct result *r)
         memcpy(j->text, finding.text, sizeof j->text);
         if (finding.verdict == VERDICT_FAILED)
             snprintf(j->anomaly, sizeof j->anomaly, "%s", anomaly_name(finding.anomaly));
+    } else {
+        judgements_skip(&r->judgements, "progress",
+                        r->probes == 0 ? "no probes ran; they need faults and times.lease"
+                                       : "no fault left a healthy majority for long enough");
     }
     free(outages);
 }

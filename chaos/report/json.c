@@ -145,6 +145,15 @@ static json_t *judgements_json(const struct result *r)
     return out;
 }
 
+static json_t *skipped_json(const struct result *r)
+{
+    json_t *out = json_array();
+    for (int i = 0; i < r->judgements.skips; i++)
+        json_array_append_new(out, json_pack("{s:s, s:s}", "name", r->judgements.skipped[i].name,
+                                             "reason", r->judgements.skipped[i].reason));
+    return out;
+}
+
 static json_t *availability_json(const struct result *r, const struct fault *f)
 {
     struct availability seen[SCENARIO_DATACENTERS_MAX];
@@ -466,6 +475,7 @@ json_t *report_json(const struct result *r)
         counts_json(&p->all), "left_out", (json_int_t)samples_left_out(r->samples));
     json_object_set_new(out, "interrupted", json_boolean(r->interrupted));
     json_object_set_new(out, "judgements", judgements_json(r));
+    json_object_set_new(out, "skipped", skipped_json(r));
     json_object_set_new(out, "faults", faults_json(r));
     json_object_set_new(out, "phases", phases_json(p));
     json_object_set_new(out, "distances", distances_json(r, p));

@@ -83,6 +83,9 @@ static void print_judgements(const struct result *r, FILE *out)
                     j->history);
         wrapped(out, j->text, 12);
     }
+    for (int i = 0; i < r->judgements.skips; i++)
+        fprintf(out, "  %-8s  %s: %s\n", "skipped", r->judgements.skipped[i].name,
+                r->judgements.skipped[i].reason);
 }
 
 static void print_phase(const struct phases *phases, const struct phase *p, FILE *out)

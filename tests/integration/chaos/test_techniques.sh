@@ -23,9 +23,15 @@ fails 'a directory that exists is left alone' 2 'there: File exists: .*--dir' co
 is 'and nothing is made in it' "$(ls there)" ''
 
 printf ',ams,fra,lhr\nams,,8,10\nfra,8,,14\nlhr,10,14,\n' >near.csv
-compare --datacenters ams,fra,lhr --rtt-matrix near.csv --duration 3s --backup-every 2s --clients 2 --dir short \
-    >short.out 2>short.err
-report $? 'a short run ends with status 0' "$(cat short.err short.out)"
+# A slow machine may gather too little data for a verdict. The run is then repeated for longer.
+for duration in 3s 15s; do
+    rm -rf short
+    compare --datacenters ams,fra,lhr --rtt-matrix near.csv --duration $duration --backup-every 2s --clients 2 --dir short \
+        >short.out 2>short.err
+    status=$?
+    [ $status = 2 ] && grep -q 'could not be judged' short.err || break
+done
+report $status 'a short run ends with status 0' "$(cat short.err short.out)"
 
 # of ID PATH: a value of a technique.
 of() {
@@ -51,7 +57,7 @@ done
 is 'several masters: neither; but nobody can read the newest value' \
     "$(of several-masters mended_us) $(of several-masters read.per_s)" 'null 0'
 like 'those that are left come to the same' "$(of several-masters promise.text)" '^the 2 that are left have the same'
-like 'followers keep their promise' "$(of followers promise.text)" 'lost just what it said|^no follower answered before'
+like 'followers keep their promise' "$(of followers promise.text)" 'lost just what it said'
 for id in backups followers two-phase-commit; do
     ok "$id: somebody had to" [ "$(of $id mended_us)" != null ]
 done

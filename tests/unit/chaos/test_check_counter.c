@@ -37,6 +37,7 @@ static void counters_are_judged(void **state)
         {"learned to have committed, lost", "0: +1=4 info; 0! ok; 0: r1=0 ok", FAILED(WRONG_COUNT),
          NULL},
         {"nil", "0: r1=nil ok", FAILED(WRONG_COUNT), NULL},
+        {"empty", "", UNJUDGED, "empty"},
         {"no read at the end", "0: r1=0 ok; 0: +1=4 ok", UNJUDGED, "counter 1"},
         {"no read of one", "0: +1=4 ok; 0: +2=4 ok; 0: r1=4 ok", UNJUDGED, "counter 2"},
     };

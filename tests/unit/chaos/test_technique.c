@@ -210,9 +210,36 @@ static void masters_that_differ_or_keep_an_earlier_write_are_found(void **state)
     assert_int_equal(promise_of(KEEPING_MASTERS, earlier, 3, 3), ANOMALY_TIMESTAMP_ORDER);
 }
 
+static void only_the_guarantees_of_a_technique_count_against_it(void **state)
+{
+    (void)state;
+    struct fixture *f = made();
+    struct technique_result *r = &f->result;
+    struct technique technique = techniques[0];
+    r->technique = &technique;
+    r->journal.verdict = r->whole[TECHNIQUE_FRESH].verdict = VERDICT_FAILED;
+    assert_null(technique_shortfall(r));
+    r->calm[TECHNIQUE_LINEARIZABLE].verdict = VERDICT_UNJUDGED;
+    assert_ptr_equal(technique_shortfall(r), &r->calm[TECHNIQUE_LINEARIZABLE]);
+    r->calm[TECHNIQUE_WHOLE].verdict = VERDICT_FAILED;
+    assert_ptr_equal(technique_shortfall(r), &r->calm[TECHNIQUE_WHOLE]);
+
+    technique.mend = NULL;
+    assert_ptr_equal(technique_shortfall(r), &r->journal);
+    r->journal.verdict = VERDICT_HELD;
+    assert_ptr_equal(technique_shortfall(r), &r->whole[TECHNIQUE_FRESH]);
+
+    r->promises = true;
+    assert_null(technique_shortfall(r));
+    r->promise.verdict = VERDICT_UNJUDGED;
+    assert_ptr_equal(technique_shortfall(r), &r->promise);
+    ended(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_the_guarantees_of_a_technique_count_against_it),
         cmocka_unit_test(followers_that_skip_a_write_or_lose_other_than_said_are_found),
         cmocka_unit_test(masters_that_differ_or_keep_an_earlier_write_are_found),
         cmocka_unit_test(writes_without_a_trace_are_counted_if_they_were_acknowledged),
