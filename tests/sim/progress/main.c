@@ -184,6 +184,18 @@ static void try_clock_jump(struct session *s)
     try(s, "3/clock-jumps", t, true);
 }
 
+/* With this seed, a coordinator whose disk hangs falls two maps behind before a client asks it. */
+static void try_two_maps_behind(struct session *s)
+{
+    const uint64_t seed = s->seed;
+    struct trial t = {.datacenters = 5, .longest_ms = MEASURED_MS + PROMPT_MS};
+    t.ailment[2] = AILMENT_PAUSES;
+    t.ailment[4] = AILMENT_COORDINATOR_DISK_HANGS;
+    s->seed = 1234500019;
+    try(s, "5/two-maps-behind", t, true);
+    s->seed = seed;
+}
+
 static void try_one_in_doubt(struct session *s)
 {
     struct trial t = {.datacenters = 3,
@@ -260,6 +272,7 @@ int main(int argc, char **argv)
         try_majority(&s, i < 2 ? 3 : 5, i % 2 == 1);
     try_full_disks(&s);
     try_clock_jump(&s);
+    try_two_maps_behind(&s);
     try_one_in_doubt(&s);
     try_graphs_of_three(&s);
     for (uint64_t i = 0; i < samples; i++, s.seed++)
