@@ -31,18 +31,20 @@ PACKAGES := gcc libc6-dev make pkg-config libuv1-dev libsqlite3-dev libmsgpack-d
 CC     ?= gcc
 AR     ?= ar
 PKG_CONFIG ?= pkg-config
+# Like $(shell), but runs each command only once.
+shell-once = $(if $(filter undefined,$(origin output/$(1))),$(eval output/$$(1) := $$(shell $$(1))))$(value output/$(1))
 # Libraries' headers are system headers wherever they are installed, so their warnings are not shown.
-pkg        = $(shell $(PKG_CONFIG) --libs $(1) 2>/dev/null)
-pkg-cflags = $(patsubst -I%,-isystem %,$(shell $(PKG_CONFIG) --cflags $(1) 2>/dev/null))
+pkg        = $(call shell-once,$(PKG_CONFIG) --libs $(1) 2>/dev/null)
+pkg-cflags = $(patsubst -I%,-isystem %,$(call shell-once,$(PKG_CONFIG) --cflags $(1) 2>/dev/null))
 if-installed = $(if $(shell $(PKG_CONFIG) --exists $(1) 2>/dev/null && echo yes),$(2))
 # Gives the linker options if a program links with them.
-if-links   = $(shell echo 'int main(void) { return 0; }' | $(CC) $(LDFLAGS) -x c - $(1) -o /dev/null 2>/dev/null && echo $(1))
+if-links   = $(call shell-once,echo 'int main(void) { return 0; }' | $(CC) $(LDFLAGS) -x c - $(1) -o /dev/null 2>/dev/null && echo $(1))
 
 # msgpack-c renamed its module in version 6.
 MSGPACK := $(or $(call if-installed,msgpack-c,msgpack-c),msgpack)
 PKGS    := libuv sqlite3 $(MSGPACK) libsodium libcyaml yaml-0.1 jansson libbsd libedit libzstd libmicrohttpd gnutls
 
-# The probes get the user's flags, without those that this file adds.
+# The probes get the user's flags.
 PROBE := $(foreach name,CC CPPFLAGS CFLAGS LDFLAGS PKG_CONFIG,$(name)='$(subst ','\'',$($(name)))')
 
 # Warnings are errors only with GCC 12, which Assent is developed with, because each new compiler adds warnings.
@@ -62,8 +64,8 @@ DEFS   := -D_GNU_SOURCE -DASSENT_VARIANT='"$(VARIANT)"'
 INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
 # Without this option, GCC 15 and later clear only the first member of a union that is initialized with {0}.
 ZERO   := $(call if-links,-fzero-init-padding-bits=unions)
-override CFLAGS += -std=c11 $(ZERO) $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
-override LDFLAGS += $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
+ALL_CFLAGS  = $(CPPFLAGS) $(CFLAGS) -std=c11 $(ZERO) $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
+ALL_LDFLAGS = $(LDFLAGS) $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
 # The servers use mimalloc if it is installed. A sanitizer brings its own allocator.
 MALLOC_release = $(call if-links,-lmimalloc)
 # The tests start the CLI and the daemons thousands of times. Under the sanitizers, a start without relocations takes a
@@ -86,7 +88,6 @@ BUILD_NOW = { [ -e $(BUILD)/assent ] || echo 'building Assent, which takes about
 
 .PHONY: all help deps can-build clean
 .DEFAULT_GOAL := all
-.SECONDARY:
 
 all: ## build: the daemons, including those for databases and services, the CLI, the gateway, the chaos harness and libassent
 
@@ -102,7 +103,7 @@ HELP_GROUPS := try:Try_Assent build:Build install:Install_and_package test:Test 
 help:
 	@for group in $(HELP_GROUPS); do \
 	  printf '\n%s\n' "$${group#*:}" | tr _ ' '; \
-	  sed -nE "s/^([a-z-]+):.*## $${group%:*}: /  \1\t/p" $(MAKEFILE_LIST:%.d=) | expand -t 20; \
+	  sed -nE "s/^([a-z-]+):.*## $${group%:*}: /  \1\t/p" $(MAKEFILE_LIST) | expand -t 20; \
 	done
 
 # Gives a useful message instead of the compiler's first error.
@@ -110,14 +111,37 @@ can-build:
 	@$(call require,$(PACKAGES),deps)
 	@$(if $(MALLOC_release)$(wildcard $(BUILD)),:,echo) "make: mimalloc was not found, so the servers will use the C library's slower allocator"
 
-define COMPILE
-@mkdir -p $(@D)
-@echo "  CC    $<"
-$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+# ---- deciding what to build ----
+
+# $(call update,MESSAGE,COMMAND) is the recipe of every object, archive and program. It records the command in
+# TARGET.command and the files that it read in TARGET.d, and does nothing while both are unchanged. A file counts as
+# changed even if it has kept an old modification time: see packaging/outdated.
+update = $(if $(or $(filter-out ALWAYS,$?),$(filter $@,$(OUTDATED)),$(call differ,$(file <$@.command),$(call portable,$(2)))),$(RUN))
+OUTDATED = $(call shell-once,packaging/outdated $(BUILD))
+# The record is the same whether BUILD is a relative or an absolute path.
+portable = $(subst $(BUILD)/,BUILD/,$(1))
+# `make install` keeps the options of the build, which `sudo` does not pass on.
+compared = [$(strip $(if $(filter install,$(MAKECMDGOALS)),$(filter %.o %.a,$(1)),$(1)))]
+differ   = $(subst $(call compared,$(1)),,$(call compared,$(2)))
+inputs   = $(filter-out ALWAYS,$^)
+# The record is empty while the command runs, so that a killed command is repeated. It keeps the time of the start.
+define RUN
+@mkdir -p $(@D) && : >$@.d && : >$@.command && printf '%s\n' '$(subst ','\'',$(call portable,$(2)))' >$@.started && echo "  $(1)"
+$(Q)$(2)
+@echo $(inputs) >>$@.d && mv $@.started $@.command
 endef
 
-$(BUILD)/%.o: %.c | can-build
+.PHONY: ALWAYS
+.PRECIOUS: $(BUILD)/%.o
+$(basename $(if $(wildcard $(BUILD)),$(filter-out $(BUILD)/failed/%,$(call files,$(BUILD)/,*.command)))): ALWAYS
+
+COMPILE = $(call update,CC    $<,$(CC) $(ALL_CFLAGS) -MD -MF $@.d -c $< -o $@)
+
+$(BUILD)/%.o: %.c ALWAYS | can-build
 	$(COMPILE)
+
+$(BUILD)/%.o:
+	@echo 'make: $@ is needed, but $*.c does not exist' >&2 && exit 1
 
 # ---- libraries ----
 
@@ -128,18 +152,12 @@ library = $(eval $(BUILD)/$(1).a: $(call objects,$(or $(3),$(call files,$(1),*.c
 archives = $(patsubst %,$(BUILD)/%.a,$(1))
 
 $(BUILD)/%.a:
-	@rm -f $@
-	@echo "  AR    $@"
-	$(Q)$(AR) rcs $@ $^
+	$(call update,AR    $@,rm -f $@ && $(AR) rcs $@ $(inputs))
 
 # Links the objects and archives among the prerequisites. Each program lists its archives from the
 # highest layer to the lowest, so a reference to a layer that it does not list fails to link.
-define LINK
-@mkdir -p $(@D)
-@echo "  LINK  $@"
-$(Q)$(CC) $(LDFLAGS) $(filter %.o,$^) $(filter %.a,$^) $(LIBS) \
-  $(foreach archive,$(filter %.a,$^),$(NEEDS_$(archive))) -lm -lpthread -o $@
-endef
+LINK = $(call update,LINK  $@,$(CC) $(ALL_LDFLAGS) $(filter %.o,$^) $(filter %.a,$^) $(LIBS) \
+         $(foreach archive,$(filter %.a,$^),$(NEEDS_$(archive))) -lm -lpthread -o $@)
 
 # The version changes with each commit. It has an archive of its own, so that the tests are not linked again for it.
 BUILD_VERSION := $(or $(ASSENT_BUILD_VERSION),$(shell packaging/version))
@@ -147,7 +165,7 @@ VERSION_ARCHIVE := $(call archives,lib/base/version)
 .PHONY: $(if $(filter $(BUILD_VERSION),$(file <$(BUILD)/version)),,$(BUILD)/version)
 $(BUILD)/version: | can-build
 	@mkdir -p $(@D) && echo $(BUILD_VERSION) >$@
-$(BUILD)/lib/base/version.o: override CFLAGS += -DASSENT_VERSION='"$(BUILD_VERSION)"'
+$(BUILD)/lib/base/version.o: ALL_CFLAGS += -DASSENT_VERSION='"$(BUILD_VERSION)"'
 $(BUILD)/lib/base/version.o: $(BUILD)/version
 $(BUILD)/lib/base.a: | $(VERSION_ARCHIVE)
 $(call library,lib/base/version,,lib/base/version.c)
@@ -186,6 +204,8 @@ $(BUILD)/assent-coordinator: $(BUILD)/coordinator/main.o $(call archives,$(COORD
 $(BUILD)/assent-participant: $(BUILD)/participant/main.o $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 
+symlink = [ "$$(readlink $(2))" = $(1) ] || ln -sf $(1) $(2)
+
 # The two lowest layers define some public functions, so all their objects are linked.
 LIB := $(BUILD)/libassent.so.$(VERSION)
 # The thread of a name lookup can outlive its handle, so the library is never unloaded.
@@ -194,8 +214,8 @@ $(LIB): LIBS = -shared -Wl,-z,nodelete -Wl,-soname,libassent.so.$(SOVERSION) -Wl
 $(LIB): $(call objects,$(call files,clients/c lib/protocol lib/base,*.c)) $(call archives,$(SHARED_LAYERS)) \
         clients/c/libassent.map
 	$(LINK)
-	@ln -sf libassent.so.$(VERSION) $(BUILD)/libassent.so.$(SOVERSION)
-	@ln -sf libassent.so.$(SOVERSION) $(BUILD)/libassent.so
+	@$(call symlink,$(@F),$(BUILD)/libassent.so.$(SOVERSION))
+	@$(call symlink,libassent.so.$(SOVERSION),$(BUILD)/libassent.so)
 
 include chaos/chaos.mk tools/tools.mk participant/database/database.mk participant/service/service.mk
 include tools/service_check/service_check.mk
@@ -207,5 +227,3 @@ PROGRAMS += $(call if-installed,'libpq >= 14',$(BUILD)/assent-postgresql) \
             $(call if-installed,'libcurl >= 7.87',$(SERVICE_PROGRAMS))
 all: $(PROGRAMS) $(LIB)
 $(PROGRAMS) $(BUILD)/assent-kafka $(BUILD)/assent-redis: $(VERSION_ARCHIVE)
-
--include $(if $(wildcard $(BUILD)),$(filter-out $(BUILD)/failed/%,$(call files,$(BUILD),*.d)))

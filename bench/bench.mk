@@ -4,9 +4,9 @@
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
 
-$(BUILD)/bench/postgres_2pc.o: CFLAGS += $(call pkg-cflags,libpq)
+$(BUILD)/bench/postgres_2pc.o: ALL_CFLAGS += $(call pkg-cflags,libpq)
 $(BUILD)/bench/postgres_2pc: LIBS = $(call pkg,libpq)
-$(BUILD)/bench/mariadb_2pc.o: CFLAGS += $(call pkg-cflags,libmariadb)
+$(BUILD)/bench/mariadb_2pc.o: ALL_CFLAGS += $(call pkg-cflags,libmariadb)
 $(BUILD)/bench/mariadb_2pc: LIBS = $(call pkg,libmariadb)
 $(BUILD)/bench/%_2pc: $(BUILD)/bench/%_2pc.o $(BUILD)/bench/two_phase.o $(BUILD)/bench/decision_log.o \
                       $(call archives,$(CLIENT_LAYERS))

@@ -8,11 +8,9 @@ PROGRAMS += $(BUILD)/assent-chaos
 $(BUILD)/chaos/report/page.o: chaos/report/page.html chaos/compare/page.html
 # The daemons preload this library, so it is built without a sanitizer. assent-chaos embeds it.
 SLOW_DISK := $(BUILD)/chaos/preload/slow_disk.so
-$(SLOW_DISK): chaos/preload/slow_disk.c chaos/preload/slow_disk.h | can-build
-	@mkdir -p $(@D)
-	@echo "  CC    $<"
-	$(Q)$(CC) -std=c11 -O2 $(WARN) -D_GNU_SOURCE -I. -fPIC -shared $< -o $@
-$(BUILD)/chaos/cluster/disks.o: CFLAGS += -Wa,-I$(dir $(SLOW_DISK))
+$(SLOW_DISK): chaos/preload/slow_disk.c | can-build
+	$(call update,CC    $<,$(CC) -std=c11 -O2 $(WARN) -D_GNU_SOURCE -I. -fPIC -shared -MD -MF $@.d $< -o $@)
+$(BUILD)/chaos/cluster/disks.o: ALL_CFLAGS += -Wa,-I$(dir $(SLOW_DISK))
 $(BUILD)/chaos/cluster/disks.o: $(SLOW_DISK)
 
 $(BUILD)/assent-chaos: $(BUILD)/chaos/main.o $(call archives,$(CHAOS_LAYERS))
@@ -36,7 +34,6 @@ chaos: with-programs ## long: inject a random mix of faults into real processes 
 	@rm -rf chaos-runs/mix chaos-runs/lost-leader && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run mix --dir chaos-runs/mix $(if $(SEED),--seed $(SEED))
 	$(BUILD)/assent-chaos run lost-leader --dir chaos-runs/lost-leader $(if $(SEED),--seed $(SEED))
-	@$(MAKE) --no-print-directory chaos-databases
 
 chaos-partial: all ## long: inject each partial failure in turn and demand progress (5 minutes); SEED=n
 	@rm -rf chaos-runs/partial && mkdir -p chaos-runs

@@ -13,7 +13,7 @@ LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv mypy python3-ty
 DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
 
 .PHONY: deps-test deps-test-all deps-dev quick-programs tests test test-all test-release unit scenario integration sim sim-long model \
-        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large check tidy lint format
+        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large test-crashes check budget tidy lint format
 
 deps-test: ## setup: install the packages that `make test` needs
 	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES))
@@ -46,10 +46,10 @@ $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
-$(BUILD)/tests/%.o: CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
+$(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
 # tests for null pointers as overlapping arguments.
-$(BUILD)/tests/unit/%.o: CFLAGS += -O0 -U_FORTIFY_SOURCE $(if $(filter %san,$(VARIANT)),-Wno-restrict)
+$(BUILD)/tests/unit/%.o: ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE $(if $(filter %san,$(VARIANT)),-Wno-restrict)
 $(UNIT_TESTS): LIBS = $(call pkg,cmocka)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
@@ -78,8 +78,8 @@ $(PROGRESS_SIM): $(call objects,$(wildcard tests/sim/progress/*.c)) $(filter-out
 
 # The database simulator compiles the adapter with its mutants.
 DATABASE_SIM := $(BUILD)/tests/sim/database/sim
-$(BUILD)/planted/%.o: CFLAGS += -DASSENT_MUTANTS
-$(BUILD)/planted/%.o: %.c | can-build
+$(BUILD)/planted/%.o: ALL_CFLAGS += -DASSENT_MUTANTS
+$(BUILD)/planted/%.o: %.c ALWAYS | can-build
 	$(COMPILE)
 $(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/database/*.c participant/database/adapter/*.c) \
                    clients/c/group/combiner.c) \
@@ -93,7 +93,7 @@ $(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*
 	$(LINK)
 
 SINK_TESTS := $(BUILD)/tests/integration/sinks
-$(SINK_TESTS)/%.o: CFLAGS += $(SINK_CFLAGS)
+$(SINK_TESTS)/%.o: ALL_CFLAGS += $(SINK_CFLAGS)
 $(SINK_TESTS)/kafka_%: LIBS = $(call pkg,rdkafka)
 $(SINK_TESTS)/kafka_%: $(SINK_TESTS)/kafka_%.o
 	$(LINK)
@@ -109,31 +109,40 @@ tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS
 
 # ---- running tests ----
 
+# tests/release adds --resume to this command.
+RUN_TESTS := tests/run
+
 test: deps-test ## test: unit tests, scenarios, a short simulation, and real clusters under faults (under 5 minutes on 2 cores)
 	@+$(BUILD_NOW) quick-programs
-	tests/run $(BUILD) quick
+	$(RUN_TESTS) $(BUILD) quick
 
 test-all: deps-test-all ## test: all tests, including the models, browsers, brokers, databases and other languages
 	@+$(BUILD_NOW) tests
 	@tests/kafka/broker fetch
-	tests/run $(BUILD)
+	$(RUN_TESTS) $(BUILD)
 
-RELEASE_TARGETS := tidy lint typecheck test-all test-fresh test-deb test-container test-kubernetes test-conda \
-                   asan tsan planted mutants sim-long
+# Every target of the help's group "long" is a release target. The exceptions are a report and repetitions of other tests.
+LONG_TARGETS    = $(shell sed -nE 's/^([a-z-]+):.*.. long: .*/\1/p' $(MAKEFILE_LIST))
+RELEASE_TARGETS = tidy budget lint typecheck test-all $(filter-out test-release coverage ubsan test-kafka,$(LONG_TARGETS))
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
 	@LONG_SEEDS=$${LONG_SEEDS:-5000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 
 unit: tests ## test: the unit tests; TEST=locks for those with "locks" in their names
-	tests/run $(BUILD) unit
+	$(RUN_TESTS) $(BUILD) unit
 
 integration: tests ## test: the tests with real daemons, including those of test-all; TEST=shell for one
-	tests/run $(BUILD) integration
+	$(RUN_TESTS) $(BUILD) integration
 
 scenario: $(SCENARIO) ## test: the protocol scenarios; TEST=commit_f1 for one; REWRITE=1 accepts their traces
 	$< $(if $(filter 1,$(REWRITE)),--rewrite) $(if $(TEST),$(filter %$(TEST).txt,$(SCENARIOS)),$(SCENARIOS))
 
 sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs one with its trace
 	$(SIM) $(if $(SEED),--seed $(SEED),--seeds $(or $(SEEDS),2000) --jobs $(JOBS)) --scale $(or $(SCALE),1)
+
+test-crashes: deps-test-all ## long: kill nodes, services and applications at every step of a commit; the gate runs a sample
+	@+$(BUILD_NOW) all
+	STRIDE=1 TEST_PATIENCE=3600 TEST='^test_(crash|service_crash|python|nodejs|go|java|helper_libraries)$$' \
+	  $(RUN_TESTS) $(BUILD) integration
 
 model-small: ## test: the small protocol models and their injected faults, with spin
 	BUILD=$(BUILD)/model tests/model/run small mutants
@@ -147,22 +156,23 @@ asan-programs: deps-test-all
 
 asan: asan-programs ## long: the tests under the address and undefined-behaviour sanitizers
 	@+$(BUILD_NOW) $(BUILD)/assent
-	$(FAST_STATUS) tests/run build/asan
+	$(FAST_STATUS) $(RUN_TESTS) build/asan
 
 ubsan: deps-test-all ## long: the tests under the undefined-behaviour sanitizer
 	@+$(BUILD_NOW) VARIANT=ubsan tests
-	tests/run build/ubsan
+	$(RUN_TESTS) build/ubsan
 
 tsan: deps-test-all ## long: every program that has threads, under the thread sanitizer
 	@+$(BUILD_NOW) VARIANT=tsan tests
 	@+$(BUILD_NOW) $(BUILD)/assent
-	$(FAST_STATUS) TSAN_OPTIONS=halt_on_error=1 tests/run build/tsan threads
+	$(FAST_STATUS) TSAN_OPTIONS=halt_on_error=1 $(RUN_TESTS) build/tsan threads
 	TSAN_OPTIONS=halt_on_error=1 $(MAKE) demo VARIANT=tsan
 
 LONG_SEEDS ?= 50000
+SAMPLE_NUMBER = $(or $(SAMPLE),$(call shell-once,tests/sample))
 sim-long: $(SIM) ## long: the LONG_SEEDS=50000 simulator seeds after those of test-all, and a 25th as many long seeds
-	$(SIM) --from 2001 --seeds $(LONG_SEEDS) --jobs $(JOBS)
-	$(SIM) --seeds $$(($(LONG_SEEDS) / 25)) --from 1000000 --scale 10 --jobs $(JOBS)
+	$(SIM) --from $(SAMPLE_NUMBER)02001 --seeds $(LONG_SEEDS) --jobs $(JOBS)
+	$(SIM) --from $(SAMPLE_NUMBER)90001 --seeds $$(($(LONG_SEEDS) / 25)) --scale 10 --jobs $(JOBS)
 
 model: ## long: all protocol models, including the large ones
 	BUILD=$(BUILD)/model tests/model/run small mutants large
@@ -171,7 +181,7 @@ mutants: ## long: inject protocol bugs one at a time and check that each is foun
 	tests/mutants/run --jobs $(JOBS) $(MUTANTS)
 
 planted: $(SCENARIO) $(BUILD)/tests/unit/clients/test_rescue ## long: the same for bugs in heuristic decisions and quorum-loss recovery
-	@tests/mutants/planted $(BUILD) '$(CC) -std=c11 -w -D_GNU_SOURCE $(INC) $(LDFLAGS)' \
+	@tests/mutants/planted $(BUILD) '$(CC) -std=c11 -w -D_GNU_SOURCE $(INC) $(ALL_LDFLAGS)' \
 	  '$(ALL_ARCHIVES) $(foreach archive,$(ALL_ARCHIVES),$(NEEDS_$(archive))) -lcmocka -lm -lpthread'
 
 test-kafka: with-kafka ## long: assent-kafka with a real broker, alone; KILLS=100 kills that many processes
@@ -183,7 +193,7 @@ test-page-large: all deps-test-all ## long: the live page and the metrics of 100
 coverage: ## long: line and branch coverage of the cores and the storage
 	@$(call install-missing,gcovr)
 	@+$(BUILD_NOW) VARIANT=coverage tests
-	SEEDS=$(or $(SEEDS),1000) tests/run build/coverage unit scenario sim
+	SEEDS=$(or $(SEEDS),1000) $(RUN_TESTS) build/coverage unit scenario sim
 	gcovr --root . --object-directory build/coverage --exclude-throw-branches \
 	  --filter coordinator/ --filter participant/ --filter lib/storage/ --filter lib/daemon/driver \
 	  --exclude '.*/main.c' --exclude-branches-by-pattern '.*(HASH_|RB_|TAILQ_).*' --branches --print-summary $(GCOVR)
@@ -197,14 +207,16 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(ALL_ARCHIVES)
 	$(LINK)
 
 # The corpus stays in build/fuzz/found, where the next run starts from it.
-fuzz: FUZZ = $(or $(TEST),codec)
-fuzz: ## long: fuzz the parser of tests/fuzz/fuzz_NAME.c; TEST=NAME SECONDS=60
-	@command -v clang >/dev/null || { echo 'make: clang is missing. Install it with: make deps-dev' >&2; exit 1; }
-	@+$(BUILD_NOW) VARIANT=fuzz CC=clang WARN= build/fuzz/tests/fuzz/fuzz_$(FUZZ) build/fuzz/tests/fuzz/seeds_codec
-	@mkdir -p build/fuzz/found/$(FUZZ)
-	$(if $(filter codec,$(FUZZ)),build/fuzz/tests/fuzz/seeds_codec build/fuzz/found/codec)
-	$(if $(filter gateway,$(FUZZ)),split -l 1 tests/fuzz/seeds_gateway.txt build/fuzz/found/gateway/seed)
-	build/fuzz/tests/fuzz/fuzz_$(FUZZ) -max_total_time=$(or $(SECONDS),60) build/fuzz/found/$(FUZZ)
+fuzz: FUZZERS = $(or $(TEST),$(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c)))
+fuzz: ## long: fuzz each parser in tests/fuzz for 20 seconds; TEST=NAME for fuzz_NAME.c alone, for 60; SECONDS=n
+	@$(call install-missing,$(PACKAGES) libcmocka-dev clang libclang-rt-dev)
+	@+$(BUILD_NOW) VARIANT=fuzz CC=clang WARN= $(FUZZERS:%=build/fuzz/tests/fuzz/fuzz_%) build/fuzz/tests/fuzz/seeds_codec
+	@mkdir -p $(addprefix build/fuzz/found/,$(FUZZERS) codec gateway)
+	build/fuzz/tests/fuzz/seeds_codec build/fuzz/found/codec
+	split -l 1 tests/fuzz/seeds_gateway.txt build/fuzz/found/gateway/seed
+	set -e; for name in $(FUZZERS); do \
+	  build/fuzz/tests/fuzz/fuzz_$$name -max_total_time=$(or $(SECONDS),$(if $(TEST),60,20)) build/fuzz/found/$$name; \
+	done
 
 # ---- the sources ----
 
@@ -212,6 +224,9 @@ SOURCE_FOLDERS := include lib coordinator participant clients/c tools chaos test
 
 check: ## develop: format, lint and type-check your uncommitted files, or those of the last commit; SINCE=COMMIT for more
 	@+tests/tidy/check $(SINCE)
+
+budget: ## develop: check that every test has a tier and a duration in tests/times, and that the gate fits its budget
+	@tests/run --budget
 
 tidy: ## develop: check formatting, lengths, the layer rules, banned calls and the manual's links
 	tests/tidy/tidy

@@ -19,7 +19,7 @@ GATEWAY_LAYERS  := tools/feed tools/status tools/common $(CLIENT_LAYERS)
 # Without libcurl, the gateway exports no spans.
 GATEWAY_CURL    := $(call if-installed,'libcurl >= 7.87',libcurl)
 GATEWAY_LIBS    := $(call pkg,libmicrohttpd gnutls $(GATEWAY_CURL))
-$(BUILD)/tools/gateway/tracing/collector.o: override CFLAGS += $(if $(GATEWAY_CURL),-DASSENT_HAS_LIBCURL $(call pkg-cflags,libcurl))
+$(BUILD)/tools/gateway/tracing/collector.o: ALL_CFLAGS += $(if $(GATEWAY_CURL),-DASSENT_HAS_LIBCURL $(call pkg-cflags,libcurl))
 
 $(BUILD)/tools/gateway/routes.o: tools/gateway/openapi.json
 $(BUILD)/tools/gateway/monitor/page.o: $(wildcard tools/gateway/monitor/page/*)
@@ -43,7 +43,7 @@ deps-sinks: ## setup: install the libraries that `make sinks` needs
 has-librdkafka has-libhiredis: has-%:
 	@$(call require,$*-dev,deps-sinks)
 
-$(BUILD)/tools/sinks/%.o: CFLAGS += $(SINK_CFLAGS)
+$(BUILD)/tools/sinks/%.o: ALL_CFLAGS += $(SINK_CFLAGS)
 $(call objects,tools/sinks/kafka.c tools/sinks/kafka_errors.c): | has-librdkafka
 $(BUILD)/tools/sinks/redis_cache.o: | has-libhiredis
 $(BUILD)/assent-kafka: LIBS = $(call pkg,rdkafka)

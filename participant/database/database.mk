@@ -18,7 +18,7 @@ deps-databases: ## setup: install the libraries that `make databases` needs
 has-libpq has-libmariadb: has-%:
 	@$(call require,--optional $*-dev,deps-databases)
 
-$(call objects,$(DATABASE_DRIVERS)): CFLAGS += $(call pkg-cflags,$(LIBRARY_$(notdir $(@D))))
+$(call objects,$(DATABASE_DRIVERS)): ALL_CFLAGS += $(call pkg-cflags,$(LIBRARY_$(notdir $(@D))))
 $(call objects,$(wildcard participant/database/postgresql/*.c)): | has-libpq
 $(call objects,$(wildcard participant/database/mariadb/*.c)): | has-libmariadb
 
@@ -37,13 +37,8 @@ try-databases: with-servers ## try: start PostgreSQL, MariaDB and a cluster over
 	@examples/databases $(BUILD)
 
 test-databases: with-servers ## long: kill participant, coordinator and database between every two steps of a commit
-	bash tests/integration/database/sql_servers.sh $(BUILD)
-	EVERY_STEP=1 bash tests/integration/database/test_sql_crash.sh $(BUILD)
 	@$(call install-missing,python3-psycopg2 python3-pymysql curl $(call unless-there,node,nodejs))
-	EVERY_STEP=1 bash tests/integration/database/test_group_crash.sh $(BUILD)
-	ROUNDS=30 bash tests/integration/database/test_group_branches.sh $(BUILD)
-	HANDOVERS=10000 bash tests/integration/database/test_sql_handover.sh $(BUILD)
-	POSTGRESQL=18 MYSQL=8.0.29 bash tests/integration/database/test_sql_kinds.sh $(BUILD)
+	$(RUN_TESTS) $(BUILD) databases
 
 chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQL and keys under every fault, and orders through failovers and a restore; SEED=n
 	@$(call install-missing,git curl jq python3-psycopg2 python3-pymysql)

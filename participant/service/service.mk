@@ -13,7 +13,7 @@ deps-services: ## setup: install the library that `make services` needs
 has-libcurl:
 	@$(call require,--optional $(SERVICE_PACKAGES),deps-services)
 
-$(SERVICE_OBJECTS): CFLAGS += $(call pkg-cflags,libcurl)
+$(SERVICE_OBJECTS): ALL_CFLAGS += $(call pkg-cflags,libcurl)
 $(SERVICE_OBJECTS): | has-libcurl
 $(BUILD)/assent-service: LIBS = $(MALLOC_$(VARIANT)) $(call pkg,libcurl)
 $(BUILD)/assent-service: $(SERVICE_OBJECTS) \

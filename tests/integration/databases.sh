@@ -29,9 +29,9 @@ shop_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root -B
 depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u app -BN bank <<<"$1"; }
 depot_root() { mariadb --no-defaults --skip-ssl -S "$WORK/depot/socket" -u root -BN <<<"$1"; }
 
-# Call this before servers_make. Without micromamba there is no MySQL, and the test says so.
+# Call this before servers_make. Without micromamba there is no MySQL, and the test reports a skip.
 with_mysql() {
-    command -v micromamba >/dev/null || { echo '# MySQL is not tested: it comes from conda-forge, which needs micromamba' && return 1; }
+    command -v micromamba >/dev/null || { skip 'the checks with MySQL: it comes from conda-forge, which needs micromamba' && return 1; }
     MYSQL_BIN=$(packaging/conda-server mysql-server "${MYSQL:-9.6.0}") || { report 1 'MySQL is installed'; finish; }
     databases+=(depot)
 }

@@ -34,6 +34,7 @@ python_tests() {
             timeout $((6 * DEADLINE)) /usr/bin/python3 -B -W ignore::ResourceWarning -m unittest -v "$module" 2>&1)
         status=$?
         while read -r line; do report 0 "${line//_/ }"; done < <(sed -nE 's/^test_(\w+) .* ok$/\1/p' <<<"$said")
+        while read -r line; do skip "${line//_/ }"; done < <(sed -nE 's/^test_(\w+) .* skipped (.*)/\1: \2/p' <<<"$said")
         [ $status = 0 ] || report 1 "tests/integration/gateway/$module.py" "$(grep -v ' ok$' <<<"$said" | cut -c 1-400)"
     done
 }

@@ -18,6 +18,9 @@ STATUS_PROGRAM=${STATUS_PROGRAM:-$ASSENT}
 # Seconds after which waiting is given up. Not a measure of speed: a slow machine under a sanitizer
 # must reach it only when something hangs.
 DEADLINE=${DEADLINE:-90}
+# The number from which a test chooses its seeds and crash cases.
+SAMPLE=${SAMPLE:-$("$ROOT/tests/sample")} || exit 1
+export SAMPLE
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 # The shell's own remarks, most of them about processes that were killed; cleanup() shows the others.
 exec 3>&1 2>"$WORK/shell.err"
@@ -45,6 +48,13 @@ report() {
     fi
     return "$1"
 }
+
+# skip SENTENCE: records checks that cannot run here, with the reason. The release tests allow none.
+skip() { echo "$1" >>"$WORK/skipped"; }
+
+# in_sample STRIDE: succeeds for every STRIDE-th call, starting at one that SAMPLE chooses. STRIDE=1 selects all cases.
+cases_seen=0
+in_sample() { (((cases_seen++ + SAMPLE) % ${STRIDE:-$1} == 0)); }
 
 # ok SENTENCE COMMAND...: the command succeeds.
 ok() {
@@ -121,6 +131,24 @@ report_timeouts() {
     return 1
 }
 
+# mount_small SIZE DIRECTORY [OPTIONS]: mounts a file system that the test can fill, or skips the checks that need it.
+mount_small() {
+    mount -t tmpfs -o "size=$1,${3:-mode=0700}" tmpfs "$2" 2>/dev/null && mounts+=("$(realpath "$2")") && return
+    skip 'the checks with a small disk: this user may not mount a file system'
+    return 1
+}
+
+# has_sink kafka|redis: succeeds if the sink was built, and otherwise skips its checks.
+has_sink() { [ -x "$BUILD/assent-$1" ] || ! skip "the checks of assent-$1, which is not built: run make deps-sinks sinks"; }
+
+# report_tap TEXT: counts the passed and the skipped tests in the output of Node.js's test runner.
+report_tap() {
+    local line
+    while read -r line; do
+        if [[ $line =~ \ #\ (SKIP|TODO) ]]; then skip "$line"; else report 0 "$line"; fi
+    done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$1")
+}
+
 # A program against the public headers and the library that was built: build_program NAME [SOURCE...], by
 # default from the folder of the test
 build_program() {
@@ -138,9 +166,11 @@ build_program() {
 
 # Ends a test: the line that tests/run reads, and the status.
 finish() {
+    local skipped=()
     report_timeouts
-    echo "$passed passed, $failed failed"
-    [ "$failed" = 0 ] && [ "$passed" -gt 0 ]
+    [ ! -e "$WORK/skipped" ] || { mapfile -t skipped <"$WORK/skipped" && printf '# SKIP %s\n' "${skipped[@]}"; }
+    echo "$passed passed, $failed failed${skipped[0]:+, ${#skipped[@]} skipped}"
+    [ "$failed" = 0 ] && [ $((passed + ${#skipped[@]})) -gt 0 ]
     exit
 }
 

@@ -16,13 +16,15 @@ from .plan import Test
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test|^(?:scenarios: )?(\d+) passed, ", re.M)
 FAILED = re.compile(r"^\[  FAILED  \] (\d+) test|^(?:scenarios: )?\d+ passed, (\d+) failed", re.M)
 # Lines that are worth showing although the test has passed.
-NOTES = re.compile(r"^\d+ instructions for.*|(?<= - )skipped: .*|(?<=^# )MySQL is not tested.*", re.M)
+NOTES = re.compile(r"^\d+ instructions for.*", re.M)
+# The checks that did not run, in the words of lib.sh or of cmocka, which names each of them twice.
+SKIPPED = re.compile(r"(?<=^# SKIP ).*|(?<=^\[  SKIPPED \] )[a-z_]\w*$", re.M)
 # The variables that change what a test does, and so belong to the command that repeats it.
-SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE"]
+SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE", "SAMPLE", "STRIDE"]
 # The exceptions in the details of a failed check.
 EXCEPTIONS = re.compile(r"^    # \s*([\w.]*(?:Error|Exception|Aborted|Refused|Unknown|Mixed)[:(].*)", re.M)
 CLEANUP_SECONDS = 60
-REPORT_START = "runtime error: |(ERROR|WARNING): [A-Za-z]+Sanitizer|Sanitizer has encountered"
+REPORT_START = "runtime error: |(ERROR|WARNING|SUMMARY): [A-Za-z]+Sanitizer|Sanitizer has encountered"
 
 
 def last_count(pattern: re.Pattern[str], output: str) -> int:
@@ -36,6 +38,7 @@ class Job:
     def __init__(self, test: Test, patience_seconds: float) -> None:
         self.test = test
         self.passed = self.failed = 0
+        self.skipped: list[str] = []
         self.seconds = self.processor_seconds = 0.0
         self.began = time.monotonic()
         self.deadline = self.began + patience_seconds
@@ -46,12 +49,19 @@ class Job:
         environment = os.environ | {"TEST_EVIDENCE": str(self.folder.resolve())}
         with contextlib.suppress(FileNotFoundError):  # A test that calls make must not link the programs again.
             environment["ASSENT_BUILD_VERSION"] = Path(test.build, "version").read_text().strip()
-        for name in "ASAN_OPTIONS", "TSAN_OPTIONS":  # Tests discard the errors of many commands.
-            environment[name] = f"{environment.get(name, '')}:log_path='{self.folder.resolve()}/sanitizer'"
+        # Tests discard the errors of many commands. Next to a shared libasan, only UBSan's summary reaches the file.
+        logging = f"log_path='{self.folder.resolve()}/sanitizer':print_summary=1"
+        for name in "ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS":
+            environment[name] = f"{environment.get(name, '')}:{logging}"
         with (self.folder / "output").open("ab") as output:
             self.process = subprocess.Popen(
                 ["nice", "-n", "0" if test.timed else "19", *test.command], env=environment, stdin=subprocess.DEVNULL,
                 stdout=output, stderr=output, start_new_session=True)
+
+    @property
+    def duration(self) -> float:
+        """The elapsed time of a test at the lowest priority mostly measures the other tests."""
+        return self.seconds if self.test.timed else self.processor_seconds
 
     def give_way(self, wanted: bool) -> None:
         """Sets the priority of the session, which Linux considers before that of a process."""
@@ -94,14 +104,15 @@ class Job:
         """Counts the checks of a test that has ended, and returns the text to show for it."""
         output = (self.folder / "output").read_text(errors="replace")
         self.passed, self.failed = last_count(PASSED, output), last_count(FAILED, output)
+        self.skipped = list(dict.fromkeys(SKIPPED.findall(output)))
         logs = [log.read_text(errors="replace") for log in self.folder.glob("sanitizer.*")]
         reports = [log for log in logs if "SUMMARY: " in log]
         output += "".join((reports or logs)[:3])
-        if reports or self.stopped or self.process.returncode != 0 or self.passed == 0:
+        if reports or self.stopped or self.process.returncode != 0 or not (self.passed or self.skipped):
             self.failed = max(self.failed, 1)
         if not self.failed:
             shutil.rmtree(self.folder)
-            return "\n      ".join([f"ok    {self.summary()}", *NOTES.findall(output)])
+            return "\n      ".join([f"{'part' if self.skipped else 'ok':6}{self.summary()}", *NOTES.findall(output)])
         settings = [f"{name}={os.environ[name]}" for name in SETTINGS if name in os.environ]
         settings += re.findall(r"^# (SEED=\d+)$", output, re.M)[:1]
         command = ["env", *settings, *self.test.command] if settings else self.test.command

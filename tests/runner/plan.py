@@ -1,27 +1,21 @@
-"""Decides which tests run on which build. A new test file needs no entry here: the gate runs it."""
+"""Lists the tests of each kind. A new test file needs no entry here, but it needs one in tests/times."""
 
 import hashlib
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 
-TIMES = Path("tests/times")
+from . import times
+
 KINDS = ["unit", "scenario", "model", "sim", "worlds", "integration", "instructions"]
 SANITIZERS = ["asan", "ubsan", "tsan"]
 
-# The integration tests of `make test`. They need only TEST_PACKAGES, and no root access.
-QUICK_SCRIPTS = ["chaos", "command", "guides", "interactive", "library", "released", "restart", "tutorial"]
-# The unit tests that `make test` leaves out, and that the gate runs without a sanitizer.
-SLOW_UNITS = r"/test_(check_register|history|kv_store_model|sim_disks)$"
-# The scripts that the gate runs without a sanitizer. Faster ones run the same programs with it.
-SLOW_SCRIPTS = r"/test_(broker|chaos|packaging|replicas|report_page|techniques|upgrade)\."
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
 NOT_SANITIZED = r"/frameworks/|/test_helper_|/test_chart|/tooling/test_(?!cli_reference|layers|scaling)"
-# These scripts run only some of their cases under a sanitizer.
-PARTLY_SANITIZED = r"/test_(scaling|service_crash)\."
 # The tests for the thread sanitizer. Add one when a program gets a thread that none of these starts.
 THREADED = [
     "storage", "store_pages", "log_queue", "transport", "restart", "client_keys",  # The daemons.
@@ -30,11 +24,18 @@ THREADED = [
     "sql", "service_participant", "service_check",  # Database and service participants.
     "kafka", "redis", "routes", "samples", "chaos", "chaos_services",  # The sinks and the chaos harness.
 ]
-# The numbers of simulator seeds.
-QUICK_SEEDS = 50
-GATE_SEEDS, GATE_SANITIZED_SEEDS = 250, 50
+# The numbers of simulator seeds. The first test has fewer, because `make test` runs it.
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
-SEEDS_PER_TEST = 200
+FIRST_SEEDS, SEEDS_PER_TEST = 50, 200
+# The tests of `make test-databases`: a name, a script in tests/integration/database, and its settings.
+DATABASE_SUITE = [
+    ("servers", "sql_servers", ""),
+    *((f"sql_crash-{part}", "test_sql_crash", f"STRIDE=2 SAMPLE={part}") for part in range(2)),
+    *((f"group_crash-{part}", "test_group_crash", f"STRIDE=3 SAMPLE={part}") for part in range(3)),
+    ("group_branches", "test_group_branches", "ROUNDS=30"),
+    ("handover", "test_sql_handover", "HANDOVERS=10000"),
+    ("other_versions", "test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
+]
 
 
 @dataclass
@@ -51,20 +52,38 @@ class Test:
 
     @cached_property
     def identity(self) -> str:
-        script = Path(self.command[1]).read_bytes() if self.command[0] == "bash" else b""
-        return " ".join([*self.command, hashlib.sha256(script).hexdigest()])
+        script = b"".join(Path(word).read_bytes() for word in self.command if word.endswith(".sh"))
+        return " ".join([os.environ.get("STRIDE", ""), *self.command, hashlib.sha256(script).hexdigest()])
+
+    def tiers(self, recorded: times.Times) -> list[str]:
+        """A test that is not recorded yet runs in the gate, under the sanitizers if its subject is written in C."""
+        if self.name in recorded:
+            return list(recorded[self.name])
+        if self.name.startswith("unit/"):
+            return ["quick", "asan"]
+        return ["asan"] if self.name.startswith("integration/") and is_sanitized(self) else ["gate"]
 
 
-def usual_seconds() -> dict[str, int]:
-    rows = (line.split() for line in TIMES.read_text().splitlines() if not line.startswith("#"))
-    return {name: int(seconds) for name, seconds in rows}
+@cache
+def sample() -> int:
+    """Returns the number that chooses the seeds and the crash cases."""
+    given = os.environ.get("SAMPLE")
+    if given and not re.fullmatch("0|[1-9][0-9]{0,8}", given):
+        raise ValueError(f"SAMPLE must be a number from 0 to 999999999, not '{given}'")
+    return int(given or subprocess.run(["tests/sample"], stdout=subprocess.PIPE, check=True).stdout)
 
 
-def record(measured: dict[str, float]) -> None:
-    times = usual_seconds() | {name: round(seconds) for name, seconds in measured.items()}
-    comments = [line for line in TIMES.read_text().splitlines() if line.startswith("#")]
-    rows = [f"{name} {seconds}" for name, seconds in sorted(times.items()) if seconds >= 5]
-    TIMES.write_text("\n".join(comments + rows) + "\n")
+def record(measured: list[tuple[Test, float]]) -> None:
+    """Stores durations in the tiers that use the test's build. For a new test, they also stand for its other tiers."""
+    recorded = times.read()
+    for test, seconds in measured:
+        new = test.name not in recorded
+        tiers = test.tiers(recorded)
+        row = recorded.setdefault(test.name, {})
+        for tier in tiers:
+            if new or Path(test.build).name == ("asan" if tier == "asan" else "release"):
+                row[tier] = max(round(seconds), 1)
+    times.write(recorded)
 
 
 def units(build: str) -> Iterator[Test]:
@@ -77,29 +96,37 @@ def scripts(build: str) -> Iterator[Test]:
         yield Test(build, f"integration/{file.stem}", ["bash", str(file), build])
 
 
-def matching(pattern: str, tests: Iterator[Test], wanted: bool = True) -> Iterator[Test]:
-    return (test for test in tests if bool(re.search(pattern, " ".join(test.command))) == wanted)
+def is_sanitized(script: Test) -> bool:
+    return not re.search(NOT_SANITIZED, script.command[1])
 
 
 def untimed(build: str, name: str, command: str) -> Test:
     return Test(build, name, command.split(), timed=False)
 
 
-def seeds(build: str, first: int, last: int) -> Iterator[Test]:
-    for start in range(first, last + 1, SEEDS_PER_TEST):
-        count = min(SEEDS_PER_TEST, last - start + 1)
-        yield untimed(build, f"sim/seeds-{start}-{start + count - 1}",
-                      f"{build}/tests/sim/sim --from {start} --seeds {count} --quiet")
+def simulators(build: str, count: int) -> Iterator[Test]:
+    """Each sample has seeds of its own. The tests' names count them from 1."""
+    base = sample() * 100_000
+    progress = f"{build}/tests/sim/progress/progress {count // 100}"
+    yield untimed(build, "sim/progress", progress)
+    yield untimed(build, "sim/progress-sample", f"{progress} {base + 1}")
+    yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count} {base + 1}")
+    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4} {base + 1}")
+    done = 0
+    while done < count:
+        size = min(SEEDS_PER_TEST if done else FIRST_SEEDS, count - done)
+        yield untimed(build, f"sim/seeds-{done + 1}-{done + size}",
+                      f"{build}/tests/sim/sim --from {base + done + 1} --seeds {size} --quiet")
+        done += size
 
 
-def database_sims(build: str, count: int) -> Iterator[Test]:
-    yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count}")
-    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4}")
+def usual_seeds(build: str) -> int:
+    return ALL_SANITIZED_SEEDS if Path(build).name in SANITIZERS else ALL_SEEDS
 
 
-def other_sims(build: str, count: int) -> Iterator[Test]:
-    yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100}")
-    yield from database_sims(build, count)
+def every_test(build: str) -> list[Test]:
+    others = (test for kind in [*KINDS, "databases"] if kind != "sim" for test in of_kind(build, kind))
+    return [*others, *simulators(build, usual_seeds(build))]
 
 
 def of_kind(build: str, kind: str) -> Iterator[Test]:
@@ -110,16 +137,14 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
         case "unit":
             yield from units(build)
         case "integration":
-            yield from matching(NOT_SANITIZED, scripts(build), False) if sanitized else scripts(build)
+            yield from (script for script in scripts(build) if not sanitized or is_sanitized(script))
         case "scenario":
             yield Test(build, kind, ["sh", "-c", f"{build}/tests/scenario/scenario tests/scenario/*/*.txt"])
         case "model":
             for part in "small", "mutants":
                 yield untimed(build, f"model/{part}", f"env BUILD={build}/model tests/model/run {part}")
         case "sim":
-            count = int(os.environ.get("SEEDS") or (ALL_SANITIZED_SEEDS if sanitized else ALL_SEEDS))
-            yield from other_sims(build, count)
-            yield from seeds(build, 1, count)
+            yield from simulators(build, int(os.environ.get("SEEDS") or usual_seeds(build)))
         case "worlds":
             yield untimed(build, "sim/worlds", f"{build}/tests/sim/sim --worlds")
         case "threads":
@@ -127,25 +152,15 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             yield from (by_name[name] for name in THREADED)
         case "instructions":
             yield untimed(build, kind, f"bench/quick {build}")
-        case "quick":
-            by_name = {test.name: test for test in scripts(build)}
-            yield from (by_name[f"integration/test_{name}"] for name in QUICK_SCRIPTS)
-            yield from matching(SLOW_UNITS, units(build), False)
-            yield from of_kind(build, "scenario")
-            yield from seeds(build, 1, QUICK_SEEDS)
-        case "sanitized":
-            yield from matching(SLOW_SCRIPTS, of_kind(build, "integration"), False)
-            yield from matching(SLOW_UNITS, units(build), False)
-            yield from of_kind(build, "scenario")
-            yield from seeds(build, 1, GATE_SANITIZED_SEEDS)
-            yield from database_sims(build, ALL_SANITIZED_SEEDS)
-        case "unsanitized":
-            others = (test for test in scripts(build) if test.name.split("/test_")[1] not in QUICK_SCRIPTS)
-            yield from matching(f"{NOT_SANITIZED}|{PARTLY_SANITIZED}|{SLOW_SCRIPTS}", others)
-            yield from matching(SLOW_UNITS, units(build))
-            yield from of_kind(build, "instructions")
-            yield from other_sims(build, ALL_SEEDS)
-            yield from seeds(build, QUICK_SEEDS + 1, GATE_SEEDS)
+        case "databases":
+            for name, script, settings in DATABASE_SUITE:
+                command = ["env", *settings.split(), "bash", f"tests/integration/database/{script}.sh", build]
+                yield Test(build, f"databases/{name}", command)
+        case "quick" | "gate" | "asan":
+            recorded = times.read()
+            # The gate asks for the models separately, and only if they have changed.
+            yield from (test for test in every_test(build)
+                        if kind in test.tiers(recorded) and not test.name.startswith("model/"))
         case _:
             raise ValueError(f"'{kind}' is not a kind of test")
 

@@ -15,8 +15,9 @@ from collections import deque
 from pathlib import Path
 from typing import TextIO
 
+from . import times
 from .job import Job
-from .plan import Test, usual_seconds
+from .plan import Test, sample
 
 PROCESSORS = len(os.sched_getaffinity(0))
 LANES_MIN = int(os.environ.get("LANES") or 3)
@@ -50,7 +51,7 @@ class Load:
 class Pool:
     def __init__(self, tests: list[Test], passed: TextIO) -> None:
         self.passed = passed
-        self.usual = usual_seconds()
+        self.usual = {name: max(row.values()) for name, row in times.read().items()}
         ordered = sorted(tests, key=lambda test: -self.usual.get(test.name, 1))  # The short ones fill the end.
         self.timed = deque(test for test in ordered if test.timed)
         self.untimed = deque(test for test in ordered if not test.timed)
@@ -69,7 +70,7 @@ class Pool:
             self.running.remove(job)
             self.ended.append(job)
             print(job.conclude(), flush=True)
-            if not job.failed:
+            if not job.failed and not job.skipped:
                 print(job.test.identity, file=self.passed)
         lanes = sum(job.test.timed for job in self.running)
         for job in self.running:  # At the end, the simulators must not wait for the machine's other work.
@@ -78,7 +79,7 @@ class Pool:
             self.start(self.untimed.popleft())
         if self.timed:
             # Unit tests mostly compute, so each processor runs one.
-            least = LANES_MIN if self.timed[0].name.startswith("integration/") else max(LANES_MIN, PROCESSORS)
+            least = max(LANES_MIN, PROCESSORS) if self.timed[0].name.startswith("unit/") else LANES_MIN
             if (self.load.has_room() and lanes < LANES_MAX) or lanes < least:
                 self.start(self.timed.popleft())
 
@@ -101,13 +102,13 @@ def bypass_python_shim(folder: str) -> None:
 
 def summarize(jobs: list[Job], seconds: float) -> None:
     print(f"\nThe tests took {seconds:.0f} s. The slowest were:")
-    # The elapsed time of a test at the lowest priority mostly measures the other tests.
-    for job in sorted(jobs, key=lambda job: -(job.seconds if job.test.timed else job.processor_seconds))[:SLOWEST]:
+    for job in sorted(jobs, key=lambda job: -job.duration)[:SLOWEST]:
         print(f"      {job.summary()}")
-    for job in jobs:
-        if job.failed:
-            print(job.advice())
-    print(f"{sum(job.passed for job in jobs)} passed, {sum(job.failed for job in jobs)} failed")
+    skipped = [f"SKIP  {job.test.label}: {reason}" for job in jobs for reason in job.skipped]
+    for line in skipped + [job.advice() for job in jobs if job.failed]:
+        print(line)
+    counts = f"{sum(job.passed for job in jobs)} passed, {sum(job.failed for job in jobs)} failed"
+    print(f"{counts}, {len(skipped)} skipped" if skipped else counts)
 
 
 def run(tests: list[Test], passed: TextIO) -> list[Job]:
@@ -120,7 +121,7 @@ def run(tests: list[Test], passed: TextIO) -> list[Job]:
         signal.signal(signal.SIGHUP, lambda *_: None)
     pool = Pool(tests, passed)
     began = shown = time.monotonic()
-    print(f"Running {len(tests)} test{'s' * (len(tests) != 1)}.", flush=True)
+    print(f"Running {len(tests)} test{'s' * (len(tests) != 1)} with SAMPLE={sample()}.", flush=True)
     with tempfile.TemporaryDirectory() as folder:
         bypass_python_shim(folder)
         try:

@@ -9,7 +9,7 @@
 
 CHAOS=$BUILD/assent-chaos
 SCENARIO=$ROOT/tests/integration/chaos/chaos.yaml
-SEED=${SEED:-$RANDOM}
+SEED=${SEED:-$SAMPLE}
 RUN_DEADLINE=$((DEADLINE * 6)) # seconds, of a whole run
 echo "# SEED=$SEED"
 declare -A chaos=()

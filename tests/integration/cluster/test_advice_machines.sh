@@ -10,8 +10,9 @@ ok 'a cluster starts' start_all || finish
 # ---- a small disk in memory ----
 
 mkdir small
-if [ "$(stat -f -c %T .)" != tmpfs ] && mount -t tmpfs -o size=200m,mode=0700 tmpfs small; then
-    mounts+=("$WORK/small")
+if [ "$(stat -f -c %T .)" = tmpfs ]; then
+    skip 'the advice on disks: TMPDIR is not on a disk'
+elif mount_small 200m small; then
     stop dc2-p
     mv local/dc2-p small/
     ln -s "$WORK/small/dc2-p" local/dc2-p
@@ -28,8 +29,6 @@ if [ "$(stat -f -c %T .)" != tmpfs ] && mount -t tmpfs -o size=200m,mode=0700 tm
     ok '  the node starts on the disk' connected
     gone '  the finding is gone' 'dc2-p is on tmpfs' 'assent doctor'
     ok '  the data has moved too' eventually assent get dc2/kept
-else
-    report 0 'skipped: this user may not mount a file system, or the test has no disk'
 fi
 
 # ---- a low limit on open files ----

@@ -197,8 +197,7 @@ is 'what was deleted is not there' "$(value_of rows/01100 dc3-p)" -
 
 small=$WORK/small
 mkdir "$small"
-if mount -t tmpfs -o size=160m,mode=0700 tmpfs "$small"; then
-    mounts+=("$small")
+if mount_small 160m "$small"; then
     kill9 dc3-p
     ok 'a replica on a small disk is lost' eventually away 1
     ok 'thousands of keys are new' rows 10001 16000 new
@@ -213,8 +212,6 @@ if mount -t tmpfs -o size=160m,mode=0700 tmpfs "$small"; then
     ok 'the others go on' commits full
     rm "$small/filler"
     returned 'with room, it'
-else
-    report 0 'skipped: this user may not mount a file system'
 fi
 
 settled

@@ -5,7 +5,8 @@
 #     tests/integration/commit/test_crash.sh BUILD_DIR
 #
 # Clusters with one coordinator (F=0) and with three (F=1) side by side, the cases one after the
-# other on each: a case restarts only the nodes that it is about.
+# other on each: a case restarts only the nodes that it is about. It runs a sample of the cases.
+# `make test-crashes` runs all, and ONLY=REGEX selects some.
 . "$(dirname "$0")/../lib.sh"
 
 # One case a line:
@@ -115,7 +116,7 @@ commit committed dc1-c before-send:RESULT   dc2-p before-store:COMMITTED
 commit committed dc1-c before-send:RESULT   dc2-p before-send:DECIDED
 '
 
-# ---- one worker: one cluster, every PARTS-th case ----
+# ---- one worker: one cluster ----
 
 # Whether the node has died at its point, or, where it may pass by it, the transaction is over.
 died_or_over() {
@@ -211,8 +212,8 @@ worker() {
     while read -r line; do
         [[ $line =~ ^[a-z] ]] || continue
         number=$((number + 1))
-        [ $((number % $3)) = "$2" ] || continue
         [[ $line =~ ${ONLY-} ]] || continue
+        [ -n "${ONLY-}" ] || in_sample 5 || continue
         run_case $number $line
     done <<<"$cases"
     stop_all
@@ -222,17 +223,14 @@ worker() {
 }
 
 if [ "${2-}" = worker ]; then
-    worker "$3" "$4" "$5"
+    worker "$3"
 fi
 
 # ---- all workers ----
 
-parts=${PARTS:-2}
-for ((part = 0; part < parts; part++)); do
-    for coordinators in 1 3; do
-        bash "$0" "$1" worker $coordinators $part "$parts" >"$WORK/worker.$coordinators.$part" 2>&1 &
-        children+=($!)
-    done
+for coordinators in 1 3; do
+    bash "$0" "$1" worker $coordinators >"$WORK/worker.$coordinators" 2>&1 &
+    children+=($!)
 done
 for child in "${children[@]}"; do wait "$child"; done
 children=()

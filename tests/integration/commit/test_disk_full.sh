@@ -9,11 +9,7 @@
 cluster_make full --coordinators 1
 small=$WORK/small
 mkdir "$small"
-if ! mount -t tmpfs -o size=24m,mode=0700 tmpfs "$small"; then
-    report 0 'skipped: this user may not mount a file system'
-    finish
-fi
-mounts+=("$small")
+mount_small 24m "$small" || finish
 mv "$cluster/dc2-p" "$small/dc2-p"
 ln -s "$small/dc2-p" "$cluster/dc2-p"
 

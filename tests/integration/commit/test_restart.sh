@@ -8,7 +8,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 KILLS=${KILLS:-15}
-SEED=${SEED:-$RANDOM}
+SEED=${SEED:-$SAMPLE}
 LOOPS=4
 MONEY=1000
 echo "# SEED=$SEED"

@@ -62,6 +62,8 @@ if command -v script >/dev/null; then
     kill -9 $terminal
     ok 'when the terminal closes it ends' eventually gone "$(cat "$WORK/pid")"
     ok 'as on SIGTERM' grep -q daemon.stopped "$node_log"
+else
+    skip 'the checks on a terminal: the program script is not installed'
 fi
 
 # ---- closed descriptors ----
@@ -163,5 +165,7 @@ if unshare -mn ip link set lo up 2>/dev/null; then
     is 'without a warning' "$(log_of dc1-p | grep -c cut_off)" 0
     ok 'a name with an address for others, too, is enough' listens '127.0.1.1 here' '198.51.100.1 here' '192.0.2.1 there'
     is 'to listen there' "$(log_of dc1-p | grep -c cut_off)" 0
+else
+    skip 'the checks of host names: this user may not create a network namespace'
 fi
 finish

@@ -2,7 +2,7 @@
 # Lints and renders the Helm chart, and gives it bad values. kubernetes.sh installs it.
 . "$(dirname "$0")/../lib.sh"
 ok 'the schema of the values is JSON' jq -e .properties packaging/helm/values.schema.json
-command -v micromamba >/dev/null || { echo '# The chart is not rendered: Helm comes from conda-forge, which needs micromamba' && finish; }
+command -v micromamba >/dev/null || { skip 'rendering the chart: Helm comes from conda-forge, which needs micromamba' && finish; }
 PATH=$(packaging/conda-server kubernetes-helm 4.2.0):$PATH
 export HOME=$WORK KUBECONFIG=$WORK/none
 blocks_of kubernetes 'Add databases and services' yaml >"$WORK/participants.yaml"

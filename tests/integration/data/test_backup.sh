@@ -88,8 +88,7 @@ ok 'all that is called whole is whole' "$ASSENT" backup verify killed
 is 'and nothing else is left' "$(find killed -name manifest.part)" ''
 
 mkdir small
-if mount -t tmpfs -o size=200k,mode=0700 tmpfs small; then
-    mounts+=("$WORK/small")
+if mount_small 200k small; then
     fails 'a full disk is named' 74 'small/.*: No space left.*the same command goes on' "$ASSENT" backup small
     like 'what is there is not finished' "$("$ASSENT" backup list small)" 'unfinished'
     mount -o remount,size=10m small

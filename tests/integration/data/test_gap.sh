@@ -52,7 +52,7 @@ put dc2/same old
 since=$("$ASSENT" put --client app -o json dc1/before x | grep -oE '"timestamp": ?[0-9]+' | grep -oE '[0-9]+$')
 start_feed
 has_kafka=
-if [ -x "$BUILD/assent-kafka" ]; then
+if has_sink kafka; then
     has_kafka=yes
     mkfifo "$WORK/faults"
     "$BUILD/tests/integration/sinks/kafka_mock" changes <>"$WORK/faults" >"$WORK/topic" 2>"$WORK/mock.err" &
@@ -65,7 +65,7 @@ if [ -x "$BUILD/assent-kafka" ]; then
     start_kafka
 fi
 has_redis=
-if [ -x "$BUILD/assent-redis" ]; then
+if has_sink redis; then
     has_redis=yes
     port=$(free_ports 1)
     redis-server --port "$port" --bind 127.0.0.1 --dir "$WORK" --save '' >"$WORK/redis.log" 2>&1 &

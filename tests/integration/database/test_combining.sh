@@ -23,7 +23,7 @@ ok 'members in the C library keep their own results and errors' "$WORK/combining
 gateway_start --dc dc2
 second=$gateway_url
 gateway_start --dc dc1
-for seed in ${SEEDS:-1}; do
+for seed in ${SEEDS:-$SAMPLE}; do
     ok "workload $seed has the same results with and without combining" env WORK="$WORK" /usr/bin/python3 -B \
         "$(dirname "$0")/combining.py" "$seed" "$gateway_url" "$second" "${databases[@]:1}"
 done

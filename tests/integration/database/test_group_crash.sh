@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Kills a node, a server, its sessions or the gateway at each step of a group of statements, and of a group of branches that
-# their application commits. EVERY_STEP=1 (make test-databases) runs all cases instead of a sample, and CASES=REGEX selects some.
+# their application commits. It runs a sample of the cases. `make test-databases` runs all, and CASES=REGEX selects some.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -44,11 +44,10 @@ burst_ends() {
 }
 
 # crash VICTIM NODE STEP WAY [failing]
-number=0
 crash() {
     local victim=$1 node=$2 name="${*:4}, $2 at $3, $1 killed"
     [[ $name =~ ${CASES-} ]] || return 0
-    [ -n "${EVERY_STEP-}${CASES-}" ] || ((number++ % 23 == 0)) || return 0
+    [ -n "${CASES-}" ] || in_sample 23 || return 0
     : >"$WORK/client"
     eventually pause_group "${@:2}" || return
     case $victim in

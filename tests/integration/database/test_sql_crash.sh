@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Transactions with databases when participant, coordinator or server is killed between two steps, and when
-# somebody else has a hand in what is prepared. EVERY_STEP=1 (make test-databases) takes all pairs of a step and
-# a victim; else every fifth.
+# somebody else has a hand in what is prepared. It runs a sample of the pairs of a step and a victim, and
+# `make test-databases` runs all.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 
@@ -49,10 +49,9 @@ transfer_ends() {
 roll_back() { if [ "$1" = ledger ]; then ledger "ROLLBACK PREPARED '$2'"; else "$1" "XA ROLLBACK '$2'"; fi; }
 
 # crash VICTIM NODE STEP WAY [OPERATION...]
-number=0
 crash() {
     local victim=$1 node=$2 rows=0
-    [ -n "${EVERY_STEP-}" ] || [ "$victim" = everything ] || ((number++ % 5 == 0)) || return 0
+    [ "$victim" = everything ] || in_sample 11 || return 0
     transfer_until "${@:2}"
     case $victim in
     node) restart "$node" ;;
@@ -234,8 +233,7 @@ moved=$((moved + 1))
 is 'and the next one commits' "$answer $(places)" "committed $moved $moved $moved"
 
 mkdir "$WORK/small"
-if mount -t tmpfs -o size=1m,uid="$(id -u nobody)" tmpfs "$WORK/small" 2>/dev/null; then
-    mounts+=("$WORK/small")
+if mount_small 1m "$WORK/small" uid="$(id -u nobody)"; then
     ledger_root "CREATE TABLESPACE small OWNER app LOCATION '$WORK/small'"
     ledger 'CREATE TABLE filler (n int) TABLESPACE small'
     shop_root "CREATE TABLE bank.filler (n int) DATA DIRECTORY = '$WORK/small'"
@@ -243,8 +241,6 @@ if mount -t tmpfs -o size=1m,uid="$(id -u nobody)" tmpfs "$WORK/small" 2>/dev/nu
     is "PostgreSQL's disk is full" "$reason $(places)" "DISK_FULL $moved $moved $moved"
     txn --timeout 60s sql ledger "$take" , sql shop 'INSERT INTO filler SELECT seq FROM seq_1_to_100000'
     is "so is MariaDB's" "$reason $(places)" "DISK_FULL $moved $moved $moved"
-else
-    echo '# no full disk is tried: that takes root, to mount a small one'
 fi
 
 ok 'all settles' settled

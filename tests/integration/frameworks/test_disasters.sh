@@ -19,7 +19,7 @@ load_start() {
     loads=()
     for package in clients/python clients/python "$RELEASED/clients/python"; do
         LEDGER=$LEDGER WORK=$WORK PYTHONPATH=$package /usr/bin/python3 -B "$(dirname "$0")/order_load.py" "$gateway_url" \
-            "${SEED:-1}.${#loads[@]}" 2>>"$WORK/load.err" &
+            "${SEED:-$SAMPLE}.${#loads[@]}" 2>>"$WORK/load.err" &
         loads+=($!) children+=($!)
     done
 }

@@ -106,7 +106,7 @@ conforms go "$WORK/suite/suite" adapter
 "$WORK/suite/suite" -test.v -test.timeout $((6 * DEADLINE))s >"$WORK/suite.out" 2>&1
 status=$?
 while read -r result name; do
-    [ "$result" != SKIP ] || { echo "# skipped: ${name//_/ }" && continue; }
+    [ "$result" != SKIP ] || { skip "${name//_/ }" && continue; }
     [ "$result" = PASS ]
     report $? "${name//_/ }"
 done < <(sed -nE 's/^--- (\w+): Test(\w+) .*/\1 \2/p' "$WORK/suite.out")

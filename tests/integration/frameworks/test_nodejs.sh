@@ -72,7 +72,7 @@ shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
 for file in atomic.mjs applications.mjs; do
     said=$(ASSENT_PROGRAM=$ASSENT run --test-reporter=tap $file 2>&1)
     status=$?
-    while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
+    report_tap "$said"
     report $status "all tests in $file pass" "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
 done
 ok 'the workers of node:cluster commit' run workers.mjs

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/builds.sh"
 
 if ! git cat-file -e 1d6dc3d 2>/dev/null; then
-    report 0 'skipped: the history of this clone does not have release 0.2.0: git fetch --unshallow'
+    skip 'the history of this clone does not have release 0.2.0: git fetch --unshallow'
     finish
 fi
 ok 'release 0.2.0 builds' build_released 1d6dc3d 0.2.0 || finish

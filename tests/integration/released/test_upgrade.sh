@@ -154,7 +154,7 @@ if git cat-file -e $COMMIT 2>/dev/null; then
     ASSENT=$RELEASED/build/release/assent leases=1 cluster_make local
     gives_its_file "$RELEASED/build/release"
 else
-    report 0 "skipped: the history of this clone does not have $COMMIT, the released version: git fetch --unshallow"
+    skip "the history of this clone does not have $COMMIT, the released version: git fetch --unshallow"
 fi
 
 rm -rf "$WORK/local"

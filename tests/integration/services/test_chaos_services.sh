@@ -5,7 +5,7 @@
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-SEED=${SEED:-$RANDOM}
+SEED=${SEED:-$SAMPLE}
 echo "# SEED=$SEED"
 cat >"$WORK/short.yaml" <<'END'
 duration: 11s

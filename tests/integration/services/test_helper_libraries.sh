@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the four helper libraries for services, their guide, and the call operation of each client package.
 # Each language runs two services: `rooms`, which helper_cases.py describes, and `seats`, the example in the guide.
-# LANGUAGES='python java' selects some of the languages.
+# It tests one language, which SAMPLE chooses. STRIDE=1 selects all, and LANGUAGES='python java' selects some.
 # Needs: PostgreSQL, MariaDB, MySQL, Node.js, Go 1.25, a JDK 17, Maven, and each language's registry for the first run.
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
 . "$(dirname "$0")/../lib.sh"
@@ -10,7 +10,7 @@
 
 here=$(dirname "$0")
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent
-LANGUAGES=${LANGUAGES:-python javascript go java}
+LANGUAGES=${LANGUAGES:-$(for language in python javascript go java; do ! in_sample 4 || echo $language; done)}
 export WORK DEADLINE LEDGER PG_BIN no_proxy=127.0.0.1
 
 # Each of these files defines four functions, whose names begin with the language:

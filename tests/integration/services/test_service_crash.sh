@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The service, its participant or the coordinator is killed between any two steps of a commit and of an abort.
-# Every reservation must end as the outcome says. Under a sanitizer, every fourth case runs.
+# Every reservation must end as the outcome says. It runs a sample of the cases, and `make test-crashes` runs all.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/scripted.sh"
 
@@ -9,8 +9,7 @@ service_start seats
 service_start rooms
 ok 'the cluster starts' start_all
 txn --timeout 60s put dc1/trips 0
-trips=0 aborts=0 number=0
-[[ $BUILD = *san ]] && every=4 || every=1
+trips=0 aborts=0
 
 pid_of() { echo "${pid[$1]-${service_pid[seats]}}"; }
 is_paused() { grep -q '^State:.*T' "/proc/$(pid_of "$1")/status"; }
@@ -26,7 +25,7 @@ restart() {
 # crash VICTIMS PROCESS STEP [OPERATION...]: the victims are killed while the process stands still at the step.
 crash() {
     local victim client
-    ((number++ % every == 0)) || return 0
+    in_sample 4 || return 0
     if [ "$2" = seats-service ]; then
         echo "$3" >"$WORK/seats/pause"
     else

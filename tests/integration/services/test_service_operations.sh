@@ -111,8 +111,7 @@ is '... and the other one continues' "$answer" committed
 # ---- a full disk ----
 
 mkdir "$WORK/small"
-if mount -t tmpfs -o size=32m,mode=0700 tmpfs "$WORK/small"; then
-    mounts+=("$WORK/small")
+if mount_small 32m "$WORK/small"; then
     stop seats
     mv "$cluster/seats" "$WORK/small/seats"
     ln -s "$WORK/small/seats" "$cluster/seats"

@@ -33,7 +33,7 @@ ASSENT_CREDENTIALS='' gateway_start --cluster app.credentials
 serves 'and with the file'
 "$BUILD/assent-gateway" --cluster "$line" >>said 2>&1
 
-if [ -x "$BUILD/assent-redis" ]; then
+if has_sink redis; then
     port=$(free_ports 1)
     redis-server --port "$port" --bind 127.0.0.1 --dir "$WORK" --save '' >redis.log 2>&1 &
     children+=($!)
@@ -59,7 +59,7 @@ if [ -x "$BUILD/assent-redis" ]; then
     "${redis[@]}" --cluster "$line" >>said 2>&1
 fi
 
-if [ -x "$BUILD/assent-kafka" ]; then
+if has_sink kafka; then
     mkfifo faults
     "$BUILD/tests/integration/sinks/kafka_mock" changes <>faults >topic 2>mock.err &
     children+=($!)

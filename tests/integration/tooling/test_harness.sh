@@ -3,23 +3,27 @@
 # shellcheck disable=SC2016 # The quoted texts are programs.
 . "$(dirname "$0")/../lib.sh"
 
-unset TEST SEEDS LANES
-listed=$(tests/run --list build/release quick unsanitized build/asan sanitized | sed -n 's|.*/test_|test_|p' | sort -u)
-is 'the gate runs every test file' "$listed" \
-    "$(find tests/{unit,integration} -name 'test_*.c' -o -name 'test_*.sh' | sed 's|.*/||; s/\.[a-z]*$//' | sort -u)"
+unset MAKEFLAGS TEST SEEDS LANES SAMPLE STRIDE
+names() { tests/run --list "$@" | cut -d' ' -f2 | sort -u; }
+is 'the gate runs every test that is not in the release tier' "$(names build/release quick gate model build/asan asan)" \
+    "$(grep -E '^[^#].* (quick|gate|asan)=' tests/times | grep -v ^step/ | cut -d' ' -f1 | sort)"
+is 'the release tests run every test file' "$(names build/release | sed -n 's|.*/test_|test_|p' | sort)" \
+    "$(find tests/{unit,integration} -name 'test_*.c' -o -name 'test_*.sh' | sed 's|.*/||; s/\.[a-z]*$//' | sort)"
+like 'and the long suites' "$(make -n test-release)" ' test-all ' ' test-databases ' ' chaos-databases ' ' chaos-services ' \
+    ' test-crashes ' ' model ' ' fuzz '
 
 for _ in {1..20}; do free_ports 5 >>"$WORK/ports" & done
 wait
 is 'concurrent callers get different ports' "$(awk '{ for (i = 0; i < 5; i++) print $1 + i }' "$WORK/ports" | sort -u | wc -l)" 100
 
-mkdir -p "$WORK"/tree/{build/release,tests/integration/some}
-cp -r --parents tests/{release,run,runner,times} tests/integration/{lib,ports}.sh "$WORK/tree"
+mkdir -p "$WORK"/tree/{build/release,tests/integration/some,chaos,clients,coordinator,include,lib,participant,tools}
+cp -r --parents tests/{release,run,runner,sample,selectors.sh,times} tests/integration/{lib,ports}.sh "$WORK/tree"
 cd "$WORK/tree" || exit 1
 
-# run_test BODY: runs a test that has one good check and this body.
+# run_test BODY [OPTION]: runs a test that has one good check and this body.
 run_test() {
     printf '%s\n' '. tests/integration/lib.sh' 'DEADLINE=1; ok fine true' "$1" finish >tests/integration/some/test_it.sh
-    tests/run build/release integration
+    tests/run "${@:2}" build/release integration
 }
 
 like 'the runner counts the checks and names the slowest tests' "$(run_test 'eventually true')" \
@@ -39,15 +43,68 @@ under_nohup() (trap '' HUP && "$@")
 ok 'a run under nohup survives a hangup' under_nohup run_test 'kill -HUP $PPID; sleep 0.2'
 echo 'int main(int n, char **v) { char a[1] = {0}; return a[n]; }' | gcc -fsanitize=address -x c - -o overflow
 fails "a sanitizer's report fails a test that has discarded it" 1 stack-buffer-overflow run_test './overflow 2>/dev/null'
+for sanitizers in undefined address,undefined; do
+    echo 'int main(int n, char **v) { return 1 << (n + 40); }' | gcc -fsanitize=$sanitizers -x c - -o shift
+    fails "so does undefined behavior, with -fsanitize=$sanitizers" 1 UndefinedBehaviorSanitizer run_test './shift 2>/dev/null'
+done
 
 like "the summary quotes a report from a node's log" \
     "$(run_test "echo 'a.c:1: runtime error: shift' >\$WORK/log; is sum 3 4" | sed '1,/The slowest/d')" \
     'not ok 2 - sum' 'runtime error: shift'
 
 for body in 'echo a >>ran' 'echo a >>ran' 'echo b >>ran' 'echo c >>ran; exit 1' 'echo c >>ran; exit 1'; do
-    TEST_PASSED=passed run_test "$body" >/dev/null
+    run_test "$body" --resume=passed >/dev/null
 done
 is 'a resumed run skips only an unchanged test that has passed' "$(paste -sd ' ' ran)" 'a b c c'
+TEST_PASSED=passed run_test 'echo a >>ran' >/dev/null
+is 'an inherited TEST_PASSED skips nothing' "$(paste -sd ' ' ran)" 'a b c c a'
+
+# ---- skipped checks ----
+
+like 'a skipped check is named, and counted apart' "$(run_test '(skip "no moon") >/dev/null' --resume=passed)" \
+    '^SKIP  integration/test_it: no moon$' '^1 passed, 0 failed, 1 skipped$'
+fails 'a resumed run repeats its test' 0 '1 skipped' run_test '(skip "no moon") >/dev/null' --resume=passed
+fails "so are cmocka's" 0 '^1 passed, 0 failed, 1 skipped$' \
+    run_test 'printf "[  SKIPPED ] %s\n" a_case "1 test(s), listed below:" a_case'
+fails "and Node.js's" 0 '^2 passed, 0 failed, 1 skipped$' run_test 'report_tap "$(printf "ok 1 - a\nok 2 - b # SKIP")"'
+
+# ---- samples ----
+
+sample=$(tests/sample)
+touch lib/notes.md lib/a.c~ tests/integration/lib.sh
+is 'the sample does not depend on pages, backup files or times' "$(tests/sample)" "$sample"
+echo '/* changed */' >lib/a.c
+ok 'it changes with a source' test "$(tests/sample)" != "$sample"
+cases='for each in {0..6}; do ! in_sample 3 || echo $each >>cases; done'
+for number in 0 1 2; do SAMPLE=$number run_test "$cases" >/dev/null; done
+is 'successive samples run every case once' "$(sort cases | xargs)" '0 1 2 3 4 5 6'
+rm cases && STRIDE=1 run_test "$cases" >/dev/null
+is 'and so does STRIDE=1' "$(xargs <cases)" '0 1 2 3 4 5 6'
+said=$(run_test 'is sample "$SAMPLE" none')
+like "a failure's command has its sample" "$said" "repeat: env.* SAMPLE=$(tests/sample) "
+SAMPLE=5 TEST=seeds-1-50 fails 'the sample chooses the seeds' 1 'repeat: .*sim --from 500001 --seeds 50' tests/run build/release sim
+SAMPLE=x fails 'a sample must be a number' 64 'SAMPLE must be a number' tests/run build/release integration
+
+# ---- the budget ----
+
+# budget_with SED_SCRIPT: checks the budget with a changed record.
+budget_with() { sed -E "$1" recorded >tests/times && tests/run --budget; }
+sed -i -E '/^(unit|integration)\//d' tests/times
+fails 'a test without a duration fails the check' 1 'integration/test_it has no duration' tests/run --budget
+is 'but the gate runs it' "$(TEST=test_it names build/asan asan)" integration/test_it
+run_test true --record >/dev/null
+cp tests/times recorded
+ok 'the check passes when its duration is recorded' tests/run --budget
+fails 'a slow test exceeds the budget' 1 'over its budget' budget_with '/test_it/s/=.*/=9000/'
+cp tests/integration/some/test_{it,slow}.sh
+ok 'but not in the release tier' budget_with '$a integration/test_slow release=9000'
+rm tests/integration/some/test_slow.sh
+fails 'a folder must keep a test in the gate' 1 'no test of tests/integration/some' budget_with '/test_it/s/asan/release/'
+fails 'a deleted test must leave the record' 1 'test_gone, which does not exist' budget_with '$a unit/test_gone quick=1'
+fails 'a misspelled tier is refused' 64 'tests/times:[0-9]+: expected' budget_with '/test_it/s/asan/assan/'
+cp recorded tests/times
+
+# ---- evidence ----
 
 said=$(run_test "echo clue >\$WORK/node.log; is sum 3 4")
 logs=$(sed -n 's/^ *logs: *//p' <<<"$said")
@@ -57,11 +114,14 @@ TEST_EVIDENCE=$WORK fails 'and a command that repeats it' 1 '^not ok 2 - sum' sh
 fails 'an unknown kind is refused' 64 "'units' is not a kind" tests/run build/release units
 TEST=absent fails 'and so is a selection without tests' 64 "no test has 'absent'" tests/run build/release integration
 
-printf '%s\n' 'release: ; @tests/release $(TARGETS)' 'good: ; @true' 'filtered: ; test -n "$(TEST)"' 'edits: ; echo >>left' >Makefile
+printf '%s\n' 'release: ; @tests/release $(TARGETS)' 'good: ; @true' 'filtered: ; test -n "$(TEST)"' 'edits: ; echo >>left' \
+    'skips: ; @$(RUN_TESTS) build/release integration' >Makefile
 echo build >.gitignore
+run_test 'skip "no moon"' >/dev/null
 git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm test
 ok 'a release target passes' make release TARGETS=good
 fails 'and is not repeated' 0 'good, in an earlier run' make release TARGETS=good
 fails 'a release run cannot be filtered' 2 '^FAIL  filtered' make release TARGETS=filtered TEST=some
+fails 'a skipped check fails it' 2 '^FAIL  skips: it has skipped checks' make release TARGETS=skips
 fails 'an edit during the run fails it' 2 'sources have changed' make release TARGETS=edits
 finish

@@ -347,12 +347,18 @@ static void a_cut_way_keeps_bytes_back_and_the_other_goes_on(void **state)
 static void bytes_in_flight_when_a_link_is_cut_do_not_arrive(void **state)
 {
     struct fixture *f = *state;
-    change(f, LINK_DELAY, LINK_DOWN, 30 * MS);
-    say(f->target, "on its way");
-    WAIT_STATE(f, s.down.held == 10);
-    change(f, LINK_CUT, LINK_BOTH, 0);
-    if (state_of(f).down.held == 0)
-        skip(); /* this machine was too slow to cut it in time */
+    for (uint64_t delay = 30 * MS;; delay *= 2) {
+        change(f, LINK_DELAY, LINK_DOWN, delay);
+        say(f->target, "on its way");
+        WAIT_STATE(f, s.down.held == 10);
+        change(f, LINK_CUT, LINK_BOTH, 0);
+        if (state_of(f).down.held > 0)
+            break;
+        /* This machine was too slow to cut the link in time. */
+        assert_true(delay < 2000 * MS);
+        change(f, LINK_HEAL, LINK_BOTH, LINK_RESUME);
+        hear(f->dialler, "on its way");
+    }
     hear_nothing(f->dialler);
     change(f, LINK_HEAL, LINK_BOTH, LINK_RESUME);
     hear(f->dialler, "on its way");

@@ -393,7 +393,10 @@ def main(language, *command):
             trials = [(Trial(adapter, driver, traits), steps) for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
-    for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in deadly]:
+    # Each run kills a sample of the drivers at every step, and at least one of them.
+    stride = 1 if os.environ.get("SCENARIO") else min(int(os.environ.get("STRIDE", 4)), len(deadly) or 1)
+    sampled = deadly[int(os.environ["SAMPLE"]) % stride::stride]
+    for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in sampled]:
         report(driver, name, next(filter(None, map(Kills.check, trials)), []))
     return adapter.close() or kills.adapter and kills.adapter.close()
 

@@ -401,8 +401,12 @@ final class ManagerChecks {
             CyclicBarrier together = new CyclicBarrier(8);
             for (int i = 0; i < together.getParties(); i++) {
                 tasks.add(background(() -> {
-                    String id = BANK.begin();
-                    together.await();
+                    String id;
+                    try {
+                        id = BANK.begin();
+                    } finally { // Otherwise the other threads would wait forever, and hide the exception.
+                        together.await();
+                    }
                     TM.commit();
                     Bank.expect(id, true);
                 }));

@@ -149,3 +149,10 @@ class EveryStep(unittest.TestCase):
 
     def test_django_survives_a_fault_at_every_step(self):
         self.check(django)
+
+
+def load_tests(loader, tests, pattern):
+    """Selects a sample of the applications. STRIDE=1 selects all."""
+    names = loader.getTestCaseNames(EveryStep)
+    stride = min(int(os.environ.get("STRIDE", len(names))), len(names))
+    return unittest.TestSuite(map(EveryStep, names[int(os.environ["SAMPLE"]) % stride::stride]))

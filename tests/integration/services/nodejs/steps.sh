@@ -27,10 +27,10 @@ javascript_seats() {
 }
 
 javascript_check_client() {
-    local said status line
+    local said status
     said=$(timeout $((6 * DEADLINE)) node --test-reporter=tap "$NODE_APP/library.mjs" 2>&1)
     status=$?
-    while read -r line; do report 0 "$line"; done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$said")
+    report_tap "$said"
     report $status 'all tests in library.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
     blocks_of service-libraries 'Call the service' js 1 | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$NODE_APP/client.js"
     check_guide_client node "$NODE_APP/client.js"
