@@ -69,6 +69,17 @@ enum verdict finding_unjudged(struct finding *f, const char *format, ...)
     return f->verdict;
 }
 
+enum verdict finding_require_write(struct finding *f, const struct history *h)
+{
+    if (f->verdict != VERDICT_HELD)
+        return f->verdict;
+    for (uint32_t op = 0; op < h->n; op++)
+        for (uint32_t i = 0; h->op[op].result == RESULT_OK && i < h->op[op].n; i++)
+            if (h->op[op].micro[i].kind != MICRO_READ)
+                return VERDICT_HELD;
+    return finding_unjudged(f, "no write of this workload committed");
+}
+
 enum verdict finding_failed(struct finding *f, enum anomaly anomaly, const char *format, ...)
 {
     va_list args;

@@ -92,6 +92,9 @@ enum verdict finding_unjudged(struct finding *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 enum verdict finding_failed(struct finding *f, enum anomaly anomaly, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Withdraws a verdict of HELD if no write of the history has committed: reads of untouched keys
+ * satisfy most checks, but show nothing. Returns the resulting verdict. */
+enum verdict finding_require_write(struct finding *f, const struct history *h);
 /* Adds to the text, within its bound. */
 void finding_say(struct finding *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void finding_op(struct finding *f, uint32_t op);

@@ -46,15 +46,6 @@ static struct history whole_of(const struct load *l, bool backups)
     return whole;
 }
 
-static bool has_committed_write(const struct history *h)
-{
-    for (uint32_t op = 0; op < h->n; op++)
-        for (uint32_t i = 0; h->op[op].result == RESULT_OK && i < h->op[op].n; i++)
-            if (h->op[op].micro[i].kind != MICRO_READ)
-                return true;
-    return false;
-}
-
 static void judge(const struct load *l, const struct load_check *check, struct judgements *out,
                   const char *planted)
 {
@@ -72,9 +63,7 @@ static void judge(const struct load *l, const struct load_check *check, struct j
     else
         check->check(l, f);
     plant_undo(&p);
-    /* The final reads of untouched keys satisfy most checks, but show nothing. */
-    if (f->verdict == VERDICT_HELD && !has_committed_write(l->history))
-        finding_unjudged(f, "no write of this workload committed");
+    finding_require_write(f, l->history);
     *l->history = whole;
     j->verdict = f->verdict;
     if (f->anomaly != ANOMALY_NONE)

@@ -189,7 +189,7 @@ static void try_two_maps_behind(struct session *s)
 {
     const uint64_t seed = s->seed;
     struct trial t = {.datacenters = 5, .longest_ms = MEASURED_MS + PROMPT_MS};
-    t.ailment[2] = AILMENT_PAUSES;
+    t.ailment[2] = AILMENT_FLAPS;
     t.ailment[4] = AILMENT_COORDINATOR_DISK_HANGS;
     s->seed = 1234500019;
     try(s, "5/two-maps-behind", t, true);

@@ -60,9 +60,29 @@ static void a_wrong_read_is_found_while_few_outcomes_are_unknown(void **state)
     planted_reads(WORKLOAD_COUNTER, check_counter, 100, 100, false, 58);
 }
 
+static enum verdict check_as_a_run_does(const struct history *h, struct finding *out)
+{
+    check_counter(h, out);
+    return finding_require_write(out, h);
+}
+
+static void a_history_without_a_committed_write_has_no_verdict(void **state)
+{
+    (void)state;
+    static const struct planted rows[] = {
+        {"only reads", "0: r1=0 ok", UNJUDGED, "no write"},
+        {"only failed writes", "0: +1=4 fail; 0: r1=0 ok", UNJUDGED, "no write"},
+        {"only unknown writes", "0: +1=4 info; 1: r1=0 ok", UNJUDGED, "no write"},
+        {"one committed write", "0: +1=4 ok; 0: r1=4 ok", HELD, NULL},
+        {"a violation counts anyway", "0: r1=4 ok", FAILED(WRONG_COUNT), NULL},
+    };
+    planted_judge(WORKLOAD_COUNTER, check_as_a_run_does, rows, sizeof rows / sizeof rows[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_history_without_a_committed_write_has_no_verdict),
         cmocka_unit_test(counters_are_judged),
         cmocka_unit_test(random_counters_pass),
         cmocka_unit_test(a_wrong_read_is_found_while_few_outcomes_are_unknown),
