@@ -116,19 +116,20 @@ can-build:
 # $(call update,MESSAGE,COMMAND) is the recipe of every object, archive and program. It records the command in
 # TARGET.command and the files that it read in TARGET.d, and does nothing while both are unchanged. A file counts as
 # changed even if it has kept an old modification time: see packaging/outdated.
-update = $(if $(or $(filter-out ALWAYS,$?),$(filter $@,$(OUTDATED)),$(call differ,$(file <$@.command),$(call portable,$(2)))),$(RUN))
+update = $(if $(or $(filter-out ALWAYS,$?),$(filter $@,$(OUTDATED)),$(call differ,$(file <$@.command),$(call record,$(2)))),$(RUN))
 OUTDATED = $(call shell-once,packaging/outdated $(BUILD))
-# The record is the same whether BUILD is a relative or an absolute path.
-portable = $(subst $(BUILD)/,BUILD/,$(1))
+COMPILER := $(realpath $(shell command -v $(firstword $(CC))))
+# The record includes the compiler's search paths, and is the same whether BUILD is a relative or an absolute path.
+record   = $(COMPILER) $(CPATH):$(C_INCLUDE_PATH):$(LIBRARY_PATH) $(subst $(BUILD)/,BUILD/,$(1))
 # `make install` keeps the options of the build, which `sudo` does not pass on.
 compared = [$(strip $(if $(filter install,$(MAKECMDGOALS)),$(filter %.o %.a,$(1)),$(1)))]
 differ   = $(subst $(call compared,$(1)),,$(call compared,$(2)))
 inputs   = $(filter-out ALWAYS,$^)
 # The record is empty while the command runs, so that a killed command is repeated. It keeps the time of the start.
 define RUN
-@mkdir -p $(@D) && : >$@.d && : >$@.command && printf '%s\n' '$(subst ','\'',$(call portable,$(2)))' >$@.started && echo "  $(1)"
+@mkdir -p $(@D) && : >$@.d && : >$@.command && printf '%s\n' '$(subst ','\'',$(call record,$(2)))' >$@.started && echo "  $(1)"
 $(Q)$(2)
-@echo $(inputs) >>$@.d && mv $@.started $@.command
+@echo $(inputs) $(COMPILER) >>$@.d && mv $@.started $@.command
 endef
 
 .PHONY: ALWAYS

@@ -1,4 +1,4 @@
 # shellcheck shell=bash
-# Removes the inherited variables that select or shorten tests. The gate and the release tests source this file.
+# Removes the inherited variables that select, shorten or silence tests. The gate and the release tests source this file.
 unset MAKEFLAGS TEST SEED SEEDS SAMPLE STRIDE CASES ONLY SCENARIO MUTANTS MODEL_ONLY SUITES FILES SINCE FORMAT_ONLY ANALYZER_NODES \
-    KILLS LANGUAGES ROUNDS HANDOVERS ORDERS POINTS VARIANT
+    KILLS LANGUAGES ROUNDS HANDOVERS ORDERS POINTS VARIANT {A,L,T,UB}SAN_OPTIONS

@@ -1,7 +1,7 @@
 # What the integration tests share: checks that count, clusters of real daemons, and the atomicity
 # check over what is left on their disks. Sourced by tests/integration/*/test_*.sh as
 #
-#     . "$(dirname "$0")/lib.sh"
+#     . "$(dirname "$0")/../lib.sh"
 #
 # with the build directory in $1 and the repository root as the current directory. What a test
 # starts it starts with start(), or adds to `children`, so that it is stopped however the test ends.
@@ -21,6 +21,7 @@ DEADLINE=${DEADLINE:-90}
 # The number from which a test chooses its seeds and crash cases.
 SAMPLE=${SAMPLE:-$("$ROOT/tests/sample")} || exit 1
 export SAMPLE
+[[ ${STRIDE:-1} =~ ^[1-9][0-9]*$ ]] || { echo "STRIDE must be a positive number, not '$STRIDE'" && exit 64; }
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 # The shell's own remarks, most of them about processes that were killed; cleanup() shows the others.
 exec 3>&1 2>"$WORK/shell.err"
@@ -53,8 +54,8 @@ report() {
 skip() { echo "$1" >>"$WORK/skipped"; }
 
 # in_sample STRIDE: succeeds for every STRIDE-th call, starting at one that SAMPLE chooses. STRIDE=1 selects all cases.
-cases_seen=0
-in_sample() { (((cases_seen++ + SAMPLE) % ${STRIDE:-$1} == 0)); }
+cases_seen=0 cases_chosen=0
+in_sample() { (((cases_seen++ + SAMPLE) % ${STRIDE:-$1} == 0 && ++cases_chosen)); }
 
 # ok SENTENCE COMMAND...: the command succeeds.
 ok() {
@@ -146,7 +147,7 @@ report_tap() {
     local line
     while read -r line; do
         if [[ $line =~ \ #\ (SKIP|TODO) ]]; then skip "$line"; else report 0 "$line"; fi
-    done < <(sed -nE 's/^ok [0-9]+ - //p' <<<"$1")
+    done < <(sed -nE 's/^ok [0-9]+ - //p; s/^ +ok [0-9]+ - (.* # (SKIP|TODO))/\1/p' <<<"$1")
 }
 
 # A program against the public headers and the library that was built: build_program NAME [SOURCE...], by
@@ -168,7 +169,8 @@ build_program() {
 finish() {
     local skipped=()
     report_timeouts
-    [ ! -e "$WORK/skipped" ] || { mapfile -t skipped <"$WORK/skipped" && printf '# SKIP %s\n' "${skipped[@]}"; }
+    ((cases_seen == 0 || cases_chosen > 0)) || report 1 "the sample has none of the $cases_seen cases: lower the stride"
+    [ ! -e "$WORK/skipped" ] || { mapfile -t skipped <"$WORK/skipped" && printf '\n# SKIP %s' "${skipped[@]}" && echo; }
     echo "$passed passed, $failed failed${skipped[0]:+, ${#skipped[@]} skipped}"
     [ "$failed" = 0 ] && [ $((passed + ${#skipped[@]})) -gt 0 ]
     exit

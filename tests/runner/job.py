@@ -18,7 +18,7 @@ FAILED = re.compile(r"^\[  FAILED  \] (\d+) test|^(?:scenarios: )?\d+ passed, (\
 # Lines that are worth showing although the test has passed.
 NOTES = re.compile(r"^\d+ instructions for.*", re.M)
 # The checks that did not run, in the words of lib.sh or of cmocka, which names each of them twice.
-SKIPPED = re.compile(r"(?<=^# SKIP ).*|(?<=^\[  SKIPPED \] )[a-z_]\w*$", re.M)
+SKIPPED = re.compile(r"(?<=^# SKIP ).*|(?<=^\[  SKIPPED \] )[A-Za-z_]\w*$", re.M)
 # The variables that change what a test does, and so belong to the command that repeats it.
 SETTINGS = ["ASAN_OPTIONS", "TSAN_OPTIONS", "STATUS_PROGRAM", "DEADLINE", "SAMPLE", "STRIDE"]
 # The exceptions in the details of a failed check.
@@ -104,6 +104,8 @@ class Job:
         """Counts the checks of a test that has ended, and returns the text to show for it."""
         output = (self.folder / "output").read_text(errors="replace")
         self.passed, self.failed = last_count(PASSED, output), last_count(FAILED, output)
+        # A script cannot count a check that has failed in one of its subshells.
+        self.failed = max(self.failed, len(re.findall(r"^not ok \d+ - ", output, re.M)))
         self.skipped = list(dict.fromkeys(SKIPPED.findall(output)))
         logs = [log.read_text(errors="replace") for log in self.folder.glob("sanitizer.*")]
         reports = [log for log in logs if "SUMMARY: " in log]

@@ -81,8 +81,12 @@ def record(measured: list[tuple[Test, float]]) -> None:
         tiers = test.tiers(recorded)
         row = recorded.setdefault(test.name, {})
         for tier in tiers:
-            if new or Path(test.build).name == ("asan" if tier == "asan" else "release"):
+            build = "asan" if tier == "asan" else "release"
+            if new or Path(test.build).name == build:
                 row[tier] = max(round(seconds), 1)
+                print(f"{times.FILE}: {test.name} {tier}={row[tier]}")
+            else:
+                print(f"{times.FILE}: {test.name} keeps {tier}={row[tier]}, which build/{build} measures")
     times.write(recorded)
 
 
@@ -169,6 +173,8 @@ def select(words: list[str]) -> list[Test]:
     """Returns the tests that a command line and TEST ask for. Raises ValueError if there are none."""
     asked: list[tuple[str, list[str]]] = []
     for word in words:
+        if word.startswith("-"):
+            raise ValueError(f"'{word}' is not an option, or cannot be combined with the other arguments")
         if "/" in word:
             asked.append((word, []))
         elif asked:
@@ -184,5 +190,5 @@ def select(words: list[str]) -> list[Test]:
     tests = [test for build, kinds in asked for kind in kinds or KINDS for test in of_kind(build, kind)
              if wanted.search(test.name.split("/")[-1])]
     if not tests:
-        raise ValueError(f"no test has '{wanted.pattern}' in its name")
+        raise ValueError(f"no test has '{wanted.pattern}' in its name, among the kinds that you have selected")
     return tests

@@ -81,6 +81,8 @@ is 'make install keeps the options of the build' "$(commands -o all INSTALLED= Q
 like 'any other build drops them' "$(after_build)" 'option 1'
 echo '$(BUILD)/probe/main.o: ALL_CFLAGS += -DOPTION=3' >>probe/probe.mk
 like 'an option in a makefile takes effect' "$(after_build)" 'option 3'
+mkdir other && echo '#define SYSTEM 3' >other/system.h
+like "so does the compiler's search path" "$(CPATH=other after_build)" 'system 3'
 
 # This compiler runs the script `meanwhile` once, after it has compiled b.c.
 printf '%s\n' '#!/bin/bash' 'gcc "$@" || exit' '[[ $* = *b.c* && -e meanwhile ]] || exit 0' 'mv meanwhile now && . ./now' >cc
@@ -93,4 +95,6 @@ part 7 >probe/parts/b.c
 echo ': >build/release/probe/parts/b.o; kill -9 $PPID' >meanwhile
 build >/dev/null
 like 'a killed command is repeated' "$(after_build)" 'part 7'
+sed -i 's/^gcc "$@"/& -DOPTION=4/' cc
+like 'a changed compiler is noticed' "$(after_build)" 'option 4'
 finish

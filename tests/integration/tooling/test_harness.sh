@@ -34,6 +34,7 @@ for body in 'eventually false' '(eventually false) || true' 'eventually false | 
     fails "an impossible wait fails its test: $body" 1 'not ok .* timed out after 1 s at test_it.sh:3: false' run_test "$body"
 done
 ok 'an expected timeout does not' run_test 'may_time_out 1 false; is "it times out" $? 1'
+fails 'a check that fails in a subshell fails its test' 1 '^1 passed, 1 failed$' run_test '(ok other false)'
 fails 'a test that reports nothing fails' 1 '^0 passed, 1 failed$' run_test 'exit 0'
 TEST_PATIENCE=1 fails 'a test that hangs is stopped' 1 'test_it: .* hung for' run_test 'sleep 600'
 run_test '(timeout 600 sh -c "echo \$\$ >left; exec sleep 600" &); until [ -s left ]; do sleep 0.1; done' >/dev/null
@@ -64,6 +65,7 @@ is 'an inherited TEST_PASSED skips nothing' "$(paste -sd ' ' ran)" 'a b c c a'
 like 'a skipped check is named, and counted apart' "$(run_test '(skip "no moon") >/dev/null' --resume=passed)" \
     '^SKIP  integration/test_it: no moon$' '^1 passed, 0 failed, 1 skipped$'
 fails 'a resumed run repeats its test' 0 '1 skipped' run_test '(skip "no moon") >/dev/null' --resume=passed
+fails 'a skip after an unfinished line is counted' 0 '^1 passed, 0 failed, 1 skipped$' run_test 'printf partial; skip x'
 fails "so are cmocka's" 0 '^1 passed, 0 failed, 1 skipped$' \
     run_test 'printf "[  SKIPPED ] %s\n" a_case "1 test(s), listed below:" a_case'
 fails "and Node.js's" 0 '^2 passed, 0 failed, 1 skipped$' run_test 'report_tap "$(printf "ok 1 - a\nok 2 - b # SKIP")"'
@@ -80,6 +82,8 @@ for number in 0 1 2; do SAMPLE=$number run_test "$cases" >/dev/null; done
 is 'successive samples run every case once' "$(sort cases | xargs)" '0 1 2 3 4 5 6'
 rm cases && STRIDE=1 run_test "$cases" >/dev/null
 is 'and so does STRIDE=1' "$(xargs <cases)" '0 1 2 3 4 5 6'
+SAMPLE=1 fails 'a sample without a case fails' 1 'the sample has none of the 1 cases' run_test 'in_sample 2'
+STRIDE=0 fails 'and so does a stride of 0' 1 'STRIDE must be a positive number' run_test "$cases"
 said=$(run_test 'is sample "$SAMPLE" none')
 like "a failure's command has its sample" "$said" "repeat: env.* SAMPLE=$(tests/sample) "
 SAMPLE=5 TEST=seeds-1-50 fails 'the sample chooses the seeds' 1 'repeat: .*sim --from 500001 --seeds 50' tests/run build/release sim
