@@ -21,20 +21,22 @@ def gate_seconds(recorded: times.Times) -> int:
 def problems(recorded: times.Times) -> list[str]:
     tests = plan.every_test("build/release")
     names = [test.name for test in tests] + STEPS
-    found = [f"{name} has no duration in {times.FILE}. Run: TEST='^{name.split('/')[-1]}$' tests/run --record build/release"
+    found = [f"{name} has no duration in {times.FILE}. "
+             f"Run: TEST='^{name.split('/')[-1]}$' tests/run --record build/release"
              for name in names if name not in recorded]
     found += [f"{times.FILE} lists {name}, which does not exist" for name in recorded if name not in names]
     found += [f"two tests are named {name}" for name in sorted(set(names)) if names.count(name) > 1]
-    sanitized = {test.name for test in plan.every_test("build/asan")}
+    unsanitized = {test.name for test in tests} - {test.name for test in plan.every_test("build/asan")}
     found += [f"{name} cannot be in the tier asan, because that build leaves it out"
-              for name, row in recorded.items() if "asan" in row and name in names and name not in sanitized | set(STEPS)]
+              for name, row in recorded.items() if "asan" in row and name in unsanitized]
     in_gate = {name for name, row in recorded.items() if set(row) & set(times.GATE_TIERS)}
     for folder in sorted({file.parent for file in Path("tests/integration").glob("*/test_*.sh")}):
         if not any(f"integration/{file.stem}" in in_gate for file in folder.glob("test_*.sh")):
             found.append(f"no test of {folder} is in the gate")
     if gate_seconds(recorded) > BUDGET_SECONDS:
-        found.append(f"the gate is {gate_seconds(recorded) - BUDGET_SECONDS} s over its budget. Let tests share a set-up, "
-                     f"move logic into a simulator, or move a test to the tier 'release' in {times.FILE}")
+        found.append(f"the gate is {gate_seconds(recorded) - BUDGET_SECONDS} s over its budget. "
+                     "Let tests share a set-up, move logic into a simulator, "
+                     f"or move a test to the tier 'release' in {times.FILE}")
     return found
 
 

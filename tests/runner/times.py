@@ -19,7 +19,7 @@ def read() -> Times:
             continue
         name, *cells = line.split()
         if not cells or not all(re.fullmatch(f"({'|'.join(TIERS)})=[1-9][0-9]*", cell) for cell in cells):
-            raise ValueError(f"{FILE}:{number}: expected a name and TIER=SECONDS, with a tier out of {', '.join(TIERS)}")
+            raise ValueError(f"{FILE}:{number}: expected a name and TIER=SECONDS; the tiers are {', '.join(TIERS)}")
         if name in times:
             raise ValueError(f"{FILE}:{number}: {name} is listed twice")
         times[name] = {tier: int(seconds) for tier, seconds in (cell.split("=") for cell in cells)}
