@@ -39,7 +39,8 @@ is 'the daemons link without mimalloc' "$(grep -c -e -luv <<<"$link") $(grep -c 
 
 [ -e "$WORK/modules/msgpack-c.pc" ] || mv "$WORK"/modules/msgpack{,-c}.pc
 rm -f "$WORK/modules/msgpack.pc"
-like 'msgpack is found under its new name' "$(run_make can-build && run_make -n "$WORK/build/assent-coordinator" | tail -1)" -lmsgpack
+like 'msgpack is found under its new name' \
+    "$(run_make can-build && run_make -n "$WORK/build/assent-coordinator" | grep -e '-o .*coordinator$')" -lmsgpack
 
 printf '%s\n' {Name,Description}': curl' 'Version: 7.81.0' >"$WORK/modules/libcurl.pc"
 fails 'a library that is too old is named' 2 'version 7.87 or later \(found 7.81.0\)' run_make has-libcurl
