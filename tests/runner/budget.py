@@ -8,7 +8,7 @@ from . import plan, times
 # The limit for `.ci/run`, in seconds on the machine that tests/times describes.
 BUDGET_SECONDS = 2100
 # The average number of tests that run at once on that machine.
-LANES = 4
+LANES = 4.2
 # The gate's steps other than tests. Each of them uses the whole machine.
 STEPS = ["step/lint", "step/quick-build", "step/other-builds"]
 
