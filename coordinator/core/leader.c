@@ -385,6 +385,7 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
     t->lead->last_vote_us = c->now_us;
     if (v->vote.kind == VOTE_ABORTED) { /* the first one decides */
         t->lead->culprit = t->participants.id[i];
+        blob_unref(t->lead->detail); /* A stalled disk may have been blamed. */
         t->lead->detail = blob_ref(v->detail);
     }
 }
