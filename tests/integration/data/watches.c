@@ -1,7 +1,7 @@
-/* More watches than a participant takes of one connection: the others are refused with OVERLOADED,
- * none of the first is disturbed. test_watch.sh builds and runs it.
+/* More watches than a participant takes of one connection. The extra ones are refused with
+ * OVERLOADED, and the others still see the next change. test_watch.sh builds and runs it.
  *
- *     watches CLUSTER_FILE KEY N     prints "T timed out, O overloaded, C changed" of N watches */
+ *     watches CLUSTER_FILE KEY TAKEN EXTRA     prints "O overloaded, C changed" */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,54 +9,74 @@
 #include <assent/assent.h>
 #include <assent/uv.h>
 
-#define TIMEOUT_MS 4000
+#define PATIENT_MS 120000
+#define BRIEF_MS   2000
 
-struct tally {
-    assent *db;
-    int left, timed_out, overloaded, changed;
-};
+static assent *db;
+static const char *key;
+static int taken, extra, overloaded, changed;
+
+static void require(assent_status status, const char *why)
+{
+    if (status == ASSENT_OK)
+        return;
+    printf("%s: %s\n", assent_status_name(status), why == NULL ? assent_error() : why);
+    exit(1);
+}
 
 static void on_change(assent_status status, assent_list *list, const char *why, void *arg)
 {
-    struct tally *tally = arg;
+    (void)arg;
     assent_list_free(list);
-    tally->timed_out += status == ASSENT_READ_TIMED_OUT;
-    tally->overloaded += status == ASSENT_OVERLOADED;
-    tally->changed += status == ASSENT_OK;
-    if (status != ASSENT_READ_TIMED_OUT && status != ASSENT_OVERLOADED && status != ASSENT_OK)
-        printf("%s: %s\n", assent_status_name(status), why);
-    if (--tally->left == 0)
-        assent_close_uv(tally->db, NULL, NULL);
+    require(status, why);
+    if (++changed == taken)
+        assent_close_uv(db, NULL, NULL);
+}
+
+static void on_commit(assent_txn *t, assent_status status, const assent_commit_info *info,
+                      const char *why, void *arg)
+{
+    (void)status, (void)info, (void)why, (void)arg; /* The watches show the outcome. */
+    assent_txn_free(t);
+}
+
+/* On a busy machine, the refusal may not arrive in time. The watch then waits again. */
+static void on_refusal(assent_status status, assent_list *list, const char *why, void *watch)
+{
+    (void)why;
+    assent_list_free(list);
+    if (status != ASSENT_OVERLOADED) {
+        require(assent_watch_next_uv(watch, BRIEF_MS, on_refusal, watch), NULL);
+    } else if (++overloaded == extra) {
+        assent_txn *t = assent_txn_new(db);
+        assent_put(t, key, strlen(key), "x", 1);
+        require(assent_commit_uv(t, PATIENT_MS, on_commit, NULL), NULL);
+    }
 }
 
 int main(int argc, char **argv)
 {
-    struct tally tally = {0};
     uv_loop_t loop;
-    if (argc != 4)
+    if (argc != 5)
         return 2;
-    int n = atoi(argv[3]);
+    key = argv[2];
+    taken = (int)strtol(argv[3], NULL, 10);
+    extra = (int)strtol(argv[4], NULL, 10);
     assent_options options = {.cluster_file = argv[1], .client = "app"};
-    assent_watch **watch = calloc((size_t)n, sizeof *watch);
+    assent_watch **watch = calloc((size_t)taken + (size_t)extra, sizeof(assent_watch *));
     uv_loop_init(&loop);
-    if (assent_open_uv(&tally.db, &loop, &options) != ASSENT_OK) {
-        printf("%s\n", assent_error());
-        return 2;
+    require(assent_open_uv(&db, &loop, &options), NULL);
+    for (int i = 0; i < taken + extra; i++) {
+        require(assent_watch_open(db, key, strlen(key), NULL, 0, 0, NULL, &watch[i]), NULL);
+        require(assent_watch_next_uv(watch[i], i < taken ? PATIENT_MS : BRIEF_MS,
+                                     i < taken ? on_change : on_refusal, watch[i]),
+                NULL);
     }
-    tally.left = n;
-    for (int i = 0; i < n; i++)
-        if (assent_watch_open(tally.db, argv[2], strlen(argv[2]), NULL, 0, 0, NULL, &watch[i]) !=
-                ASSENT_OK ||
-            assent_watch_next_uv(watch[i], TIMEOUT_MS, on_change, &tally) != ASSENT_OK) {
-            printf("%s\n", assent_error());
-            return 2;
-        }
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);
-    for (int i = 0; i < n; i++)
+    for (int i = 0; i < taken + extra; i++)
         assent_watch_close(watch[i]);
     free(watch);
-    printf("%d timed out, %d overloaded, %d changed\n", tally.timed_out, tally.overloaded,
-           tally.changed);
+    printf("%d overloaded, %d changed\n", overloaded, changed);
     return 0;
 }
