@@ -21,7 +21,8 @@
     X(DEADLINE, "deadline")                                                                        \
     X(IDLE, "idle")                                                                                \
     X(FAILURES, "failures")                                                                        \
-    X(SPLIT, "split")
+    X(SPLIT, "split")                                                                              \
+    X(TABLE, "table")
 
 enum alone_reason {
 #define ALONE_ENUM(name, word) ALONE_##name,

@@ -1,7 +1,6 @@
 #include "participant/database/check.h"
 
 #include <poll.h>
-#include <stdio.h>
 
 #include "lib/system/clock.h"
 #include "participant/database/pool.h"
@@ -26,25 +25,11 @@ static bool perform(struct pool *p, struct job *job, const char *what, struct wr
     return job->problems.len == 0;
 }
 
-static void warn_of_observers(const struct job *run)
-{
-    struct reader r = reader_of(writer_view(&run->found));
-    assent_rows rows;
-    assent_value *values = sql_rows_read(reader_bytes(&r, VALUE_BYTES_MAX), &rows);
-    if (values != NULL && values[1].len > 0)
-        fprintf(stderr,
-                "warning: with 'combine: always', the triggers, deferrable constraints or defaults "
-                "of these tables may see several transactions as one: %.*s\n",
-                (int)values[1].len, (const char *)values[1].data);
-    free(values);
-}
-
-static void try_transaction(struct pool *p, struct job *run, const char *query,
-                            struct writer *problems)
+static void try_transaction(struct pool *p, struct job *run, struct writer *problems)
 {
     run->statement = xcalloc(1, sizeof *run->statement);
     run->statement[run->statements++] =
-        (struct sql_statement){.text = bytes_of_text(query), .expect_rows = 1};
+        (struct sql_statement){.text = bytes_of_text("SELECT 1"), .expect_rows = 1};
     const bool good = perform(p, run, "a test transaction could not be prepared: ", problems);
     if (!run->prepared)
         return;
@@ -63,9 +48,7 @@ void check_database(const struct server *server, const struct setup *setup, stru
     struct job *survey = job_new(JOB_SURVEY, setup->participant), *run = job_new(JOB_RUN, name);
     run->proof = entry;
     if (perform(p, survey, "", problems))
-        try_transaction(p, run, setup->always_combines ? server->observers : "SELECT 1", problems);
-    if (setup->always_combines && problems->len == 0)
-        warn_of_observers(run);
+        try_transaction(p, run, problems);
     pool_free(p);
     job_free(survey);
     job_free(run);

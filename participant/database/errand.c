@@ -89,7 +89,9 @@ static void perform(struct errand *e)
         greet(e, e->opening);
         break;
     case ERRAND_LEARN:
-        e->server->learn(c, c->job);
+        targets_inspect(e->server, c);
+        if (c->job->status == ASSENT_OK)
+            e->server->learn(c, c->job);
         break;
     case ERRAND_SETTLE:
         /* The RUN comes first, because it may have left a transaction open. */

@@ -150,10 +150,8 @@ void pool_cut(struct pool *p, struct job *job)
 
 static bool tables_are_safe(const struct pool *p, struct job *job)
 {
-    if (job->group &&
-        p->facts.unsafe.len > 0) /* A trigger's write could not be undone by a split. */
-        return job_fail(job, ASSENT_OVERLOADED,
-                        "a database with non-transactional tables takes no groups");
+    if (job->group && p->facts.refuses_groups)
+        return job_fail(job, ASSENT_OVERLOADED, "statement 1: " SQL_TARGET_OBSERVES);
     for (struct reader r = reader_of(writer_view(&p->facts.unsafe)); r.rest.len > 0 && !r.bad;) {
         struct bytes table = reader_bytes(&r, KEY_BYTES_MAX);
         for (uint32_t i = 0; i < job->statements; i++)

@@ -7,7 +7,7 @@
 #ifndef PARTICIPANT_DATABASE_SERVER_H
 #define PARTICIPANT_DATABASE_SERVER_H
 
-#include "participant/database/adapter/job.h"
+#include "participant/database/targets.h"
 
 #define SERVER_CONNECT_S 5
 /* No server sees a deadlock that goes through another one, so nobody waits longer for a lock. */
@@ -21,7 +21,6 @@ struct setup {
     struct sql_journal journal;
     const char *data_dir;
     bool checking; /* This is --check-config, which must not disturb a running participant. */
-    bool always_combines;
     void (*run_begins)(const struct job *run); /* The pool calls it, unless it is NULL. */
 };
 
@@ -34,11 +33,13 @@ struct connection {
     bool demoted;       /* The server is no longer a primary, so all connections must be closed. */
     struct job *finish; /* A COMMIT or ROLLBACK in progress, or NULL. */
     struct job *job;    /* Any other job in progress, or NULL. */
+    struct targets targets;
 };
 
 /* What an inspection has found out. */
 struct facts {
     struct writer unsafe; /* The names of non-transactional tables, each by writer_bytes(). */
+    bool refuses_groups;  /* A statement may reach a table that it does not name. */
     bool without_journal; /* Commits are confirmed by transaction id. */
 };
 
@@ -65,8 +66,6 @@ enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
 struct server {
     enum sql_dialect dialect;
     const char *program, *summary;
-    /* A query for one value, which lists the tables that could observe combining, or is NULL. */
-    const char *observers;
 
     /* ---- These calls do not block. ---- */
 
@@ -104,6 +103,9 @@ struct server {
     void (*check_gtids)(struct connection *c, struct bytes gtids, struct job *job);
     /* Rolls back the prepared transaction job->name. */
     void (*discard)(struct connection *c, struct job *job);
+    /* Returns whether nothing that a write to this table sets off could observe a group. If the
+     * connection fails, so does c->job. */
+    bool (*is_independent)(struct connection *c, const struct sql_target *target);
     /* Has the session parse the statements of a RUN that it will keep. */
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */

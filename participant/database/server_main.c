@@ -43,7 +43,6 @@ static void check(const struct cluster_node *self, const char *data_dir, struct 
     const hlc_ts ts = hlc_from_ms(txid_ms(&id)) | UINT16_MAX;
     struct setup setup = setup_of(self, data_dir);
     setup.checking = true;
-    setup.always_combines = self->database.combine == COMBINE_ALWAYS;
     warn_of_private_tmp(setup.url);
     check_database(driver, &setup, sql_name_of(backend_cluster()->id, self->id, &id),
                    liaison_journal_key(backend_liaison(), ts), problems);

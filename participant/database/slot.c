@@ -232,6 +232,13 @@ static void assign(const struct slot *s, struct job *job)
         job->journaled = !s->pool->facts.without_journal;
 }
 
+/* Both calls prepare the connection for the job, so neither may be skipped. */
+static bool can_send(const struct pool *p, struct connection *c)
+{
+    const bool inspected = targets_read(&c->targets, p->server->dialect, c->job, p->now_us);
+    return p->server->knows(c, c->job) && inspected;
+}
+
 void slot_begin(struct slot *s, struct job *finish, struct job *job)
 {
     struct pool *p = s->pool;
@@ -251,7 +258,7 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
         job->proof = (struct proof){""};
     if (job != NULL && !s->runs)
         send_away(s, ERRAND_SURVEY, !job->samples && (p->inspect_in == 0 || --p->inspect_in == 0));
-    else if (job != NULL && !p->server->knows(c, job))
+    else if (job != NULL && !can_send(p, c))
         send_away(s, ERRAND_LEARN, false);
     else
         exchanged(s, p->server->send(c));

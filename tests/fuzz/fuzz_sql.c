@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (enum sql_dialect dialect = SQL_POSTGRESQL; dialect <= SQL_MARIADB; dialect++) {
         sql_text_refusal(dialect, all, NULL, 0);
         sql_text_may_call(dialect, all);
-        sql_text_is_plain(dialect, all);
+        sql_text_is_plain(dialect, all); /* It also finds the target. */
         row_key_of(dialect, &(struct sql_statement){.text = all});
         sql_text_has_string(dialect, all);
         sql_text_names(dialect, all, bytes_of_text("notes"));

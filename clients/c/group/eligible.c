@@ -2,10 +2,13 @@
 
 #include <sys/param.h>
 
+#include "lib/protocol/sql/sql_lexer.h"
+#include "lib/protocol/sql/sql_target.h"
 #include "lib/protocol/sql/sql_text.h"
 
 #define MEMBER_BYTES_MAX 16384u
 #define RECEIPT_OPS      2u
+#define REFUSED_US       60000000u
 /* A participant without UNDERSTANDS_GROUPS orders only this many rows of a transaction. */
 #define OLDER_STATEMENTS_MAX 16u
 
@@ -31,10 +34,48 @@ static bool is_requested(const assent_txn *t)
 static bool is_plain(const assent_txn *t, const struct txn_op *op)
 {
     struct sql_statement s = {0};
-    const bool plain = sql_statement_read(op->op.value, &s) &&
-                       sql_text_is_plain(database_of(t, op->database)->dialect, s.text);
+    bool plain = sql_statement_read(op->op.value, &s) &&
+                 sql_text_is_plain(database_of(t, op->database)->dialect, s.text);
+    /* PostgreSQL reads this text as the start of the transaction. */
+    for (uint32_t i = 0; plain && i < s.parameters; i++)
+        plain = !sql_token_is((struct sql_token){TOKEN_STRING, sql_value_bytes(&s.parameter[i])},
+                              TOKEN_STRING, "now");
     free(s.parameter);
     return plain;
+}
+
+static uint64_t table_hash(const assent_txn *t, const struct txn_op *op)
+{
+    struct sql_statement s = {0};
+    const enum sql_dialect dialect = database_of(t, op->database)->dialect;
+    const uint64_t hash =
+        sql_statement_read(op->op.value, &s) ? sql_target_of(dialect, s.text).hash : 0;
+    free(s.parameter);
+    return hash ^ (uint64_t)op->database << 32;
+}
+
+void eligible_refuse(struct refused_tables *refused, const assent_txn *group,
+                     const struct txn_op *op, uint64_t now_us)
+{
+    const uint64_t hash = table_hash(group, op);
+    struct refused_table *place = refused->table;
+    for (uint32_t i = 1; i < REFUSED_TABLES_MAX && place->hash != hash; i++)
+        if (refused->table[i].hash == hash || refused->table[i].until_us < place->until_us)
+            place = &refused->table[i];
+    refused->until_us = now_us + REFUSED_US;
+    *place = (struct refused_table){hash, refused->until_us};
+}
+
+static bool has_refused_table(const assent_txn *t, const struct refused_tables *refused,
+                              uint64_t now_us)
+{
+    for (const struct txn_op *op = t->op; op < t->op + t->n && now_us < refused->until_us; op++) {
+        const uint64_t hash = op->op.kind == OP_SQL ? table_hash(t, op) : 0;
+        for (uint32_t i = 0; i < REFUSED_TABLES_MAX; i++)
+            if (refused->table[i].hash == hash && now_us < refused->table[i].until_us)
+                return true;
+    }
+    return false;
 }
 
 static enum alone_reason obstacle_in(const assent_txn *t, const struct txn_op *op)
@@ -52,7 +93,8 @@ static enum alone_reason obstacle_in(const assent_txn *t, const struct txn_op *o
                : ALONE_REASONS;
 }
 
-enum alone_reason eligible_obstacle(const assent_txn *t)
+enum alone_reason eligible_obstacle(const assent_txn *t, const struct refused_tables *refused,
+                                    uint64_t now_us)
 {
     enum alone_reason reason = t->snapshot != 0 ? ALONE_OPERATION : ALONE_REASONS;
     if (!is_requested(t))
@@ -63,7 +105,7 @@ enum alone_reason eligible_obstacle(const assent_txn *t)
         return ALONE_SIZE;
     for (uint32_t i = 0; i < t->n && reason == ALONE_REASONS; i++)
         reason = obstacle_in(t, &t->op[i]);
-    return reason;
+    return reason == ALONE_REASONS && has_refused_table(t, refused, now_us) ? ALONE_TABLE : reason;
 }
 
 static void add_key(struct member *m, struct bytes key)

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "clients/c/group/eligible.h"
 #include "lib/base/text.h"
+#include "lib/protocol/sql/sql_target.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/wire/random.h"
 
@@ -68,13 +68,33 @@ static size_t quoted_len(const assent_txn *t, const char *detail)
     return longest;
 }
 
+/* Returns the number of the statement that the message names, counting from 1, or else 0. */
+static unsigned long statement_in(const char *detail)
+{
+    const char *named = strstr(detail, "statement ");
+    return named == NULL ? 0 : strtoul(strchr(named, ' '), NULL, 10);
+}
+
+/* Returns whether a database has refused the group because of a table, and remembers that table. */
+static bool note_refusal(const struct attempt *a)
+{
+    const struct pursuit *s = &a->call.pursuit;
+    const int part = participants_index(&a->t->participants, s->culprit);
+    const unsigned long number = statement_in(s->detail);
+    if (part < 0 || number == 0 || number > a->t->part[part].n ||
+        strstr(s->detail, SQL_TARGET_OBSERVES) == NULL)
+        return false;
+    eligible_refuse(&a->all->refused, a->t, &a->t->op[a->t->part[part].op[number - 1]],
+                    engine_time_us(a->all->engine));
+    return true;
+}
+
 /* A wrong guess only costs time. */
 static const struct member *culprit_of(const struct group *g, const struct attempt *a)
 {
     const struct pursuit *s = &a->call.pursuit;
     const int part = participants_index(&a->t->participants, s->culprit);
-    const char *named = strstr(s->detail, "statement ");
-    const unsigned long number = named == NULL ? 0 : strtoul(strchr(named, ' '), NULL, 10);
+    const unsigned long number = statement_in(s->detail);
     const struct member *culprit = NULL;
     size_t longest = 0;
     for (uint32_t i = 0; i < g->n && part >= 0; i++) {
@@ -146,8 +166,9 @@ static void on_ended(struct call *call)
     struct group *g = call->arg;
     struct attempt *a = g->attempt;
     const assent_status status = a->unsent != ASSENT_OK ? a->unsent : call->status;
-    combiner_ended(&a->all->combiner, g, status,
-                   status != ASSENT_OK && a->t != NULL ? culprit_of(g, a) : NULL,
+    /* Several members may have a refused table, so none is blamed, and all are sent alone. */
+    const bool blames = status != ASSENT_OK && a->t != NULL && !note_refusal(a);
+    combiner_ended(&a->all->combiner, g, status, blames ? culprit_of(g, a) : NULL,
                    engine_time_us(a->all->engine));
     schedule(a->all);
     for (int i = 0; a->t != NULL && i < a->t->parts; i++)
@@ -297,7 +318,8 @@ void groups_start(struct groups *all, struct pursuit_call *call,
                   const struct pursuit_config *config)
 {
     if (config->txn != NULL) {
-        enum alone_reason reason = eligible_obstacle(config->txn);
+        enum alone_reason reason =
+            eligible_obstacle(config->txn, &all->refused, engine_time_us(all->engine));
         if (reason == ALONE_REASONS)
             reason = join(all, call, config);
         if (reason == ALONE_REASONS)

@@ -2,12 +2,13 @@
 #ifndef CLIENTS_C_GROUP_GROUPS_H
 #define CLIENTS_C_GROUP_GROUPS_H
 
-#include "clients/c/group/combiner.h"
+#include "clients/c/group/eligible.h"
 #include "clients/c/request/engine.h"
 
 struct groups {
     struct engine *engine;
     struct combiner combiner;
+    struct refused_tables refused;
     struct call wake;
     uint64_t wake_us; /* It is TIMERS_NEVER unless `wake` is under way. */
 };

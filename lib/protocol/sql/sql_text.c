@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "lib/protocol/sql/sql_lexer.h"
+#include "lib/protocol/sql/sql_target.h"
 
 static bool is_word(struct sql_token token, const char *text)
 {
@@ -72,7 +73,6 @@ bool sql_text_may_call(enum sql_dialect dialect, struct bytes text)
 
 bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
 {
-    static const char *const writes[] = {"insert", "update", "delete", NULL};
     static const char *const words[] = {"select",
                                         "table",
                                         "current_date",
@@ -89,8 +89,8 @@ bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
     static const char *const columns[] = {"xmin", "xmax",      "cmin",    "cmax",
                                           "ctid", "row_start", "row_end", NULL};
     struct sql_lexer x = sql_lexer_of(dialect, text);
-    struct sql_token token = sql_lexer_next(&x);
-    bool plain = token.kind == TOKEN_WORD && sql_token_among(token, writes);
+    struct sql_token token;
+    bool plain = sql_target_of(dialect, text).hash != 0;
     while (plain && (token = sql_lexer_next(&x)).kind != TOKEN_END) {
         if (token.kind == TOKEN_STRING) /* PostgreSQL reads it as the transaction's start. */
             plain = !sql_token_spells(token, bytes_of_text("now"));

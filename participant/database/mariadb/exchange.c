@@ -12,6 +12,7 @@ enum step {
     STEP_ISOLATION,
     STEP_OWN,
     STEP_STATEMENT,
+    STEP_TARGET, /* It precedes the prepare, which releases the locks on the tables' definitions. */
     STEP_PREPARE
 };
 
@@ -22,7 +23,8 @@ bool maria_knows(struct connection *c, const struct job *run)
 
 void maria_learn(struct connection *c, struct job *run)
 {
-    kept_learn(&maria_of(c)->kept, c, run);
+    if (!maria_of(c)->is_mysql)
+        kept_learn(&maria_of(c)->kept, c, run);
 }
 
 /* ---- the message ---- */
@@ -60,6 +62,18 @@ static bool may_read_insert_id(const struct job *run)
     return false;
 }
 
+/* MySQL passes only variables to a prepared statement. */
+static void append_target(struct mariadb *m, struct bytes table)
+{
+    if (m->is_mysql)
+        writer_format(begin_step(m, STEP_OWN), "SET @assent = ");
+    else
+        writer_format(begin_step(m, STEP_TARGET), "EXECUTE " NO_TRIGGER " USING ");
+    maria_append_value(&m->message, ASSENT_TEXT, table);
+    if (m->is_mysql)
+        writer_format(begin_step(m, STEP_TARGET), "EXECUTE " NO_TRIGGER " USING @assent");
+}
+
 /* If the job fails here, the message stays as it was. */
 static void append_run(struct mariadb *m, struct job *run)
 {
@@ -74,6 +88,8 @@ static void append_run(struct mariadb *m, struct job *run)
         begin_step(m, STEP_STATEMENT);
         maria_append_statement(m, run, i);
     }
+    for (uint32_t i = 0; i < m->c.targets.n; i++)
+        append_target(m, m->c.targets.target[i].name.table);
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
     for (uint32_t i = 0; i < run->id_rows; i++)
@@ -268,6 +284,9 @@ static void take_answer(struct mariadb *m, bool good)
     }
     if (step == STEP_STATEMENT || step == STEP_ISOLATION)
         job_statement_done(run, run->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
+    if (step == STEP_TARGET && mysql_affected_rows(m->conn) != 1)
+        targets_refuse(&m->c, m->targets_answered);
+    m->targets_answered += step == STEP_TARGET;
     /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
     run->prepared = step == STEP_PREPARE;
     step_ends(m);
@@ -318,7 +337,7 @@ enum exchange maria_receive(struct connection *c)
 enum exchange maria_send(struct connection *c)
 {
     struct mariadb *m = maria_of(c);
-    m->message.len = m->steps.len = m->answered = 0;
+    m->message.len = m->steps.len = m->answered = m->targets_answered = 0;
     m->row_count = 0;
     if (c->finish != NULL)
         append_finish(m, c->finish);

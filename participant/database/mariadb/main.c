@@ -8,8 +8,6 @@ int main(int argc, char **argv)
         .program = "assent-mariadb",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "MariaDB or MySQL database.",
-        .observers = "SELECT LEFT(GROUP_CONCAT(DISTINCT event_object_table SEPARATOR ', '), 1000) "
-                     "FROM information_schema.triggers WHERE trigger_schema = DATABASE()",
         .knows = maria_knows,
         .send = maria_send,
         .receive = maria_receive,
@@ -25,6 +23,7 @@ int main(int argc, char **argv)
         .position = maria_position,
         .check_gtids = maria_check_gtids,
         .discard = maria_discard,
+        .is_independent = maria_is_independent,
         .learn = maria_learn,
         .settle = maria_settle,
         .adopt = maria_adopt,

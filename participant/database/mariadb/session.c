@@ -4,6 +4,7 @@
 #include <mysqld_error.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 /* These numbers are MySQL's. */
 enum { MYSQL_QUERY_TIMEOUT = 3024, MYSQL_LOCK_NOWAIT = 3572 };
@@ -101,4 +102,15 @@ unsigned long long maria_number(MYSQL_RES *rows)
     unsigned long long number = row == NULL || row[0] == NULL ? 0 : strtoull(row[0], NULL, 10);
     mysql_free_result(rows);
     return number;
+}
+
+/* SHOW spells a switch as ON or OFF in every version, whereas SELECT gives words only from MariaDB
+ * 12 on. */
+bool maria_differs(struct mariadb *m, struct job *job, const char *variable, const char *usual)
+{
+    MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL VARIABLES LIKE '%s'", variable);
+    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    const bool other = row != NULL && row[1] != NULL && strcasecmp(row[1], usual) != 0;
+    mysql_free_result(rows);
+    return other;
 }

@@ -5,6 +5,7 @@
  *   setup.c     connecting, and the checks of the server
  *   values.c    statements with their parameters, and the types of results
  *   exchange.c  the message with a decision and a transaction, and its answers
+ *   observers.c what can observe a group
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
  *   point.c     restore points
@@ -35,6 +36,8 @@ struct mariadb {
     bool is_mysql;
     bool plain_backslashes; /* In this sql_mode, some backslashes in quotes are no escapes. */
     bool expects_tls;       /* The options name a certificate authority. */
+    bool sees_triggers;     /* The session has been able to, ever since it began. */
+    bool no_trigger_parsed;
     struct kept kept;
     unsigned long long message_max; /* bytes */
     bool altered;                   /* a program has changed a setting of the session */
@@ -42,7 +45,7 @@ struct mariadb {
     /* The exchange in progress. */
     struct writer message;
     struct writer steps; /* One byte for each statement of the message. */
-    uint32_t answered;
+    uint32_t answered, targets_answered;
     enum maria_call call;
     int waits_for; /* These are the library's MYSQL_WAIT_ flags; 0 if the call has not begun. */
     MYSQL_RES *rows;
@@ -65,6 +68,8 @@ __attribute__((format(printf, 3, 4))) MYSQL_RES *maria_query(struct mariadb *m, 
                                                              const char *format, ...);
 /* Frees the rows, and returns their first value as a number. Returns 0 if there is none. */
 unsigned long long maria_number(MYSQL_RES *rows);
+/* Returns whether the server has this global variable, with any value but `usual`. */
+bool maria_differs(struct mariadb *m, struct job *job, const char *variable, const char *usual);
 
 /* setup.c */
 /* Fails the job if the server is read-only. */
@@ -81,6 +86,8 @@ bool maria_mark(struct connection *c, const char *token);
 struct kept maria_kept(void);
 /* Appends one of the job's statements to m->message, or fails the job. */
 void maria_append_statement(struct mariadb *m, struct job *job, uint32_t index);
+/* Appends a literal. sql_text_refusal() must have checked a number, a boolean or a timestamp. */
+void maria_append_value(struct writer *w, assent_type type, struct bytes value);
 assent_type maria_type_of(const MYSQL_FIELD *column);
 enum sql_column maria_column_of(const MYSQL_FIELD *column);
 
@@ -90,6 +97,15 @@ void maria_learn(struct connection *c, struct job *run);
 enum exchange maria_send(struct connection *c);
 enum exchange maria_receive(struct connection *c);
 void maria_settle(struct connection *c, struct job *job);
+
+/* observers.c */
+/* Returns whether the user is known to see the triggers of all tables that it can write. */
+bool maria_sees_triggers(struct mariadb *m, struct job *job);
+/* Returns whether a foreign key action could reach a table that can observe a group. */
+bool maria_cascades_observe(struct mariadb *m, struct job *job);
+/* It also prepares this statement, which affects one row if the named table has no trigger. */
+#define NO_TRIGGER "assent_no_trigger"
+bool maria_is_independent(struct connection *c, const struct sql_target *target);
 
 /* recovery.c */
 /* Finds out what became of a transaction that was not found, or confirms job->fate. */

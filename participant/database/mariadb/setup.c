@@ -1,6 +1,5 @@
 #include <mysqld_error.h>
 #include <stdio.h>
-#include <strings.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -115,21 +114,10 @@ struct connection *maria_connect(const struct setup *setup, struct job *job)
 
 /* ---- which server it is ---- */
 
-/* Returns whether the server has this global variable, with any value but `usual`. SHOW spells a
- * switch as ON or OFF in every version, whereas SELECT gives words only from MariaDB 12 on. */
-static bool differs(struct mariadb *m, struct job *job, const char *variable, const char *usual)
-{
-    MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL VARIABLES LIKE '%s'", variable);
-    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
-    const bool other = row != NULL && row[1] != NULL && strcasecmp(row[1], usual) != 0;
-    mysql_free_result(rows);
-    return other;
-}
-
 /* What a replica has not, it may still get; and what is finished there stops its replication. */
 bool maria_is_primary(struct mariadb *m, struct job *job)
 {
-    if (differs(m, job, "read_only", "OFF")) {
+    if (maria_differs(m, job, "read_only", "OFF")) {
         m->c.demoted = true;
         job_fail(job, ASSENT_UNREACHABLE,
                  "the server is read_only, as a replica is: connect to the primary, or promote "
@@ -207,6 +195,7 @@ void maria_take_slot(struct connection *c, uint32_t slot, struct job *job)
         return;
     }
     m->message_max = maria_number(maria_query(m, job, "SELECT @@max_allowed_packet"));
+    m->sees_triggers = maria_sees_triggers(m, job); /* A session does not gain global privileges. */
     m->plain_backslashes =
         maria_number(maria_query(m, job,
                                  "SELECT FIND_IN_SET('NO_BACKSLASH_ESCAPES', @@sql_mode) + "
@@ -248,20 +237,20 @@ static void inspect_settings(struct mariadb *m, struct job *job)
         job_problem(job,
                     "a server crash could lose prepared transactions: run \"SET GLOBAL "
                     "innodb_flush_log_at_trx_commit = 1\", and add the setting to the option file");
-    if (differs(m, job, "log_bin", "OFF") &&
-        (differs(m, job, "sync_binlog", "1") || differs(m, job, "binlog_format", "ROW")))
+    if (maria_differs(m, job, "log_bin", "OFF") && (maria_differs(m, job, "sync_binlog", "1") ||
+                                                    maria_differs(m, job, "binlog_format", "ROW")))
         job_problem(
             job,
             "replicas may miss a prepared transaction, or stop at its locks: run \"SET GLOBAL "
             "sync_binlog = 1, GLOBAL binlog_format = ROW\", and put both into the option file");
-    if (differs(m, job, "binlog_storage_engine", "") &&
-        !differs(m, job, "binlog_storage_engine", "innodb"))
+    if (maria_differs(m, job, "binlog_storage_engine", "") &&
+        !maria_differs(m, job, "binlog_storage_engine", "innodb"))
         job_problem(job, "with binlog_storage_engine = innodb, replicas do not get prepared "
                          "transactions, so a failover would lose them: remove the setting");
-    if (differs(m, job, "wsrep_on", "OFF"))
+    if (maria_differs(m, job, "wsrep_on", "OFF"))
         job_problem(job, "the server is part of a Galera cluster, which does not support XA: use "
                          "another server");
-    if (m->is_mysql && differs(m, job, "xa_detach_on_prepare", "ON"))
+    if (m->is_mysql && maria_differs(m, job, "xa_detach_on_prepare", "ON"))
         job_problem(job, "a branch could not be committed until its application disconnects: run "
                          "\"SET PERSIST xa_detach_on_prepare = ON\"");
 }
@@ -299,4 +288,6 @@ void maria_inspect(struct connection *c, struct job *job, struct facts *out)
                     row[0], row[1], row[2]);
     }
     mysql_free_result(rows);
+    /* A split could not undo what a new trigger writes to a non-transactional table. */
+    out->refuses_groups = out->unsafe.len > 0 || maria_cascades_observe(m, job);
 }

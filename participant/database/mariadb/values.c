@@ -34,8 +34,7 @@ static void append_timestamp(struct writer *w, struct bytes value)
                   utc, like, like);
 }
 
-/* sql_text_refusal() has checked numbers, booleans and timestamps. */
-static void append_value(struct writer *w, assent_type type, struct bytes value)
+void maria_append_value(struct writer *w, assent_type type, struct bytes value)
 {
     if (type == ASSENT_NULL || type == ASSENT_BOOLEAN) {
         value = type == ASSENT_NULL ? bytes_of_text("NULL") : value;
@@ -60,7 +59,7 @@ static bool parse(struct connection *c, int slot, const struct sql_statement *s)
 {
     struct writer w = {0};
     writer_format(&w, "PREPARE " KEPT_NAME " FROM ", slot);
-    append_value(&w, ASSENT_TEXT, s->text);
+    maria_append_value(&w, ASSENT_TEXT, s->text);
     bool parsed = mysql_real_query(maria_of(c)->conn, (const char *)w.data, w.len) == 0;
     writer_free(&w);
     return parsed;
@@ -77,13 +76,13 @@ static void append_execute(struct mariadb *m, const struct sql_statement *s)
     const int slot = kept_find(&m->kept, s);
     if (slot == KEPT_NONE) {
         writer_format(w, "EXECUTE IMMEDIATE ");
-        append_value(w, ASSENT_TEXT, s->text);
+        maria_append_value(w, ASSENT_TEXT, s->text);
     } else {
         writer_format(w, "EXECUTE " KEPT_NAME, slot);
     }
     for (uint32_t k = 0; k < s->parameters; k++) {
         writer_format(w, k == 0 ? " USING " : ",");
-        append_value(w, s->parameter[k].type, sql_value_bytes(&s->parameter[k]));
+        maria_append_value(w, s->parameter[k].type, sql_value_bytes(&s->parameter[k]));
     }
 }
 
@@ -106,7 +105,8 @@ static const char *append_literally(struct mariadb *m, const struct sql_statemen
         writer_raw(w, s->text.data + copied, x.at - 1 - copied);
         if (w->data[w->len - 1] != '-') /* Two minus signs and a space would begin a comment. */
             writer_u8(w, ' ');
-        append_value(w, s->parameter[number - 1].type, sql_value_bytes(&s->parameter[number - 1]));
+        maria_append_value(w, s->parameter[number - 1].type,
+                           sql_value_bytes(&s->parameter[number - 1]));
         writer_u8(w, ' ');
         copied = x.at;
     }

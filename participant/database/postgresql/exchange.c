@@ -27,6 +27,8 @@ enum step {
     STEP_ID_ROW, /* It uses the statement of STEP_JOURNAL. */
     STEP_STATEMENT,
     STEP_PREPARE,
+    /* This follows the prepare, so that it has a new snapshot at every isolation level. */
+    STEP_TARGET,
     STEP_SYNC,
 };
 
@@ -88,13 +90,15 @@ void pg_learn(struct connection *c, struct job *run)
 
 /* ---- sending ---- */
 
-static void plan_run(struct writer *steps, const struct job *run)
+static void plan_run(struct writer *steps, const struct job *run, uint32_t targets)
 {
     bool calls = false;
     writer_u8(steps, STEP_BEGIN);
     if (run->isolation != NULL) /* It has to come before any other statement. */
         writer_u8(steps, STEP_STATEMENT);
     writer_u8(steps, proof_is_in_journal(&run->proof) ? STEP_JOURNAL : STEP_NUMBER);
+    if (run->group) /* No member may satisfy the deferred constraint of another. */
+        writer_u8(steps, STEP_TRIGGERS);
     for (uint32_t i = 0; i < run->id_rows && proof_is_in_journal(&run->proof); i++)
         writer_u8(steps, STEP_ID_ROW);
     for (uint32_t i = run->isolation != NULL; i < run->statements; i++) {
@@ -102,6 +106,8 @@ static void plan_run(struct writer *steps, const struct job *run)
         calls = calls || sql_text_may_call(SQL_POSTGRESQL, run->statement[i].text);
     }
     writer_raw(steps, (const uint8_t[]){STEP_TRIGGERS, STEP_ROLE, STEP_PREPARE}, 3);
+    for (uint32_t i = 0; i < targets; i++)
+        writer_u8(steps, STEP_TARGET);
     if (calls)
         writer_raw(steps, (const uint8_t[]){STEP_RESET, STEP_SETTINGS}, 2);
     writer_u8(steps, STEP_SYNC);
@@ -129,6 +135,8 @@ static bool send_step(struct postgresql *pg, enum step step)
         return PQpipelineSync(pg->conn) != 0;
     if (step == STEP_PREPARE)
         return send_named(pg, "PREPARE", "TRANSACTION", run);
+    if (step == STEP_TARGET)
+        return pg_send_observers(pg, &pg->c.targets.target[pg->targets_sent++].name);
     if (step == STEP_STATEMENT)
         return pg_send_statement(pg, &run->statement[pg->statements_sent++]);
     const char *const value[] = {step == STEP_SETTINGS ? pg->name : run->proof.text,
@@ -193,6 +201,10 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
         if (pg_is_good(result))
             job_statement_done(run,
                                pg->rows > 0 ? pg->rows : strtoull(PQcmdTuples(result), NULL, 10));
+    } else if (step == STEP_TARGET) {
+        if (PQntuples(result) > 0)
+            targets_refuse(&pg->c, pg->targets_received);
+        pg->targets_received++;
     } else if (step == STEP_NUMBER) {
         snprintf(run->proof.text, sizeof run->proof.text, "%s", PQgetvalue(result, 0, 0));
     } else if (step == STEP_PREPARE) {
@@ -284,11 +296,12 @@ enum exchange pg_send(struct connection *c)
 {
     struct postgresql *pg = pg_of(c);
     pg->steps.len = pg->sent = pg->received = pg->statements_sent = pg->id_rows_sent = 0;
+    pg->targets_sent = pg->targets_received = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
     if (c->finish != NULL)
         writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
     if (c->job != NULL)
-        plan_run(&pg->steps, c->job);
+        plan_run(&pg->steps, c->job, c->targets.n);
     c->broken |= PQenterPipelineMode(pg->conn) == 0;
     return go_on(pg);
 }
@@ -310,7 +323,8 @@ enum exchange pg_receive(struct connection *c)
 }
 
 /* A statement is tried again if it was kept and its table has changed. It is also tried again if it
- * may have given a boolean where the server wants a number, as released clients could. */
+ * may have given a boolean where the server wants a number, as released clients could. That changes
+ * all booleans of the job, so a group is split instead. */
 void pg_settle(struct connection *c, struct job *job)
 {
     struct postgresql *pg = pg_of(c);
@@ -329,6 +343,7 @@ void pg_settle(struct connection *c, struct job *job)
     }
     if (pg->stale)
         kept_forget(&pg->kept);
-    job->again = (pg->stale && pg->uses_kept) || (pg->mistyped && pg_untype_booleans(job));
+    job->again =
+        (pg->stale && pg->uses_kept) || (pg->mistyped && !job->group && pg_untype_booleans(job));
     job->again = job->again && ++job->repeats <= JOB_REPEATS_MAX;
 }

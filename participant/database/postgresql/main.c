@@ -8,10 +8,6 @@ int main(int argc, char **argv)
         .program = "assent-postgresql",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "PostgreSQL database.",
-        .observers = "SELECT left(string_agg(t::regclass::text, ', '), 1000) FROM (SELECT tgrelid "
-                     "FROM pg_trigger WHERE tgdeferrable OR NOT tgisinternal UNION SELECT adrelid "
-                     "FROM pg_attrdef WHERE pg_get_expr(adbin, adrelid) ~ "
-                     "'(?<!nextval)[(]|CURRENT_|LOCALTIME') found(t)",
         .knows = pg_knows,
         .send = pg_send,
         .receive = pg_receive,
@@ -26,6 +22,7 @@ int main(int argc, char **argv)
         .write_mark = pg_write_mark,
         .position = pg_position,
         .discard = pg_discard,
+        .is_independent = pg_is_independent,
         .learn = pg_learn,
         .settle = pg_settle,
         .adopt = pg_adopt,

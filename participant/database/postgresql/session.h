@@ -4,6 +4,7 @@
  *   setup.c     connecting, and the checks of the server
  *   values.c    parameters, results, and the statements that a session keeps
  *   exchange.c  the pipeline of a decision and a transaction
+ *   observers.c what can observe a group
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
  *   point.c     restore points
@@ -28,7 +29,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed, check_parsed, recall_parsed, record_parsed;
+    bool adoption_parsed, check_parsed, recall_parsed, record_parsed, observers_parsed;
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -36,7 +37,7 @@ struct postgresql {
 
     /* The exchange in progress. */
     struct writer steps; /* One byte for each command. */
-    uint32_t sent, received, statements_sent, id_rows_sent;
+    uint32_t sent, received, statements_sent, id_rows_sent, targets_sent, targets_received;
     bool reading; /* The answer to the next command is being read. */
     bool uses_kept;
     bool other_owner; /* Another role has prepared the transaction that is to be finished. */
@@ -85,6 +86,12 @@ void pg_learn(struct connection *c, struct job *run);
 enum exchange pg_send(struct connection *c);
 enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
+
+/* observers.c */
+bool pg_is_independent(struct connection *c, const struct sql_target *target);
+/* Queues a query that returns a row if the table can observe a group. It must follow a call of
+ * pg_is_independent() on this session. Returns false if libpq could not queue it. */
+bool pg_send_observers(struct postgresql *pg, const struct sql_target *target);
 
 /* recovery.c */
 /* Finishes a branch that its application has prepared after SET ROLE. */

@@ -5,14 +5,12 @@
 
 import http.client
 import json
-import os
 import random
 import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
-import psycopg2
-import pymysql
+from servers import column, connect, sql
 
 SEED, GATEWAYS, PAYEES = int(sys.argv[1]), sys.argv[2:4], sys.argv[4:]
 STOCK = 5
@@ -24,6 +22,9 @@ KINDS = {
     "no-row": (2, {"CHECK_FAILED"}),
     "no-key": (2, {"CHECK_FAILED"}),
     "scarce": (4, {None, "SQL_FAILED"}),
+    "text": (8, {None}),
+    "number": (2, {None}),
+    "withdrawal": (6, {None, "SQL_FAILED"}),
     "repeated": (6, {None}),
     "cancelled": (4, {None, "ROLLED_BACK"}),
     "hurried": (3, {None, "TIMED_OUT", "ROLLED_BACK"}),
@@ -32,32 +33,11 @@ KINDS = {
 }
 
 
-def connect(database):
-    work = os.environ["WORK"]
-    if database != "ledger":
-        return pymysql.connect(unix_socket=f"{work}/{database}/socket", user="app", password="sesame", database="bank",
-                               autocommit=True).cursor()
-    connection = psycopg2.connect(host=f"{work}/ledger", user="app", dbname="bank")
-    connection.autocommit = True
-    return connection.cursor()
-
-
-def column(database, query):
-    cursor = connect(database)
-    cursor.execute(query)
-    return [row[0] for row in cursor.fetchall()] if cursor.description else []
-
-
 def call(gateway, method, path, body=None, prefer=""):
     connection = http.client.HTTPConnection(gateway.removeprefix("http://"))
     connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json", "Prefer": prefer})
     response = connection.getresponse()
     return json.load(response) | {"group": int(response.headers.get("Assent-Group", "1").split(";")[0])}
-
-
-def sql(database, statement, *parameters):
-    text = statement.replace("?", "$1") if database == "ledger" else statement
-    return {"op": "sql", "database": database, "statement": text, "parameters": parameters, "expect_rows": 1}
 
 
 def operations(name, kind, payee, rng):
@@ -70,6 +50,9 @@ def operations(name, kind, payee, rng):
         "no-row": [sql(at, "UPDATE entry SET id = id WHERE id = ? AND 1 = 0", name)],
         "no-key": [{"op": "check", "key": f"{name}/none", "exists": True}],
         "scarce": [sql("ledger", "UPDATE counter SET n = n - 1 WHERE id = ?", 2)],
+        "text": [sql("ledger", "INSERT INTO typed (id, word) VALUES (?, ?)", name, True)],
+        "number": [sql("ledger", "INSERT INTO typed (id, n) VALUES (?, ?)", name, True)],
+        "withdrawal": [sql(payee, "INSERT INTO withdrawal VALUES (?)", name)],
         "blocked": [sql("ledger", count, 3)],
         "deadlock": [sql(payee, hidden, row) for row in rng.sample([4, 5], 2)],
     }
@@ -107,6 +90,7 @@ def statements(payee, combines):
     prefix = f"dc1/{SEED}-{payee}-{combines}/"
     for database in "ledger", payee:
         column(database, f"UPDATE counter SET n = CASE id WHEN 2 THEN {STOCK} ELSE 0 END")
+    column(payee, "DELETE FROM withdrawal")
     blocker = connect("ledger")
     blocker.execute("BEGIN; SELECT FROM counter WHERE id = 3 FOR UPDATE")
     requests = list(workload(prefix, payee, f"assent-combine={combines}"))
@@ -122,6 +106,9 @@ def statements(payee, combines):
     tally = Counter(outcomes[name][0] for name in committed)
     assert sorted(counted) == list(range(1, tally["hot"] + 1)), counted
     assert tally["scarce"] == min(STOCK, sum(kind == "scarce" for kind, *_ in outcomes.values()))
+    assert tally["withdrawal"] == min(STOCK, sum(kind == "withdrawal" for kind, *_ in outcomes.values()))
+    typed = Counter(column("ledger", f"SELECT concat(word, n) FROM typed WHERE id LIKE '{prefix}%'"))
+    assert typed == Counter({"true": tally["text"], "1": tally["number"]}), typed
     for database in "ledger", payee:
         assert sorted(column(database, f"SELECT id FROM entry WHERE id LIKE '{prefix}%'")) == committed
     assert column(payee, "SELECT n FROM counter ORDER BY id") == [tally["hot"], STOCK, 0, 4, 4]

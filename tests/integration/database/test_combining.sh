@@ -12,7 +12,19 @@ for db in "${databases[@]}"; do
     "$db" 'CREATE TABLE entry (id varchar(60) PRIMARY KEY); CREATE TABLE counter (id int PRIMARY KEY, n int CHECK (n >= 0));
         INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)'
 done
-ledger 'CREATE TABLE slow (pause text DEFAULT pg_sleep(2))'
+ledger "CREATE FUNCTION pause() RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN pg_sleep(2); END';
+    CREATE TABLE slow (pause text DEFAULT pause()); CREATE TABLE typed (id text, word text, n int)"
+# The trigger locks a row, and then allows only five withdrawals.
+for db in "${databases[@]:1}"; do
+    "$db" "CREATE TABLE withdrawal (id varchar(60) PRIMARY KEY);
+DELIMITER //
+CREATE TRIGGER covered BEFORE INSERT ON withdrawal FOR EACH ROW BEGIN
+    DECLARE n int;
+    SELECT balance INTO n FROM account WHERE name = 'alice' FOR UPDATE;
+    SELECT count(*) INTO n FROM withdrawal;
+    IF n >= 5 THEN SIGNAL SQLSTATE '45000'; END IF;
+END//"
+done
 # Only the leader has the rows that the workload checks. On a busy machine, another coordinator could answer first.
 leases=1 databases_cluster c --coordinators 1
 ok 'the cluster starts' start_all || finish
@@ -27,6 +39,12 @@ for seed in ${SEEDS:-$SAMPLE}; do
     ok "workload $seed has the same results with and without combining" env WORK="$WORK" /usr/bin/python3 -B \
         "$(dirname "$0")/combining.py" "$seed" "$gateway_url" "$second" "${databases[@]:1}"
 done
+observers() { env WORK="$WORK" DEADLINE="$DEADLINE" /usr/bin/python3 -B "$(dirname "$0")/observers.py" "$gateway_url" "$@"; }
+ok 'only tables that cannot observe a group are combined' observers "${databases[@]}"
+if [ -n "${MYSQL_BIN-}" ]; then
+    depot_root 'REVOKE TRIGGER ON bank.* FROM app@localhost' && end_sessions depot
+    ok 'nor are those of MySQL if the participant cannot see their triggers' observers blind
+fi
 like 'the metrics show groups, splits and reasons' "$(curl -s "$gateway_url/metrics" | grep ^assent_gateway_)" \
     'groups_total [1-9]' 'splits_total.reason="member". [1-9]' 'uncombined_total.reason="deadline". [1-9]'
 like 'a wrong header is refused' "$(curl -s -X PUT -H 'Assent-Combine: often' --json '{"ops": [{"op": "delete", "key": "k"}]}' \
@@ -47,8 +65,6 @@ ok 'combine: never can be applied' set_combine never
 is 'it overrules the program' "$(combines --combine)" false
 ok 'combine: always can be applied' set_combine always
 is 'it combines an unchanged program' "$(combines)" true
-ledger 'DROP TABLE slow; CREATE TABLE stamped (at timestamptz DEFAULT now()); CREATE TABLE numbered (n serial)'
-shop 'CREATE TRIGGER same BEFORE INSERT ON entry FOR EACH ROW SET NEW.id = NEW.id'
 shop 'CREATE TABLE unsafe (n int) ENGINE=MyISAM'
 kill9 shop && start shop
 ok 'a non-transactional table is noticed' eventually warns 'shop: table unsafe'
@@ -60,6 +76,4 @@ ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''
 gateway_stop
 ok 'all stop cleanly' stop_all
-observers() { (daemon "$1" --check-config) 2>&1 | sed -n 's/.* as one: //p'; }
-is 'the check names the tables that could notice' "$(observers ledger) $(observers shop)" 'stamped entry'
 finish

@@ -1,0 +1,66 @@
+#include "participant/database/server.h"
+
+#define PASSED_US 1000000u
+
+static bool has_passed(const struct targets *all, uint64_t hash)
+{
+    for (uint32_t i = 0; i < all->passed; i++)
+        if (all->passed_hash[i] == hash)
+            return true;
+    return false;
+}
+
+static bool is_listed(const struct targets *all, const struct sql_target *name)
+{
+    for (const struct target *t = all->target; t < all->target + all->n; t++)
+        if (t->name.hash == name->hash && bytes_equal(t->name.written, name->written))
+            return true;
+    return false;
+}
+
+bool targets_read(struct targets *all, enum sql_dialect dialect, const struct job *run,
+                  uint64_t now_us)
+{
+    bool known = true;
+    all->n = 0;
+    all->too_many = false;
+    if (now_us >= all->until_us) {
+        all->passed = 0;
+        all->until_us = now_us + PASSED_US;
+    }
+    for (uint32_t i = 0; run->group && i < run->statements && !all->too_many; i++) {
+        if (i > 0 && bytes_equal(run->statement[i].text, run->statement[i - 1].text))
+            continue;
+        const struct sql_target name = sql_target_of(dialect, run->statement[i].text);
+        if (is_listed(all, &name))
+            continue;
+        all->too_many = all->n == TARGETS_MAX;
+        if (!all->too_many)
+            all->target[all->n++] = (struct target){name, i};
+        known = known && !all->too_many && has_passed(all, name.hash);
+    }
+    return known;
+}
+
+void targets_inspect(const struct server *server, struct connection *c)
+{
+    struct targets *all = &c->targets;
+    if (all->too_many)
+        job_fail(c->job, ASSENT_OVERLOADED, "a group can write at most %u tables", TARGETS_MAX);
+    for (uint32_t i = 0; i < all->n && c->job->status == ASSENT_OK; i++) {
+        const struct sql_target *name = &all->target[i].name;
+        if (has_passed(all, name->hash))
+            continue;
+        if (name->hash == 0 || !server->is_independent(c, name))
+            targets_refuse(c, i);
+        else if (all->passed < TARGETS_MAX)
+            all->passed_hash[all->passed++] = name->hash;
+    }
+}
+
+void targets_refuse(struct connection *c, uint32_t index)
+{
+    c->targets.passed = 0;
+    job_fail(c->job, ASSENT_OVERLOADED, "statement %u: " SQL_TARGET_OBSERVES,
+             c->targets.target[index].statement + 1);
+}

@@ -1,0 +1,39 @@
+/* The tables that a group writes. None of them may be able to tell that several transactions share
+ * one database transaction.
+ *
+ * A connection inspects a table before it runs a group, unless it has done so within the last
+ * second. Each driver looks again after the statements, whose locks keep the table as it is. */
+#ifndef PARTICIPANT_DATABASE_TARGETS_H
+#define PARTICIPANT_DATABASE_TARGETS_H
+
+#include "lib/protocol/sql/sql_target.h"
+#include "participant/database/adapter/job.h"
+
+#define TARGETS_MAX 64u
+
+struct connection;
+struct server;
+
+/* It belongs to one connection, and begins as zeros. */
+struct targets {
+    uint32_t n; /* These are the distinct ones of the current RUN, if that is a group. */
+    struct target {
+        struct sql_target name;
+        uint32_t statement; /* The index of the first one that has it. */
+    } target[TARGETS_MAX];
+    bool too_many;
+
+    uint32_t passed; /* These have passed an inspection, which holds until `until_us`. */
+    uint64_t passed_hash[TARGETS_MAX];
+    uint64_t until_us;
+};
+
+/* Reads the targets of a RUN. Returns false if targets_inspect() has to come before it is sent. */
+bool targets_read(struct targets *all, enum sql_dialect dialect, const struct job *run,
+                  uint64_t now_us);
+/* Blocks, and fails c->job unless all of its targets are safe. */
+void targets_inspect(const struct server *server, struct connection *c);
+/* Fails c->job because of the target with this index. */
+void targets_refuse(struct connection *c, uint32_t index);
+
+#endif
