@@ -206,12 +206,11 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 }
 
 // isStranded reports whether a branch can never commit after this answer to the only copy of its request, and Assent
-// may not end it. Either another call has decided the id, or the branch may be in the wrong PostgreSQL database.
+// may not end it. Either another call has decided the id, or the branch may be in the wrong database.
 func (b *Block) isStranded(name string, err error) bool {
 	_, reached := b.client.reached.Load(name)
 	return hasReason(err, "ID_REUSED") || hasReason(err, "ROLLED_BACK") ||
-		errors.Is(err, ErrAborted) && postgresql.Matches(b.branches[name].Begin) &&
-			(!reached || hasReason(err, "SQL_FAILED"))
+		errors.Is(err, ErrAborted) && (!reached || hasReason(err, "SQL_FAILED"))
 }
 
 // finish releases the connections, and returns the error for the caller.

@@ -27,14 +27,15 @@ THREADED = [
 # The numbers of simulator seeds. The first test has fewer, because `make test` runs it.
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
 FIRST_SEEDS, SEEDS_PER_TEST = 50, 200
-# The tests of `make test-databases`: a name, a script in tests/integration/database, and its settings.
+# The tests of `make test-databases`: a name, a script in tests/integration, and its settings.
 DATABASE_SUITE = [
-    ("servers", "sql_servers", ""),
-    *((f"sql_crash-{part}", "test_sql_crash", f"STRIDE=2 SAMPLE={part}") for part in range(2)),
-    *((f"group_crash-{part}", "test_group_crash", f"STRIDE=3 SAMPLE={part}") for part in range(3)),
-    ("group_branches", "test_group_branches", "ROUNDS=30"),
-    ("handover", "test_sql_handover", "HANDOVERS=10000"),
-    ("other_versions", "test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
+    ("servers", "database/sql_servers", ""),
+    *((f"sql_crash-{part}", "database/test_sql_crash", f"STRIDE=2 SAMPLE={part}") for part in range(2)),
+    *((f"group_crash-{part}", "database/test_group_crash", f"STRIDE=3 SAMPLE={part}") for part in range(3)),
+    ("group_branches", "database/test_group_branches", "ROUNDS=30"),
+    ("handover", "database/test_sql_handover", "HANDOVERS=10000"),
+    ("other_versions", "database/test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
+    ("nodejs_oldest", "frameworks/test_nodejs", "OLDEST=1 PROGRAMS=100"),
 ]
 
 
@@ -158,7 +159,7 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
             yield untimed(build, kind, f"bench/quick {build}")
         case "databases":
             for name, script, settings in DATABASE_SUITE:
-                command = ["env", *settings.split(), "bash", f"tests/integration/database/{script}.sh", build]
+                command = ["env", *settings.split(), "bash", f"tests/integration/{script}.sh", build]
                 yield Test(build, f"databases/{name}", command)
         case "quick" | "gate" | "asan":
             recorded = times.read()

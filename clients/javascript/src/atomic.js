@@ -1,10 +1,11 @@
 // Runs a block on the application's own connections, and commits it in all of them or in none.
-import { currentScope, runInScope } from "./context.js";
+import { currentScope, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { driverOf } from "./drivers.js";
 import { Refused, invalid, withoutEffect } from "./errors.js";
 import { ormOf } from "./orm/index.js";
 import { Member } from "./orm/member.js";
+import { withCls } from "./orm/sequelize.js";
 import { Unit, WITHIN_MS } from "./unit.js";
 
 /**
@@ -107,6 +108,7 @@ async function begin(unit, driver, hasCompany, level) {
     );
     unit.members.set(driver.identity, member);
     await member.begun;
+    member.requireBegun();
     return member.transaction;
   }
   const session = await driver.open();
@@ -128,7 +130,7 @@ export async function atomic(client, shared, sources, block, options) {
   if (/GeneratorFunction/.test(Object.prototype.toString.call(block))) {
     throw new TypeError("the block must not be a generator, because its body would run after the commit");
   }
-  const outer = currentScope();
+  const outer = shared.strict ? undefined : currentScope();
   if (outer) throw outer.unit.guard.forbid("a nested atomic()");
   const drivers = driversOf(sources);
   const unit = new Unit(shared, withinMs);
@@ -140,7 +142,7 @@ export async function atomic(client, shared, sources, block, options) {
       connections[driver.database] = (await begin(unit, driver, drivers.length > 1, isolationLevel)).handle;
     }
     const result = await unlessAborted(signal, () =>
-      runInScope({ unit, inside: [] }, () => block(connections, unit.txn)),
+      runIn({ scope: { unit, inside: [] } }, () => withCls(connections, () => block(connections, unit.txn))),
     );
     await unit.commit(signal);
     return result;

@@ -1,14 +1,17 @@
-// Tracks the transaction that the running code is inside. The scope follows calls and promises only. An
-// AsyncLocalStorage would also pass it to sockets and timers, and from those to the callbacks of unrelated requests.
+// Tracks the transaction and the snapshots that the running code is inside. The context follows calls and promises,
+// and a library can restore it with an AsyncResource. An AsyncLocalStorage would also pass it to sockets and timers,
+// and from those to the callbacks of unrelated requests.
 
 /**
  * @typedef {object} Scope
  * @property {import("./unit.js").Unit} unit
  * @property {object[]} inside The ORM instances whose transaction() callbacks enclose the code.
  */
+/** @typedef {{guard: import("./guard.js").Guard, databases: Map<object, string>}} Reading The name of each source. */
+/** @typedef {{scope?: Scope, snapshots?: Reading[]}} Context */
 
-const SCOPE = Symbol("assent scope");
-/** @type {Scope | undefined} */ let current;
+const CONTEXT = Symbol("assent context");
+/** @type {any} The module async_hooks, once the hook is enabled. */ let hooks;
 /** @type {Promise<void> | undefined} */ let tracking;
 
 /**
@@ -21,28 +24,55 @@ export function builtin(name) {
   return loaded ? Promise.resolve(loaded) : import(/* webpackIgnore: true */ /* @vite-ignore */ specifier);
 }
 
+/** @returns {Context | undefined} */
+function current() {
+  return hooks?.executionAsyncResource()[CONTEXT];
+}
+
 export function currentScope() {
-  return current?.unit.guard.open ? current : undefined;
+  const scope = current()?.scope;
+  return scope?.unit.guard.open ? scope : undefined;
 }
 
 /** Returns the scope of a task that has outlived its transaction, as one does when Promise.all() rejects. */
 export function interruptedScope() {
-  return current?.unit.interrupted ? current : undefined;
+  const scope = current()?.scope;
+  return scope?.unit.interrupted ? scope : undefined;
 }
 
-/** @template T @param {Scope} scope @param {() => T | Promise<T>} work @returns {Promise<T>} */
-export async function runInScope(scope, work) {
-  await (tracking ??= builtin("v8").then(({ promiseHooks }) => {
-    promiseHooks.createHook({
-      init: (/** @type {any} */ promise) => void (current && (promise[SCOPE] = current)),
-      before: (/** @type {any} */ promise) => void (current = promise[SCOPE]),
-      after: () => void (current = undefined),
-    });
-  }));
-  current = scope;
-  try {
-    return work();
-  } finally {
-    current = undefined;
-  }
+export function currentSnapshots() {
+  return current()?.snapshots?.filter(({ guard }) => guard.open);
+}
+
+/** @template T @param {Context} context @param {() => T} work @returns {T} */
+function enter(context, work) {
+  if (hooks === undefined) return work();
+  const resource = new hooks.AsyncResource("assent");
+  resource[CONTEXT] = context;
+  return resource.runInAsyncScope(work);
+}
+
+async function track() {
+  hooks = await builtin("async_hooks");
+  /** @param {number} _id @param {string} type @param {number} _trigger @param {any} resource */
+  const init = (_id, type, _trigger, resource) => {
+    // A library may drain one queue for all requests in a microtask.
+    if (type !== "PROMISE" && (type === "Microtask" || !(resource instanceof hooks.AsyncResource))) return;
+    const context = current();
+    if (context) resource[CONTEXT] = context;
+  };
+  hooks.createHook({ init }).enable();
+  const probe = {};
+  if ((await enter(probe, () => Promise.resolve().then(current))) === probe) return;
+  throw new TypeError("this runtime has no working async_hooks; use Node.js, or a client with the option strict: true");
+}
+
+/**
+ * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
+ * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {Promise<T>}
+ */
+export async function runIn({ scope, snapshots }, work) {
+  if (scope?.unit.shared.strict) scope = undefined;
+  if (scope || snapshots?.length) await (tracking ??= track());
+  return enter({ scope, snapshots }, work);
 }

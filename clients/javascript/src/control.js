@@ -47,3 +47,8 @@ export function controlInPostgresql(sql) {
 export function controlInMysql(sql) {
   return FIRST_STATEMENT.exec(sql.replace(LEADING_COMMENTS, ""))?.[0];
 }
+
+/** @param {string} sql */
+export function firstWordOf(sql) {
+  return /^\w*/.exec(sql.replace(LEADING_COMMENTS, ""))?.[0] ?? "";
+}

@@ -16,7 +16,7 @@ import { attempts } from "./transport.js";
  * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
  *   Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
- * @property {(query: Query, branch: Branch) => Promise<void>} [withdraw] Rolls the branch back if it is prepared.
+ * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
  * @property {(query: Query) => Promise<string>} [countWrites]
  * @property {(query: Query, countBefore?: string) => Promise<boolean>} hasWritten If in doubt, it has.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
@@ -241,4 +241,6 @@ export const mysql = {
       await query("SET autocommit = 0");
     }
   },
+
+  withdraw: (query, branch) => mysql.rollBack(query, branch, true, () => {}),
 };

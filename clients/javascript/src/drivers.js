@@ -1,5 +1,6 @@
 // Adapters for node-postgres, mysql2 and Knex. They are recognized by their methods, so none is a dependency.
 import { mysql, postgresql } from "./dialects.js";
+import { checkRead } from "./reads.js";
 
 /** @typedef {import("./guard.js").Guard} Guard */
 /**
@@ -8,11 +9,16 @@ import { mysql, postgresql } from "./dialects.js";
  * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
  * @property {(guard: Guard) => Promise<{handle: any}>} expose Returns the object that the block receives.
+ * @property {() => boolean} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
+ *   checkRead(). Returns true.
  * @property {(failure?: {error: unknown}) => void} [settle] Reports the outcome to the driver.
  * @property {() => void} [release] Returns the connection to its pool, if it has one.
  * @property {() => void} discard Closes the connection.
  */
 /** @typedef {{dialect: import("./dialects.js").Dialect, identity: object, open: () => Promise<Session>}} Driver */
+
+/** @type {WeakMap<object, Set<string>>} For a client of Knex, the ids of the connections that have a snapshot. */
+const knexSnapshots = new WeakMap();
 
 /** @param {any} object @param {string[]} methods */
 function has(object, ...methods) {
@@ -64,6 +70,18 @@ async function mysqlPoolSession(pool) {
   return { ...mysqlSession(connection), release: () => connection.release() };
 }
 
+/** @param {any} client The `client` of a Knex instance. @returns {Set<string>} */
+function snapshotsOf(client) {
+  const known = knexSnapshots.get(client);
+  if (known) return known;
+  const ids = new Set();
+  knexSnapshots.set(client, ids);
+  client.on("query", (/** @type {{__knexUid: string, sql: string}} */ { __knexUid, sql }) => {
+    if (!ids.has(__knexUid)) checkRead(client.pool ?? client, sql);
+  });
+  return ids;
+}
+
 /**
  * The block receives a real Knex transaction, so that savepoints and transacting() work. Knex has no public way to
  * create one without BEGIN and COMMIT, which XA forbids. This function therefore begins and settles it directly.
@@ -76,22 +94,28 @@ async function knexSession(client, isPostgresql) {
   /** @type {any} */ let transaction;
   const release = () => {
     delete connection.__knexTxId;
+    knexSnapshots.get(client)?.delete(connection.__knexUid);
     client.releaseConnection(connection);
   };
   return {
     ...session,
     expose: (guard) =>
       new Promise((resolve, reject) => {
-        const container = (/** @type {any} */ handle) => resolve({ handle });
+        let begun = false;
+        const container = (/** @type {any} */ handle) =>
+          begun && has(transaction, "_resolver", "_rejecter")
+            ? resolve({ handle })
+            : reject(new TypeError("this version of Knex is not supported; see the package's peer dependencies"));
         transaction = client.transaction(container, { connection: guard.wrap(connection, !isPostgresql) });
-        transaction.begin = async () => {};
+        transaction.begin = async () => void (begun = true);
         transaction.catch(reject);
       }),
+    watchReads: () => Boolean(snapshotsOf(client).add(connection.__knexUid)),
     settle(failure) {
       if (transaction === undefined) return;
       transaction._completed = true;
-      if (failure) transaction._rejecter(failure.error);
-      else transaction._resolver();
+      if (failure) transaction._rejecter?.(failure.error);
+      else transaction._resolver?.();
     },
     release,
     discard() {

@@ -1,7 +1,7 @@
 // A client of assent-gateway: atomic transactions across datacenters.
 import { atomic } from "./atomic.js";
 import { Aborted } from "./errors.js";
-import { adopt, txnOf } from "./orm/index.js";
+import { adopt, joinExplicitly, txnOf } from "./orm/index.js";
 import { snapshot } from "./snapshot.js";
 import { Transaction } from "./transaction.js";
 import { Transport, attempts, withQuery } from "./transport.js";
@@ -35,20 +35,23 @@ export class Client {
    * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
    * without the gateway, and a database's errors at the commit keep their own types.
    * @param {string | string[]} [url]
-   * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean}} [options]
-   *   `combine` allows or forbids the gateway to commit transactions in groups.
+   * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
+   *   strict?: boolean}} [options] `combine` allows or forbids the gateway to commit transactions in groups. With
+   *   `strict`, an ORM's transaction becomes part of another only through join().
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, ...others } = options;
+    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, strict = false, ...others } = options;
     const [unknown] = Object.keys(others);
     if (unknown) {
-      throw new TypeError(`unknown option ${unknown}; the options are token, timeoutMs, idPrefix, onePhase and combine`);
+      const known = "token, timeoutMs, idPrefix, onePhase, combine and strict";
+      throw new TypeError(`unknown option ${unknown}; the options are ${known}`);
     }
     if (typeof (combine ?? false) !== "boolean") throw new TypeError("combine must be true or false");
     if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
+    if (typeof strict !== "boolean") throw new TypeError("strict must be true or false");
     this.#transport = new Transport([url].flat(), token, timeoutMs);
     if (combine !== undefined) this.#transport.headers.Prefer = `assent-combine=${combine}`;
-    this.#shared = { transport: this.#transport, idPrefix, onePhase, databases: new Map() };
+    this.#shared = { transport: this.#transport, idPrefix, onePhase, strict, databases: new Map() };
   }
 
   txn() {
@@ -109,12 +112,27 @@ export class Client {
   }
 
   /**
-   * Takes charge of the ORMs' own transactions. A transaction() call inside the callback of another database's
-   * transaction() then commits together with it. The client needs `onePhase`.
+   * Takes charge of the ORMs' own transactions. Others can then join() them. Unless the client is `strict`, so does
+   * a transaction() call inside the callback of another database's transaction(). The client needs `onePhase`.
    * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
    */
   adopt(databases) {
     adopt(this.#shared, databases);
+  }
+
+  /**
+   * Runs the callback in a transaction of `instance` that commits together with `outer`. It resolves before that
+   * commit. If the callback fails, or still runs when `outer` ends, everything is rolled back.
+   * @template {object} S
+   * @template T
+   * @param {object} outer The EntityManager or Transaction of an open adopted transaction, or the `txn` of a block.
+   * @param {S} instance An adopted TypeORM DataSource or Sequelize instance.
+   * @param {(handle: import("./atomic.js").Connection<S>) => T | Promise<T>} callback
+   * @param {Pick<AtomicOptions, "isolationLevel">} [options]
+   * @returns {Promise<T>} The callback's result.
+   */
+  join(outer, instance, callback, options = {}) {
+    return /** @type {Promise<T>} */ (joinExplicitly(outer, instance, callback, options));
   }
 
   /**

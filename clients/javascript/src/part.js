@@ -169,7 +169,7 @@ export class Part {
    */
   async withdraw(abort) {
     if (this.database.reached && abort.reason !== "SQL_FAILED") return;
-    await this.dialect.withdraw?.(this.session.query, this.branch).catch(() => {});
+    await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
   }
 
   /** @param {{error: unknown}} [failure] */

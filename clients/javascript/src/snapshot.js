@@ -1,10 +1,12 @@
 // Reads several databases and the keys at one instant.
 import { driversOf } from "./atomic.js";
-import { currentScope } from "./context.js";
+import { currentScope, currentSnapshots, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { sessionOn } from "./drivers.js";
 import { Refused, invalid } from "./errors.js";
 import { Guard } from "./guard.js";
+import { hookFailed } from "./orm/link.js";
+import { withCls } from "./orm/sequelize.js";
 import { busy } from "./part.js";
 import { attempts, withQuery } from "./transport.js";
 
@@ -19,10 +21,10 @@ import { attempts, withQuery } from "./transport.js";
 
 /**
  * The ORM believes that its own transaction is open, and the snapshot takes its place on the connection.
- * @param {import("./orm/index.js").Orm} orm @returns {Promise<Session>}
+ * @param {import("./orm/index.js").Orm} orm @param {string} database @returns {Promise<Session>}
  */
-async function ormSession(orm) {
-  /** @type {any} */ const link = { unit: { ending: true } };
+async function ormSession(orm, database) {
+  /** @type {any} */ const link = { unit: { ending: true }, isSnapshot: true };
   link.attach = (/** @type {unknown} */ connection) => (link.session = sessionOn(connection, orm.dialect));
   const transaction = orm.create(link, {});
   const release = async () => {
@@ -31,6 +33,7 @@ async function ormSession(orm) {
   };
   try {
     await transaction.begin();
+    if (!link.session) throw hookFailed(database);
     await link.session.query("ROLLBACK");
   } catch (error) {
     await release();
@@ -133,22 +136,29 @@ export async function snapshot(client, transport, sources, block, { limitMs, ...
     throw new TypeError("the second argument of snapshot() must be a function, and not a generator");
   }
   if (currentScope()) throw invalid("snapshot() is not allowed inside a transaction");
+  const outer = currentSnapshots() ?? [];
   /** @type {Reader[]} */ const readers = [];
   /** @type {Record<string, unknown>} */ const connections = {};
   const guard = new Guard();
+  /** @type {Map<object, string>} */ const watched = new Map();
   try {
     for (const driver of driversOf(sources)) {
-      readers.push(new Reader(driver, await (driver.orm ? ormSession(driver.orm) : driver.open())));
+      const session = await (driver.orm ? ormSession(driver.orm, driver.database) : driver.open());
+      readers.push(new Reader(driver, session));
+      if (driver.orm || session.watchReads?.()) watched.set(driver.identity, driver.database);
     }
     const { timestamp, databases } = await capture(transport, readers, limitMs);
     for (const reader of readers) {
       connections[reader.database] = (await reader.expose(databases[reader.database].check, guard)).handle;
     }
-    const result = await block(connections, {
+    /** @type {Snapshot} */
+    const point = {
       timestamp,
       get: (key) => client.get(key, { timestamp }),
       scan: (keys) => client.scan({ ...keys, timestamp }),
-    });
+    };
+    const snapshots = [...outer, ...(watched.size > 0 ? [{ guard, databases: watched }] : [])];
+    const result = await runIn({ snapshots }, () => withCls(connections, () => block(connections, point)));
     guard.open = false;
     for (const reader of readers) await reader.verify();
     return result;

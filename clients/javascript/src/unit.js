@@ -11,10 +11,14 @@ import { Transaction } from "./transaction.js";
  * @property {import("./transport.js").Transport} transport
  * @property {string} idPrefix
  * @property {boolean} onePhase
+ * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
  */
 
 export const WITHIN_MS = 10_000;
+
+/** @type {WeakMap<object, Unit>} The unit of each `txn`. */
+export const units = new WeakMap();
 
 /**
  * Waits for all steps, even if one fails.
@@ -29,6 +33,7 @@ export class Unit {
   /** @type {Part[]} */ parts = [];
   /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches = new Map();
   /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members = new Map();
+  /** @type {{source: object, handle: unknown} | undefined} The adopted transaction that began it. */ owner;
   /** @type {{error: unknown} | undefined} */ failure;
   /** Whether the parts are being committed or rolled back, or have been. */
   ending = false;
@@ -40,6 +45,7 @@ export class Unit {
   /** @type {string | undefined} */ #id;
   /** Whether the application has seen or chosen the id, and so may look up the outcome. */
   #idKnown = false;
+  #innerRunning = 0;
 
   /** @param {Shared} shared */
   constructor(shared, withinMs = WITHIN_MS) {
@@ -56,6 +62,7 @@ export class Unit {
       callId: (method, id, body, _, preference) => transport.callId(method, id, body, this.#delivery, preference),
     };
     const txn = (this.#txn = new Transaction(requests, idPrefix));
+    units.set(txn, this);
     txn.commit = () => Promise.reject(this.guard.forbid("commit()"));
     this.#id = txn.id;
     const reveal = (/** @type {string | undefined} */ id) => {
@@ -91,6 +98,25 @@ export class Unit {
     return part;
   }
 
+  /**
+   * Runs the callback of an inner transaction. If that fails, so does the unit, even if its error is caught.
+   * @template T @param {string} database @param {() => T | Promise<T>} work @returns {Promise<T>}
+   */
+  async runInner(database, work) {
+    this.#innerRunning++;
+    try {
+      const result = await work();
+      if (!this.guard.open) throw this.guard.forbidLate();
+      return result;
+    } catch (cause) {
+      const message = `an inner transaction in ${database} failed, so the outer one was rolled back`;
+      this.guard.violation ??= new Aborted({ reason: "ROLLED_BACK", message }, { cause });
+      throw cause;
+    } finally {
+      this.#innerRunning--;
+    }
+  }
+
   /** The last part is not asked if it is the only thing to commit. Asking costs more in MariaDB and MySQL. */
   async #findReaders() {
     for (const part of this.#writers.sort((a, b) => Number(a.dialect === mysql) - Number(b.dialect === mysql))) {
@@ -113,6 +139,7 @@ export class Unit {
     };
     this.guard.open = false;
     check();
+    if (this.#innerRunning > 0) throw this.guard.forbidLate();
     for (const member of this.members.values()) await member.reachCommit();
     this.ending = true;
     if (this.shared.onePhase) await this.#findReaders();

@@ -6,12 +6,27 @@ export function builtin(name: string): Promise<any>;
 export function currentScope(): Scope | undefined;
 /** Returns the scope of a task that has outlived its transaction, as one does when Promise.all() rejects. */
 export function interruptedScope(): Scope | undefined;
-/** @template T @param {Scope} scope @param {() => T | Promise<T>} work @returns {Promise<T>} */
-export function runInScope<T>(scope: Scope, work: () => T | Promise<T>): Promise<T>;
+export function currentSnapshots(): Reading[] | undefined;
+/**
+ * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
+ * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {Promise<T>}
+ */
+export function runIn<T>({ scope, snapshots }: Context, work: () => T | Promise<T>): Promise<T>;
 export type Scope = {
     unit: import("./unit.js").Unit;
     /**
      * The ORM instances whose transaction() callbacks enclose the code.
      */
     inside: object[];
+};
+/**
+ * The name of each source.
+ */
+export type Reading = {
+    guard: import("./guard.js").Guard;
+    databases: Map<object, string>;
+};
+export type Context = {
+    scope?: Scope;
+    snapshots?: Reading[];
 };

@@ -5,3 +5,5 @@ export function controlInPostgresql(sql: string): string | undefined;
  * @param {string} sql @returns {string | undefined}
  */
 export function controlInMysql(sql: string): string | undefined;
+/** @param {string} sql */
+export function firstWordOf(sql: string): string;

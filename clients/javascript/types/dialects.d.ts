@@ -17,7 +17,7 @@ export function branchEnded(): Mixed;
  * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
  *   Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
- * @property {(query: Query, branch: Branch) => Promise<void>} [withdraw] Rolls the branch back if it is prepared.
+ * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
  * @property {(query: Query) => Promise<string>} [countWrites]
  * @property {(query: Query, countBefore?: string) => Promise<boolean>} hasWritten If in doubt, it has.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
@@ -59,7 +59,7 @@ export type Dialect = {
     /**
      * Rolls the branch back if it is prepared.
      */
-    withdraw?: ((query: Query, branch: Branch) => Promise<void>) | undefined;
+    withdraw: (query: Query, branch: Branch) => Promise<void>;
     countWrites?: ((query: Query) => Promise<string>) | undefined;
     /**
      * If in doubt, it has.

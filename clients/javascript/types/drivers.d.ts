@@ -20,6 +20,11 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
         handle: any;
     }>;
     /**
+     * Marks it as a snapshot's, and passes the other statements of its source to
+     * checkRead(). Returns true.
+     */
+    watchReads?: (() => boolean) | undefined;
+    /**
      * Reports the outcome to the driver.
      */
     settle?: ((failure?: {
@@ -55,6 +60,11 @@ export type Session = {
     expose: (guard: Guard) => Promise<{
         handle: any;
     }>;
+    /**
+     * Marks it as a snapshot's, and passes the other statements of its source to
+     * checkRead(). Returns true.
+     */
+    watchReads?: (() => boolean) | undefined;
     /**
      * Reports the outcome to the driver.
      */

@@ -19,8 +19,9 @@ export class Client {
      * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
      * without the gateway, and a database's errors at the commit keep their own types.
      * @param {string | string[]} [url]
-     * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean}} [options]
-     *   `combine` allows or forbids the gateway to commit transactions in groups.
+     * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
+     *   strict?: boolean}} [options] `combine` allows or forbids the gateway to commit transactions in groups. With
+     *   `strict`, an ORM's transaction becomes part of another only through join().
      */
     constructor(url?: string | string[] | undefined, options?: {
         token?: string | undefined;
@@ -28,6 +29,7 @@ export class Client {
         idPrefix?: string | undefined;
         onePhase?: boolean | undefined;
         combine?: boolean | undefined;
+        strict?: boolean | undefined;
     } | undefined);
     txn(): Transaction;
     /**
@@ -65,11 +67,23 @@ export class Client {
         limitMs?: number | undefined;
     } | undefined): Promise<T_2>;
     /**
-     * Takes charge of the ORMs' own transactions. A transaction() call inside the callback of another database's
-     * transaction() then commits together with it. The client needs `onePhase`.
+     * Takes charge of the ORMs' own transactions. Others can then join() them. Unless the client is `strict`, so does
+     * a transaction() call inside the callback of another database's transaction(). The client needs `onePhase`.
      * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
      */
     adopt(databases: Record<string, object>): void;
+    /**
+     * Runs the callback in a transaction of `instance` that commits together with `outer`. It resolves before that
+     * commit. If the callback fails, or still runs when `outer` ends, everything is rolled back.
+     * @template {object} S
+     * @template T
+     * @param {object} outer The EntityManager or Transaction of an open adopted transaction, or the `txn` of a block.
+     * @param {S} instance An adopted TypeORM DataSource or Sequelize instance.
+     * @param {(handle: import("./atomic.js").Connection<S>) => T | Promise<T>} callback
+     * @param {Pick<AtomicOptions, "isolationLevel">} [options]
+     * @returns {Promise<T>} The callback's result.
+     */
+    join<S_2 extends object, T_3>(outer: object, instance: S_2, callback: (handle: import("./atomic.js").Connection<S_2>) => T_3 | Promise<T_3>, options?: Pick<import("./atomic.js").AtomicOptions, "isolationLevel"> | undefined): Promise<T_3>;
     /**
      * Returns the keys and events that commit together with an adopted transaction.
      * @param {object} handle The transaction's EntityManager in TypeORM, or its Transaction in Sequelize.

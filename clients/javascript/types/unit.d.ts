@@ -3,9 +3,12 @@
  * @property {import("./transport.js").Transport} transport
  * @property {string} idPrefix
  * @property {boolean} onePhase
+ * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
  */
 export const WITHIN_MS: 10000;
+/** @type {WeakMap<object, Unit>} The unit of each `txn`. */
+export const units: WeakMap<object, Unit>;
 export class Unit {
     /** @param {Shared} shared */
     constructor(shared: Shared, withinMs?: number);
@@ -13,6 +16,10 @@ export class Unit {
     /** @type {Part[]} */ parts: Part[];
     /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches: Map<string, import("./values.js").Branch>;
     /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members: Map<object, import("./orm/member.js").Member>;
+    /** @type {{source: object, handle: unknown} | undefined} The adopted transaction that began it. */ owner: {
+        source: object;
+        handle: unknown;
+    } | undefined;
     /** @type {{error: unknown} | undefined} */ failure: {
         error: unknown;
     } | undefined;
@@ -31,6 +38,11 @@ export class Unit {
      * @param {import("./drivers.js").Session} session
      */
     add(name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session): Part;
+    /**
+     * Runs the callback of an inner transaction. If that fails, so does the unit, even if its error is caught.
+     * @template T @param {string} database @param {() => T | Promise<T>} work @returns {Promise<T>}
+     */
+    runInner<T>(database: string, work: () => T | Promise<T>): Promise<T>;
     /**
      * If this fails, call fail(). In any case, call close() afterwards.
      * @param {AbortSignal} [signal]
@@ -53,6 +65,10 @@ export type Shared = {
     transport: import("./transport.js").Transport;
     idPrefix: string;
     onePhase: boolean;
+    /**
+     * Whether transactions join only through Client.join().
+     */
+    strict: boolean;
     databases: Map<string, Database>;
 };
 import { Guard } from "./guard.js";

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The npm package with node-postgres, mysql2, Knex, TypeORM and Sequelize, its guide and its example.
 # Needs: PostgreSQL, MariaDB, MySQL, Node.js, and the drivers from the npm registry.
+# OLDEST=1 selects the oldest versions that the package declares, instead of the newest.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -10,6 +11,8 @@
 
 PACKAGES=(pg@8.23.1 mysql2@3.27.0 knex@3.3.0 typeorm@1.1.4 typeorm03@npm:typeorm@0.3.31 sequelize@6.37.8
     typescript@5.9.3 @types/pg@8.23.1 @types/node@20.19.0)
+[ -z "${OLDEST-}" ] || PACKAGES=(pg@8.7.1 mysql2@3.0.1 knex@2.0.0 typeorm@0.3.17 typeorm03@npm:typeorm@0.3.17 sequelize@6.32.0
+    "${PACKAGES[@]:6}")
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent/nodejs-$(cksum <<<"${PACKAGES[*]}" | cut -d' ' -f1)
 NPM=(npm --no-audit --no-fund --no-update-notifier)
 app=$WORK/app
@@ -69,7 +72,7 @@ conforms nodejs node "$app/adapter.mjs"
 
 ledger_root 'CREATE DATABASE scratch OWNER app'
 shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
-for file in atomic.mjs applications.mjs; do
+for file in atomic.mjs applications.mjs contexts.mjs differential.mjs; do
     said=$(ASSENT_PROGRAM=$ASSENT run --test-reporter=tap $file 2>&1)
     status=$?
     report_tap "$said"

@@ -1,8 +1,8 @@
 // Decides to which unit each transaction of TypeORM or Sequelize belongs.
-import { currentScope, interruptedScope, runInScope } from "../context.js";
+import { currentScope, currentSnapshots, interruptedScope, runIn } from "../context.js";
 import { Mixed, invalid } from "../errors.js";
-import { Unit } from "../unit.js";
-import { Link } from "./link.js";
+import { Unit, units } from "../unit.js";
+import { Link, hookFailed, links } from "./link.js";
 import { Member } from "./member.js";
 import { sequelize } from "./sequelize.js";
 import { typeorm } from "./typeorm.js";
@@ -13,7 +13,6 @@ import { typeorm } from "./typeorm.js";
  * @typedef {object} OrmTransaction
  * @property {any} handle An EntityManager of TypeORM, or a Transaction of Sequelize.
  * @property {() => Promise<void>} begin
- * @property {(callback: Callback) => unknown} run
  * @property {() => Promise<void>} commit
  * @property {() => Promise<void>} rollBack
  * @property {() => Promise<void>} [release]
@@ -22,19 +21,19 @@ import { typeorm } from "./typeorm.js";
  * @typedef {object} Orm
  * @property {import("../dialects.js").Dialect} dialect
  * @property {(link: Link, options: Options) => OrmTransaction} create
+ * @property {(handle: unknown, work: () => unknown) => unknown} supply Makes the handle the ORM's current one, if it
+ *   has such a concept.
  * @property {{shared: import("../unit.js").Shared, database: string}} [adoption]
  */
 /**
  * @typedef {object} Hooks
- * @property {WeakMap<object, Link | undefined>} links The link of each handle.
- * @property {() => Link | undefined} newLink Is called when the ORM begins a transaction of its own.
+ * @property {(handle: unknown) => Link | undefined} newLink Is called when the ORM begins a transaction of its own.
  * @property {(options: Options, callback: Callback, native: (body: Callback) => unknown) => unknown} managed
  *   Is called in place of transaction() with a callback.
  */
 /** @typedef {(source: any, hooks: Hooks) => Orm} Adapter */
 
 /** @type {WeakMap<object, Orm>} */ const orms = new WeakMap();
-/** @type {Hooks["links"]} */ const links = new WeakMap();
 
 /**
  * Installs the adapter if the source is an ORM.
@@ -45,19 +44,20 @@ export function ormOf(source) {
   if (!adapter || orms.has(source)) return orms.get(source);
   /** @type {Hooks} */
   const hooks = {
-    links,
-    newLink() {
+    newLink(handle) {
       const scope = currentScope();
       if (scope?.unit.members.has(source) && !scope.inside.includes(source)) {
         throw scope.unit.guard.forbid("a separate transaction in the same database");
       }
-      return orm.adoption && new Link(new Unit(orm.adoption.shared), orm.adoption.database, orm.dialect);
+      if (!orm.adoption) return undefined;
+      const unit = Object.assign(new Unit(orm.adoption.shared), { owner: { source, handle } });
+      return new Link(unit, orm.adoption.database, orm.dialect);
     },
     managed(options, callback, native) {
-      const scope = currentScope() ?? interruptedScope();
+      const scope = orm.adoption?.shared.strict ? undefined : (currentScope() ?? interruptedScope());
       // In both ORMs, a transaction() call inside another one of the same instance is independent of it.
       const joins = scope && !scope.inside.includes(source) && (orm.adoption || scope.unit.members.has(source));
-      return joins ? join(scope, source, orm, options, callback) : own(source, callback, native);
+      return joins ? join(scope, source, orm, options, callback) : own(source, orm, callback, native);
     },
   };
   /** @type {Orm} */ const orm = adapter(source, hooks);
@@ -65,15 +65,18 @@ export function ormOf(source) {
   return orm;
 }
 
-/** @param {object} source @param {Callback} callback @param {(body: Callback) => unknown} native */
-async function own(source, callback, native) {
+/** @param {object} source @param {Orm} orm @param {Callback} callback @param {(body: Callback) => unknown} native */
+async function own(source, { adoption }, callback, native) {
+  const snapshots = currentSnapshots();
   /** @type {Link | undefined} */ let link;
   try {
     return await native((handle) => {
       const owner = (link = links.get(handle));
+      if (!owner && adoption) throw hookFailed(adoption.database);
       if (!owner) return callback(handle);
+      owner.requireBegun();
       owner.inCallback = true;
-      return runInScope({ unit: owner.unit, inside: [source] }, () => callback(handle)).finally(
+      return runIn({ scope: { unit: owner.unit, inside: [source] }, snapshots }, () => callback(handle)).finally(
         () => (owner.inCallback = false),
       );
     });
@@ -94,6 +97,8 @@ async function own(source, callback, native) {
  */
 async function join({ unit, inside }, source, orm, options, callback) {
   if (!unit.guard.open) throw unit.guard.forbidLate();
+  const context = { scope: { unit, inside: [...inside, source] }, snapshots: currentSnapshots() };
+  const run = (/** @type {unknown} */ handle) => runIn(context, () => orm.supply(handle, () => callback(handle)));
   let member = unit.members.get(source);
   if (member === undefined) {
     const { adoption } = orm;
@@ -104,7 +109,33 @@ async function join({ unit, inside }, source, orm, options, callback) {
   } else if (options.isolationLevel && options.isolationLevel !== member.options.isolationLevel) {
     throw unit.guard.forbid("a change of the isolation level");
   }
-  return member.run((handle) => runInScope({ unit, inside: [...inside, source] }, () => callback(handle)));
+  return member.run(run);
+}
+
+/**
+ * Implements Client.join().
+ * @param {object} outer @param {object} source @param {Callback} callback @param {Options} options
+ */
+export async function joinExplicitly(outer, source, callback, { isolationLevel, ...others }) {
+  const [unknown] = Object.keys(others);
+  if (unknown) throw new TypeError(`unknown option ${unknown}; the only option is isolationLevel`);
+  if (typeof callback !== "function") throw new TypeError("the third argument of join() must be a function");
+  const link = links.get(outer);
+  const unit = link?.isSnapshot ? undefined : (link?.unit ?? units.get(outer));
+  if (!unit) throw invalid("join() needs the manager, the object or the txn of an adopted transaction or a block");
+  const orm = orms.get(source);
+  if (!orm || !(orm.adoption || unit.members.has(source))) throw invalid("pass the instance to adopt() before join()");
+  if (!unit.guard.open) throw unit.guard.forbidLate();
+  const { owner } = unit;
+  const scope = currentScope();
+  const inside = scope?.unit === unit ? scope.inside : owner ? [owner.source] : [];
+  const options = isolationLevel ? { isolationLevel: isolationLevel.toUpperCase() } : {};
+  if (owner?.source !== source) return join({ unit, inside }, source, orm, options, callback);
+  if (isolationLevel) throw unit.guard.forbid("a change of the isolation level");
+  const context = { scope: { unit, inside }, snapshots: currentSnapshots() };
+  return unit.runInner(unit.parts[0].database.name, () =>
+    runIn(context, () => orm.supply(owner.handle, () => callback(owner.handle))),
+  );
 }
 
 /**

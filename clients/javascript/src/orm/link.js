@@ -7,11 +7,22 @@ import { transactionControlIn } from "../guard.js";
 import { tap } from "../tap.js";
 
 export const NO_ROWS = { rows: [] };
+/** @type {WeakMap<object, Link | undefined>} The link of each EntityManager and Transaction. */
+export const links = new WeakMap();
+
+/** @param {string} database */
+export function hookFailed(database) {
+  return new TypeError(
+    `Assent could not take over the transaction in ${database}; use a supported version of the ORM, ` +
+      "and call adopt() before other libraries wrap it",
+  );
+}
 
 /** This class is for the transaction that owns its unit. A transaction that joins a unit is a Member. */
 export class Link {
   /** @type {import("../part.js").Part | undefined} */ part;
   hasCompany = false;
+  isSnapshot = false;
   /** Whether the callback of the transaction() call that owns the unit is running. */
   inCallback = false;
   detach = () => {};
@@ -52,6 +63,11 @@ export class Link {
       return (implicitCommit ??= this.end("COMMIT"));
     };
     this.detach = tap(connection, divert, this.dialect === mysql ? recover : undefined);
+  }
+
+  /** Call this after the ORM has begun the transaction, and before the application can write in it. */
+  requireBegun() {
+    if (!this.part) throw hookFailed(this.database);
   }
 
   get #isAlone() {

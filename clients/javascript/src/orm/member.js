@@ -1,11 +1,9 @@
 // An ORM's transaction that has joined a unit. Its COMMIT waits for the unit's outcome, so the ORM's hooks before the
 // commit belong to the unit, and those after it run only when every database has committed.
-import { Aborted } from "../errors.js";
 import { Link, NO_ROWS } from "./link.js";
 
 export class Member extends Link {
   /** @type {Promise<void>} */ closed = Promise.resolve();
-  #callbacksRunning = 0;
   /** @type {Promise<void> | undefined} The ORM's commit, including its hooks. */ #commit;
   /** @type {((value?: unknown) => void) | undefined} */ #noteCommit;
   /** @type {((value?: unknown) => void) | undefined} */ #answerCommit;
@@ -27,25 +25,16 @@ export class Member extends Link {
    * Runs the callback of a transaction() call.
    * @param {(handle: any) => unknown} callback
    */
-  async run(callback) {
-    this.#callbacksRunning++;
-    try {
+  run(callback) {
+    return this.unit.runInner(this.database, async () => {
       await this.begun;
-      const result = await this.transaction.run(callback);
-      if (!this.unit.guard.open) throw this.unit.guard.forbidLate();
-      return result;
-    } catch (cause) {
-      const message = `an inner transaction in ${this.database} failed, so the outer one was rolled back`;
-      this.unit.guard.violation ??= new Aborted({ reason: "ROLLED_BACK", message }, { cause });
-      throw cause;
-    } finally {
-      this.#callbacksRunning--;
-    }
+      this.requireBegun();
+      return callback(this.transaction.handle);
+    });
   }
 
   /** Resolves when the ORM has run its hooks and sends COMMIT. */
   reachCommit() {
-    if (this.#callbacksRunning > 0) throw this.unit.guard.forbidLate();
     return new Promise((resolve, reject) => {
       this.#noteCommit = resolve;
       this.#commit = this.transaction.commit();

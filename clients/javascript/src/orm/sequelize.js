@@ -1,21 +1,80 @@
 // The adapter for an instance of Sequelize 6.
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
+import { checkRead } from "../reads.js";
+import { links } from "./link.js";
+
+/** CLS holds one transaction for all instances, but a block has one for each. They are stored under this key. */
+const BLOCK = "assent block";
+
+/**
+ * Returns the transaction that CLS supplies to this instance, if any.
+ * @param {any} source
+ */
+function heldFor(source) {
+  const namespace = source.Sequelize._cls;
+  const [held, block] = [namespace?.get("transaction"), namespace?.get(BLOCK)];
+  if (!block || (held?.sequelize === source && held !== block.before)) return held;
+  return block.handles.find((/** @type {any} */ handle) => handle.sequelize === source) ?? held;
+}
+
+/**
+ * Models reach the namespace through their instance's constructor, so that one answers for this instance alone.
+ * @param {any} source
+ */
+function supplyBlocks(source) {
+  const view = {
+    get: (/** @type {string} */ key) => (key === "transaction" ? heldFor(source) : source.Sequelize._cls.get(key)),
+    set: (/** @type {unknown[]} */ ...entry) => source.Sequelize._cls.set(...entry),
+  };
+  const value = new Proxy(source.constructor, {
+    get: (target, name) => (name === "_cls" ? target._cls && view : target[name]),
+  });
+  Object.defineProperty(source, "constructor", { value, writable: true, configurable: true });
+}
+
+/**
+ * Runs a block so that CLS, if it is in use, supplies the block's transactions. If the block fails, it goes on
+ * supplying them, so that Sequelize rejects the statements of tasks that outlive the block.
+ * @template T @param {Record<string, any>} connections @param {() => T | Promise<T>} work @returns {T | Promise<T>}
+ */
+export function withCls(connections, work) {
+  const handles = Object.values(connections).filter((handle) => handle.sequelize?.Sequelize?._cls);
+  if (handles.length === 0) return work();
+  const { Sequelize } = handles[0].sequelize;
+  const [outer, before] = [Sequelize._cls.get(BLOCK), Sequelize._cls.get("transaction")];
+  return Sequelize._clsRun(async () => {
+    const block = { handles: [...handles, ...(outer?.handles ?? [])], before };
+    Sequelize._cls.set(BLOCK, block);
+    const result = await work();
+    block.handles.splice(0, handles.length);
+    return result;
+  });
+}
 
 /** @type {import("./index.js").Adapter} */
-export function sequelize(source, { links, newLink, managed }) {
+export function sequelize(source, { newLink, managed }) {
   const { Sequelize } = source;
   const dialect = source.getDialect();
-  if (!["postgres", "mysql"].includes(dialect) || !Sequelize?._clsRun) {
+  const hasHooks = Sequelize?._clsRun && Array.isArray(new Sequelize.Transaction(source)._afterCommitHooks);
+  if (!["postgres", "mysql"].includes(dialect) || !hasHooks) {
     throw new TypeError("this Sequelize instance is not supported; use Sequelize 6 with the dialect postgres or mysql");
   }
+
+  supplyBlocks(source);
+  const query = source.query.bind(source);
+  source.query = async (/** @type {any} */ sql, /** @type {any} */ options) => {
+    const transaction = options?.transaction === undefined ? heldFor(source) : options.transaction;
+    if (!links.get(transaction)?.isSnapshot) checkRead(source, sql?.query ?? sql);
+    return query(sql, transaction === options?.transaction ? options : { ...options, transaction });
+  };
 
   const queries = source.getQueryInterface();
   const { startTransaction, commitTransaction, dropAllTables } = queries;
   queries.dropAllTables = (/** @type {{skip?: string[]} | undefined} */ options) =>
     dropAllTables.call(queries, { ...options, skip: [...(options?.skip ?? []), "assent_journal"] });
   queries.startTransaction = async (/** @type {any} */ handle, /** @type {unknown} */ options) => {
-    const link = handle.parent ? links.get(handle.parent) : (links.get(handle) ?? newLink());
+    const link = handle.parent ? links.get(handle.parent) : (links.get(handle) ?? newLink(handle));
     links.set(handle, link);
     if (!handle.parent) link?.attach(handle.connection);
     return startTransaction.call(queries, handle, options).catch(unwrap);
@@ -39,17 +98,17 @@ export function sequelize(source, { links, newLink, managed }) {
 
   return {
     dialect: dialect === "postgres" ? postgresql : mysql,
+    supply: (handle, work) =>
+      Sequelize._clsRun(() => {
+        Sequelize._cls?.set("transaction", handle);
+        return work();
+      }),
     create(link, options) {
       const handle = new Sequelize.Transaction(source, options);
       links.set(handle, link);
       return {
         handle,
         begin: () => handle.prepareEnvironment(false),
-        run: (callback) =>
-          Sequelize._clsRun(() => {
-            Sequelize._cls?.set("transaction", handle);
-            return callback(handle);
-          }),
         commit: () => handle.commit(),
         rollBack: () => handle.rollback(),
       };

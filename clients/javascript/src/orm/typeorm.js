@@ -1,13 +1,15 @@
 // The adapter for a DataSource of TypeORM.
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
+import { checkRead } from "../reads.js";
+import { links } from "./link.js";
 
 /** With this query, dropSchema lists the tables to drop. The participant's journal is removed from the result. */
 const TABLES_TO_DROP = /^SELECT (?:(?:concat\()?'DROP TABLE IF EXISTS |quote_ident\(schemaname\).* FROM "pg_tables")/;
 const JOURNAL = /\.["`]?assent_journal\b/;
 
 /** @type {import("./index.js").Adapter} */
-export function typeorm(source, { links, newLink, managed }) {
+export function typeorm(source, { newLink, managed }) {
   const { type } = source.options;
   if (
     !["postgres", "mysql", "mariadb"].includes(type) ||
@@ -19,7 +21,7 @@ export function typeorm(source, { links, newLink, managed }) {
 
   /** @param {any} runner @param {typeof newLink} nextLink */
   function linked(runner, nextLink) {
-    const { query, release } = runner;
+    const { query, release, stream } = runner;
     /** @type {ReturnType<typeof newLink>} */ let link;
     runner.query = async (/** @type {string} */ sql, /** @type {unknown[]} */ ...rest) => {
       if (
@@ -29,9 +31,10 @@ export function typeorm(source, { links, newLink, managed }) {
         (!link || link.unit.ending)
       ) {
         const connection = await runner.connect();
-        if (!link || link.unit.ending) (link = nextLink())?.attach(connection);
+        if (!link || link.unit.ending) (link = nextLink(runner.manager))?.attach(connection);
         links.set(runner.manager, link);
       }
+      if (!link?.isSnapshot) checkRead(source, sql);
       try {
         const rows = await query.call(runner, sql, ...rest);
         return Array.isArray(rows) && TABLES_TO_DROP.test(sql)
@@ -40,6 +43,10 @@ export function typeorm(source, { links, newLink, managed }) {
       } catch (/** @type {any} */ error) {
         throw error?.driverError instanceof AssentError ? error.driverError : error;
       }
+    };
+    runner.stream = async (/** @type {string} */ sql, /** @type {unknown[]} */ ...rest) => {
+      if (!link?.isSnapshot) checkRead(source, sql);
+      return stream.call(runner, sql, ...rest);
     };
     runner.release = async () => {
       if (link && !link.unit.ending) await link.end("ROLLBACK");
@@ -58,13 +65,13 @@ export function typeorm(source, { links, newLink, managed }) {
 
   return {
     dialect: type === "postgres" ? postgresql : mysql,
+    supply: (_, work) => work(),
     create(link, { isolationLevel }) {
       const unused = [link]; // A hook after the commit may begin another transaction with the same runner.
       const runner = linked(createQueryRunner(), () => unused.pop());
       return {
         handle: runner.manager,
         begin: () => runner.startTransaction(isolationLevel),
-        run: (callback) => callback(runner.manager),
         commit: () => runner.commitTransaction(),
         rollBack: () => runner.rollbackTransaction(),
         release: () => runner.release(),

@@ -4,6 +4,11 @@
  */
 export function ormOf(source: any): Orm | undefined;
 /**
+ * Implements Client.join().
+ * @param {object} outer @param {object} source @param {Callback} callback @param {Options} options
+ */
+export function joinExplicitly(outer: object, source: object, callback: Callback, { isolationLevel, ...others }: Options): Promise<unknown>;
+/**
  * Implements Client.adopt().
  * @param {import("../unit.js").Shared} shared @param {object} sources
  */
@@ -23,7 +28,6 @@ export type OrmTransaction = {
      */
     handle: any;
     begin: () => Promise<void>;
-    run: (callback: Callback) => unknown;
     commit: () => Promise<void>;
     rollBack: () => Promise<void>;
     release?: (() => Promise<void>) | undefined;
@@ -31,6 +35,11 @@ export type OrmTransaction = {
 export type Orm = {
     dialect: import("../dialects.js").Dialect;
     create: (link: Link, options: Options) => OrmTransaction;
+    /**
+     * Makes the handle the ORM's current one, if it
+     * has such a concept.
+     */
+    supply: (handle: unknown, work: () => unknown) => unknown;
     adoption?: {
         shared: import("../unit.js").Shared;
         database: string;
@@ -38,13 +47,9 @@ export type Orm = {
 };
 export type Hooks = {
     /**
-     * The link of each handle.
-     */
-    links: WeakMap<object, Link | undefined>;
-    /**
      * Is called when the ORM begins a transaction of its own.
      */
-    newLink: () => Link | undefined;
+    newLink: (handle: unknown) => Link | undefined;
     /**
      *   Is called in place of transaction() with a callback.
      */

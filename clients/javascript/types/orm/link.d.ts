@@ -1,6 +1,10 @@
+/** @param {string} database */
+export function hookFailed(database: string): TypeError;
 export namespace NO_ROWS {
     const rows: never[];
 }
+/** @type {WeakMap<object, Link | undefined>} The link of each EntityManager and Transaction. */
+export const links: WeakMap<object, Link | undefined>;
 /** This class is for the transaction that owns its unit. A transaction that joins a unit is a Member. */
 export class Link {
     /**
@@ -10,6 +14,7 @@ export class Link {
     constructor(unit: import("../unit.js").Unit, database: string, dialect: import("../dialects.js").Dialect);
     /** @type {import("../part.js").Part | undefined} */ part: import("../part.js").Part | undefined;
     hasCompany: boolean;
+    isSnapshot: boolean;
     /** Whether the callback of the transaction() call that owns the unit is running. */
     inCallback: boolean;
     detach: () => void;
@@ -21,6 +26,8 @@ export class Link {
      * @param {any} connection
      */
     attach(connection: any): void;
+    /** Call this after the ORM has begun the transaction, and before the application can write in it. */
+    requireBegun(): void;
     /** @param {import("../drivers.js").Session} session */
     begin(session: import("../drivers.js").Session): Promise<{
         rows: never[];

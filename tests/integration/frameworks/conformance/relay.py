@@ -13,6 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 FORGOTTEN = 504, b'{"status": "unknown", "reason": "FORGOTTEN", "message": "from the relay"}'
+MISPLACED = 409, b'{"status": "aborted", "reason": "SQL_FAILED", "message": "from the relay"}'
 NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
 
 
@@ -68,7 +69,7 @@ class Handler(BaseHTTPRequestHandler):
         elif fault == "reused":
             forward("PUT", self.path, b'{"ops": [{"op": "delete", "key": "dc1/absent"}]}')
         self.server.step("request", b"PUT")
-        response = forward("PUT", self.path, body)
+        response = MISPLACED if fault == "misplaced" else forward("PUT", self.path, body)
         self.server.step("response", b"PUT")
         if fault.isdigit():
             response = int(fault), "".join(rest).encode()

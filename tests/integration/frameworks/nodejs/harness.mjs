@@ -37,11 +37,11 @@ const OPENERS = {
   pools: (isPostgresql, given) =>
     isPostgresql ? new pg.Pool({ ...given, max: 1 }) : mysql.createPool({ ...given, connectionLimit: 1 }).promise(),
   clients: (isPostgresql, given) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
-  knex: async (isPostgresql, connection) =>
+  knex: async (isPostgresql, { poolSize = 1, ...connection }) =>
     (await import("knex")).default({
       client: isPostgresql ? "pg" : "mysql2",
       connection,
-      pool: { min: 0, max: 1 },
+      pool: { min: 0, max: poolSize },
       log: { warn() {} },
     }),
   typeorm: dataSource.bind(null, "typeorm"),

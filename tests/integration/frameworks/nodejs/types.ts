@@ -18,6 +18,10 @@ declare const sources: {
   sequelize: Sequelize;
 };
 
+export const joined: Promise<string> = sources.typeorm.transaction((outer) =>
+  new Client("", { strict: true }).join(outer, sources.sequelize, (inner) => (inner satisfies Transaction) && "done"),
+);
+
 export const result: number = await new Client().atomic(sources, async (connections, txn) => {
   connections.pgPool satisfies pg.PoolClient;
   connections.pgClient satisfies pg.Client;

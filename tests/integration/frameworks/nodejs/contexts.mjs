@@ -1,0 +1,186 @@
+// Tests of which transaction or snapshot a piece of code belongs to.
+import assert from "node:assert/strict";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { randomUUID } from "node:crypto";
+import { after, test } from "node:test";
+
+import { Client } from "assent-client";
+import { Sequelize } from "sequelize";
+
+import { NAMES, PATIENT_MS, close, open, sql } from "./harness.mjs";
+
+const ORMS = ["typeorm", "typeorm03", "sequelize"];
+const failure = new Error("injected");
+const observers = await open("pools");
+after(() => close(observers));
+for (const name of NAMES) await sql(observers[name], "CREATE TABLE IF NOT EXISTS note (id varchar(255) PRIMARY KEY)");
+
+const save = (handle, id) => sql(handle, `INSERT INTO note VALUES ('${id}')`);
+const find = (id) => `SELECT id FROM note WHERE id = '${id}'`;
+const inTimer = (work) => new Promise((resolve) => setTimeout(() => resolve(work())));
+
+async function placesOf(id) {
+  const places = [];
+  for (const name of NAMES) if ((await sql(observers[name], find(id))).length > 0) places.push(name);
+  return places;
+}
+
+function testWith(kinds, name, body, options = {}) {
+  for (const kind of kinds) {
+    test(`${kind}: ${name}`, { timeout: PATIENT_MS }, async () => {
+      const sources = await open(kind, () => ({ poolSize: 3 }));
+      const db = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase: true, ...options });
+      if (ORMS.includes(kind)) db.adopt(sources);
+      await body(sources, randomUUID(), db).finally(() => close(sources));
+    });
+  }
+}
+
+/** Runs the work with Sequelize's CLS. */
+async function withNamespace(work) {
+  const storage = new AsyncLocalStorage();
+  Sequelize.useCLS({
+    bind() {},
+    run: (body) => storage.run(new Map(storage.getStore()), body),
+    get: (key) => storage.getStore()?.get(key),
+    set: (key, value) => storage.getStore().set(key, value),
+  });
+  await work().finally(() => delete Sequelize._cls);
+}
+
+testWith(ORMS, "a context that a library restores is honoured", async ({ ledger, shop }, id) => {
+  const unrelated = AsyncResource.bind(() => shop.transaction((handle) => save(handle, `${id}-unrelated`)));
+  const transfer = ledger.transaction(async () => {
+    await unrelated();
+    await inTimer(AsyncResource.bind(() => shop.transaction((handle) => save(handle, id))));
+    throw failure;
+  });
+  await assert.rejects(transfer, failure);
+  assert.deepEqual([await placesOf(id), await placesOf(`${id}-unrelated`)], [[], ["shop"]]);
+});
+
+testWith(["sequelize"], "timers, ticks and microtasks carry no context", async ({ ledger, shop }, id) => {
+  const schedulers = [setTimeout, setImmediate, process.nextTick, queueMicrotask];
+  const transfer = ledger.transaction(async () => {
+    for (const [n, schedule] of schedulers.entries()) {
+      await new Promise((resolve) => schedule(() => resolve(shop.transaction((handle) => save(handle, id + n)))));
+    }
+    throw failure;
+  });
+  await assert.rejects(transfer, failure);
+  for (const n of schedulers.keys()) assert.deepEqual(await placesOf(id + n), ["shop"]);
+});
+
+for (const strict of [false, true]) {
+  const body = async ({ ledger, shop, depot }, id, db) => {
+    const work = (outer) =>
+      inTimer(() =>
+        db.join(outer, shop, async (inner) => {
+          await save(inner, id);
+          for (const source of [depot, ledger]) await db.join(inner, source, (handle) => save(handle, id));
+          assert.deepEqual(await placesOf(id), []);
+        }),
+      );
+    await assert.rejects(
+      ledger.transaction((outer) => work(outer).then(() => Promise.reject(failure))),
+      failure,
+    );
+    await assert.rejects(
+      db.atomic({ ledger }, (_, txn) => work(txn).then(() => Promise.reject(failure))),
+      failure,
+    );
+    for (const source of [ledger, shop]) {
+      const failing = (outer) => db.join(outer, source, (handle) => save(handle, id).then(() => Promise.reject(failure)));
+      await assert.rejects(
+        ledger.transaction((outer) => failing(outer).catch(() => {})),
+        { name: "Aborted", cause: failure },
+      );
+    }
+    const ended = await ledger.transaction((outer) => work(outer).then(() => outer));
+    assert.deepEqual(await placesOf(id), NAMES);
+    await assert.rejects(work(ended), /has ended/);
+    await assert.rejects(work({}), /join\(\) needs/);
+  };
+  testWith(ORMS, `join() needs no context if strict is ${strict}`, body, { strict });
+}
+
+testWith(ORMS, "join() works with a transaction that has no callback", async ({ ledger, shop }, id, db) => {
+  for (const commits of [false, true]) {
+    const runner = ledger.createQueryRunner?.();
+    const outer = runner ? await runner.startTransaction().then(() => runner.manager) : await ledger.transaction();
+    await save(outer, id);
+    await db.join(outer, shop, (inner) => save(inner, id));
+    await (runner ? runner[commits ? "commitTransaction" : "rollbackTransaction"]() : outer[commits ? "commit" : "rollback"]());
+    await runner?.release();
+    assert.deepEqual(await placesOf(id), commits ? ["ledger", "shop"] : []);
+  }
+});
+
+testWith(
+  ORMS,
+  "nothing joins a strict client's transaction implicitly",
+  async ({ ledger, shop }, id, db) => {
+    const work = (name) => shop.transaction((inner) => save(inner, name)).then(() => Promise.reject(failure));
+    await assert.rejects(ledger.transaction(() => work(id)), failure);
+    await assert.rejects(db.atomic({ ledger, shop }, () => work(`${id}-2`)), failure);
+    assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["shop"], ["shop"]]);
+  },
+  { strict: true },
+);
+
+for (const strict of [false, true]) {
+  const body = async ({ ledger, shop, depot }, id, db) => {
+    const read = (source) => (source.raw ? source.raw(find(id)) : source.query(`/* */ (${find(id)})`));
+    let late, end;
+    await db.snapshot({ ledger, shop }, async (connections) => {
+      for (const [name, source] of Object.entries({ ledger, shop })) {
+        await source.transaction((handle) => save(handle, id));
+        assert.deepEqual(await sql(connections[name], find(id)), []);
+        await assert.rejects(read(source), /would not see the snapshot/);
+        await assert.rejects(source.transaction((handle) => sql(handle, find(id))), /would not see the snapshot/);
+        assert.equal((await db.atomic({ [name]: source }, (own) => sql(own[name], find(id)))).length, 1);
+      }
+      await read(depot);
+      late = new Promise((resolve) => (end = resolve)).then(() => read(shop));
+    });
+    end();
+    await late;
+  };
+  testWith([...ORMS, "knex"], `a snapshot refuses other reads if strict is ${strict}`, body, { strict });
+}
+
+testWith(["sequelize"], "CLS supplies each instance's transaction of a block", ({ ledger, shop }, id, db) =>
+  withNamespace(async () => {
+    const strangers = await open("sequelize");
+    const work = async (name) => {
+      await ledger.models.note.create({ id: name });
+      await shop.models.note.findOrCreate({ where: { id: name } });
+      await strangers.depot.models.note.findOrCreate({ where: { id: name } });
+    };
+    try {
+      await assert.rejects(db.atomic({ ledger, shop }, () => work(id).then(() => Promise.reject(failure))), failure);
+      await db.atomic({ ledger, shop }, () => work(`${id}-2`));
+    } finally {
+      await close(strangers);
+    }
+    assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["depot"], NAMES]);
+    await db.snapshot({ ledger, shop }, async () => {
+      await save(observers.ledger, id);
+      await save(observers.shop, id);
+      assert.deepEqual([await ledger.models.note.findByPk(id), await shop.models.note.findByPk(id)], [null, null]);
+    });
+  }),
+);
+
+testWith(ORMS, "a transaction is refused if the adapter's hook has no effect", async ({ ledger, shop }, id, db) => {
+  const { createQueryRunner } = shop;
+  if (createQueryRunner) {
+    shop.createQueryRunner = Object.getPrototypeOf(shop).createQueryRunner;
+  } else {
+    shop.getQueryInterface().queryGenerator.startTransactionQuery = () => "SET autocommit = 0";
+  }
+  const inner = () => shop.transaction((handle) => save(handle, id));
+  await assert.rejects(inner(), /could not take over/);
+  if (!createQueryRunner) await assert.rejects(db.atomic({ ledger, shop }, inner), /could not take over/);
+  assert.deepEqual(await placesOf(id), []);
+});
