@@ -1,6 +1,6 @@
 // Decides to which unit each transaction of TypeORM or Sequelize belongs.
 import { currentScope, currentSnapshots, interruptedScope, runIn } from "../context.js";
-import { Mixed, invalid } from "../errors.js";
+import { invalid } from "../errors.js";
 import { Unit, units } from "../unit.js";
 import { Link, hookFailed, links } from "./link.js";
 import { Member } from "./member.js";
@@ -81,12 +81,11 @@ async function own(source, { adoption }, callback, native) {
       );
     });
   } catch (error) {
-    const unit = link?.unit;
     // Both ORMs ignore the errors of a rollback.
-    throw unit?.members.size && unit.failure?.error instanceof Mixed ? unit.failure.error : error;
+    throw link?.isMixed ? link.unit.failure?.error : error;
   } finally {
     // Sequelize closes the connection, and sends nothing more, after the link has refused its COMMIT or ROLLBACK.
-    if (link && !link.unit.ending) await link.end("ROLLBACK");
+    if (link && !link.unit.ending) await link.end("ROLLBACK").catch(() => {});
     await link?.unit.closed();
   }
 }

@@ -2,7 +2,7 @@
 // translation of errors. The link answers only the statements with which the ORM begins and ends the transaction.
 import { ER_XAER_RMFAIL, mysql } from "../dialects.js";
 import { sessionOn } from "../drivers.js";
-import { invalid } from "../errors.js";
+import { Mixed, invalid } from "../errors.js";
 import { transactionControlIn } from "../guard.js";
 import { tap } from "../tap.js";
 
@@ -70,6 +70,11 @@ export class Link {
     if (!this.part) throw hookFailed(this.database);
   }
 
+  /** Whether a transaction with several databases has ended with a mixed outcome. */
+  get isMixed() {
+    return this.unit.members.size > 0 && this.unit.failure?.error instanceof Mixed;
+  }
+
   get #isAlone() {
     return this.unit.members.size === 0 && !this.unit.needsAssent;
   }
@@ -95,7 +100,7 @@ export class Link {
         ? unit.commit().catch((error) => unit.fail(error))
         : unit.fail(invalid("it was rolled back"));
     await (this.#ended ??= finish().then(() => this.#close()));
-    if (unit.failure && command === "COMMIT") throw unit.failure.error;
+    if (unit.failure && (command === "COMMIT" || this.isMixed)) throw unit.failure.error;
     return NO_ROWS;
   }
 }

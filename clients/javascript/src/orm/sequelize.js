@@ -70,7 +70,7 @@ export function sequelize(source, { newLink, managed }) {
   };
 
   const queries = source.getQueryInterface();
-  const { startTransaction, commitTransaction, dropAllTables } = queries;
+  const { startTransaction, commitTransaction, rollbackTransaction, dropAllTables } = queries;
   queries.dropAllTables = (/** @type {{skip?: string[]} | undefined} */ options) =>
     dropAllTables.call(queries, { ...options, skip: [...(options?.skip ?? []), "assent_journal"] });
   queries.startTransaction = async (/** @type {any} */ handle, /** @type {unknown} */ options) => {
@@ -89,6 +89,8 @@ export function sequelize(source, { newLink, managed }) {
       return unwrap(error);
     }
   };
+  queries.rollbackTransaction = async (/** @type {unknown[]} */ ...args) =>
+    rollbackTransaction.apply(queries, args).catch(unwrap);
   const transaction = source.transaction.bind(source);
   source.transaction = (/** @type {any[]} */ ...args) => {
     const [options, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;

@@ -49,8 +49,11 @@ export function typeorm(source, { newLink, managed }) {
       return stream.call(runner, sql, ...rest);
     };
     runner.release = async () => {
-      if (link && !link.unit.ending) await link.end("ROLLBACK");
-      return release.call(runner);
+      try {
+        if (link && !link.unit.ending) await link.end("ROLLBACK");
+      } finally {
+        await release.call(runner);
+      }
     };
     return runner;
   }

@@ -28,6 +28,8 @@ export class Link {
     attach(connection: any): void;
     /** Call this after the ORM has begun the transaction, and before the application can write in it. */
     requireBegun(): void;
+    /** Whether a transaction with several databases has ended with a mixed outcome. */
+    get isMixed(): boolean;
     /** @param {import("../drivers.js").Session} session */
     begin(session: import("../drivers.js").Session): Promise<{
         rows: never[];

@@ -61,7 +61,7 @@ for (let fields; (fields = await read()); ) {
   }
   if (verb === "open") [process.env.PGOPTIONS, kind, adopted] = [options, ...driver.split("+")];
   if (verb !== "one-phase") {
-    await close(sources).catch(() => {}); // A scenario may have ended a connection.
+    close(sources).catch(() => {}); // If a scenario has ended a connection, older versions of pg never finish this.
     sources = await open(kind, (name) => verb === "elsewhere" && name === "ledger" && { database: "postgres" });
   }
   db = newClient(verb === "one-phase" || adopted !== undefined);

@@ -275,8 +275,12 @@ testWith(["pools", "knex"], "a session that the server ends during the block abo
 // In apache/incubator-seata#6492, a timeout returns the connection to its pool while the branch is still open.
 testWith(["pools", "knex"], "a driver's query timeout rolls back and leaves the pool usable", async (sources) => {
   for (const [name, text] of [["ledger", "SELECT pg_sleep(0.2)"], ["shop", "SELECT sleep(0.2)"]]) {
-    const query = name === "ledger" ? { text, query_timeout: 1 } : { sql: text, timeout: 1 };
-    const timeOut = ({ [name]: each }) => (each.raw ? each.raw(text).timeout(1) : each.query(query));
+    const timeOut = ({ [name]: each }) => {
+      if (each.raw) return each.raw(text).timeout(1);
+      if (name !== "ledger") return each.query({ sql: text, timeout: 1 });
+      each.connectionParameters.query_timeout = 1; // Older versions of pg have no such option for a single query.
+      return each.query(text).finally(() => (each.connectionParameters.query_timeout = false));
+    };
     await assertFails(sources, timeOut, /timeout/);
   }
 });

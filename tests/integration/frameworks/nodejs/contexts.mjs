@@ -105,12 +105,14 @@ for (const strict of [false, true]) {
 }
 
 testWith(ORMS, "join() works with a transaction that has no callback", async ({ ledger, shop }, id, db) => {
-  for (const commits of [false, true]) {
+  for (const [commits, keeps] of [[false, true], [false, false], [true, false]]) {
     const runner = ledger.createQueryRunner?.();
     const outer = runner ? await runner.startTransaction().then(() => runner.manager) : await ledger.transaction();
     await save(outer, id);
-    await db.join(outer, shop, (inner) => save(inner, id));
-    await (runner ? runner[commits ? "commitTransaction" : "rollbackTransaction"]() : outer[commits ? "commit" : "rollback"]());
+    await db.join(outer, shop, (inner) => (keeps ? sql(inner, "INSERT INTO trial_myisam VALUES (1)") : save(inner, id)));
+    const verb = commits ? "commit" : "rollback";
+    const end = runner ? runner[`${verb}Transaction`]() : outer[verb]();
+    await (keeps ? assert.rejects(end, { name: "Mixed" }) : end);
     await runner?.release();
     assert.deepEqual(await placesOf(id), commits ? ["ledger", "shop"] : []);
   }
