@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -27,6 +28,7 @@ public final class AssentClient {
 
     private final Transport transport;
     private final String idPrefix;
+    private final List<Snapshot.Listener> snapshotListeners = new CopyOnWriteArrayList<>();
 
     private AssentClient(Builder builder) {
         transport = new Transport(builder.urls, builder.token, builder.timeout, builder.tls);
@@ -186,7 +188,16 @@ public final class AssentClient {
 
     /** Does the same, and pauses commits for at most this time, up to five seconds. Null selects the default. */
     public Snapshot snapshot(Map<String, ? extends DataSource> sources, Duration limit) throws SQLException {
-        return new Snapshot(this, transport, sources, limit).makeCurrent();
+        return new Snapshot(this, transport, sources, limit).makeCurrent(snapshotListeners);
+    }
+
+    /** Lets a framework adapt a thread's connections and caches to each snapshot of this client. */
+    public void addSnapshotListener(Snapshot.Listener listener) {
+        snapshotListeners.add(Objects.requireNonNull(listener));
+    }
+
+    public void removeSnapshotListener(Snapshot.Listener listener) {
+        snapshotListeners.remove(listener);
     }
 
     public Optional<Entry> get(String key) {

@@ -4,9 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 
@@ -18,10 +22,18 @@ public final class Snapshot implements AutoCloseable {
         Connection connectForSnapshot() throws SQLException;
     }
 
+    /** A framework that keeps connections or entities for a thread, which would show another instant. */
+    public interface Listener {
+        /** Runs on the thread that has begun the snapshot. Each action that it adds runs when that thread closes it. */
+        void begun(Snapshot snapshot, Consumer<Runnable> atClose);
+    }
+
     private static final ThreadLocal<Snapshot> CURRENT = new ThreadLocal<>();
 
     private final AssentClient client;
     private final Map<String, SnapshotConnection> connections = new TreeMap<>();
+    private final Map<String, DataSource> sources;
+    private final Deque<Runnable> closingActions = new ArrayDeque<>();
     private long timestamp;
     private volatile boolean open;
 
@@ -31,6 +43,7 @@ public final class Snapshot implements AutoCloseable {
             throw new IllegalStateException("a snapshot needs a data source, and cannot be inside another snapshot");
         }
         this.client = client;
+        this.sources = Map.copyOf(sources);
         try {
             // The fixed order keeps threads from waiting for each other's pools.
             for (var source : new TreeMap<>(sources).entrySet()) {
@@ -79,8 +92,14 @@ public final class Snapshot implements AutoCloseable {
         }
     }
 
-    Snapshot makeCurrent() {
+    Snapshot makeCurrent(List<Listener> listeners) {
         CURRENT.set(this);
+        try {
+            listeners.forEach(listener -> listener.begun(this, closingActions::push));
+        } catch (RuntimeException | Error e) {
+            close();
+            throw e;
+        }
         return this;
     }
 
@@ -94,12 +113,17 @@ public final class Snapshot implements AutoCloseable {
         return connections.containsKey(database);
     }
 
+    /** Returns the data sources that the snapshot was given, by participant name. */
+    public Map<String, DataSource> sources() {
+        return sources;
+    }
+
     /** Returns the connection to a database. Closing it has no effect. Do not commit it or roll it back. */
     public Connection connection(String database) {
         if (!has(database)) {
             throw new IllegalArgumentException(database + " is not part of the snapshot");
         }
-        return connections.get(database).shared();
+        return connections.get(database).shared(this);
     }
 
     public long timestamp() {
@@ -125,10 +149,11 @@ public final class Snapshot implements AutoCloseable {
             return;
         }
         open = false;
-        if (CURRENT.get() == this) {
-            CURRENT.remove();
-        }
         try {
+            if (CURRENT.get() == this) {
+                CURRENT.remove();
+                closingActions.forEach(Runnable::run);
+            }
             connections.values().forEach(SnapshotConnection::verify);
         } finally {
             connections.values().forEach(SnapshotConnection::release);

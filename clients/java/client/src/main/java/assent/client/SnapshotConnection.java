@@ -16,8 +16,21 @@ final class SnapshotConnection {
 
     SnapshotConnection(String database, DataSource source) throws SQLException {
         this.database = database;
-        connection = source.isWrapperFor(Snapshot.Source.class)
-                ? source.unwrap(Snapshot.Source.class).connectForSnapshot() : source.getConnection();
+        connection = withoutManager(source.isWrapperFor(Snapshot.Source.class)
+                ? source.unwrap(Snapshot.Source.class).connectForSnapshot() : source.getConnection());
+    }
+
+    /** A wrapper can hide a source, whose ordinary connections reject statements during a snapshot. */
+    private static Connection withoutManager(Connection connection) throws SQLException {
+        boolean keeps = false;
+        try {
+            keeps = !connection.isWrapperFor(Snapshot.Source.class);
+            return keeps ? connection : withoutManager(connection.unwrap(Snapshot.Source.class).connectForSnapshot());
+        } finally {
+            if (!keeps) {
+                connection.close();
+            }
+        }
     }
 
     private boolean hasRows(String sql) throws SQLException {
@@ -52,13 +65,17 @@ final class SnapshotConnection {
         }
     }
 
-    Connection shared() {
+    /** The result is a wrapper for the snapshot, which identifies it behind other wrappers. */
+    Connection shared(Snapshot snapshot) {
         Class<?>[] types = {Connection.class};
         return (Connection) Proxy.newProxyInstance(getClass().getClassLoader(), types, (self, method, arguments) -> {
             try {
                 return switch (method.getName()) {
                     case "close", "setReadOnly" -> null;
                     case "equals" -> self == arguments[0];
+                    case "isWrapperFor" -> arguments[0] == Snapshot.class
+                            || connection.isWrapperFor((Class<?>) arguments[0]);
+                    case "unwrap" -> arguments[0] == Snapshot.class ? snapshot : connection.unwrap((Class<?>) arguments[0]);
                     default -> method.invoke(connection, arguments);
                 };
             } catch (InvocationTargetException e) {

@@ -17,7 +17,9 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
     final BranchNames names;
     final Distance distance;
     final Journal journal = new Journal();
-    private final AssentTransactionManager manager;
+    final AssentTransactionManager manager;
+    /** Whether a branch has committed through Assent, which shows that the pool leads to the participant's database. */
+    volatile boolean reachedParticipant;
     private volatile Boolean readOnly;
     private volatile Boolean maySwitchServers;
 
@@ -46,6 +48,11 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
         return maySwitchServers;
     }
 
+    /** Returns the name of the participant. */
+    public String getDatabase() {
+        return database;
+    }
+
     /** Returns the pool's JDBC URL. Spring Boot calls this if Flyway or Liquibase has a user of its own. */
     public String getUrl() throws SQLException {
         for (String getter : List.of("getJdbcUrl", "getUrl")) {
@@ -70,7 +77,10 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
         return pool.getConnection();
     }
 
-    /** Within one transaction or snapshot, all results of this method share one physical connection. */
+    /**
+     * Within one transaction or snapshot, all results of this method share one physical connection. Each result is a
+     * wrapper for this data source or for the snapshot, which identifies it behind other wrappers.
+     */
     @Override
     public Connection getConnection() throws SQLException {
         Snapshot snapshot = Snapshot.current().orElse(null);
@@ -79,10 +89,10 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
         }
         AssentTransaction transaction = manager.current();
         if (transaction == null) {
-            return new Handle(manager, null, pool.getConnection()).proxy;
+            return new Handle(this, null, pool.getConnection()).proxy;
         }
-        DatabaseBranch branch = transaction.branch(this);
-        return new Handle(manager, branch, branch.connection).proxy;
+        LocalTransactions framework = transaction.localTransactions;
+        return framework != null && framework.isSuspendedIn(this) ? pool.getConnection() : transaction.connect(this);
     }
 
     @Override

@@ -22,6 +22,7 @@ import jakarta.transaction.Synchronization;
 import jakarta.transaction.SystemException;
 import jakarta.transaction.Transaction;
 import java.lang.System.Logger.Level;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.time.Duration;
@@ -49,6 +50,9 @@ final class AssentTransaction implements Transaction {
     final Map<Object, Object> values = Collections.synchronizedMap(new HashMap<>());
     final boolean onePhase;
     final List<TransactionSavepoint> savepoints = new ArrayList<>();
+    /** These connections have left the branch for a transaction of their own. */
+    final List<DirectConnection> separateConnections = new ArrayList<>();
+    volatile LocalTransactions localTransactions;
     private final Operations operations = new Operations();
     private final DatabaseBranches databases = new DatabaseBranches(this);
     private final List<Synchronization> synchronizations = new CopyOnWriteArrayList<>();
@@ -241,13 +245,13 @@ final class AssentTransaction implements Transaction {
         }
     }
 
-    /** Returns this transaction's branch in a data source, and begins it on first use. */
-    DatabaseBranch branch(AssentDataSource source) throws SQLException {
+    /** Returns a connection to this transaction's branch in a data source, and begins the branch on first use. */
+    Connection connect(AssentDataSource source) throws SQLException {
         reportTimeout();
         for (DatabaseBranch branch : databases.all) {
             if (branch.source == source) {
                 branch.requireUsable();
-                return branch;
+                return handle(branch);
             }
         }
         if (!acceptsWork()) {
@@ -255,15 +259,23 @@ final class AssentTransaction implements Transaction {
         }
         try {
             DatabaseBranch branch = new DatabaseBranch(this, source);
+            if (branch.session == null) {
+                return branch.connection;
+            }
             add(branch);
             for (TransactionSavepoint savepoint : savepoints) {
                 savepoint.setIn(branch);
             }
-            return branch;
+            return handle(branch);
         } catch (SQLException | RuntimeException | Error e) {
             markForRollback(e);
             throw e;
         }
+    }
+
+    private Connection handle(DatabaseBranch branch) {
+        Connection handle = new Handle(branch.source, branch, branch.connection).proxy;
+        return localTransactions == null ? handle : new DirectConnection(branch, handle).proxy;
     }
 
     private void add(DatabaseBranch branch) throws SQLException {
@@ -323,6 +335,9 @@ final class AssentTransaction implements Transaction {
     private boolean prepare() {
         try {
             beforeCompletion();
+            for (DirectConnection connection : separateConnections) {
+                connection.requireFinished();
+            }
             if (chosenId != null && status == STATUS_ACTIVE && manager.client.outcome(chosenId).isPresent()) {
                 throw new RollbackException("an earlier transaction has committed under the id " + chosenId);
             }
@@ -371,6 +386,7 @@ final class AssentTransaction implements Transaction {
         MixedException mixed = null;
         try {
             databases.submit(finalId, operations, chosenId == null);
+            databases.writers.forEach(branch -> branch.source.reachedParticipant = true);
         } catch (AbortedException | RefusedException e) {
             reportAbort(e);
         } catch (MixedException e) {
@@ -398,14 +414,15 @@ final class AssentTransaction implements Transaction {
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
         // If another call decided the id before the only copy of this request, the branches can never commit.
         boolean lostId = !abort.isRepeated() && Set.of("ID_REUSED", "ROLLED_BACK").contains(abort.reason());
-        // A participant rejects a branch in another PostgreSQL database than its own, and cannot roll it back.
-        boolean rejected = !abort.isRepeated() && abort.reason().equals("SQL_FAILED") && abort.sqlState().isEmpty();
+        boolean aborted = !abort.isRepeated() && abort instanceof AbortedException;
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         boolean complete = leavesToRecovery || resources.rollbackIfAborted();
         Throwable cause = abort;
         for (DatabaseBranch branch : databases.writers) {
             Throwable error = branch.awaitHandOver();
-            if (lostId || rejected && error == null && branch.session instanceof PostgresqlSession) {
+            // A participant cannot roll back a branch in another server or PostgreSQL database than its own.
+            boolean mayBeElsewhere = abort.reason().equals("SQL_FAILED") || !branch.source.reachedParticipant;
+            if (lostId || aborted && error == null && mayBeElsewhere) {
                 branch.takeBack();
             }
             complete &= !branch.outlastsRollback();

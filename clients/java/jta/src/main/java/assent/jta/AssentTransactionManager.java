@@ -167,6 +167,14 @@ public final class AssentTransactionManager
     }
 
     /**
+     * Lets code inside the current transaction run local transactions on connections of its own, as it can under a
+     * framework's manager for a single database. Otherwise every connection belongs to the branch, and cannot commit.
+     */
+    public void allowLocalTransactions(LocalTransactions framework) {
+        required().localTransactions = Objects.requireNonNull(framework);
+    }
+
+    /**
      * Sets a savepoint in the current transaction.
      *
      * @throws java.sql.SQLFeatureNotSupportedException if the transaction has an XAResource or a Synchronization

@@ -31,6 +31,7 @@ final class DatabaseBranch {
     final AssentDataSource source;
     final Connection connection;
     final Set<Statement> statements = ConcurrentHashMap.newKeySet();
+    /** This is null if the pool leads to another Assent data source, which then has the branch. */
     final Session session;
     /** Whether the server has reported changed rows, which saves asking it. */
     volatile boolean changedRows;
@@ -38,6 +39,7 @@ final class DatabaseBranch {
     private volatile boolean usable = true;
     private volatile CompletableFuture<Void> background;
     private volatile Throwable backgroundError;
+    private boolean madeReadOnly;
     private boolean prepared;
     private boolean released;
 
@@ -48,6 +50,15 @@ final class DatabaseBranch {
         this.source = source;
         this.connection = source.pool.getConnection();
         try {
+            // A pool that connects lazily chooses a replica by this setting, so it precedes every other use.
+            if (transaction.onePhase && transaction.isReadOnly() && !source.isReadOnly(connection)) {
+                madeReadOnly = true;
+                connection.setReadOnly(true);
+            }
+            if (connection.isWrapperFor(AssentDataSource.class)) {
+                session = null;
+                return;
+            }
             session = Session.of(transaction, source, connection);
             if (named != null) {
                 session.setName(named);
@@ -317,7 +328,11 @@ final class DatabaseBranch {
                 }
                 closeStatements();
                 lastCall.run();
-                session.close();
+                session.restore();
+                if (madeReadOnly) {
+                    connection.setReadOnly(false);
+                }
+                connection.close();
             }
         } catch (SQLException | RuntimeException | Error e) {
             AssentTransactionManager.LOG.log(Level.WARNING,

@@ -1,5 +1,6 @@
 package assent.jta;
 
+import assent.client.Snapshot;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -20,24 +21,24 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The application's view of a connection, including its statements and result sets. It prevents work from
- * escaping the thread's transaction.
+ * escaping the thread's transaction or snapshot.
  */
 final class Handle {
-    private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "addBatch", "execute",
+    static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "addBatch", "execute",
             "executeQuery", "executeUpdate", "executeLargeUpdate");
     private static final Set<String> WRITES_ROW = Set.of("insertRow", "updateRow", "deleteRow");
     private static final Set<Class<?>> VALUES = Set.of(String.class, BigDecimal.class, Timestamp.class, Date.class);
 
     final Connection proxy;
-    private final AssentTransactionManager manager;
+    private final AssentDataSource source;
     private final DatabaseBranch branch;
     private final Connection connection;
     private final Set<Statement> statements = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
     /** The branch is null for a connection that was obtained outside a transaction. */
-    Handle(AssentTransactionManager manager, DatabaseBranch branch, Connection connection) {
-        this.manager = manager;
+    Handle(AssentDataSource source, DatabaseBranch branch, Connection connection) {
+        this.source = source;
         this.branch = branch;
         this.connection = connection;
         this.proxy = (Connection) wrap(Connection.class, connection, null);
@@ -77,6 +78,8 @@ final class Handle {
                 return forward(method, arguments);
             } else if (name.equals("unwrap") && ((Class<?>) first).isInstance(self)) {
                 return self;
+            } else if (first == AssentDataSource.class || first == Snapshot.Source.class) {
+                return name.equals("unwrap") ? source : true;
             } else if (name.equals("getConnection")) {
                 return proxy;
             } else if (name.equals("getStatement") && parent instanceof Statement) {
@@ -100,9 +103,13 @@ final class Handle {
             if (branch != null) {
                 branch.requireUsable();
             }
-            if (manager.current() != (branch == null ? null : branch.transaction)) {
+            if (source.manager.current() != (branch == null ? null : branch.transaction)) {
                 throw new SQLException("the connection was not obtained in the thread's current transaction;"
                         + " call getConnection after begin", "25000");
+            }
+            if (Snapshot.current().filter(snapshot -> snapshot.has(source.database)).isPresent()) {
+                throw new SQLException("the connection to " + source.database + " is older than the thread's snapshot,"
+                        + " and would not read at its point; call getConnection inside the snapshot", "25000");
             }
         }
 
@@ -186,18 +193,22 @@ final class Handle {
         }
 
         private Object forward(Method method, Object[] arguments) throws SQLException {
-            try {
-                return method.invoke(target, arguments);
-            } catch (InvocationTargetException e) {
-                if (e.getCause() instanceof SQLException cause) {
-                    throw cause;
-                } else if (e.getCause() instanceof Error cause) {
-                    throw cause;
-                }
-                throw (RuntimeException) e.getCause();
-            } catch (IllegalAccessException e) {
-                throw new IllegalStateException(e);
+            return call(target, method, arguments);
+        }
+    }
+
+    static Object call(Object target, Method method, Object[] arguments) throws SQLException {
+        try {
+            return method.invoke(target, arguments);
+        } catch (InvocationTargetException e) {
+            if (e.getCause() instanceof SQLException cause) {
+                throw cause;
+            } else if (e.getCause() instanceof Error cause) {
+                throw cause;
             }
+            throw (RuntimeException) e.getCause();
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException(e);
         }
     }
 }

@@ -33,7 +33,6 @@ final class PostgresqlSession extends Session {
             throw new SQLException("the connection to " + source.database + " is broken or already in a transaction",
                     e.getSQLState(), e);
         }
-        applyReadOnly();
         connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
         applyIsolation();
     }

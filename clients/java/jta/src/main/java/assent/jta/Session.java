@@ -22,7 +22,6 @@ class Session {
     /** The gateway's name and statements. A branch that may commit in one phase gets them only for its prepare. */
     Branch named;
     boolean sawError;
-    private boolean madeReadOnly;
     private final boolean originalAutoCommit;
     private Integer originalIsolation;
 
@@ -58,19 +57,11 @@ class Session {
     }
 
     void begin() throws SQLException {
-        applyReadOnly();
         if (transaction.isolation() != null) {
             originalIsolation = connection.getTransactionIsolation();
             connection.setTransactionIsolation(transaction.isolation().level());
         }
         connection.setAutoCommit(false);
-    }
-
-    final void applyReadOnly() throws SQLException {
-        if (transaction.onePhase && transaction.isReadOnly() && !source.isReadOnly(connection)) {
-            madeReadOnly = true;
-            connection.setReadOnly(true);
-        }
     }
 
     /** Unlike the driver's method, the statement leaves no setting in a pooled session. */
@@ -139,18 +130,14 @@ class Session {
         throw new SQLException("nothing is prepared in " + source.database);
     }
 
-    /** Restores the connection's settings, and returns it to its pool. */
-    void close() throws SQLException {
+    /** Restores the settings that the session has changed in its connection. */
+    void restore() throws SQLException {
         if (connection.getAutoCommit() != originalAutoCommit) {
             connection.setAutoCommit(originalAutoCommit);
         }
         if (originalIsolation != null) {
             connection.setTransactionIsolation(originalIsolation);
         }
-        if (madeReadOnly) {
-            connection.setReadOnly(false);
-        }
-        connection.close();
     }
 
     /** Returns whether the command has returned rows. */

@@ -49,7 +49,6 @@ final class XaSession extends Session {
     void begin() throws SQLException {
         derived = named == null ? source.names.derive() : null;
         name = named == null ? derived.name() : named.name();
-        applyReadOnly();
         if (!transaction.onePhase || source.maySwitchServers(connection)) {
             connection.setAutoCommit(false);
         }
@@ -186,10 +185,10 @@ final class XaSession extends Session {
     }
 
     @Override
-    void close() throws SQLException {
+    void restore() throws SQLException {
         if (allowsTemporaryTables) {
             execute("SET xa_detach_on_prepare = ON");
         }
-        super.close();
+        super.restore();
     }
 }
