@@ -9,6 +9,12 @@
   <artifactId>assent-spring-boot-starter</artifactId>
   <description>Makes Assent the transaction manager of a Spring Boot application</description>
 
+  <!-- The supported versions, each with the Hibernate and Flyway that it manages. The tests run both. -->
+  <properties>
+    <spring-boot.oldest>3.5.0</spring-boot.oldest>
+    <spring-boot.newest>4.2.1</spring-boot.newest>
+  </properties>
+
   <dependencyManagement>
     <dependencies>
       <dependency>

@@ -6,6 +6,7 @@ import assent.jta.XaRecovery;
 import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -14,6 +15,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Primary;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.jta.JtaTransactionManager;
@@ -69,7 +71,7 @@ public class AssentAutoConfiguration {
     JtaTransactionManager transactionManager(AssentTransactionManager manager, ListableBeanFactory beans)
             throws ReflectiveOperationException {
         JtaTransactionManager adapter = new SpringTransactionManager(manager,
-                beans.containsBean("assentHibernateEnlister") ? beans.getBean(HibernateEnlister.class).units : List.of());
+                beans.getBean(DataSourceEnlister.class).enlisted, persistence(beans));
         adapter.setAllowCustomIsolationLevels(true);
         adapter.setTransactionSynchronizationRegistry(manager);
         for (String name : CUSTOMIZERS) {
@@ -80,11 +82,28 @@ public class AssentAutoConfiguration {
                 }
             }
         }
+        // A failed commit has always ended the transaction. This setting would report an unknown outcome as a rollback.
+        adapter.setRollbackOnCommitFailure(false);
         return adapter;
     }
 
+    private static Persistence persistence(ListableBeanFactory beans) {
+        return beans.getBeanProvider(Persistence.class).getIfAvailable(() -> new Persistence() { });
+    }
+
     @Bean
-    static DataSourceEnlister assentDataSourceEnlister(ListableBeanFactory beans) {
+    @Lazy(false)
+    SnapshotScope assentSnapshotScope(AssentClient client, ListableBeanFactory beans) {
+        return new SnapshotScope(client, beans.getBean(DataSourceEnlister.class), persistence(beans));
+    }
+
+    @Bean
+    static ManagerCheck assentManagerCheck(ListableBeanFactory beans) {
+        return new ManagerCheck(beans);
+    }
+
+    @Bean
+    static DataSourceEnlister assentDataSourceEnlister(ConfigurableListableBeanFactory beans) {
         return new DataSourceEnlister(beans);
     }
 
@@ -94,12 +113,21 @@ public class AssentAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = {"org.hibernate.Session",
+    @ConditionalOnClass(name = {"jakarta.persistence.EntityManagerFactory",
         "org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean"})
-    static class Hibernate {
+    static class Jpa {
         @Bean
-        static HibernateEnlister assentHibernateEnlister(ListableBeanFactory beans) {
-            return new HibernateEnlister(beans);
+        static PersistenceUnits assentPersistenceUnits(ListableBeanFactory beans) {
+            return new PersistenceUnits(beans);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = {"org.flywaydb.core.Flyway", "org.springframework.jdbc.datasource.ConnectionHolder"})
+    static class Flyway {
+        @Bean
+        static FlywayCheck assentFlywayCheck() {
+            return new FlywayCheck();
         }
     }
 

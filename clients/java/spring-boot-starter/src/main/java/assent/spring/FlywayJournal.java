@@ -11,6 +11,7 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.FlywayException;
 import org.flywaydb.core.api.callback.Callback;
@@ -24,9 +25,10 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
  * journal, or skips the first migration if {@code baselineOnMigrate} is set, and {@code clean} drops the journal.
  */
 final class FlywayJournal implements InvocationHandler {
-    static final String JOURNAL = "assent_journal";
+    private static final String JOURNAL = "assent_journal";
     private static final String COPY = "assent_journal_copy";
-    private static final Set<String> EVENTS = Set.of("beforeValidate", "beforeCreateSchema", "beforeClean", "afterClean");
+    private static final Set<String> EVENTS =
+            Set.of("beforeValidate", "beforeCreateSchema", "beforeBaseline", "beforeClean", "afterClean");
 
     private boolean copied;
 
@@ -34,6 +36,10 @@ final class FlywayJournal implements InvocationHandler {
     static Callback callback() {
         return (Callback) Proxy.newProxyInstance(Callback.class.getClassLoader(), new Class<?>[] {Callback.class},
                 new FlywayJournal());
+    }
+
+    static boolean isIn(Configuration configuration) {
+        return Stream.of(configuration.getCallbacks()).map(Callback::getCallbackName).anyMatch(JOURNAL::equals);
     }
 
     @Override
@@ -66,7 +72,11 @@ final class FlywayJournal implements InvocationHandler {
                 copy(connection, postgresql, "TEMPORARY", JOURNAL, COPY);
             } else if (event == Event.AFTER_CLEAN && schema != null) {
                 copy(connection, postgresql, "", COPY, JOURNAL);
-            } else if (schema != null && isMigrating()) {
+            } else if (event == Event.BEFORE_BASELINE && schema != null) {
+                dropEmptyHistory(context.getConfiguration(), connection, schema);
+            } else if (schema != null
+                    && (event != Event.BEFORE_VALIDATE || !context.getConfiguration().isCreateSchemas())) {
+                // This is the last event before migrate requires an empty schema.
                 beginHistory(context.getConfiguration(), connection, schema);
             }
             if (!connection.getAutoCommit()) {
@@ -77,20 +87,11 @@ final class FlywayJournal implements InvocationHandler {
         }
     }
 
-    /** Flyway sends the same events for validate and baseline, which must not create the history. */
-    private static boolean isMigrating() {
-        return StackWalker.getInstance().walk(frames -> frames.anyMatch(
-                frame -> frame.getClassName().equals(Flyway.class.getName()) && frame.getMethodName().equals("migrate")));
-    }
-
     /** A run without migrations creates the empty history table. With skipExecutingMigrations, any schema qualifies. */
     private static void beginHistory(Configuration configuration, Connection connection, String schema)
             throws SQLException {
-        List<String> tables = new ArrayList<>();
-        for (String each : configuration.getSchemas().length > 0 ? configuration.getSchemas() : new String[] {schema}) {
-            tables.addAll(tables(connection, each));
-        }
-        if (tables.equals(List.of(JOURNAL)) && !configuration.isSkipExecutingMigrations()) {
+        if (allTables(configuration, connection, schema).equals(List.of(JOURNAL))
+                && !configuration.isSkipExecutingMigrations()) {
             boolean autoCommit = connection.getAutoCommit();
             Flyway.configure(configuration.getClassLoader()).dataSource(new SingleConnectionDataSource(connection, true))
                     .schemas(configuration.getSchemas()).defaultSchema(configuration.getDefaultSchema())
@@ -99,6 +100,29 @@ final class FlywayJournal implements InvocationHandler {
                     .skipExecutingMigrations(true).load().migrate();
             connection.setAutoCommit(autoCommit);
         }
+    }
+
+    /** The command baseline begins with the same event as migrate, but refuses an empty history table. */
+    private static void dropEmptyHistory(Configuration configuration, Connection connection, String schema)
+            throws SQLException {
+        String quote = connection.getMetaData().getIdentifierQuoteString();
+        String history = quote + configuration.getTable().replace(quote, quote + quote) + quote;
+        List<String> tables = allTables(configuration, connection, schema);
+        if (tables.size() == 2 && tables.containsAll(List.of(JOURNAL, configuration.getTable()))
+                && strings(connection, "SELECT 1 FROM " + history).isEmpty()) {
+            try (Statement statement = connection.createStatement()) {
+                statement.execute("DROP TABLE " + history);
+            }
+        }
+    }
+
+    private static List<String> allTables(Configuration configuration, Connection connection, String schema)
+            throws SQLException {
+        List<String> tables = new ArrayList<>();
+        for (String each : configuration.getSchemas().length > 0 ? configuration.getSchemas() : new String[] {schema}) {
+            tables.addAll(tables(connection, each));
+        }
+        return tables;
     }
 
     private void copy(Connection connection, boolean postgresql, String kind, String from, String to)

@@ -1,72 +1,157 @@
 package assent.spring;
 
-import assent.jta.AssentDataSource;
+import assent.client.Snapshot;
 import assent.jta.AssentTransactionManager;
-import jakarta.transaction.TransactionManager;
-import jakarta.transaction.UserTransaction;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.transaction.Status;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.Arrays;
+import java.util.Map;
 import javax.sql.DataSource;
-import org.hibernate.engine.transaction.jta.platform.internal.AbstractJtaPlatform;
-import org.springframework.beans.factory.BeanInitializationException;
-import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.hibernate.Session;
+import org.hibernate.SessionFactory;
+import org.hibernate.engine.jdbc.connections.spi.ConnectionProvider;
+import org.hibernate.engine.jdbc.connections.spi.MultiTenantConnectionProvider;
+import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.engine.transaction.jta.platform.spi.JtaPlatform;
+import org.hibernate.jpa.HibernatePersistenceProvider;
+import org.hibernate.resource.transaction.spi.TransactionCoordinatorBuilder;
+import org.hibernate.service.Service;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.BeanUtils;
+import org.springframework.orm.jpa.EntityManagerFactoryInfo;
+import org.springframework.orm.jpa.JpaVendorAdapter;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
-/** Switches a persistence unit to JTA if it uses an Assent data source. Otherwise Hibernate would not flush it. */
-final class HibernateEnlister implements BeanPostProcessor {
-    final List<PersistenceUnit> units = new CopyOnWriteArrayList<>();
-    private final ListableBeanFactory beans;
+/**
+ * Switches a Hibernate persistence unit to JTA, without which nothing would flush it. Hibernate then never commits or
+ * rolls back a connection, so each connection that it obtains in a transaction must be one of Assent's.
+ */
+final class HibernateEnlister {
+    private static final String TENANTS = "hibernate.multi_tenant_connection_provider";
 
-    HibernateEnlister(ListableBeanFactory beans) {
-        this.beans = beans;
+    /** Marks a proxy that passes the result of each call to a listener. */
+    public interface Observed {
     }
 
-    @Override
-    public Object postProcessBeforeInitialization(Object bean, String name) {
-        if (bean instanceof LocalContainerEntityManagerFactoryBean factory && isAssent(factory.getDataSource())) {
-            factory.setJtaDataSource(factory.getDataSource());
-            factory.getJpaPropertyMap().put("hibernate.transaction.jta.platform",
-                    new Platform(beans.getBean(AssentTransactionManager.class)));
-        }
-        return bean;
+    private interface Listener {
+        void returned(Method method, Object[] arguments, Object result) throws SQLException;
     }
 
-    @Override
-    public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof LocalContainerEntityManagerFactoryBean factory && isAssent(factory.getDataSource())) {
-            units.add(new PersistenceUnit(factory));
-        }
-        return bean;
+    private final AssentTransactionManager manager;
+    private final PersistenceUnit unit;
+    private final String name;
+
+    HibernateEnlister(AssentTransactionManager manager, PersistenceUnit unit, String name) {
+        this.manager = manager;
+        this.unit = unit;
+        this.name = name;
     }
 
-    /** Spring Boot has such a class, but its name depends on the version. */
-    private static final class Platform extends AbstractJtaPlatform {
-        private static final long serialVersionUID = 1;
+    /** A unit that names no provider here gets it from persistence.xml. The check at the start then applies. */
+    static boolean isHibernate(LocalContainerEntityManagerFactoryBean factory) {
+        Object provider = factory.getPersistenceProvider() != null || factory.getJpaVendorAdapter() == null
+                ? factory.getPersistenceProvider() : factory.getJpaVendorAdapter().getPersistenceProvider();
+        return provider == null || provider instanceof HibernatePersistenceProvider
+                || factory.getJpaVendorAdapter() instanceof HibernateJpaVendorAdapter;
+    }
 
-        private final transient AssentTransactionManager manager;
+    static boolean isHibernate(EntityManagerFactory factory) {
+        return (factory instanceof EntityManagerFactoryInfo info ? info.getNativeEntityManagerFactory() : factory)
+                instanceof SessionFactory;
+    }
 
-        Platform(AssentTransactionManager manager) {
-            this.manager = manager;
+    static boolean hasTenants(LocalContainerEntityManagerFactoryBean factory) {
+        return factory.getJpaPropertyMap().get(TENANTS) != null;
+    }
+
+    /** The map has the data source from which a transaction takes the connections of a router. */
+    void enlist(LocalContainerEntityManagerFactoryBean factory, Map<DataSource, DataSource> routes) {
+        Map<String, Object> properties = factory.getJpaPropertyMap();
+        properties.put("hibernate.transaction.jta.platform", new HibernatePlatform(manager));
+        properties.put("hibernate.transaction.coordinator_class", "jta");
+        properties.put("jakarta.persistence.transactionType", "JTA");
+        properties.putIfAbsent("hibernate.connection.handling_mode", "DELAYED_ACQUISITION_AND_RELEASE_AFTER_STATEMENT");
+        DataSource source = factory.getDataSource();
+        if (source != null) {
+            factory.setJtaDataSource(source);
+            properties.put("jakarta.persistence.jtaDataSource",
+                    observe(routes.getOrDefault(source, source), this::checkConnection, DataSource.class));
         }
-
-        @Override
-        protected TransactionManager locateTransactionManager() {
-            return manager;
+        if (hasTenants(factory)) {
+            Object provider = properties.get(TENANTS) instanceof String type
+                    ? ClassUtils.resolveClassName(type, factory.getBeanClassLoader()) : properties.get(TENANTS);
+            Object tenants = provider instanceof Class<?> type ? BeanUtils.instantiateClass(type) : provider;
+            properties.put(TENANTS, observe(tenants, this::checkConnection, ClassUtils.getAllInterfaces(tenants)));
         }
-
-        @Override
-        protected UserTransaction locateUserTransaction() {
-            return manager;
+        if (factory.getJpaVendorAdapter() != null) {
+            factory.setJpaVendorAdapter((JpaVendorAdapter) observe(factory.getJpaVendorAdapter(),
+                    (method, arguments, result) -> {
+                        if (method.getName().equals("postProcessEntityManager") && isInSnapshot()) {
+                            PersistenceUnit.bypassCache((EntityManager) arguments[0]);
+                        }
+                    }, JpaVendorAdapter.class));
         }
     }
 
-    private static boolean isAssent(DataSource source) {
-        try {
-            return source != null && source.isWrapperFor(AssentDataSource.class);
-        } catch (SQLException e) {
-            throw new BeanInitializationException("cannot inspect the data source of a persistence unit", e);
+    private static Object observe(Object target, Listener listener, Class<?>... types) {
+        InvocationHandler calls = (self, method, arguments) -> {
+            if (method.getName().equals("equals")) {
+                return self == arguments[0];
+            } else if (method.getName().equals("supportsAggressiveRelease")) {
+                return true; // After the transaction, a provider could no longer undo its switch to a tenant's schema.
+            }
+            Object result = AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+            listener.returned(method, arguments, result);
+            return result;
+        };
+        Class<?>[] marked = Arrays.copyOf(types, types.length + 1);
+        marked[types.length] = Observed.class;
+        return Proxy.newProxyInstance(ClassUtils.getDefaultClassLoader(), marked, calls);
+    }
+
+    private boolean isInSnapshot() {
+        return Snapshot.current().filter(unit::reads).isPresent();
+    }
+
+    /** A read-only transaction may use a replica that is not Assent's. */
+    private void checkConnection(Method method, Object[] arguments, Object result) throws SQLException {
+        if (result instanceof Connection connection && !Routes.claim(connection)
+                && (manager.getStatus() != Status.STATUS_NO_TRANSACTION
+                        && !TransactionSynchronizationManager.isCurrentTransactionReadOnly() || isInSnapshot())) {
+            connection.close();
+            throw Routes.strayConnection("the persistence unit " + name);
         }
+    }
+
+    private static <T extends Service> T service(EntityManagerFactory factory, Class<T> type) {
+        return factory.unwrap(SessionFactoryImplementor.class).getServiceRegistry().getService(type);
+    }
+
+    static boolean usesManager(EntityManagerFactory factory, AssentTransactionManager manager) {
+        return service(factory, TransactionCoordinatorBuilder.class).isJta()
+                && service(factory, JtaPlatform.class).retrieveTransactionManager() == manager;
+    }
+
+    /** Returns false if the unit obtains its connections where this class does not see them. */
+    static boolean checksConnections(EntityManagerFactory factory) {
+        Object tenants = service(factory, MultiTenantConnectionProvider.class);
+        if (tenants != null) {
+            return tenants instanceof Observed;
+        }
+        ConnectionProvider provider = service(factory, ConnectionProvider.class);
+        return provider.isUnwrappableAs(DataSource.class) && provider.unwrap(DataSource.class) instanceof Observed;
+    }
+
+    static boolean mayHaveChanges(EntityManager entities) {
+        return !(entities.getDelegate() instanceof Session session) || session.isDirty();
     }
 }

@@ -1,10 +1,15 @@
 package assent.spring;
 
+import assent.client.Snapshot;
+import jakarta.persistence.CacheRetrieveMode;
+import jakarta.persistence.CacheStoreMode;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.RollbackException;
 import java.util.List;
+import java.util.function.Consumer;
 import org.hibernate.Session;
+import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -29,6 +34,39 @@ final class PersistenceUnit {
         this.bean = bean;
     }
 
+    boolean isBehind(EntityManagerFactory factory) {
+        return factory instanceof EntityManagerFactoryInfo info
+                && info.getNativeEntityManagerFactory() == bean.getNativeEntityManagerFactory();
+    }
+
+    /** A provider for tenants may lead to any database. */
+    boolean reads(Snapshot snapshot) {
+        return HibernateEnlister.hasTenants(bean) || Routes.reaches(bean.getDataSource(), snapshot);
+    }
+
+    void hideLoadedEntities(Consumer<Runnable> atClose) {
+        hideLoadedEntities(bean.getObject(), atClose);
+    }
+
+    /** Replaces an entity manager that is open for a whole web request, until the end of a snapshot. */
+    static void hideLoadedEntities(EntityManagerFactory factory, Consumer<Runnable> atClose) {
+        if (TransactionSynchronizationManager.hasResource(factory)) {
+            EntityManager entities = factory.createEntityManager();
+            bypassCache(entities);
+            Object previous = Bindings.replace(factory, new EntityManagerHolder(entities));
+            atClose.accept(() -> {
+                Bindings.replace(factory, previous);
+                EntityManagerFactoryUtils.closeEntityManager(entities);
+            });
+        }
+    }
+
+    /** The shared cache has other values than a snapshot, and must not receive the snapshot's. */
+    static void bypassCache(EntityManager entities) {
+        entities.setProperty("jakarta.persistence.cache.storeMode", CacheStoreMode.BYPASS);
+        entities.setProperty("jakarta.persistence.cache.retrieveMode", CacheRetrieveMode.BYPASS);
+    }
+
     /** Joins the thread's entity manager to a new transaction, or opens one and adds its closing to the cleanups. */
     void join(boolean readOnly, List<Runnable> cleanups) {
         EntityManagerFactory factory = bean.getObject();
@@ -40,22 +78,15 @@ final class PersistenceUnit {
         if (previous == null || previous instanceof OwnHolder) {
             EntityManager entities = bean.createNativeEntityManager(null);
             cleanups.add(() -> {
-                bind(factory, previous);
+                Bindings.replace(factory, previous);
                 EntityManagerFactoryUtils.closeEntityManager(entities);
             });
             if (readOnly && entities instanceof Session session) {
                 session.setDefaultReadOnly(true);
             }
-            bind(factory, new OwnHolder(entities));
+            Bindings.replace(factory, new OwnHolder(entities));
         }
         EntityManagerFactoryUtils.getTransactionalEntityManager(factory);
-    }
-
-    private static void bind(EntityManagerFactory factory, Object holder) {
-        TransactionSynchronizationManager.unbindResourceIfPossible(factory);
-        if (holder != null) {
-            TransactionSynchronizationManager.bindResource(factory, holder);
-        }
     }
 
     /** Translates an error from the flush before a commit. */

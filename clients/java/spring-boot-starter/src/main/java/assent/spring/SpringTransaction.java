@@ -7,15 +7,22 @@ import java.sql.SQLFeatureNotSupportedException;
 import java.util.ArrayList;
 import java.util.List;
 import org.springframework.transaction.CannotCreateTransactionException;
+import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.NestedTransactionNotSupportedException;
 import org.springframework.transaction.SavepointManager;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.jta.JtaTransactionObject;
 
-/** Spring's view of the thread's transaction, with savepoints. */
+/** Spring's view of the thread's transaction. Only the one-phase setting allows its savepoints. */
 final class SpringTransaction extends JtaTransactionObject implements SavepointManager {
     /** These run after all callbacks of the transaction. */
     final List<Runnable> cleanups = new ArrayList<>();
+    /** This is null without Spring JDBC, and for a method that joins an existing transaction. */
+    BoundConnections connections;
+    /** Whether Spring has asked for the commit or the rollback. */
+    boolean ended;
+    /** The reason for which the transaction must not commit, or null. */
+    RuntimeException refusal;
     private final AssentTransactionManager manager;
 
     SpringTransaction(AssentTransactionManager manager) {
@@ -23,8 +30,21 @@ final class SpringTransaction extends JtaTransactionObject implements SavepointM
         this.manager = manager;
     }
 
+    /** The work would belong to the local manager's scope in one database, and to this transaction in the others. */
+    void requireJoinable() {
+        if (Routes.HAS_JDBC && manager.getResource(BoundConnections.class) instanceof BoundConnections bound
+                && bound.isPartlySuspended()) {
+            throw new IllegalTransactionStateException("cannot join a transaction that another transaction manager has"
+                    + " suspended; use Assent's manager for both, or the propagation REQUIRES_NEW");
+        }
+    }
+
     @Override
     public Object createSavepoint() {
+        if (!manager.isOnePhase()) {
+            throw new NestedTransactionNotSupportedException("a savepoint needs the setting assent.one-phase");
+        }
+        requireJoinable();
         try {
             return manager.setSavepoint();
         } catch (SQLFeatureNotSupportedException e) {

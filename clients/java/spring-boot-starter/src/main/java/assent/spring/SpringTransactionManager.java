@@ -1,10 +1,13 @@
 package assent.spring;
 
 import assent.jta.AssentTransactionManager;
+import jakarta.transaction.InvalidTransactionException;
 import jakarta.transaction.NotSupportedException;
 import jakarta.transaction.RollbackException;
 import jakarta.transaction.SystemException;
 import jakarta.transaction.UserTransaction;
+import java.util.Map;
+import javax.sql.DataSource;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionTimedOutException;
 import org.springframework.transaction.UnexpectedRollbackException;
@@ -20,13 +23,19 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 class SpringTransactionManager extends JtaTransactionManager {
     private static final long serialVersionUID = 1;
 
-    private final transient AssentTransactionManager manager;
-    private final transient Iterable<PersistenceUnit> units;
+    private record Suspended(Object transaction, Runnable rebinding) {
+    }
 
-    SpringTransactionManager(AssentTransactionManager manager, Iterable<PersistenceUnit> units) {
+    private final transient AssentTransactionManager manager;
+    private final transient Map<DataSource, DataSource> sources;
+    private final transient Persistence persistence;
+
+    SpringTransactionManager(AssentTransactionManager manager, Map<DataSource, DataSource> sources,
+            Persistence persistence) {
         super(manager, manager);
         this.manager = manager;
-        this.units = units;
+        this.sources = sources;
+        this.persistence = persistence;
         if (manager.isOnePhase()) {
             manager.setTimeoutException(TransactionTimedOutException::new);
         }
@@ -34,7 +43,7 @@ class SpringTransactionManager extends JtaTransactionManager {
 
     @Override
     protected JtaTransactionObject doGetJtaTransaction(UserTransaction transaction) {
-        return manager.isOnePhase() ? new SpringTransaction(manager) : super.doGetJtaTransaction(transaction);
+        return new SpringTransaction(manager);
     }
 
     @Override
@@ -42,10 +51,13 @@ class SpringTransactionManager extends JtaTransactionManager {
         return manager.isOnePhase();
     }
 
-    /** A nested transaction that is marked must return to its savepoint. Only a commit reports a failure's cause. */
+    /**
+     * Spring's manager for JPA runs the callbacks before a commit even in a marked transaction, and that for JDBC does
+     * not. Only a commit reports a failure's cause.
+     */
     @Override
     protected boolean shouldCommitOnGlobalRollbackOnly() {
-        return !manager.isOnePhase() || manager.hasTransactionFailed();
+        return persistence.hasEnlistedUnits() || manager.hasTransactionFailed();
     }
 
     @Override
@@ -58,16 +70,45 @@ class SpringTransactionManager extends JtaTransactionManager {
         if (definition.isReadOnly()) {
             manager.setTransactionReadOnly();
         }
+        if (Routes.HAS_JDBC) {
+            BoundConnections connections = new BoundConnections(manager, sources,
+                    definition.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+            ((SpringTransaction) transaction).connections = connections;
+            manager.putResource(BoundConnections.class, connections);
+            manager.allowLocalTransactions(connections);
+            connections.bind();
+        }
+    }
+
+    @Override
+    protected Object doJtaSuspend(JtaTransactionObject transaction) throws SystemException {
+        Runnable rebinding = Routes.HAS_JDBC
+                && manager.getResource(BoundConnections.class) instanceof BoundConnections bound
+                ? bound.suspend() : () -> { };
+        return new Suspended(super.doJtaSuspend(transaction), rebinding);
+    }
+
+    @Override
+    protected void doJtaResume(JtaTransactionObject transaction, Object suspended)
+            throws InvalidTransactionException, SystemException {
+        ((Suspended) suspended).rebinding.run();
+        super.doJtaResume(transaction, ((Suspended) suspended).transaction);
     }
 
     @Override
     protected void prepareSynchronization(DefaultTransactionStatus status, TransactionDefinition definition) {
+        if (!status.isNewTransaction() && status.hasTransaction()) {
+            ((SpringTransaction) status.getTransaction()).requireJoinable();
+        }
         super.prepareSynchronization(status, definition);
         if (status.isNewTransaction() && status.isNewSynchronization()
                 && status.getTransaction() instanceof SpringTransaction transaction) {
             try {
-                for (PersistenceUnit unit : units) {
-                    unit.join(definition.isReadOnly(), transaction.cleanups);
+                if (manager.isOnePhase()) {
+                    persistence.join(definition.isReadOnly(), transaction.cleanups);
+                }
+                if (!definition.isReadOnly()) {
+                    persistence.watchForLostChanges(error -> transaction.refusal = error);
                 }
             } catch (RuntimeException | Error e) {
                 // Spring resumes a suspended transaction by itself, so its own rollback cannot be used here.
@@ -81,21 +122,52 @@ class SpringTransactionManager extends JtaTransactionManager {
 
     @Override
     protected void doCommit(DefaultTransactionStatus status) {
+        SpringTransaction transaction = beginEnd(status.getTransaction());
+        if (transaction.refusal != null) {
+            throw transaction.refusal; // Spring then rolls back.
+        }
         boolean translates = manager.isOnePhase() && !status.isGlobalRollbackOnly();
         try {
             super.doCommit(status);
         } catch (UnexpectedRollbackException e) {
             RuntimeException translated = translates && e.getCause() instanceof RollbackException rollback
-                    ? CommitErrors.translate(rollback.getCause(), units) : null;
+                    ? CommitErrors.translate(rollback.getCause(), persistence) : null;
             throw translated == null ? e : translated;
         }
     }
 
     @Override
-    protected void doCleanupAfterCompletion(Object transaction) {
-        super.doCleanupAfterCompletion(transaction);
-        if (transaction instanceof SpringTransaction own) {
-            own.cleanups.forEach(Runnable::run);
+    protected void doRollback(DefaultTransactionStatus status) {
+        beginEnd(status.getTransaction());
+        super.doRollback(status);
+    }
+
+    /** The callbacks of JTA run inside the commit or rollback, and obtain their connections anew. */
+    private static SpringTransaction beginEnd(Object own) {
+        SpringTransaction transaction = (SpringTransaction) own;
+        transaction.ended = true;
+        if (transaction.connections != null) {
+            transaction.connections.release();
         }
+        return transaction;
+    }
+
+    /**
+     * If a callback before the commit throws a TransactionException, Spring neither commits nor rolls back. The thread's
+     * later transactions would then join this one, and never commit.
+     */
+    @Override
+    protected void doCleanupAfterCompletion(Object own) {
+        SpringTransaction transaction = (SpringTransaction) own;
+        if (!transaction.ended) {
+            beginEnd(transaction);
+            try {
+                manager.rollback();
+            } catch (SystemException | IllegalStateException e) {
+                logger.error("cannot roll back after a callback has failed", e);
+            }
+        }
+        super.doCleanupAfterCompletion(transaction);
+        transaction.cleanups.forEach(Runnable::run);
     }
 }
