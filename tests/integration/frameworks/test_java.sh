@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The Java packages, built and installed outside the checkout, against PostgreSQL, MariaDB, MySQL and
-# ActiveMQ Artemis, and compared with Narayana and Atomikos.
+# ActiveMQ Artemis, and compared with Narayana and Atomikos. STRIDE=1 adds Spring's add-ons, a second MariaDB server,
+# more generated programs, and Spring's configurations under both ends of the supported versions instead of one.
 #
 # Needs: a JDK 17 or later, Maven, and Maven Central for the first run.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
@@ -73,6 +74,34 @@ all_agree() {
     for db in "${databases[@]}"; do
         is "$db has a row for each key, and no others" "$(items "$db" | diff - "$WORK/keys")" ''
     done
+}
+
+# classpath_with POM: the packages and the tests, with the libraries of that POM.
+classpath_with() { printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar && "$HERE/classpath" "$HERE/$1"; }
+
+shop_copy_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop_copy/socket" -u root -BN <<<"$1"; }
+
+# Starts a second MariaDB server with a copy of shop's database, and writes its port to $WORK/copy-port.
+copy_shop() {
+    local dir=$WORK/shop_copy
+    mkdir "$dir" && chown --reference="$WORK/shop" "$dir" || return
+    (cd / && "${as_server[@]}" mariadb-install-db --no-defaults --datadir="$dir/data" --tmpdir="$dir" --skip-test-db \
+        --skip-name-resolve --innodb-log-file-size=8M --auth-root-authentication-method=normal) || return
+    server_start shop_copy
+    shop_copy_root "$(mariadb-dump --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root --single-transaction -B bank)" || return
+    python3 -B "$HERE/forward.py" "$dir/socket" >"$WORK/copy-port" &
+    children+=($!)
+    eventually test -s "$WORK/copy-port"
+}
+
+long_checks() {
+    local addons
+    checks SpringDifferential "$SAMPLE" 300
+    addons=$(classpath_with addons/pom.xml)
+    ok "the tests of Spring's add-ons compile" javac -proc:none -cp "$addons" -d "$WORK/classes" "$HERE"/addons/*.java
+    CLASSPATH=$addons checks AddOns true
+    CLASSPATH=$addons checks AddOns false
+    ok 'a copy of shop starts' copy_shop && checks WrongServer "jdbc:mariadb://127.0.0.1:$(cat "$WORK/copy-port")/bank?user=root"
 }
 
 echo "# Maven installs the packages and their dependencies into $REPOSITORY"
@@ -157,10 +186,15 @@ ledger 'CREATE SCHEMA fresh'
 for db in "${databases[@]:1}"; do
     "${db}_root" 'CREATE DATABASE fresh; GRANT ALL ON fresh.* TO app@localhost'
 done
+is 'the tests use the oldest and the newest Spring Boot that the starter declares' \
+    "$(grep -h -m 1 '<version>' "$HERE"/boot[34].xml | tr -dc '0-9.\n')" \
+    "$(sed -nE 's/.*<spring-boot\.(old|new)est>([^<]*).*/\2/p' clients/java/spring-boot-starter/pom.xml)"
 for boot in 3 4; do
-    CLASSPATH=$(printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar)$("$HERE/classpath" "$HERE/boot$boot.xml") \
-        ASSENT_URL=$gateway_url checks Adoption
+    coverage=()
+    ! in_sample 2 || coverage=(coverage)
+    CLASSPATH=$(classpath_with "boot$boot.xml") ASSENT_URL=$gateway_url checks Adoption "${coverage[@]}"
 done
+[ "${STRIDE-}" != 1 ] || long_checks
 export SPRING_FLYWAY_ENABLED=false
 spring=("--ledger.jdbc-url=${jdbc[ledger]}" "--assent.url=$gateway_url" --assent.branch-timeout=90s
     --assent.request-timeout=15m --assent.transaction-timeout=15m)

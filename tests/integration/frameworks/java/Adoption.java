@@ -35,7 +35,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /**
  * Tests an ordinary Spring Boot application that has only gained the starter and its properties. With the argument
- * "plain", it runs without Assent, which shows that the expected results are Spring's own.
+ * "plain", it runs without Assent, which shows that the expected results are Spring's own. With "coverage", it
+ * also runs the checks of other configurations, for which this JVM is already warm.
  */
 final class Adoption {
     @EnableAutoConfiguration(excludeName = {
@@ -87,6 +88,12 @@ final class Adoption {
         if (!plain) {
             application.starter();
             FlywayChecks.run();
+        }
+        if (List.of(args).contains("coverage")) {
+            SpringUnits.run();
+            SpringConnections.run();
+            SpringSnapshots.run();
+            SpringDifferential.run(Long.parseLong(System.getenv("SAMPLE")), 10);
         }
         System.exit(0);
     }

@@ -6,6 +6,7 @@ import org.flywaydb.core.api.FlywayException;
 import org.flywaydb.core.api.callback.Callback;
 import org.flywaydb.core.api.callback.Event;
 import org.flywaydb.core.api.configuration.FluentConfiguration;
+import org.springframework.jdbc.BadSqlGrammarException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
@@ -57,6 +58,13 @@ final class FlywayChecks {
         });
         check("baselineOnMigrate skips nothing", () -> migrates(flyway().baselineOnMigrate(true)));
         check("validation can be off", () -> migrates(flyway().validateOnMigrate(false)));
+        check("schema creation can be off", () -> migrates(flyway().createSchemas(false)));
+        check("validate creates no history, and baseline sets its version", () -> {
+            flyway().load().validateWithResult();
+            Checks.fails(BadSqlGrammarException.class, "", () -> jdbc.execute("SELECT 1 FROM flyway_schema_history"));
+            flyway().baselineVersion("1").load().baseline();
+            Checks.equal(flyway().load().migrate().migrationsExecuted, 0);
+        });
         check("a schema with another table is still refused", () -> {
             jdbc.execute("CREATE TABLE other (id int)");
             Checks.fails(FlywayException.class, "non-empty", () -> flyway().load().migrate());

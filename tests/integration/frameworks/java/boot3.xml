@@ -1,11 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The third-party libraries of Adoption.java under Spring Boot 3. The parent pins their versions. -->
+<!-- The third-party libraries of Adoption.java under the oldest supported Spring Boot. The parent pins their versions. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.5.16</version>
+    <version>3.5.0</version>
     <relativePath/>
   </parent>
   <groupId>assent</groupId>
