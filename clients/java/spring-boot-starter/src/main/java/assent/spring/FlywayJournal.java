@@ -31,6 +31,7 @@ final class FlywayJournal implements InvocationHandler {
             Set.of("beforeValidate", "beforeCreateSchema", "beforeBaseline", "beforeClean", "afterClean");
 
     private boolean copied;
+    private boolean receivedEvents;
 
     /** The callback is a proxy, because the signatures of its methods differ between Flyway's versions. */
     static Callback callback() {
@@ -42,11 +43,19 @@ final class FlywayJournal implements InvocationHandler {
         return Stream.of(configuration.getCallbacks()).map(Callback::getCallbackName).anyMatch(JOURNAL::equals);
     }
 
+    static boolean hasReceivedEvents(Configuration configuration) {
+        return Stream.of(configuration.getCallbacks()).anyMatch(callback -> Proxy.isProxyClass(callback.getClass())
+                && Proxy.getInvocationHandler(callback) instanceof FlywayJournal journal && journal.receivedEvents);
+    }
+
     @Override
     public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         return switch (method.getName()) {
             case "getCallbackName" -> JOURNAL;
-            case "supports" -> arguments[0] instanceof Event event && EVENTS.contains(event.getId());
+            case "supports" -> {
+                receivedEvents = true;
+                yield arguments[0] instanceof Event event && EVENTS.contains(event.getId());
+            }
             case "canHandleInTransaction" -> false;
             case "equals" -> proxy == arguments[0];
             case "handle" -> {
