@@ -16,10 +16,10 @@ from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 
 from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on, uninterrupted
 from .aio_snapshot import AsyncSnapshot, read_at_point
-from .atomic import WITHIN_SECONDS, Block, lost_id, may_be_elsewhere, nothing_sent, refuse_reuse
+from .atomic import WITHIN_SECONDS, Block, cannot_commit, nothing_sent, refuse_reuse
 from .client import Client, Level
 from .drivers import UNNAMED, report_mixed
-from .errors import Aborted, Error, Mixed
+from .errors import Aborted
 from .transaction import Operations
 from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
@@ -79,7 +79,6 @@ class AsyncAtomic(Block, AsyncTransaction):
         # The shield keeps a request that still waits for a thread from being dropped.
         sending = asyncio.shield(asyncio.wrap_future(self._client._threads.submit(self._send, body)))
         await (uninterrupted(self._commit_readers(sending)) if self._readers else sending)
-        self._client._blocking._reached.update(open.database for open in self._writers)
 
     async def _commit_readers(self, after: Awaitable[None]) -> None:
         await after
@@ -88,12 +87,8 @@ class AsyncAtomic(Block, AsyncTransaction):
                 await open.commit()
 
     async def _roll_back(self, error: BaseException) -> None:
-        is_ours = not self._sent or isinstance(error, Error) and lost_id(error)
-        steps: list[Awaitable[Mixed | None]] = [open.roll_back() for open in self._readers + self._writers * is_ours]
-        if not is_ours and isinstance(error, Error):
-            steps += [open.withdraw() for open in self._writers
-                      if may_be_elsewhere(self._client._blocking, open.database, error)]
-        rollbacks = asyncio.gather(*steps)
+        is_ours = not self._sent or cannot_commit(error)
+        rollbacks = asyncio.gather(*(open.roll_back() for open in self._readers + self._writers * is_ours))
         try:
             await uninterrupted(rollbacks)
         finally:

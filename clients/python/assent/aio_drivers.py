@@ -81,9 +81,9 @@ class AsyncBranch(ABC):
     async def leave(self, commit: bool = False) -> None:
         """Ends the driver's transaction and restores the connection's mode. A prepared branch is not affected."""
 
-    async def execute_outside(self, statement: str) -> None:
-        """Runs a statement that PostgreSQL does not allow in a transaction."""
-        await self.execute(statement)
+    async def roll_back_prepared(self) -> None:
+        if await self.ask(IS_PREPARED.format(self.branch.name)) == "true":  # The server would log an error.
+            await self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
 
     async def begin(self, bracketed: bool) -> None:
         self.check()
@@ -108,13 +108,6 @@ class AsyncBranch(ABC):
             raise
         self.open = False
 
-    async def withdraw(self) -> None:
-        with suppress(Exception):
-            self.open = True
-            await self.enter()
-            self.may_be_prepared = await self.ask(IS_PREPARED.format(self.branch.name)) == "true"
-        await self.roll_back()
-
     async def prepare(self) -> None:
         self.guard.finish()
         self.may_be_prepared = True
@@ -134,7 +127,7 @@ class AsyncBranch(ABC):
             if self.open:
                 await self.leave()
             if self.may_be_prepared and not self.bracket.open:
-                await self.execute_outside(f"ROLLBACK PREPARED '{self.branch.name}'")
+                await self.roll_back_prepared()
         return self.bracket.ended
 
 
@@ -179,10 +172,10 @@ class PsycopgBranch(AsyncBranch):
         await (self.connection.commit() if commit else self.connection.rollback())
         await self.connection.set_autocommit(self.autocommit)
 
-    async def execute_outside(self, statement: str) -> None:
+    async def roll_back_prepared(self) -> None:
         await self.connection.set_autocommit(True)
         try:
-            await self.execute(statement)
+            await super().roll_back_prepared()
         finally:
             await self.connection.set_autocommit(self.autocommit)
 

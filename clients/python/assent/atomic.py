@@ -8,7 +8,7 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, NoReturn, ParamSpec, TypeVar
 
 from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
-from .errors import Aborted, Error, Refused, Unknown
+from .errors import Aborted, Refused, Unknown
 from .postgresql import PostgresqlBranch
 from .transaction import Operations, Transaction
 from .values import Branch, Commit
@@ -205,29 +205,22 @@ class Atomic(Block, Transaction):
         try:
             self._wait(lambda: self._send(body))
         except (Aborted, Refused) as error:
-            for open in writers if is_first else []:
-                if lost_id(error):
-                    open.roll_back()
-                elif may_be_elsewhere(self._client, open.database, error):
-                    open.withdraw()
+            for open in writers if is_first and cannot_commit(error) else []:
+                open.roll_back()
             report_mixed(open.ended for open in writers)
             raise
-        self._client._reached.update(open.database for open in writers)
 
     def _roll_back(self, *branches: OpenBranch) -> None:
         if not self._sent:
             report_mixed(open.roll_back() for open in branches)
 
 
-def may_be_elsewhere(client: Client, database: str, error: Error) -> bool:
-    """Whether an aborted branch may be in another database than its participant's, where nothing would end it."""
-    return (isinstance(error, Aborted) and not error._repeated
-            and (error.reason == "SQL_FAILED" or database not in client._reached))
+def cannot_commit(error: BaseException) -> bool:
+    """Whether the only copy of a commit request has failed for certain.
 
-
-def lost_id(error: Error) -> bool:
-    """Whether another call decided the id before the only copy of this request, whose branches can never commit."""
-    return error.reason in ("ID_REUSED", "ROLLED_BACK") and not error._repeated
+    The package then rolls back the branches itself, because no participant ends one that is in the wrong database.
+    """
+    return isinstance(error, (Aborted, Refused)) and not error._repeated
 
 
 def refuse_deferred_body(function: Callable[..., object]) -> None:

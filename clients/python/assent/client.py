@@ -35,7 +35,6 @@ class Client:
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
                  one_phase: bool = False, combine: bool | None = None) -> None:
         self._one_phase = one_phase
-        self._reached: set[str] = set()  # The databases in which a branch of this client has committed.
         self._surveys: Surveys = {}
         self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
         if combine is not None:

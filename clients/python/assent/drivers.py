@@ -117,10 +117,6 @@ class OpenBranch(ABC):
         """Takes the gateway's statements for a branch that began without them."""
 
     @abstractmethod
-    def withdraw(self) -> None:
-        """Rolls back after an abort, if the branch can be prepared where its participant does not see it."""
-
-    @abstractmethod
     def detach(self) -> None:
         """Prepares the branch, and leaves the connection free for other work."""
 

@@ -201,12 +201,6 @@ class PostgresqlBranch(OpenBranch):
             raise wrong_kind(self.database, fresh)
         self.branch = fresh
 
-    def withdraw(self) -> None:
-        with suppress(Exception):
-            if self.ask(IS_PREPARED.format(self.branch.name)) == "true":
-                self.roll_back()
-            self.leave()
-
     def detach(self) -> None:
         with self.bracket.closing(*self.branch.prepare) as statements:
             # Psycopg 2 sends ROLLBACK in leave(), and the server logs a warning if no transaction is open then.
@@ -224,6 +218,7 @@ class PostgresqlBranch(OpenBranch):
         try:
             if self.may_be_prepared and not self.bracket.open:
                 self.connection.autocommit = True
-                self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
+                if self.ask(IS_PREPARED.format(self.branch.name)) == "true":  # The server would log an error.
+                    self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
         finally:
             self.connection.autocommit = self.autocommit

@@ -83,9 +83,6 @@ class AwaitedBranch(OpenBranch):
             raise wrong_kind(self.database, fresh)
         self.branch = self.inner.branch = fresh
 
-    def withdraw(self) -> None:
-        self.wait(self.inner.withdraw())
-
     def detach(self) -> None:
         self.wait(self.inner.prepare())
 

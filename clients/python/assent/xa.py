@@ -123,9 +123,6 @@ class XaBranch(OpenBranch):
             raise wrong_kind(self.database, fresh)
         self.branch = renamed(self.database, fresh, self.derived)
 
-    def withdraw(self) -> None:
-        """The participant sees the branches of its whole server, and another server lacks its journal."""
-
     def detach(self) -> None:
         survey = self.survey()
         *first, last = (JOURNAL.sub(lambda table: survey.journal_prefix + table[0], statement)
