@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, AsyncIterator, Mapping
 
 from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on, uninterrupted
 from .drivers import UNNAMED
+from .points import at_point
 from .snapshot import MARK, VERIFY, begin_point, end_point, ended_early, statements_for, wrong_server
 from .transport import back_off
 from .values import Data, Entry
@@ -63,7 +64,8 @@ async def read_at_point(client: AsyncClient, connections: Mapping[str, AsyncConn
                     check = point["databases"][reader.database]["check"]
                     if await uninterrupted(reader.ask(f"SELECT EXISTS ({check})::text")) != "true":
                         raise wrong_server(reader.database)
-                yield AsyncSnapshot(client, int(point["timestamp"]))
+                with at_point({database: [connection] for database, connection in connections.items()}):
+                    yield AsyncSnapshot(client, int(point["timestamp"]))
                 for reader in readers:
                     try:
                         await uninterrupted(reader.execute(VERIFY))

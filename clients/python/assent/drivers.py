@@ -6,6 +6,7 @@ import os
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from typing import Any, Callable, Iterable
+from weakref import WeakSet
 
 from .errors import Mixed, Unknown
 from .guard import Guard
@@ -15,6 +16,9 @@ Connection = Any
 """A connection of psycopg 2 or 3, PyMySQL or mysqlclient."""
 UNNAMED = Branch("", ["BEGIN"], [])
 """Stands for a PostgreSQL branch until it has to be prepared."""
+
+driver_classes: WeakSet[type] = WeakSet()
+"""The classes whose connections are known to be no wrappers, which takes a cursor to find out."""
 
 
 def already_in_transaction(database: str) -> RuntimeError:
@@ -48,8 +52,12 @@ def report_mixed(results: Iterable[Mixed | None]) -> None:
 
 def driver_connection(connection: Connection) -> Connection:
     """Returns the connection that a pool's wrapper uses at this moment."""
+    if type(connection) in driver_classes and not getattr(connection, "closed", False):
+        return connection
     with closing(connection.cursor()) as cursor:
-        return getattr(cursor, "connection", connection)
+        if (driver := getattr(cursor, "connection", None)) is connection:
+            driver_classes.add(type(connection))
+        return connection if driver is None else driver
 
 
 def is_psycopg(connection: Connection) -> bool:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from contextlib import ExitStack
 from functools import lru_cache, partial
-from typing import Any, NoReturn
-from weakref import WeakValueDictionary
+from typing import Any, Callable, NoReturn
+from weakref import ref
 
+COMMON = ("SELECT ", "INSERT ", "UPDATE ", "DELETE ", "SAVEPOINT ", "RELEASE ")
 MAY_END = re.compile(r"\b(?:COMMIT|END|ABORT|ROLLBACK|PREPARE)\b", re.I)
 ENDS = re.compile(r"(?:^|;)\s*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b))\b", re.I)
 FUNCTION_BODY = re.compile(r"\bBEGIN\s+ATOMIC\b.*?(?:;\s*END\b|\Z)", re.I | re.S)
@@ -18,7 +18,7 @@ MARKS = {"--": r"[\n\r]", "/*": r"/\*|\*/", "e'": r"\\.|''|'"}
 STATEMENT_ARGUMENTS = {"execute": "query", "executemany": "query", "stream": "query", "copy": "statement",
                        "copy_expert": "sql"}
 
-guards: WeakValueDictionary[int, Guard] = WeakValueDictionary()
+guards: dict[int, ref[Guard]] = {}
 """The guards of the connections whose statements are screened, by the connection's id()."""
 
 
@@ -36,7 +36,7 @@ def end_of(statement: str, opening: re.Match[str]) -> int:
 
 def transaction_end_in(statements: str) -> str | None:
     """Returns the first command that would end a PostgreSQL transaction."""
-    if not MAY_END.search(statements):
+    if statements.startswith(COMMON) and ";" not in statements or not MAY_END.search(statements):
         return None
     code, position = [], 0
     while opening := OPENING.search(statements, position):
@@ -46,31 +46,52 @@ def transaction_end_in(statements: str) -> str | None:
     return found[1].upper() if found else None
 
 
+def text_of(query: Any, cursor: Any) -> str:
+    text = query.as_string(cursor) if hasattr(query, "as_string") else query
+    return text.decode(errors="replace") if isinstance(text, bytes) else str(text)
+
+
 @lru_cache(maxsize=64)
 def screened(base: Any) -> type:
     """Returns a subclass of a cursor class of psycopg. Outside a block, it behaves like its base."""
 
     def checked(name: str, keyword: str) -> Any:
         def method(self: Any, *arguments: Any, **options: Any) -> Any:
-            if guard := guards.get(id(self.connection)):
-                query = arguments[0] if arguments else options.get(keyword, "")
-                text = query.as_string(self) if hasattr(query, "as_string") else query
-                text = text.decode(errors="replace") if isinstance(text, bytes) else str(text)
-                if command := transaction_end_in(text):
-                    guard.refuse(command)
-            return getattr(base, name)(self, *arguments, **options)
+            reference = guards.get(id(self.connection))
+            if reference is None or (guard := reference()) is None:
+                return getattr(base, name)(self, *arguments, **options)
+            query = arguments[0] if arguments else options.get(keyword, "")
+            guard.check(query if type(query) is str else text_of(query, self))
+            try:
+                return getattr(base, name)(self, *arguments, **options)
+            finally:
+                guard.observe()
 
         return method
 
     methods = {name: checked(name, keyword) for name, keyword in STATEMENT_ARGUMENTS.items() if hasattr(base, name)}
-    return type(base.__name__, (base,), methods)
+    return type(base.__name__, (base,), {**methods, "assent_screened": True})
+
+
+def screen_cursors(connection: Any) -> None:
+    """Lets a guard check the statements of the cursors that a connection of psycopg creates from now on."""
+    base = connection.cursor_factory or type(connection.cursor())
+    if isinstance(base, type) and not hasattr(base, "assent_screened"):
+        connection.cursor_factory = screened(base)
+
+
+def restore(attributes: dict[str, Any], new: dict[str, object], old: dict[str, object] | None) -> None:
+    for name in new:
+        attributes.pop(name, None)
+    if old:
+        attributes.update(old)
 
 
 class Guard:
     def __init__(self, database: str) -> None:
         self.database = database
-        self.violation: RuntimeError | None = None
-        self.changes = ExitStack()
+        self.violation: Exception | None = None
+        self.changes: list[Callable[[], object]] = []  # Each function undoes one change.
 
     def refuse(self, action: str, /, *_: object, **__: object) -> NoReturn:
         error = RuntimeError(f"{self.database}: {action} is not allowed inside an atomic block; "
@@ -78,14 +99,25 @@ class Guard:
         self.violation = self.violation or error
         raise error
 
+    def check(self, statements: str) -> None:
+        """A screened cursor calls this before it executes."""
+        if command := transaction_end_in(statements):
+            self.refuse(command)
+
+    def observe(self) -> None:
+        """A screened cursor calls this after it has executed."""
+
     def replace(self, connection: object, **new: object) -> bool:
         """Sets attributes until the block ends. Returns false if that is not possible, as in psycopg 2."""
+        return self.replace_all(connection, new)
+
+    def replace_all(self, connection: object, new: dict[str, object]) -> bool:
         attributes = getattr(connection, "__dict__", None)
         if attributes is None:
             return False
-        self.changes.callback(attributes.update, {name: attributes[name] for name in new if name in attributes})
-        for name in new:
-            self.changes.callback(attributes.pop, name, None)
+        old = None if attributes.keys().isdisjoint(new) else {
+            name: attributes[name] for name in new if name in attributes}
+        self.changes.append(partial(restore, attributes, new, old))
         attributes.update(new)
         return True
 
@@ -93,15 +125,16 @@ class Guard:
         return self.replace(connection, **{name: partial(self.refuse, f"{name}()") for name in methods})
 
     def screen(self, connection: Any) -> None:
-        """Checks the statements of the cursors that a connection of psycopg creates from now on."""
-        base = connection.cursor_factory or type(connection.cursor())
-        if isinstance(base, type):
-            self.changes.callback(setattr, connection, "cursor_factory", connection.cursor_factory)
-            self.changes.callback(lambda: guards.pop(id(connection), None))
-            connection.cursor_factory, guards[id(connection)] = screened(base), self
+        """Checks the statements of a connection of psycopg until the block ends."""
+        if not hasattr(connection.cursor_factory, "assent_screened"):
+            self.changes.append(partial(setattr, connection, "cursor_factory", connection.cursor_factory))
+            screen_cursors(connection)
+        self.changes.append(partial(guards.pop, id(connection), None))
+        guards[id(connection)] = ref(self)
 
     def release(self) -> None:
-        self.changes.close()
+        while self.changes:
+            self.changes.pop()()
 
     def finish(self) -> None:
         """Releases the connection. Raises the first refusal, because the block may have swallowed it."""

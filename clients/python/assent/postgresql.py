@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from typing import Iterator
 
 from .drivers import (Connection, OpenBranch, already_in_transaction, is_psycopg, is_xa, report_mixed,

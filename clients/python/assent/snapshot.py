@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing, contextmanager, suppress
-from typing import TYPE_CHECKING, Iterable, Iterator, Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping
 
 from .atomic import check_blocking
 from .drivers import Connection, already_in_transaction, driver_connection, is_psycopg
 from .errors import Error, Refused
+from .points import at_point
 from .postgresql import check_idle
 from .transport import Transport, attempts, with_query
 from .values import Data, Entry, Json
@@ -70,11 +72,13 @@ def statements_for(database: str, point: Json, is_postgresql: bool) -> list[str]
 
 
 class Reader:
+    open = False  # Whether the package has begun a transaction.
+
     def __init__(self, database: str, given: Connection, cleanup: ExitStack) -> None:
         check_blocking(database, given)
         self.database, self.given, self.connection = database, given, driver_connection(given)
-        self.open = False
-        if is_psycopg(self.connection):
+        self.is_postgresql = is_psycopg(self.connection)
+        if self.is_postgresql:
             check_idle(database, self.connection)
             cleanup.callback(self.restore, self.connection.autocommit)
             self.connection.autocommit = False
@@ -90,7 +94,7 @@ class Reader:
             return bool(cursor.description and cursor.fetchall())
 
     def capture(self, point: Json) -> None:
-        for statement in statements_for(self.database, point, is_psycopg(self.connection)):
+        for statement in statements_for(self.database, point, self.is_postgresql):
             self.open = True
             try:
                 self.has_rows(statement)
@@ -118,17 +122,21 @@ class Reader:
 
 
 @contextmanager
-def read_at_point(client: Client, connections: Mapping[str, Connection], limit: float | None) -> Iterator[Snapshot]:
-    """Implements Client.snapshot()."""
-    for _ in attempts(client._transport.timeout):
+def read_at_point(client: Client, connections: Mapping[str, Connection], limit: float | None,
+                  reader_of: Callable[[str, Connection, ExitStack], Reader] = Reader,
+                  wait: Callable[[Callable[[], Any]], Any] = lambda call: call()) -> Iterator[Snapshot]:
+    """Implements Client.snapshot(). `wait` makes the calls that wait for the gateway or for the next attempt."""
+    transport = client._transport
+    left = attempts(transport.timeout)
+    while wait(lambda: next(left, None)):
         with ExitStack() as cleanup:
-            readers = [Reader(database, connection, cleanup) for database, connection in connections.items()]
-            point = begin_point(client._transport, connections, limit)
+            readers = [reader_of(database, connection, cleanup) for database, connection in connections.items()]
+            point = wait(partial(begin_point, transport, connections, limit))
             try:
                 for reader in readers:
                     reader.capture(point)
             finally:
-                error = end_point(client._transport, point)
+                error = wait(partial(end_point, transport, point))
             if error is not None:
                 last = error
                 continue
@@ -136,7 +144,8 @@ def read_at_point(client: Client, connections: Mapping[str, Connection], limit: 
                 if not reader.has_rows(point["databases"][reader.database]["check"]):
                     raise wrong_server(reader.database)
                 reader.has_rows(MARK)
-            yield Snapshot(client, int(point["timestamp"]))
+            with at_point({reader.database: [reader.given, reader.connection] for reader in readers}):
+                yield Snapshot(client, int(point["timestamp"]))
             for reader in readers:
                 reader.verify()
             return

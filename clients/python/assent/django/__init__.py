@@ -1,4 +1,4 @@
-"""Commits several Django databases through Assent. It needs Django 4.2 or later.
+"""Commits several Django databases through Assent.
 
 With these settings, Django's own atomic blocks commit together if one is inside another:
 
@@ -8,8 +8,9 @@ With these settings, Django's own atomic blocks commit together if one is inside
 atomic() is a block that needs no settings.
 """
 
-from .block import atomic, snapshot
+from .block import atomic
 from .config import client
 from .nesting import current
+from .snapshots import snapshot
 
 __all__ = ["atomic", "client", "current", "snapshot"]

@@ -2,67 +2,92 @@
 
 from __future__ import annotations
 
+import re
 from abc import ABC, abstractmethod
 from contextlib import suppress
-from functools import cache
+from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import Error
-from django.db.backends.utils import debug_transaction
 
 from .. import postgresql, xa
-from ..drivers import UNNAMED, Connection, OpenBranch
+from ..drivers import UNNAMED, Connection, OpenBranch, driver_connection
+from ..errors import Mixed
 from ..guard import Guard
+from ..names import Name
+from . import shortcut
+from .checks import check_driver
 from .config import config
-from .state import Wrapper, mark_closed, mark_open
+from .lazy_guard import LazyGuard
+from .outermost import Method
+from .wrappers import Wrapper, connect
 
 if TYPE_CHECKING:
     from .group import Frame, Group
+
+SET_TRANSACTION = re.compile(rb"\s*SET\s+(?:SESSION\s+)?TRANSACTION\b[^;]*;?\s*", re.I)
+
+
+def sets_transaction(statement: str | bytes) -> bool:
+    """MariaDB and MySQL accept this statement only before a transaction has begun."""
+    text = statement.encode(errors="replace") if isinstance(statement, str) else statement
+    return SET_TRANSACTION.fullmatch(text) is not None
 
 
 class Alias(ABC):
     """Like its wrapper, it belongs to one thread."""
 
+    guard: Guard
+
     def __init__(self, wrapper: Wrapper, database: str, groups: list[Group]) -> None:
         self.wrapper, self.database = wrapper, database
         self.groups = groups  # The thread's open groups, the innermost one last. All its aliases share the list.
         self.frames: list[Frame | None] = []  # One for each block that is entered. None: Django handles the block.
+        self.given: Connection = None  # The wrapper's connection, which may be a proxy of the driver's.
         self.driver: Connection = None
         self.group: Group | None = None  # It is set while the transaction is open.
-        self.guard: Guard | None = None
         self.branch: OpenBranch | None = None
+        wrapper.close = partial(self.close_wrapper, vars(wrapper).get("close"))
 
-    def begin(self, block: object, group: Group) -> None:
+    def close_wrapper(self, own: Method | None) -> None:
+        """A pool may lend the connection to another thread before the block ends."""
+        if self.group is not None:
+            self.wrapper.validate_thread_sharing()
+            self.guard.release()
+        own() if own else type(self.wrapper).close(self.wrapper)
+
+    def begin(self, frame: Frame, enter: Method) -> None:
         wrapper = self.wrapper
         if wrapper.health_check_enabled:
-            wrapper.close_if_health_check_failed()
-            wrapper.ensure_connection()
-        self.driver = wrapper.connection
-        with wrapper.wrap_database_errors:
-            self.start()
-        mark_open(wrapper, block)
-        self.group = group
-        self.log("BEGIN")
+            connect(wrapper)
+        if wrapper.connection is not self.given:
+            with wrapper.wrap_database_errors:
+                self.driver = driver_connection(wrapper.connection)
+            self.guard = self.new_guard()
+            self.given = wrapper.connection
+        self.start(frame, enter)
+        self.group = frame.group
 
-    def close(self, committed: bool) -> None:
-        self.group = self.guard = self.branch = None
-        mark_closed(self.wrapper, committed)
-        self.log("COMMIT" if committed else "ROLLBACK")
+    def close(self) -> None:
+        self.guard.release()
+        self.group = self.branch = None
 
-    def log(self, statement: str) -> None:
-        """Makes the entry that Django would make, which assertNumQueries() counts."""
-        if self.wrapper.queries_logged:
-            with debug_transaction(self.wrapper, statement):
-                pass
+    def has_failed(self) -> bool:
+        """Whether the transaction is already known not to commit."""
+        return self.guard.violation is not None
 
     @abstractmethod
-    def start(self) -> None:
-        """Begins the transaction."""
+    def new_guard(self) -> Guard:
+        """Returns the guard for all transactions of a new connection."""
 
     @abstractmethod
-    def protect(self) -> None:
-        """Keeps the application from ending the transaction, now that another alias depends on it."""
+    def start(self, frame: Frame, enter: Method) -> None:
+        """Enters Django's block, and guards the transaction, which begins with its first statement."""
+
+    @abstractmethod
+    def note_company(self) -> None:
+        """Another alias or a key now depends on the transaction."""
 
     @abstractmethod
     def is_used(self) -> bool:
@@ -73,8 +98,8 @@ class Alias(ABC):
         """Commits a transaction that has not become a branch."""
 
     @abstractmethod
-    def roll_back(self) -> None:
-        """Rolls back such a transaction."""
+    def roll_back(self) -> Mixed | None:
+        """Rolls back, unless the driver's rollback() does that. Returns an error if some work remains."""
 
     @abstractmethod
     def adopt(self) -> OpenBranch:
@@ -82,75 +107,95 @@ class Alias(ABC):
 
 
 class PostgresqlAlias(Alias):
-    def start(self) -> None:
-        self.driver.autocommit = self.lost_work = False
-        if hasattr(type(self.driver), "rollback"):  # A proxy's class may lack it.
-            getattr(self.driver, "__dict__", {}).setdefault("rollback", self.note_rollback)
+    guard: LazyGuard
 
-    def note_rollback(self) -> None:
-        """As in Django, the driver's rollback() is allowed while the alias is alone."""
-        self.lost_work |= self.is_used()
-        type(self.driver).rollback(self.driver)
+    def new_guard(self) -> Guard:
+        return LazyGuard(self.database, self.driver)
 
-    def close(self, committed: bool) -> None:
-        if self.driver.rollback == self.note_rollback:
-            del self.driver.rollback
-        super().close(committed)
+    def start(self, frame: Frame, enter: Method) -> None:
+        if self.guard.session.transaction_status == postgresql.IDLE and shortcut.applies(self.wrapper, enter):
+            self.given.autocommit = False
+            shortcut.mark_open(self.wrapper, frame.block)
+        else:
+            enter(frame.block)
+            frame.library_hooks = len(self.wrapper.run_on_commit)
+        self.guard.begin()
 
-    def protect(self) -> None:
-        if self.guard is None and self.branch is None and not self.wrapper.closed_in_transaction:
-            self.guard = Guard(self.database)
-            self.guard.forbid(self.driver, "commit", "rollback")
-            self.guard.screen(self.driver)
-            if self.lost_work:
-                with suppress(RuntimeError):  # The commit raises it.
-                    self.guard.refuse("rollback()")
+    def has_failed(self) -> bool:
+        self.guard.observe()
+        return super().has_failed() or self.guard.session.transaction_status == postgresql.FAILED
 
-    def status(self) -> int:
-        return int((getattr(self.driver, "pgconn", None) or self.driver.info).transaction_status)
+    def note_company(self) -> None:
+        self.guard.is_alone = False
 
     def is_used(self) -> bool:
-        return self.status() != postgresql.IDLE
+        return bool(self.guard.session.transaction_status != postgresql.IDLE)
 
     def commit(self) -> None:
-        driver = self.driver
-        if driver.closed:
-            driver.cursor()  # It raises the driver's error, and no COMMIT is in doubt.
-        if self.status() == postgresql.FAILED:
+        driver, status = self.driver, self.guard.session.transaction_status
+        if status == postgresql.FAILED:
             raise postgresql.statement_failed(self.database)
+        if status != postgresql.IN_TRANSACTION and driver.closed:
+            driver.cursor()  # It raises the driver's error, and no COMMIT is in doubt.
         try:
-            driver.commit()
+            if status != postgresql.IDLE or not hasattr(driver, "pgconn"):  # Psycopg 2 has a status of its own.
+                self.given.commit()
         except Exception as error:
             postgresql.check_rejected(self.database, error, driver.closed)
             raise
 
-    def roll_back(self) -> None:
-        self.driver.rollback()
+    def roll_back(self) -> Mixed | None:
+        ended = self.guard.outcome_of_rollback()
+        return (self.branch and self.branch.roll_back()) or ended
 
     def adopt(self) -> OpenBranch:
-        branch = postgresql.PostgresqlBranch(self.database, self.driver, UNNAMED)
-        branch.guard = self.guard or branch.guard
-        branch.guard.release()
-        branch.adopt()
+        branch = postgresql.PostgresqlBranch(self.database, self.given, UNNAMED)
+        branch.guard, branch.begun = self.guard, True
         return branch
 
 
 class MysqlAlias(Alias):
     """Its three XA statements replace Django's COMMIT and two changes of the autocommit mode."""
 
-    def __init__(self, wrapper: Wrapper, database: str, groups: list[Group]) -> None:
-        super().__init__(wrapper, database, groups)
-        self.unused = False
-        base: Any = type(wrapper)
-        wrapper.__class__ = watched(base)
+    unused = True
+    name: Name | None = None  # It is set after XA START.
 
-    def start(self) -> None:
-        self.name = config().client._names.derive(self.database, config().within)
-        self.driver.query(f"XA START '{self.name.text}'".encode())
-        self.unused = True
+    def new_guard(self) -> Guard:
+        check_driver(self.wrapper, self.driver)
+        guard = Guard(self.database)
+        self.methods: dict[str, object] = {"query": self.query, "begin": partial(self.query, b"BEGIN"),
+                                           "ping": self.ping, "connect": partial(guard.refuse, "connect()")}
+        return guard
 
-    def protect(self) -> None:
-        """The server does that."""
+    def start(self, frame: Frame, enter: Method) -> None:
+        self.send, self.unused, self.name, self.guard.violation = self.driver.query, True, None, None
+        self.guard.replace_all(self.driver, self.methods)
+        try:
+            frame.enter_in_autocommit_mode(enter)
+        except BaseException:
+            self.roll_back()
+            raise
+
+    def start_xa(self) -> Name:
+        if self.name is None:
+            name = config().client._names.derive(self.database, config().within)
+            self.send(f"XA START '{name.text}'".encode())
+            self.name = name
+        return self.name
+
+    def ping(self, *_: object, **__: object) -> None:
+        """It must not reconnect."""
+        self.send(b"DO 0")
+
+    def query(self, statement: str | bytes, *arguments: Any, **options: Any) -> Any:
+        """All cursors of both drivers send their statements through this method."""
+        if self.unused and not sets_transaction(statement):
+            self.start_xa()
+            self.note_use()
+        return self.send(statement, *arguments, **options)
+
+    def note_company(self) -> None:
+        """The server refuses an early end in any case."""
 
     def is_used(self) -> bool:
         return not self.unused
@@ -160,53 +205,35 @@ class MysqlAlias(Alias):
         group, self.unused = self.group, False
         if self.branch is not None:
             self.branch.unused = False
-        if group is not None and len(group.used()) > 1:
+        if group is not None and len(group.members) > 1 and len(group.used()) > 1:
             with suppress(Error, self.wrapper.Database.Error):  # Without the count, the branch is prepared.
                 group.coordinate()
                 if config().client._one_phase:
                     cast(xa.XaBranch, self.branch).count_writes()
 
     def commit(self) -> None:
-        self.driver.query(f"XA END '{self.name.text}'".encode())
+        if self.name is None:
+            return
+        self.send(f"XA END '{self.name.text}'".encode())
         try:
-            self.driver.query(f"XA COMMIT '{self.name.text}' ONE PHASE".encode())
+            self.send(f"XA COMMIT '{self.name.text}' ONE PHASE".encode())
         except Exception as error:
             xa.check_rejected(self.database, error)
             raise
 
-    def roll_back(self) -> None:
-        with suppress(Exception):
-            self.driver.query(f"XA END '{self.name.text}'".encode())
-        self.driver.query(f"XA ROLLBACK '{self.name.text}'".encode())
+    def roll_back(self) -> Mixed | None:
+        self.guard.release()
+        with suppress(Exception):  # A closed connection has no transaction.
+            if self.name is not None:
+                return (self.branch or self.adopt()).roll_back()
+        return None
 
     def adopt(self) -> OpenBranch:
-        branch = xa.XaBranch(self.database, self.driver, self.name, config().client._surveys)
+        branch = xa.XaBranch(self.database, self.given, self.start_xa(), config().client._surveys)
+        branch.guard = self.guard
         branch.adopt()
         branch.unused = self.unused
         return branch
-
-
-@cache
-def watched(base: Any) -> type:
-    """Returns a subclass of a wrapper's class that reports the first use of the connection in a transaction."""
-
-    def connection(wrapper: Wrapper) -> Connection:
-        attributes = wrapper.__dict__
-        if (alias := attributes.get("assent_alias")) is not None and alias.unused:
-            alias.note_use()
-        return attributes["connection"]
-
-    def set_connection(wrapper: Wrapper, value: Connection) -> None:
-        wrapper.__dict__["connection"] = value
-
-    def validate_no_broken_transaction(wrapper: Wrapper) -> None:
-        connection(wrapper)  # A cursor that is older than the transaction calls only this method.
-        base.validate_no_broken_transaction(wrapper)
-
-    return type(base.__name__, (base,), {
-        "__module__": base.__module__,
-        "connection": property(connection, set_connection),
-        "validate_no_broken_transaction": validate_no_broken_transaction})
 
 
 def new_alias(wrapper: Wrapper, database: str, groups: list[Group]) -> Alias:

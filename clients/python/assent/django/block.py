@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import os
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from typing import Iterable, Iterator, Mapping
 
 from django.db import connections, transaction
 
 from ..atomic import WITHIN_SECONDS, Atomic, block_manager
 from ..client import Client
-from ..snapshot import Snapshot
-from .config import config, named_aliases
+from .checks import check_django
+from .config import named_aliases
 from .errors import advice_for_tests, django_errors, marked_for_rollback
-from .state import Wrapper, in_test_case, mark_closed, mark_open, run_hooks, take_hooks
+from .joint_commit import JointCommit, commit_unobserved
+from .nesting import methods
+from .outermost import Method, Outermost, roll_back_together
+from .stand_in import Step
+from .wrappers import Wrapper, connect, in_test_case
 
 
 @block_manager
@@ -30,44 +34,25 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
         aliases["label"], label = label, ""  # This is the alias of a participant whose name is "label".
     wrappers = {database: connections[alias] for database, alias in aliases.items()}
     named_aliases.update(aliases)
-    with ExitStack() as blocks:
-        if wrappers and all(map(in_test_case, wrappers.values())):
+    if wrappers and all(map(in_test_case, wrappers.values())):
+        with ExitStack() as savepoints:
             for alias in aliases.values():
-                blocks.enter_context(transaction.atomic(using=alias))
+                savepoints.enter_context(transaction.atomic(using=alias))
             yield Atomic(client, id).label(label)
             check_unmarked(wrappers.values())
-            return
-        for wrapper in wrappers.values():
-            blocks.enter_context(block_of(wrapper))
-        drivers = {name: each.connection for name, each in wrappers.items()}
-        with (advice_for_tests(wrappers.values()), ExitStack() as translation,
-              client.atomic(drivers, id=id, within=within) as txn):
-            yield txn.label(label) if label else txn
-            check_unmarked(wrappers.values())
-            translation.enter_context(django_errors(wrappers.values()))  # It covers only the commit.
-        hooks = [hook for wrapper in wrappers.values() for hook in take_hooks(wrapper)]
-    run_hooks(hooks)
-
-
-@contextmanager
-def snapshot(client: Client | None = None, aliases: Mapping[str, str] | None = None, /, *,
-             limit: float | None = None, **named: str) -> Iterator[Snapshot]:
-    """Does what Client.snapshot() does, by default for the client and the aliases of the setting ASSENT.
-
-    In a TestCase, the block reads the test's own transactions, and the current keys.
-    """
-    client = client or config().client
-    aliases = {**(aliases or {}), **named} or {database: alias for alias, database in config().databases.items()}
-    wrappers = {database: connections[alias] for database, alias in aliases.items()}
-    named_aliases.update(aliases)
-    if all(map(in_test_case, wrappers.values())):
-        yield Snapshot(client, 0)
         return
-    with ExitStack() as blocks:
-        for wrapper in wrappers.values():
-            blocks.enter_context(block_of(wrapper, "snapshot"))
-        drivers = {name: each.connection for name, each in wrappers.items()}
-        yield blocks.enter_context(client.snapshot(drivers, limit=limit))
+    branches = ExitStack()
+
+    def decide() -> None:
+        with django_errors(wrappers.values()):
+            branches.close()
+
+    with advice_for_tests(wrappers.values()), Blocks(wrappers, "atomic", branches) as blocks:
+        txn = branches.enter_context(client.atomic(blocks.drivers(), id=id, within=within))
+        blocks.enter()
+        yield txn.label(label) if label else txn
+        check_unmarked(wrappers.values())
+        blocks.commit(decide)
 
 
 def check_unmarked(wrappers: Iterable[Wrapper]) -> None:
@@ -76,18 +61,55 @@ def check_unmarked(wrappers: Iterable[Wrapper]) -> None:
             raise marked_for_rollback(wrapper.alias)
 
 
-@contextmanager
-def block_of(wrapper: Wrapper, function: str = "atomic") -> Iterator[None]:
-    if wrapper.in_atomic_block or not wrapper.get_autocommit():
-        raise RuntimeError(f"the database {wrapper.alias!r} is already in a transaction; "
-                           f"assent.django.{function}() must be the outermost atomic block")
-    wrapper.close_if_health_check_failed()
-    wrapper.ensure_connection()
-    mark_open(wrapper, transaction.atomic(using=wrapper.alias))
-    process, committed = os.getpid(), False
-    try:
-        yield
-        committed = True
-    finally:
-        if os.getpid() == process:  # A child process shares its parent's connection.
-            mark_closed(wrapper, committed)
+class Entry(Outermost):
+    def __init__(self, wrapper: Wrapper, blocks: Blocks, exit: Method) -> None:
+        self.wrapper, self.blocks, self.block, self.exit = wrapper, blocks, transaction.atomic(wrapper.alias), exit
+
+    def undo(self) -> None:
+        self.blocks.undo()
+
+
+class Blocks:
+    """Django's outermost blocks for the transactions that `work` holds. They roll back unless commit() is called."""
+
+    def __init__(self, wrappers: Mapping[str, Wrapper], function: str, work: ExitStack) -> None:
+        check_django()
+        for wrapper in wrappers.values():
+            if wrapper.in_atomic_block or not wrapper.get_autocommit():
+                raise RuntimeError(f"the database {wrapper.alias!r} is already in a transaction; "
+                                   f"assent.django.{function}() must be the outermost atomic block")
+            connect(wrapper)
+        self.wrappers, self.work, self.process = wrappers, work, os.getpid()
+        self.entered: list[Outermost] = []
+        self.error: BaseException = RuntimeError(f"assent.django.{function}() has ended without a commit")
+
+    def drivers(self) -> dict[str, object]:
+        return {database: wrapper.connection for database, wrapper in self.wrappers.items()}
+
+    def enter(self) -> None:
+        enter, exit = methods()
+        for wrapper in reversed(list(self.wrappers.values())):  # The hooks of the first alias run first.
+            entry = Entry(wrapper, self, exit)
+            entry.enter_in_autocommit_mode(enter)
+            self.entered.append(entry)
+
+    def undo(self) -> None:
+        self.work.__exit__(type(self.error), self.error, self.error.__traceback__)
+
+    def commit(self, decide: Step) -> None:
+        if os.getpid() != self.process:
+            raise RuntimeError("only the process that began an atomic block can commit it")
+        blocks, self.entered = self.entered, []
+        if not commit_unobserved(blocks, decide):
+            JointCommit(blocks, decide).run()
+
+    def __enter__(self) -> Blocks:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.error = self.error if error is None else error
+        try:
+            if os.getpid() == self.process:  # A child process shares its parent's connections.
+                roll_back_together(self.entered, self.error)
+        finally:
+            self.undo()

@@ -10,7 +10,7 @@ from django.db import Error, OperationalError
 
 from ..errors import Aborted, Refused
 from ..transport import Transport
-from .state import is_test_database
+from .wrappers import is_test_database
 
 ADVICE = ('Test databases need a cluster of their own: set TEST_RUNNER = "assent.django.testing.Runner", '
           "or run pytest with -p assent.django.pytest")

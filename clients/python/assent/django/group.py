@@ -1,38 +1,47 @@
 """A group is one transaction: an outermost atomic block, and the blocks of enlisted aliases inside it.
 
-A block that ends without an error stays open in Django's eyes until the block around it ends, unless that one already
-covers the alias. Every block therefore rolls back all blocks that were inside it, whatever their aliases.
+A block that ends without an error stays open for Django and its libraries until the block around it ends, unless that
+one already covers the alias. Every block therefore rolls back all blocks that were inside it, whatever their aliases.
 """
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from django.db import transaction
-
 from ..atomic import Atomic
+from ..drivers import report_mixed
 from ..errors import Aborted, Refused
 from .aliases import Alias
 from .config import config
 from .errors import advice_for_tests, django_errors, marked_for_rollback, operational
-from .state import Hook, run_hooks, take_hooks
+from .internal import is_internal
+from .joint_commit import JointCommit, commit_unobserved
+from .outermost import Method, Outermost
 
-django_enter, django_exit = transaction.Atomic.__enter__, transaction.Atomic.__exit__
 
-
-class Frame:
+class Frame(Outermost):
     """One entry into an atomic block."""
 
-    failed: bool | None = None  # Whether an exception has left the block. It is None until the block is left.
+    is_left = False  # Whether the application has left the block.
+    error: BaseException | None = None  # The exception with which it has left.
 
-    def __init__(self, group: Group, alias: Alias, block: Any, is_first: bool, is_internal: bool) -> None:
-        self.group, self.alias, self.block = group, alias, block
-        self.is_first = is_first  # Whether the alias has joined the group with this block.
-        self.is_internal = is_internal  # Whether Django has opened the block for its own purposes.
+    def __init__(self, group: Group, alias: Alias, block: Any) -> None:
+        self.group, self.alias, self.wrapper, self.block = group, alias, alias.wrapper, block
+        self.is_first = alias not in group.members  # Whether the alias has joined the group with this block.
         self.held: dict[Alias, Frame] = {}  # The blocks of other aliases that end together with this one.
+
+    def undo(self) -> None:
+        alias, txn = self.alias, self.group.txn
+        try:
+            if txn is not None and alias.branch is not None:
+                txn._branches.remove(alias.branch)
+            # After a request, only Assent finishes a branch. A pool may have lent a closed connection again.
+            if not (txn is not None and txn._sent) and not self.wrapper.closed_in_transaction:
+                report_mixed([alias.roll_back()])
+        finally:
+            alias.close()
 
 
 class Group:
@@ -48,6 +57,10 @@ class Group:
     def used(self) -> list[Alias]:
         return [alias for alias in self.members if alias.is_used()]
 
+    def note_company(self) -> None:
+        for alias in [] if self.in_test_case else self.members:
+            alias.note_company()
+
     def coordinate(self) -> Atomic:
         """Makes a branch of each member's transaction."""
         if self.txn is None:
@@ -60,133 +73,136 @@ class Group:
                 self.txn._branches.append(branch)
         return self.txn
 
-    def enter(self, alias: Alias, block: Any, is_internal: bool) -> Frame:
-        frame = Frame(self, alias, block, alias not in self.members, is_internal)
+    def enter(self, alias: Alias, block: Any, enter: Method) -> Frame:
+        frame = Frame(self, alias, block)
         if frame.is_first and not self.in_test_case:
-            alias.begin(block, self)
+            alias.begin(frame, enter)
         else:
-            django_enter(block)
+            enter(block)
         if frame.is_first:
             self.members.append(alias)
-            if self.frames and not self.in_test_case:
-                for each in self.members:
-                    each.protect()
+            if self.frames:
+                self.note_company()
         self.frames.append(frame)
         return frame
 
-    def exit(self, frame: Frame, failed: bool) -> None:
+    def exit(self, frame: Frame, error: BaseException | None) -> None:
         """A block that is left before a block inside it ends after that one."""
         if os.getpid() != self.process:
-            if failed:
+            if error is not None:
                 return
             raise RuntimeError("only the process that began an atomic block can commit it")
-        frame.failed = failed
+        frame.is_left, frame.error = True, error
         try:
             if self.frames[-1] is frame:
                 self.end(self.frames.pop())
-        except BaseException:
-            failed = True
+        except BaseException as later:
+            error = later
             raise
         finally:
-            if self.frames and (outer := self.frames[-1]).failed is not None:
-                self.exit(outer, failed or bool(outer.failed))
+            if self.frames and (outer := self.frames[-1]).is_left:
+                self.exit(outer, outer.error if error is None else error)
 
     def end(self, frame: Frame) -> None:
-        frames, wrapper = [frame, *frame.held.values()], frame.alias.wrapper
+        frames, wrapper = [frame, *frame.held.values()], frame.wrapper
         if not self.frames:
             frame.alias.groups.remove(self)
-        if frame.failed or wrapper.needs_rollback or wrapper.closed_in_transaction:
-            if frame.is_first and not frame.failed:
-                self.discarded = wrapper.alias
-            self.roll_back(frames)
-            if frame.held and not frame.failed and wrapper.connection is None:  # The connection was lost or closed.
-                raise operational(marked_for_rollback(wrapper.alias))
+        if frame.error is not None:
+            self.roll_back(frames, frame.error)
+        elif wrapper.needs_rollback or wrapper.closed_in_transaction:
+            self.roll_back_silently(frames)
         elif self.frames:
             self.hand_over(frames, self.frames[-1])
         else:
             self.commit(frames)
 
     def hand_over(self, frames: list[Frame], outer: Frame) -> None:
-        covered = [each for each in frames if each.is_internal or each.alias is outer.alias or each.alias in outer.held]
+        covered = [each for each in frames
+                   if each.alias is outer.alias or each.alias in outer.held or is_internal(each.block)]
         for number, each in enumerate(covered):
             frames.remove(each)
             try:
-                is_marked = each.alias.wrapper.needs_rollback
-                django_exit(each.block, None, None, None)
-                each.alias.wrapper.needs_rollback |= is_marked  # The block's other aliases keep their work.
-            except BaseException:
+                is_marked = each.wrapper.needs_rollback
+                each.leave(None)
+                each.wrapper.needs_rollback |= is_marked  # The block's other aliases keep their work.
+            except BaseException as error:
                 for released in covered[:number]:
-                    released.alias.wrapper.needs_rollback = True
-                self.roll_back(frames)
+                    released.wrapper.needs_rollback = True
+                self.roll_back(frames, error)
                 raise
         outer.held.update({each.alias: each for each in frames})
 
-    def roll_back(self, frames: list[Frame]) -> None:
+    def roll_back_silently(self, frames: list[Frame]) -> None:
+        frame, *held = frames
+        wrapper, connection = frame.wrapper, frame.wrapper.connection
+        error = operational(marked_for_rollback(wrapper.alias))
+        if frame.is_first:
+            self.discarded = wrapper.alias
+        try:
+            self.roll_back(held, error)
+        finally:
+            self.roll_back([frame], None)
+        if held and (wrapper.connection is None or wrapper.connection is not connection):  # It was lost or closed.
+            raise error
+
+    def roll_back(self, frames: list[Frame], error: BaseException | None) -> None:
         if not frames:
             return
-        frame, alias = frames[0], frames[0].alias
+        frame = frames[-1]
         try:
             if frame.is_first:
-                self.members.remove(alias)
-            if frame.is_first and not self.in_test_case:
-                self.roll_back_alias(alias)
-            else:
-                django_exit(frame.block, Exception, None, None)
+                self.members.remove(frame.alias)
+            frame.end(error) if frame.is_first and not self.in_test_case else frame.leave(error)
         finally:
-            self.roll_back(frames[1:])
-
-    def roll_back_alias(self, alias: Alias) -> None:
-        branch = alias.branch
-        if alias.guard is not None:
-            alias.guard.release()
-        is_open = not alias.wrapper.closed_in_transaction  # A pool may have lent a closed connection again.
-        try:
-            if self.txn is not None and branch is not None:
-                self.txn._branches.remove(branch)
-                branch.guard.release()
-                if is_open:
-                    self.txn._roll_back(branch)
-            elif is_open:
-                with suppress(Exception):
-                    alias.roll_back()
-        finally:
-            alias.close(committed=False)
+            self.roll_back(frames[:-1], error)
 
     def commit(self, frames: list[Frame]) -> None:
+        if not self.in_test_case:
+            if commit_unobserved(frames, self.decide):
+                return
+            if len(frames) == 1 and self.is_direct() and not frames[0].alias.has_failed():
+                frames[0].end(None, self.decide)  # Libraries see the same calls in the same order as without Assent.
+                return
         try:
-            self.decide()
-        except BaseException as error:
-            self.roll_back(frames)
-            if isinstance(error, (Aborted, Refused)):
-                raise operational(error) from error
+            self.check_unmarked()
+        except Aborted as error:
+            self.roll_back(frames, error)
             raise
-        hooks: list[Hook] = []
-        for frame in reversed(frames):  # Django runs the hooks of an inner block first.
-            alias = frame.alias
-            if self.in_test_case:
-                django_exit(frame.block, None, None, None)
-                continue
-            if alias.wrapper.run_on_commit:
-                hooks += take_hooks(alias.wrapper)
-            alias.close(committed=True)
-        run_hooks(hooks)
+        if self.in_test_case:
+            for frame in reversed(frames):
+                frame.leave(None)
+        else:
+            JointCommit(frames, self.decide).run()
 
-    def decide(self) -> None:
+    def is_direct(self) -> bool:
+        """Whether the transaction can commit without Assent if it uses only one database."""
+        return self.txn is None and self.discarded is None and config().client._one_phase
+
+    def check_unmarked(self) -> None:
         for alias in self.members:
             if alias.wrapper.needs_rollback or alias.wrapper.closed_in_transaction:
-                raise marked_for_rollback(alias.wrapper.alias)
-        if self.in_test_case:
-            return
-        used = self.members if len(self.members) == 1 else self.used()
-        if self.txn is not None or len(used) > 1 or self.discarded is not None or not config().client._one_phase:
-            self.decide_branches(self.coordinate())
-            return
-        for alias in self.members:
-            if alias.guard is not None:
-                alias.guard.finish()
-        for alias in [each for each in self.members if each not in used] + used:
-            with alias.wrapper.wrap_database_errors:
-                alias.commit()
+                raise operational(marked_for_rollback(alias.wrapper.alias))
+
+    def decide(self) -> None:
+        members = self.members
+        self.check_unmarked()
+        used = members if len(members) == 1 else self.used()
+        try:
+            if len(used) > 1 or not self.is_direct():
+                self.decide_branches(self.coordinate())
+            else:
+                for alias in members:
+                    alias.guard.finish()
+                for alias in members if used is members else [each for each in members if each not in used] + used:
+                    try:
+                        alias.commit()
+                    except Exception:
+                        with alias.wrapper.wrap_database_errors:
+                            raise
+        except (Aborted, Refused) as error:
+            raise operational(error) from error
+        for alias in members:
+            alias.close()
 
     def decide_branches(self, txn: Atomic) -> None:
         wrappers = [alias.wrapper for alias in self.members]

@@ -1,45 +1,101 @@
-"""Takes over Django's own atomic blocks on the enlisted aliases, and assigns each block to a group."""
+"""Assigns each of Django's atomic blocks on an enlisted alias to a group.
+
+A group may leave a block later than the application does. Libraries that patch the class Atomic must not see the block
+end before that, so the package is the outermost layer: it gives each block a subclass, and calls the patched methods.
+"""
 
 from __future__ import annotations
 
-import sys
-from functools import wraps
-from typing import Any, Callable
+import threading
+from functools import cache, partial, wraps
+from typing import Any
 
-from django.db import DEFAULT_DB_ALIAS, connections, transaction
-from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.transaction import Atomic as DjangoAtomic
 
 from ..atomic import Atomic, completed, refuse_deferred_body
 from .aliases import Alias, new_alias
 from .config import config
-from .group import Frame, Group, django_enter, django_exit
-from .state import Wrapper, in_test_case
+from .group import Group
+from .internal import is_internal
+from .outermost import Method
+from .wrappers import in_test_case
 
-# These modules open blocks for one call of the ORM, for schema changes and for tests. Such a block neither begins a
-# group nor brings its alias into one. Otherwise delete() would join a transaction that save() does not join, and
-# MariaDB and MySQL would refuse migrations.
-INTERNAL = ("django.db.", "django.core.", "django.test.")
-SHELL = "django.core.management.commands.shell"  # It runs the user's scripts with its own globals.
-
-django_connect = BaseDatabaseWrapper.connect
+django_init, django_enter, django_exit = DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__
 
 
-def install() -> None:
-    config()
-    transaction.Atomic.__enter__, transaction.Atomic.__exit__, transaction.Atomic.__call__ = enter, leave, decorate
-    BaseDatabaseWrapper.connect = connect
+class Passing(threading.local):
+    block: object = None  # The block whose patched method the subclass is calling.
 
 
-def connect(wrapper: Wrapper) -> None:
-    """In psycopg 2, a guard can replace commit() and rollback() only on an instance of a subclass."""
-    given = wrapper.settings_dict  # All threads share it, and parallel tests pickle it.
-    if wrapper.alias in config().databases and wrapper.Database.__name__ == "psycopg2":
-        factory = type("connection", (wrapper.Database.extensions.connection,), {})
-        wrapper.settings_dict = {**given, "OPTIONS": {"connection_factory": factory, **given["OPTIONS"]}}
+passing = Passing()
+
+
+def call_patched(name: str, block: Any, *arguments: object) -> None:
+    outer, passing.block = passing.block, block
     try:
-        django_connect(wrapper)
+        getattr(DjangoAtomic, name)(block, *arguments)
     finally:
-        wrapper.settings_dict = given
+        passing.block = outer
+
+
+enter_patched, exit_patched = partial(call_patched, "__enter__"), partial(call_patched, "__exit__")
+
+
+def methods() -> tuple[Method, Method]:
+    """Returns __enter__() and __exit__() with the patches of all libraries, and without this module's."""
+    if DjangoAtomic.__enter__ is enter_directly and DjangoAtomic.__exit__ is exit_directly:
+        return django_enter, django_exit
+    if DjangoAtomic.__init__ is django_init:  # The package is not among the installed applications.
+        return DjangoAtomic.__enter__, DjangoAtomic.__exit__
+    return enter_patched, exit_patched
+
+
+class Enlisted(DjangoAtomic):
+    def __enter__(self) -> None:
+        enter(self, django_enter if DjangoAtomic.__enter__ is enter_directly else enter_patched)
+
+    def __exit__(self, kind: Any, error: Any, traceback: object) -> None:
+        leave(self, django_exit if DjangoAtomic.__exit__ is exit_directly else exit_patched, kind, error, traceback)
+
+    def __call__(self, function: Method) -> Method:
+        refuse_deferred_body(function)
+
+        @wraps(function)
+        def call(*arguments: Any, **named: Any) -> Any:
+            with self:
+                return completed(function, function(*arguments, **named))
+        return call
+
+
+@cache
+def enlisted(kind: Any) -> Any:
+    """The methods of an application's own subclass keep running when the application enters and leaves the block."""
+    if kind is DjangoAtomic:
+        return Enlisted
+    return kind if issubclass(kind, Enlisted) else type(kind.__name__, (kind, Enlisted), {})
+
+
+@cache
+def install() -> None:
+    global django_init, django_enter, django_exit
+    django_init, django_enter, django_exit = DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__
+    DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__ = initialize, enter_directly, exit_directly
+
+
+def initialize(block: Any, *arguments: Any, **named: Any) -> None:
+    django_init(block, *arguments, **named)
+    if (block.using or DEFAULT_DB_ALIAS) in config().databases:
+        block.__class__ = enlisted(block.__class__)
+
+
+def enter_directly(block: Any) -> None:
+    """Also serves the blocks that do not pass through the subclass, such as those that are older than install()."""
+    django_enter(block) if passing.block is block else enter(block, django_enter)
+
+
+def exit_directly(block: Any, *error: Any) -> None:
+    django_exit(block, *error) if passing.block is block else leave(block, django_exit, *error)
 
 
 def alias_of(using: str | None) -> Alias | None:
@@ -55,57 +111,56 @@ def alias_of(using: str | None) -> Alias | None:
     return alias
 
 
-def enter(block: Any) -> None:
+def enter(block: Any, enter: Method) -> None:
     alias = alias_of(block.using)
     if alias is None:
-        django_enter(block)
-    else:
-        module = sys._getframe(1).f_globals.get("__name__", "")
-        is_internal = module.startswith(INTERNAL) and module != SHELL
-        alias.frames.append(frame_for(alias, block, is_internal))
+        enter(block)
+        return
+    group = group_for(alias, block)
+    if group is None:
+        enter(block)
+        alias.frames.append(None)
+        return
+    is_new = not group.frames
+    alias.frames.append(group.enter(alias, block, enter))
+    if is_new:
+        alias.groups.append(group)
 
 
-def frame_for(alias: Alias, block: Any, is_internal: bool) -> Frame | None:
+def group_for(alias: Alias, block: Any) -> Group | None:
+    """Returns None if Django handles the block."""
     wrapper, groups = alias.wrapper, alias.groups
     if groups and alias in groups[-1].members:
-        return groups[-1].enter(alias, block, is_internal)
-    is_tested = in_test_case(wrapper)
-    if is_internal or not is_tested and (wrapper.in_atomic_block or not wrapper.get_autocommit()):
-        django_enter(block)
+        return groups[-1]
+    if is_internal(block):
         return None
-    if groups and not block.durable and groups[-1].in_test_case == is_tested:
-        return groups[-1].enter(alias, block, False)
-    frame = Group(is_tested).enter(alias, block, False)
-    groups.append(frame.group)
-    return frame
+    if wrapper.in_atomic_block:
+        if not in_test_case(wrapper):
+            return None
+    elif not (wrapper.get_autocommit() if wrapper.connection is None else wrapper.autocommit):
+        return None
+    if groups and not block.durable and groups[-1].in_test_case == wrapper.in_atomic_block:
+        return groups[-1]
+    return Group(wrapper.in_atomic_block)
 
 
-def leave(block: Any, exc_type: object, exc_value: object, traceback: object) -> None:
+def leave(block: Any, exit: Method, kind: Any, error: Any, traceback: object) -> None:
     alias = alias_of(block.using)
     frame = alias.frames.pop() if alias is not None and alias.frames else None
     if frame is None:
-        django_exit(block, exc_type, exc_value, traceback)
-    else:
-        frame.group.exit(frame, exc_type is not None)
-
-
-def decorate(block: Any, function: Callable[..., Any]) -> Callable[..., Any]:
-    is_enlisted = (block.using or DEFAULT_DB_ALIAS) in config().databases
-    if is_enlisted:
-        refuse_deferred_body(function)
-
-    @wraps(function)
-    def call(*arguments: Any, **named: Any) -> Any:
-        with block:
-            result = function(*arguments, **named)
-            return completed(function, result) if is_enlisted else result
-    return call
+        exit(block, kind, error, traceback)
+        return
+    if kind is not None and not isinstance(error, BaseException):
+        error = Exception(kind)  # A caller of __exit__() may give only the type.
+    frame.exit = exit
+    frame.group.exit(frame, None if kind is None else error)
 
 
 def current() -> Atomic:
     """Returns the transaction that takes keys and events, and commits with the open block of transaction.atomic()."""
     for alias in map(alias_of, config().databases):
         if alias is not None and alias.groups:
+            alias.groups[-1].note_company()
             return alias.groups[-1].coordinate()
     raise RuntimeError('assent.django.current() needs "assent.django" in INSTALLED_APPS, and a transaction that your '
                        'code or ATOMIC_REQUESTS has begun with transaction.atomic() on an alias in ASSENT["DATABASES"]')

@@ -17,7 +17,7 @@ from django.test.runner import DiscoverRunner, ParallelTestSuite
 from ..testing import Sandbox, redirected
 from ..transport import Transport
 from .config import named_aliases
-from .state import Wrapper, is_test_database
+from .wrappers import Wrapper, is_test_database
 
 __all__ = ["Runner", "sandbox"]
 

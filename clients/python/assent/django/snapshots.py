@@ -1,0 +1,85 @@
+"""Snapshots that Django's ORM reads."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing, contextmanager
+from typing import Any, Callable, Iterator, Mapping
+
+from django.conf import settings
+from django.db import connections
+from django.db.backends.signals import connection_created
+
+from ..client import Client
+from ..points import is_read, open_points, outside_snapshot, scopes
+from ..snapshot import Snapshot
+from .block import Blocks
+from .config import config, named_aliases
+from .wrappers import Wrapper, in_test_case
+
+ADDRESS_OPTIONS = ("service", "read_default_file", "unix_socket")
+IS_REPLICA = {"postgresql": "SELECT pg_catalog.pg_is_in_recovery()", "mysql": "SELECT @@read_only + 0"}
+
+
+@contextmanager
+def snapshot(client: Client | None = None, aliases: Mapping[str, str] | None = None, /, *,
+             limit: float | None = None, **named: str) -> Iterator[Snapshot]:
+    """Does what Client.snapshot() does, by default for the client and the aliases of the setting ASSENT.
+
+    In a TestCase, the block reads the test's own transactions, and the current keys.
+    """
+    client = client or config().client
+    aliases = {**(aliases or {}), **named} or {database: alias for alias, database in config().databases.items()}
+    wrappers = {database: connections[alias] for database, alias in aliases.items()}
+    named_aliases.update(aliases)
+    if all(map(in_test_case, wrappers.values())):
+        yield Snapshot(client, 0)
+        return
+    connection_created.connect(watch_reads)
+    for wrapper in connections.all(initialized_only=True):
+        watch_reads(wrapper)
+    # Django's blocks roll back, so that no cache keeps the old rows.
+    with Blocks(wrappers, "snapshot", readers := ExitStack()) as blocks:
+        point = readers.enter_context(client.snapshot(blocks.drivers(), limit=limit))
+        blocks.enter()
+        yield point
+        readers.close()
+
+
+def watch_reads(connection: Wrapper, **_: object) -> None:
+    if check_read not in connection.execute_wrappers:
+        connection.execute_wrappers.insert(0, check_read)  # An open execute_wrapper() removes the last element.
+
+
+def check_read(execute: Callable[..., Any], statement: Any, parameters: Any, many: bool, context: Any) -> Any:
+    if scopes.get() and (points := open_points()) and is_read(statement):
+        wrapper = context["connection"]
+        is_at_point = any(wrapper.connection in readers for readers in points.values())
+        for database in [] if is_at_point else points:
+            if leads_to(wrapper, database):
+                raise outside_snapshot(database, f"the alias {wrapper.alias!r}",
+                                       "read through an alias of assent.django.snapshot(), in the same thread")
+    return execute(statement, parameters, many, context)
+
+
+def address_of(wrapper: Wrapper) -> list[object]:
+    given = wrapper.settings_dict
+    return [given["HOST"], str(given["PORT"]), *map(given["OPTIONS"].get, ADDRESS_OPTIONS)]
+
+
+def leads_to(wrapper: Wrapper, database: str) -> bool:
+    """Whether an alias leads to a participant's database, or to a replica of it."""
+    aliases = getattr(settings, "ASSENT", {}).get("DATABASES", {})
+    return any(wrapper.alias == alias or is_copy(wrapper, connections[alias])
+               for alias in {aliases.get(database), named_aliases.get(database)} - {None})
+
+
+def is_copy(wrapper: Wrapper, original: Wrapper) -> bool:
+    if wrapper.settings_dict["TEST"]["MIRROR"] == original.alias:
+        return True
+    if (wrapper.vendor, wrapper.settings_dict["NAME"]) != (original.vendor, original.settings_dict["NAME"]):
+        return False
+    if address_of(wrapper) == address_of(original):
+        return True
+    with wrapper.wrap_database_errors, closing(wrapper.connection.cursor()) as cursor:
+        cursor.execute(IS_REPLICA[wrapper.vendor])
+        return bool(cursor.fetchone()[0])
