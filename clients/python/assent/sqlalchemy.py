@@ -6,16 +6,16 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import threading
-import traceback
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, TypeVar
 from weakref import WeakKeyDictionary, WeakSet, ref
 
-from sqlalchemy import Connection, Engine, Pool, event
+from sqlalchemy import Connection, Engine, Pool, __version__, event
+from sqlalchemy.exc import IllegalStateChangeError
 from sqlalchemy.orm import Session, SessionTransaction
 
 from .aio import AsyncClient
@@ -24,13 +24,14 @@ from .client import Client
 from .drivers import UNNAMED, OpenBranch
 from .errors import Unknown
 from .sqlalchemy_aio import AwaitedBranch, in_thread, run_uninterrupted
+from .sqlalchemy_snapshot import AsyncSessionSnapshot, read_session, watch_reads
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 
 T = TypeVar("T")
 
-__all__ = ["enlist", "transaction"]
+__all__ = ["enlist", "snapshot", "transaction"]
 
 
 @dataclass
@@ -49,7 +50,9 @@ binding: WeakSet[SessionTransaction] = WeakSet()
 """The transactions whose prepare() the application has called, and which therefore do not commit in one phase."""
 last_prepared: WeakKeyDictionary[Any, ref[SessionAtomic]] = WeakKeyDictionary()
 """The transaction that each thread or task has prepared last."""
-databases: WeakKeyDictionary[Client, set[str]] = WeakKeyDictionary()
+databases: WeakKeyDictionary[Client, dict[str, ref[Engine]]] = WeakKeyDictionary()
+in_session: ContextVar[bool] = ContextVar("assent_in_session", default=False)
+"""Whether a session is beginning a connection's transaction, which it announces only afterwards."""
 
 
 class SessionAtomic(Atomic):
@@ -60,6 +63,7 @@ class SessionAtomic(Atomic):
         super().__init__(client)
         self._is_async = is_async
         self._connections: list[ref[Connection]] = []
+        self._asked: WeakSet[Connection] = WeakSet()  # SQLAlchemy has asked these to prepare.
 
     def _join(self, connection: Connection, branch: OpenBranch) -> None:
         self._is_async |= connection.dialect.is_async
@@ -77,6 +81,12 @@ class SessionAtomic(Atomic):
 
     def _run(self, step: Callable[[], None]) -> None:
         run_uninterrupted(step) if self._is_async else step()
+
+    def _ask(self, connection: Connection) -> None:
+        """The last connection prepares all branches, after the listeners of each one have run."""
+        self._asked.add(connection)
+        if len(self._asked) >= len(self._connections):
+            self._prepare()
 
     def _prepare(self, for_commit: bool = False) -> None:
         """Prepares all branches at the first call.
@@ -124,7 +134,10 @@ def errors_of(reference: ref[Connection]) -> Iterator[None]:
 
 @dataclass(eq=False)
 class Keys:
-    """Stands among a session's connections, so that keys commit after all listeners even if there is no branch."""
+    """Stands for a connection while a session has none, so that its keys commit after all listeners.
+
+    SQLAlchemy has no event between a session's last flush and its commit.
+    """
 
     txn: SessionAtomic
     is_active = True
@@ -142,10 +155,7 @@ class Keys:
 
 
 def attach(root: SessionTransaction, txn: SessionAtomic) -> None:
-    """SQLAlchemy has no event between a session's last flush and its commit, so this uses a private attribute."""
     transactions[root], txn._root = txn, ref(root)
-    keys: Any = Keys(txn)
-    root._connections[keys] = (keys, keys, True, False)
 
 
 @dataclass
@@ -171,7 +181,7 @@ class TwoPhase:
 
     def do_begin_twophase(self, connection: Connection, xid: object) -> None:
         members.pop(connection, None)
-        if self.client._one_phase and not is_called_by_session():
+        if self.client._one_phase and not in_session.get():
             type(connection.dialect).do_begin_twophase(connection.dialect, connection, xid)
             return
         txn = SessionAtomic(self.client, connection.dialect.is_async)
@@ -187,7 +197,7 @@ class TwoPhase:
 
     def do_prepare_twophase(self, connection: Connection, xid: object) -> None:
         if connection in members:
-            members[connection].txn._prepare()
+            members[connection].txn._ask(connection)
         else:
             type(connection.dialect).do_prepare_twophase(connection.dialect, connection, xid)
 
@@ -230,12 +240,6 @@ def is_assents(xid: object) -> bool:
     return (xid.decode(errors="replace") if isinstance(xid, bytes) else str(xid)).startswith("assent-")
 
 
-def is_called_by_session() -> bool:
-    """A session announces a connection only after its transaction has begun. claim_branch() checks this answer."""
-    callers = traceback.walk_stack(inspect.currentframe())
-    return any(frame.f_code.co_name == "_connection_for_bind" for frame, _ in callers)
-
-
 def roll_back_abandoned(driver: object, record: Any, state: Any) -> None:
     """Ends the branch of a connection that returns to its pool without a commit or a rollback."""
     member = record.info.pop("assent", None) if record is not None else None
@@ -247,6 +251,23 @@ def blocking(client: Client | AsyncClient) -> Client:
     return client._blocking if isinstance(client, AsyncClient) else client
 
 
+def blocking_engines(engines: Mapping[str, Any] | None, named: Mapping[str, Any]) -> dict[str, Engine]:
+    return {database: getattr(each, "sync_engine", each) for database, each in {**(engines or {}), **named}.items()}
+
+
+def check_hooks() -> None:
+    """Checks the parts of SQLAlchemy that are not public. claim_branch() checks that the hooks have taken effect."""
+    for owner, name in ((Session().begin(), "_connections"), (SessionTransaction, "_connection_for_bind"),
+                        (Connection, "_handle_dbapi_exception")):
+        if not hasattr(owner, name):
+            raise unsupported(f"it lacks {name}")
+
+
+def unsupported(why: str) -> RuntimeError:
+    return RuntimeError(f"Assent cannot commit the sessions of SQLAlchemy {__version__}, because {why}; "
+                        "install a version that the assent package supports")
+
+
 def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEngine] | None = None, /, *,
            within: float = WITHIN_SECONDS, **named: Engine | AsyncEngine) -> None:
     """Makes Assent commit the two-phase transactions of these engines, which are given by participant name.
@@ -255,27 +276,68 @@ def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEng
     Client.atomic().
     """
     client = blocking(client)
-    for database, engine in {**(engines or {}), **named}.items():
-        databases.setdefault(client, set()).add(database)
+    check_hooks()
+    for database, engine in blocking_engines(engines, named).items():
+        databases.setdefault(client, {})[database] = ref(engine)
+        watch_reads(engine, database)
         replacement = TwoPhase(client, database, within)
         for step in ("begin", "prepare", "rollback", "commit", "recover"):
             setattr(engine.dialect, f"do_{step}_twophase", getattr(replacement, f"do_{step}_twophase"))
     if not event.contains(Session, "after_begin", claim_branch):
         event.listen(Session, "after_begin", claim_branch)
-        event.listen(Session, "after_transaction_create", watch_prepare)
+        event.listen(Session, "after_transaction_create", watch_transaction)
         event.listen(Pool, "reset", roll_back_abandoned)
 
 
-def watch_prepare(session: Session, root: SessionTransaction) -> None:
-    """No event distinguishes a call of prepare() from the first half of commit()."""
+def watch_transaction(session: Session, root: SessionTransaction) -> None:
+    """No event precedes a session's BEGIN, or distinguishes a call of prepare() from the first half of commit()."""
+    if not session.twophase or root.parent is not None:
+        return
     reference: Any = ref(root)
 
     def prepare() -> None:
         binding.add(reference())
-        SessionTransaction.prepare(reference())
+        keeping_errors(SessionTransaction.prepare, reference())
 
-    if session.twophase and root.parent is None:
-        root.prepare = prepare
+    def commit(*arguments: Any, **named: Any) -> None:
+        keeping_errors(SessionTransaction.commit, reference(), *arguments, **named)
+
+    def connection_for_bind(*arguments: Any, **named: Any) -> Any:
+        token = in_session.set(True)
+        try:
+            return SessionTransaction._connection_for_bind(reference(), *arguments, **named)
+        finally:
+            in_session.reset(token)
+
+    root.prepare, root.commit, root._connection_for_bind = prepare, commit, connection_for_bind
+
+
+def keeping_errors(method: Callable[..., None], root: SessionTransaction, *arguments: Any, **named: Any) -> None:
+    """After a failed prepare, most releases of SQLAlchemy 2.0 refuse their own rollback, and that hides the error."""
+    try:
+        method(root, *arguments, **named)
+        return
+    except IllegalStateChangeError as error:
+        if (hidden := error.__context__) is None or "'rollback()'" not in str(error):
+            raise
+    root.rollback()
+    raise hidden
+
+
+def snapshot(client: Client | AsyncClient, session: Session | AsyncSession,
+             engines: Mapping[str, Engine | AsyncEngine] | None = None, /, *, limit: float | None = None,
+             **named: Engine | AsyncEngine) -> Any:
+    """Does what Client.snapshot() does, for a session and by default for all engines that are enlisted with the client.
+
+    The session must not be in a transaction, and its objects expire. For an AsyncSession, use `async with`.
+    """
+    enlisted = {database: reference() for database, reference in databases.get(blocking(client), {}).items()}
+    own = blocking_engines(engines, named) or {database: each for database, each in enlisted.items() if each}
+    if not hasattr(session, "sync_session"):
+        return read_session(blocking(client), session, own, limit)
+    if not isinstance(client, AsyncClient):
+        raise TypeError("the snapshot of an AsyncSession needs an AsyncClient")
+    return AsyncSessionSnapshot(client, session, read_session(client._blocking, session.sync_session, own, limit))
 
 
 def transaction(client: Client | AsyncClient, session: Session | AsyncSession) -> Atomic:
@@ -288,6 +350,8 @@ def transaction(client: Client | AsyncClient, session: Session | AsyncSession) -
     root = session.get_transaction() or session.begin()
     if root not in transactions:
         attach(root, SessionAtomic(blocking(client), is_async))
+        keys = Keys(transactions[root])
+        root._connections[Keys] = (keys, keys, True, False)
     refuse_unenlisted(root)
     return transactions[root]
 
@@ -302,13 +366,14 @@ def claim_branch(session: Session, root: SessionTransaction, connection: Connect
         return
     member = members.get(connection)
     if member is None and isinstance(getattr(connection.dialect.do_begin_twophase, "__self__", None), TwoPhase):
-        raise RuntimeError("this version of SQLAlchemy has begun a session's transaction without Assent; "
-                           "upgrade the assent package, or turn one_phase off")
+        connection.invalidate()  # The session keeps the connection, and must not write through it.
+        raise unsupported("it has begun a session's transaction without Assent")
     if member is None:
         unenlisted[root] = repr(connection.engine.url)  # The representation hides the password.
     elif root in transactions:
         member.txn = transactions[root]
         member.txn._join(connection, member.branch)
+        root._connections.pop(Keys, None)
     else:
         attach(root, member.txn)
     refuse_unenlisted(root)
