@@ -59,9 +59,23 @@ for heading in 'DB-API drivers' asyncio; do
 done
 is 'both have moved the money' "$(balances)" '850 1150 90'
 
+# The server `copy` has the tables of shop, but no participant.
+mkdir -p "$WORK/copy/data"
+[ "$(id -u)" != 0 ] || chown -R nobody: "$WORK/copy"
+# shellcheck disable=SC2317 # server_start calls it.
+copy_root() { mariadb --no-defaults --skip-ssl -S "$WORK/copy/socket" -u root -BN <<<"$1"; }
+server_start copy --skip-grant-tables
+copy_root "CREATE DATABASE bank; USE bank; $(mariadb-dump --no-defaults -S "$WORK/shop/socket" -u root --single-transaction bank)"
+python_tests test_wrong_server
+server_kill copy
+
 conforms python /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
 python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step
 ASSENT_PROGRAM=$ASSENT python_tests test_one_phase test_django_settings test_tools
+python_tests test_django_libraries test_snapshots test_django_differential test_sqlalchemy_differential
+if [ "${STRIDE-}" = 1 ]; then
+    . "$here/release.sh"
+fi
 ok 'nothing stays prepared' eventually nothing_prepared
 is 'no database has diverged' "$(warns '.*: transaction')" ''
 reports_mixed 'a mixed outcome raises Mixed' '^assent.errors.Mixed: MIXED' \

@@ -4,6 +4,7 @@ import os
 import unittest
 import uuid
 from contextlib import closing
+from functools import cache
 
 import assent
 import django
@@ -21,11 +22,12 @@ DEADLINE = int(os.environ["DEADLINE"])
 DRIVERS = [(psycopg, pymysql), (psycopg2, MySQLdb)]
 db = assent.Client(GATEWAY, timeout=DEADLINE)
 
+# Each database also has an alias that Assent does not manage.
 settings.configure(DATABASES={"default": {}} | {
-    name: {"ENGINE": "django.db.backends.postgresql", "HOST": f"{WORK}/ledger", "NAME": "bank", "USER": "app"}
+    prefix + name: {"ENGINE": "django.db.backends.postgresql", "HOST": f"{WORK}/ledger", "NAME": "bank", "USER": "app"}
     if name == "ledger" else
     {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"read_default_file": f"{WORK}/{name}.options"}}
-    for name in DATABASES}, INSTALLED_APPS=["assent.django"],
+    for name in DATABASES for prefix in ("", "plain-")}, INSTALLED_APPS=["assent.django"],
     ASSENT={"URL": GATEWAY, "DATABASES": {name: name for name in DATABASES}, "TIMEOUT": DEADLINE, "WITHIN": 600,
             "ONE_PHASE": True})
 django.setup()
@@ -75,6 +77,25 @@ def places(id):
     """Returns the databases that have the row, and "key" if the key exists."""
     found = [name for name in DATABASES if query(name, f"SELECT id FROM item WHERE id = '{id}'")]
     return found + ["key"] * (db.get(f"dc1/item/{id}") is not None)
+
+
+@cache
+def observer(name):
+    connection = connect(name)
+    setattr(connection, "autocommit", True) if name == "ledger" else connection.autocommit(True)
+    return connection
+
+
+def rows(prefix):
+    """Returns the rest of each id that begins with the prefix, in all databases."""
+    return sorted(id.removeprefix(prefix) for name in DATABASES
+                  for id, in execute(observer(name), f"SELECT id FROM item WHERE id LIKE '{prefix}%'"))
+
+
+def seeds(count):
+    """STRIDE=1 multiplies the number of seeds."""
+    first = int(os.environ["SAMPLE"])
+    return range(first, first + count * (20 if os.environ.get("STRIDE") == "1" else 1))
 
 
 class Case(unittest.TestCase):

@@ -7,11 +7,11 @@ import assent.django
 import assent.sqlalchemy
 import django.db
 import psycopg
-from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, Case, db, engine, execute, insert, places, prepared
+from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, db, engine, execute, insert, places, prepared
 from django.db import connections, transaction
 from harness import eventually
-from sqlalchemy import text
-from sqlalchemy.exc import IntegrityError
+from sqlalchemy import event, text
+from sqlalchemy.exc import IntegrityError, PendingRollbackError
 from sqlalchemy.orm import Session
 
 
@@ -115,6 +115,25 @@ class Sqlalchemy(Case):
                 session.connection(bind_arguments={"bind": self.engines["shop"]}).commit()
             session.close()
             self.nowhere()
+
+    def test_sqlalchemy_listeners_before_the_prepare_write_in_the_transaction(self):
+        def audit(connection, _):
+            connection.execute(text(insert(f"{self.id_}-audit")))
+
+        for session in self.each():
+            self.work(session)
+            for each in self.engines.values():
+                event.listen(session.connection({"bind": each}), "prepare_twophase", audit)
+            session.commit()
+            self.assertEqual(places(f"{self.id_}-audit"), DATABASES)
+
+    def test_sqlalchemy_refuses_to_write_if_the_hook_for_sessions_has_no_effect(self):
+        assent.sqlalchemy.enlist(assent.Client(GATEWAY, one_phase=True), ledger=(ledger := engine("ledger")))
+        with Session(ledger, twophase=True) as session:
+            del session.begin()._connection_for_bind
+            self.assertRaisesRegex(RuntimeError, "without Assent", session.execute, text(insert(self.fresh())))
+            self.assertRaises(PendingRollbackError, session.execute, text(insert(self.id_)))
+        self.nowhere()
 
     def test_sqlalchemy_leaves_ordinary_transactions_alone(self):
         for _ in self.each():

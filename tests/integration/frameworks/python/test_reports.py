@@ -155,6 +155,13 @@ class Sqlalchemy(Case):
                     execute(connection.connection.dbapi_connection, kill)
                 self.assertRaises((DBAPIError, assent.Aborted), session.commit)
 
+    def test_sqlalchemy_rolls_back_on_engines_in_autocommit_mode(self):
+        # sqlalchemy/sqlalchemy#7141: the level AUTOCOMMIT is a mode of the driver, which a transaction ignores.
+        for _ in self.each():
+            for each in self.engines.values():
+                each.update_execution_options(isolation_level="AUTOCOMMIT")
+            self.work()
+
     def test_sqlalchemy_returns_a_clean_connection_after_a_lock_timeout(self):
         # apache/incubator-seata#6492: after a timeout, the connection returns to its pool inside the branch.
         lock = "SELECT 1 FROM account WHERE name = 'alice' FOR UPDATE NOWAIT"
