@@ -1,13 +1,13 @@
 """Assigns each of Django's atomic blocks on an enlisted alias to a group.
 
 A group may leave a block later than the application does. Libraries that patch the class Atomic must not see the block
-end before that, so the package is the outermost layer: it gives each block a subclass, and calls the patched methods.
+end before that, so the package gives each block a subclass, whose __exit__() decides when to call the patched one.
 """
 
 from __future__ import annotations
 
 import threading
-from functools import cache, partial, wraps
+from functools import cache, wraps
 from typing import Any
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -25,25 +25,27 @@ django_init, django_enter, django_exit = DjangoAtomic.__init__, DjangoAtomic.__e
 
 
 class Passing(threading.local):
-    block: object = None  # The block whose patched method the subclass is calling.
+    block: object = None  # The block whose patched __exit__() the package is calling.
 
 
 passing = Passing()
 
 
-def call_patched(name: str, block: Any, *arguments: object) -> None:
+def exit_patched(block: Any, *error: object) -> None:
     outer, passing.block = passing.block, block
     try:
-        getattr(DjangoAtomic, name)(block, *arguments)
+        DjangoAtomic.__exit__(block, *error)
     finally:
         passing.block = outer
 
 
-enter_patched, exit_patched = partial(call_patched, "__enter__"), partial(call_patched, "__exit__")
+def enter_patched(block: Any) -> None:
+    block.assent_ungrouped = True
+    DjangoAtomic.__enter__(block)
 
 
 def methods() -> tuple[Method, Method]:
-    """Returns __enter__() and __exit__() with the patches of all libraries, and without this module's."""
+    """Returns __enter__() and __exit__() for a block that joins no group, with the patches of all libraries."""
     if DjangoAtomic.__enter__ is enter_directly and DjangoAtomic.__exit__ is exit_directly:
         return django_enter, django_exit
     if DjangoAtomic.__init__ is django_init:  # The package is not among the installed applications.
@@ -53,7 +55,12 @@ def methods() -> tuple[Method, Method]:
 
 class Enlisted(DjangoAtomic):
     def __enter__(self) -> None:
-        enter(self, django_enter if DjangoAtomic.__enter__ is enter_directly else enter_patched)
+        if DjangoAtomic.__enter__ is enter_directly:
+            enter(self)
+            return
+        super().__enter__()
+        if (alias := alias_of(self.using)) and alias.frames and (frame := alias.frames[-1]):
+            frame.library_hooks = len(alias.wrapper.run_on_commit)
 
     def __exit__(self, kind: Any, error: Any, traceback: object) -> None:
         leave(self, django_exit if DjangoAtomic.__exit__ is exit_directly else exit_patched, kind, error, traceback)
@@ -90,11 +97,11 @@ def initialize(block: Any, *arguments: Any, **named: Any) -> None:
 
 
 def enter_directly(block: Any) -> None:
-    """Also serves the blocks that do not pass through the subclass, such as those that are older than install()."""
-    django_enter(block) if passing.block is block else enter(block, django_enter)
+    django_enter(block) if hasattr(block, "assent_ungrouped") else enter(block)
 
 
 def exit_directly(block: Any, *error: Any) -> None:
+    """Also serves the blocks that do not pass through the subclass, such as those that are older than install()."""
     django_exit(block, *error) if passing.block is block else leave(block, django_exit, *error)
 
 
@@ -111,18 +118,18 @@ def alias_of(using: str | None) -> Alias | None:
     return alias
 
 
-def enter(block: Any, enter: Method) -> None:
+def enter(block: Any) -> None:
     alias = alias_of(block.using)
     if alias is None:
-        enter(block)
+        django_enter(block)
         return
     group = group_for(alias, block)
     if group is None:
-        enter(block)
+        django_enter(block)
         alias.frames.append(None)
         return
     is_new = not group.frames
-    alias.frames.append(group.enter(alias, block, enter))
+    alias.frames.append(group.enter(alias, block, django_enter))
     if is_new:
         alias.groups.append(group)
 

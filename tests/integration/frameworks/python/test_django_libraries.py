@@ -171,6 +171,13 @@ class Libraries(Blocks):
             raise KeyError
         self.assertEqual(places(self.id_), ["shop"])
 
+    def test_a_block_that_a_unit_test_has_mocked_needs_no_database(self):
+        with mock.patch.multiple(Atomic, __enter__=mock.Mock(), __exit__=mock.Mock()):
+            with mock.patch.object(connections["shop"], "connect", self.fail):
+                connections["shop"].close()
+                with atomic("shop"):
+                    self.assertFalse(connections["shop"].in_atomic_block)
+
     def test_a_block_that_is_older_than_the_hooks_joins(self):
         block = atomic("shop")
         block.__class__ = Atomic
