@@ -15,6 +15,7 @@ from django.db.transaction import Atomic
 
 from .wrappers import Trial, Wrapper
 
+ENTER, EXIT = Atomic.__enter__, Atomic.__exit__  # Libraries that patch them later must not see the trial.
 SKIPPED = frozenset(("commit", "_commit", "set_autocommit", "_set_autocommit"))
 
 
@@ -55,15 +56,18 @@ def state_of(wrapper: Wrapper) -> dict[str, object]:
 
 @cache
 def is_faithful() -> bool:
+    if not is_own(ENTER) or not is_own(EXIT):
+        return False
     block, real, short = Atomic(Trial.ALIAS, True, False), Trial(), Trial()
     for wrapper in real, short:
         wrapper.connection, wrapper.autocommit = SimpleNamespace(commit=list), True
         wrapper.needs_rollback = wrapper.errors_occurred = True
-    connections[Trial.ALIAS], real.assent_alias, short.assent_alias = real, None, None
+    connections[Trial.ALIAS] = real
     try:
-        with block:
-            mark_open(short, block)
-            is_same = state_of(real) == state_of(short)
+        ENTER(block)
+        mark_open(short, block)
+        is_same = state_of(real) == state_of(short)
+        EXIT(block, None, None, None)
         mark_committed(short)
         return is_same and state_of(real) == state_of(short)
     except Exception:
