@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing, contextmanager
-from typing import Any, Callable, Iterator, Mapping
+from importlib import import_module
+from typing import Any, Callable, Iterable, Iterator, Mapping
 
+from django.apps import apps
 from django.conf import settings
 from django.db import connections
 from django.db.backends.signals import connection_created
@@ -41,8 +43,22 @@ def snapshot(client: Client | None = None, aliases: Mapping[str, str] | None = N
     with Blocks(wrappers, "snapshot", readers := ExitStack()) as blocks:
         point = readers.enter_context(client.snapshot(blocks.drivers(), limit=limit))
         blocks.enter()
+        bypass_query_caches(aliases.values(), readers)
         yield point
         readers.close()
+
+
+def bypass_query_caches(aliases: Iterable[str], until: ExitStack) -> None:
+    """These libraries answer the ORM's queries without the database, and Django has no hook that would show it."""
+    if not apps.apps_ready:
+        return
+    if apps.is_installed("cachalot"):
+        disabled = import_module("cachalot.api").cachalot_disabled()
+        disabled.__enter__()
+        until.callback(disabled.__exit__, None, None, None)  # It would stay disabled if it saw an exception.
+    if apps.is_installed("cacheops"):
+        for alias in aliases:
+            import_module("cacheops.transaction").transaction_states[alias].mark_dirty()
 
 
 def watch_reads(connection: Wrapper, **_: object) -> None:

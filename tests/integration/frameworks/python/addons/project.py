@@ -79,3 +79,14 @@ class Case(unittest.TestCase):
             self.assertEqual([(count(alias), self.stored(alias)) for alias in ALIASES], [(commits, commits)] * 2)
             with connections["shop"].execute_wrapper(lambda *_: self.fail("the query is not cached")):
                 count("shop")
+
+        self.id_ = uuid.uuid4().hex
+        self.assertEqual([count(alias) for alias in ALIASES], [0, 0])
+        transfer = assent.django.client().txn()
+        for database in "ledger", "shop":
+            transfer.sql(database, f"INSERT INTO item VALUES ('{self.id_}')")
+        transfer.commit()
+        with suppress(KeyError), assent.django.snapshot(limit=5):
+            self.assertEqual([count(alias) for alias in ALIASES], [1, 1])
+            raise KeyError
+        self.assertEqual([count(alias) for alias in ALIASES], [0, 0], "the cache is in use again")
