@@ -57,9 +57,10 @@ async function track() {
   /** @param {number} _id @param {string} type @param {number} _trigger @param {any} resource */
   const init = (_id, type, _trigger, resource) => {
     // A library may drain one queue for all requests in a microtask.
-    if (type !== "PROMISE" && (type === "Microtask" || !(resource instanceof hooks.AsyncResource))) return;
-    const context = current();
-    if (context) resource[CONTEXT] = context;
+    const follows = type === "PROMISE" || (type !== "Microtask" && resource instanceof hooks.AsyncResource);
+    const context = follows || type === "Timeout" ? current() : undefined;
+    // Snapshots also follow a timeout, because they can only refuse a read, and never take over its work.
+    if (context) resource[CONTEXT] = follows ? context : { snapshots: context.snapshots };
   };
   hooks.createHook({ init }).enable();
   const probe = {};

@@ -4,6 +4,7 @@ const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
 const ENDS = String.raw`COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`;
 const FIRST_STATEMENT = new RegExp(String.raw`^(?:BEGIN(?!\s+NOT\b)|START\s+TRANSACTION|XA|${ENDS})\b`, "i");
 const ANY_STATEMENT = new RegExp(String.raw`(?:^[\s;]*(BEGIN|START\s+TRANSACTION)|(?:^|;)\s*(${ENDS}))\b`, "i");
+const SAVEPOINT = /^\s*(?:SAVEPOINT|(ROLLBACK)(?:\s+\w+)?\s+TO(?:\s+SAVEPOINT)?)\s+["`]?([^"`;\s]+)/i;
 const FUNCTION_BODY = /\bBEGIN\s+ATOMIC\b[^]*?(?:;\s*END\b|$)/gi;
 /** Each of these opens a quotation or a comment in PostgreSQL. */
 const OPENING = /--|\/\*|['"]|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
@@ -51,4 +52,13 @@ export function controlInMysql(sql) {
 /** @param {string} sql */
 export function firstWordOf(sql) {
   return /^\w*/.exec(sql.replace(LEADING_COMMENTS, ""))?.[0] ?? "";
+}
+
+/**
+ * Returns the name of the savepoint that the statement sets or rolls back to.
+ * @param {string} sql
+ */
+export function savepointIn(sql) {
+  const found = SAVEPOINT.exec(sql);
+  return found ? { name: found[2].toLowerCase(), rollsBack: Boolean(found[1]) } : undefined;
 }

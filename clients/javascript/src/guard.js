@@ -1,6 +1,6 @@
 // Keeps a block from ending its transaction, and from using a connection after the block has ended.
-import { controlInMysql, controlInPostgresql } from "./control.js";
-import { invalid } from "./errors.js";
+import { controlInMysql, controlInPostgresql, savepointIn } from "./control.js";
+import { Aborted, invalid } from "./errors.js";
 import { tap } from "./tap.js";
 
 const STATEMENT_METHODS = ["query", "execute", "prepare"];
@@ -18,7 +18,27 @@ export class Guard {
   open = true;
   /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
   violation;
+  /** @type {string[]} The database of each inner transaction so far. */ joins = [];
+  /** @type {Map<object, Map<string, number>>} For each connection, the number of joins before each savepoint. */
+  #savepoints = new Map();
   /** @type {(() => void)[]} */ #taps = [];
+
+  /**
+   * Fails the transaction if it returns to a savepoint after which another database has joined, because that
+   * database keeps its work.
+   * @param {object} connection @param {unknown} sql @param {string} [database] That of the connection, if it can join.
+   */
+  noteSavepoint(connection, sql, database) {
+    const savepoint = typeof sql === "string" ? savepointIn(sql) : undefined;
+    if (savepoint === undefined) return;
+    const known = this.#savepoints.get(connection) ?? new Map();
+    this.#savepoints.set(connection, known);
+    if (!savepoint.rollsBack) return void known.set(savepoint.name, this.joins.length);
+    const other = this.joins.slice(known.get(savepoint.name) ?? Infinity).find((each) => each !== database);
+    if (other === undefined) return;
+    const message = `a savepoint cannot undo the inner transaction in ${other}; join that outside of the savepoint`;
+    this.violation ??= new Aborted({ reason: "ROLLED_BACK", message });
+  }
 
   /** @param {string} action */
   forbid(action) {
@@ -55,9 +75,10 @@ export class Guard {
     for (const remove of this.#taps) remove();
   }
 
-  /** @param {object} target @param {string} method @param {unknown} argument */
+  /** @param {object} target @param {string} method @param {any} argument */
   #refusalOf(target, method, argument) {
     if (!this.open) return this.forbidLate();
+    this.noteSavepoint(target, argument?.text ?? argument?.sql ?? argument);
     const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, argument);
     return action === undefined ? undefined : this.forbid(action);
   }

@@ -104,6 +104,7 @@ export class Unit {
    */
   async runInner(database, work) {
     this.#innerRunning++;
+    this.guard.joins.push(database);
     try {
       const result = await work();
       if (!this.guard.open) throw this.guard.forbidLate();

@@ -7,3 +7,11 @@ export function controlInPostgresql(sql: string): string | undefined;
 export function controlInMysql(sql: string): string | undefined;
 /** @param {string} sql */
 export function firstWordOf(sql: string): string;
+/**
+ * Returns the name of the savepoint that the statement sets or rolls back to.
+ * @param {string} sql
+ */
+export function savepointIn(sql: string): {
+    name: string;
+    rollsBack: boolean;
+} | undefined;

@@ -5,6 +5,13 @@ export class Guard {
     open: boolean;
     /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
     violation: Error | undefined;
+    /** @type {string[]} The database of each inner transaction so far. */ joins: string[];
+    /**
+     * Fails the transaction if it returns to a savepoint after which another database has joined, because that
+     * database keeps its work.
+     * @param {object} connection @param {unknown} sql @param {string} [database] That of the connection, if it can join.
+     */
+    noteSavepoint(connection: object, sql: unknown, database?: string | undefined): undefined;
     /** @param {string} action */
     forbid(action: string): import("./errors.js").Refused;
     /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */

@@ -49,6 +49,7 @@ export class Link {
       const end = /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
       if (end && (!this.inCallback || this.#isAlone)) return this.end(end[1].toUpperCase());
       if (this.unit.ending) return Promise.reject(this.unit.guard.forbidLate());
+      this.unit.guard.noteSavepoint(connection, sql, this.database);
       const control = transactionControlIn(connection, sql);
       if (control && !this.#isAlone) return Promise.reject(this.unit.guard.forbid(control));
       // Migrations have their own BEGIN and COMMIT. With nothing to coordinate, the transaction is left to the ORM.

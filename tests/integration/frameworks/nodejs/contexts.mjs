@@ -104,6 +104,25 @@ for (const strict of [false, true]) {
   testWith(ORMS, `join() needs no context if strict is ${strict}`, body, { strict });
 }
 
+testWith(ORMS, "a savepoint that cannot undo a join fails the transaction", async ({ ledger, shop }, id, db) => {
+  const run = (other, body) =>
+    ledger.transaction(async (transaction) => {
+      const work = (inner) => db.join(inner, other, (handle) => save(handle, id)).then(body);
+      await (ledger.manager ? transaction.transaction(work) : ledger.transaction({ transaction }, work)).catch(() => {});
+    });
+  await assert.rejects(run(shop, () => Promise.reject(failure)), { name: "Aborted", message: /savepoint cannot undo/ });
+  await run(ledger, () => Promise.reject(failure));
+  const block = async (connections, txn) => {
+    await connections.depot.query("SAVEPOINT mine");
+    await db.join(txn, shop, (handle) => save(handle, id));
+    await connections.depot.query("ROLLBACK TO mine");
+  };
+  await assert.rejects(db.atomic({ depot: observers.depot }, block), /savepoint cannot undo/);
+  assert.deepEqual(await placesOf(id), []);
+  await run(shop, () => {});
+  assert.deepEqual(await placesOf(id), ["shop"]);
+});
+
 testWith(ORMS, "join() works with a transaction that has no callback", async ({ ledger, shop }, id, db) => {
   for (const [commits, keeps] of [[false, true], [false, false], [true, false]]) {
     const runner = ledger.createQueryRunner?.();
@@ -139,6 +158,7 @@ for (const strict of [false, true]) {
         await source.transaction((handle) => save(handle, id));
         assert.deepEqual(await sql(connections[name], find(id)), []);
         await assert.rejects(read(source), /would not see the snapshot/);
+        await assert.rejects(inTimer(() => read(source).then()), /would not see the snapshot/);
         await assert.rejects(source.transaction((handle) => sql(handle, find(id))), /would not see the snapshot/);
         assert.equal((await db.atomic({ [name]: source }, (own) => sql(own[name], find(id)))).length, 1);
       }
