@@ -2,7 +2,6 @@
 
 #include <sys/param.h>
 
-#include "lib/protocol/sql/sql_lexer.h"
 #include "lib/protocol/sql/sql_target.h"
 #include "lib/protocol/sql/sql_text.h"
 
@@ -34,12 +33,11 @@ static bool is_requested(const assent_txn *t)
 static bool is_plain(const assent_txn *t, const struct txn_op *op)
 {
     struct sql_statement s = {0};
-    bool plain = sql_statement_read(op->op.value, &s) &&
-                 sql_text_is_plain(database_of(t, op->database)->dialect, s.text);
-    /* PostgreSQL reads this text as the start of the transaction. */
-    for (uint32_t i = 0; plain && i < s.parameters; i++)
-        plain = !sql_token_is((struct sql_token){TOKEN_STRING, sql_value_bytes(&s.parameter[i])},
-                              TOKEN_STRING, "now");
+    const enum sql_dialect dialect = database_of(t, op->database)->dialect;
+    bool plain = sql_statement_read(op->op.value, &s) && sql_text_is_plain(dialect, s.text);
+    for (uint32_t i = 0; plain && dialect == SQL_POSTGRESQL && i < s.parameters; i++)
+        plain = s.parameter[i].type != ASSENT_TEXT ||
+                !sql_text_says_now(sql_value_bytes(&s.parameter[i]));
     free(s.parameter);
     return plain;
 }

@@ -71,6 +71,21 @@ bool sql_text_may_call(enum sql_dialect dialect, struct bytes text)
     return false;
 }
 
+static bool has_letter_at(struct bytes text, size_t at)
+{
+    return at < text.len && (text.data[at] | 0x20) >= 'a' && (text.data[at] | 0x20) <= 'z';
+}
+
+bool sql_text_says_now(struct bytes value)
+{
+    const struct bytes now = bytes_of_text("now");
+    for (size_t at = 0; at + now.len <= value.len; at++)
+        if ((at == 0 || !has_letter_at(value, at - 1)) && !has_letter_at(value, at + now.len) &&
+            contains(bytes_of(value.data + at, now.len), now))
+            return true;
+    return false;
+}
+
 bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
 {
     static const char *const words[] = {"select",
@@ -92,8 +107,8 @@ bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text)
     struct sql_token token;
     bool plain = sql_target_of(dialect, text).hash != 0;
     while (plain && (token = sql_lexer_next(&x)).kind != TOKEN_END) {
-        if (token.kind == TOKEN_STRING) /* PostgreSQL reads it as the transaction's start. */
-            plain = !sql_token_spells(token, bytes_of_text("now"));
+        if (token.kind == TOKEN_STRING) /* The lexer does not give the text in dollar quotes. */
+            plain = !sql_text_says_now(token.text.data == NULL ? text : token.text);
         else if (token.kind == TOKEN_MARK)
             plain = !x.mariadb || !is_mark(token, "@");
         else

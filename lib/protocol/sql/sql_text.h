@@ -16,6 +16,8 @@ bool sql_text_names(enum sql_dialect dialect, struct bytes text, struct bytes na
 bool sql_text_has_string(enum sql_dialect dialect, struct bytes text);
 /* Returns false if the statement certainly does not name a function or procedure to call. */
 bool sql_text_may_call(enum sql_dialect dialect, struct bytes text);
+/* Returns whether PostgreSQL may read a value as the transaction's start, as it does '[now,)'. */
+bool sql_text_says_now(struct bytes value);
 /* Returns whether it only writes rows of one table, and names nothing by which it could tell that
  * it shares its database transaction with others. */
 bool sql_text_is_plain(enum sql_dialect dialect, struct bytes text);

@@ -128,6 +128,12 @@ def no_member_satisfies_the_deferred_constraint_of_another():
         assert {answer.get("sqlstate") for answer in burst(child)} == {"23503"}
 
 
+def a_parameter_for_the_current_time_runs_alone():
+    name = create("ledger", "CREATE TABLE @ (during tstzrange)")
+    answers = burst([[sql("ledger", f"INSERT INTO {name} VALUES (?)", "[now,)")]] * 4)
+    assert {answer["group"] for answer in answers} == {"1;reason=statement"}, answers
+
+
 def main():
     if DATABASES == ["blind"]:
         require("depot", INSERT.replace("@", "entry"), False)
@@ -140,6 +146,7 @@ def main():
                 require(database, statement.replace("@", name), statement in combined)
         a_new_trigger_never_sees_a_group(database)
     no_member_satisfies_the_deferred_constraint_of_another()
+    a_parameter_for_the_current_time_runs_alone()
 
 
 if __name__ == "__main__":

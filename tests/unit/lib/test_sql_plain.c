@@ -18,9 +18,10 @@ static void expect(enum sql_dialect dialect, bool plain, const char *const *text
 
 static void writes_of_values_are_plain(void **state)
 {
-    static const char *const in_both[] = {"/* now() */ update t set n = (n + 1) where id in (1, 2)",
-                                          "INSERT INTO s.t (a) VALUES ('select now()') RETURNING a",
-                                          "DELETE FROM t WHERE current_balance = 0;", NULL};
+    static const char *const in_both[] = {
+        "/* now() */ update t set n = (n + 1) where id in (1, 2)",
+        "INSERT INTO s.t (a) VALUES ('select known()') RETURNING a",
+        "DELETE FROM t WHERE current_balance = 0;", NULL};
     (void)state;
     expect(SQL_POSTGRESQL, true, in_both);
     expect(SQL_MARIADB, true, in_both);
@@ -41,12 +42,15 @@ static void whatever_could_see_the_group_is_not(void **state)
                                           "UPDATE t SET a = Current_Timestamp",
                                           "UPDATE t SET a = LOCALTIME",
                                           "UPDATE t SET a = 'NOW'",
+                                          "UPDATE t SET a = 'now()'",
+                                          "UPDATE t SET a = '[now,)'",
                                           "DELETE FROM t RETURNING t.xmin",
                                           NULL};
     (void)state;
     expect(SQL_POSTGRESQL, false, in_both);
     expect(SQL_MARIADB, false, in_both);
-    expect(SQL_POSTGRESQL, false, (const char *[]){"DELETE FROM t RETURNING \"cmin\"", NULL});
+    expect(SQL_POSTGRESQL, false,
+           (const char *[]){"DELETE FROM t RETURNING \"cmin\"", "UPDATE t SET a = $$now$$", NULL});
     expect(SQL_MARIADB, false,
            (const char *[]){"UPDATE t SET a = @v", "UPDATE t SET a=@@identity",
                             "UPDATE t SET a = PREVIOUS VALUE FOR s", NULL});

@@ -8,7 +8,7 @@ import { sequelize } from "./sequelize.js";
 import { typeorm } from "./typeorm.js";
 
 /** @typedef {(handle: any) => unknown} Callback */
-/** @typedef {{isolationLevel?: string}} Options */
+/** @typedef {{isolationLevel?: string, deferrable?: unknown}} Options */
 /**
  * @typedef {object} OrmTransaction
  * @property {any} handle An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -107,6 +107,8 @@ async function join({ unit, inside }, source, orm, options, callback) {
     unit.members.set(source, (member = new Member(unit, adoption.database, orm, options, true)));
   } else if (options.isolationLevel && options.isolationLevel !== member.options.isolationLevel) {
     throw unit.guard.forbid("a change of the isolation level");
+  } else if (options.deferrable && !member.options.deferrable) {
+    throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
   return member.run(run);
 }

@@ -11,12 +11,13 @@ export class Member extends Link {
 
   /**
    * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
-   * @param {{isolationLevel?: string}} options @param {boolean} hasCompany
+   * @param {import("./index.js").Options} options @param {boolean} hasCompany
    */
   constructor(unit, database, orm, options, hasCompany) {
     super(unit, database, orm.dialect);
     this.hasCompany = hasCompany;
     this.options = options;
+    this.orm = orm;
     this.transaction = orm.create(this, options);
     this.begun = this.transaction.begin();
   }
@@ -37,7 +38,9 @@ export class Member extends Link {
   reachCommit() {
     return new Promise((resolve, reject) => {
       this.#noteCommit = resolve;
-      this.#commit = this.transaction.commit();
+      // Sequelize removes a transaction from CLS before the hooks, but only if CLS holds that one.
+      const { handle, commit } = this.transaction;
+      this.#commit = /** @type {Promise<void>} */ (this.orm.supply(handle, commit));
       this.#commit.then(
         () => this.#isClosed || reject(this.unit.guard.forbid("an unfinished inner transaction")),
         reject,

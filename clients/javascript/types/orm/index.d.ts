@@ -21,6 +21,7 @@ export function txnOf(handle: object): import("../transaction.js").Transaction;
 export type Callback = (handle: any) => unknown;
 export type Options = {
     isolationLevel?: string;
+    deferrable?: unknown;
 };
 export type OrmTransaction = {
     /**

@@ -1,15 +1,12 @@
 export class Member extends Link {
     /**
      * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
-     * @param {{isolationLevel?: string}} options @param {boolean} hasCompany
+     * @param {import("./index.js").Options} options @param {boolean} hasCompany
      */
-    constructor(unit: import("../unit.js").Unit, database: string, orm: import("./index.js").Orm, options: {
-        isolationLevel?: string;
-    }, hasCompany: boolean);
+    constructor(unit: import("../unit.js").Unit, database: string, orm: import("./index.js").Orm, options: import("./index.js").Options, hasCompany: boolean);
     /** @type {Promise<void>} */ closed: Promise<void>;
-    options: {
-        isolationLevel?: string | undefined;
-    };
+    options: import("./index.js").Options;
+    orm: import("./index.js").Orm;
     transaction: import("./index.js").OrmTransaction;
     begun: Promise<void>;
     /**

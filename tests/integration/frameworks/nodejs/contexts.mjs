@@ -194,6 +194,20 @@ testWith(["sequelize"], "CLS supplies each instance's transaction of a block", (
   }),
 );
 
+testWith(["sequelize"], "CLS supplies no transaction to an inner hook after the commit", ({ ledger, shop }, id) =>
+  withNamespace(async () => {
+    const inner = (transaction) => transaction.afterCommit(() => shop.models.note.create({ id }));
+    await ledger.transaction(() => shop.transaction(inner));
+    assert.deepEqual(await placesOf(id), ["shop"]);
+  }),
+);
+
+testWith(["sequelize"], "a later inner transaction cannot ask to defer constraints", async ({ ledger, shop }) => {
+  const deferred = () => ledger.transaction({ deferrable: Sequelize.Deferrable.SET_DEFERRED }, () => {});
+  await shop.transaction(() => deferred().then(deferred));
+  await assert.rejects(shop.transaction(() => ledger.transaction(() => {}).then(deferred)), /option deferrable/);
+});
+
 testWith(ORMS, "a transaction is refused if the adapter's hook has no effect", async ({ ledger, shop }, id, db) => {
   const { createQueryRunner } = shop;
   if (createQueryRunner) {
