@@ -95,6 +95,7 @@ struct sql_target sql_target_of(enum sql_dialect dialect, struct bytes text)
         take(&r, TOKEN_WORD, "only");
     if (!read_name(&r, &found) || !ends_table(&r, inserts) || !read_rest(&r, &found))
         return (struct sql_target){0};
-    found.hash = bytes_hash(found.written) << 4 | found.change << 2 | found.uses_defaults << 1 | 1;
+    found.hash = bytes_hash(found.written) << 4 | (uint64_t)found.change << 2 |
+                 (found.uses_defaults ? 3U : 1U);
     return found;
 }
