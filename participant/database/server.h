@@ -105,7 +105,7 @@ struct server {
     void (*discard)(struct connection *c, struct job *job);
     /* Returns whether nothing that a write to this table sets off could observe a group. If the
      * connection fails, so does c->job. */
-    bool (*is_independent)(struct connection *c, const struct sql_target *target);
+    bool (*is_independent)(struct connection *c, const struct target *target);
     /* Has the session parse the statements of a RUN that it will keep. */
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */

@@ -2,11 +2,12 @@
 
 #define PASSED_US 1000000u
 
-static bool has_passed(const struct targets *all, uint64_t hash)
+/* Sets the target's place, and returns whether its last inspection still holds. */
+static bool has_passed(const struct targets *all, struct target *t)
 {
-    for (uint32_t i = 0; i < all->passed; i++)
-        if (all->passed_hash[i] == hash)
-            return true;
+    for (t->place = 0; t->place < all->passed; t->place++)
+        if (all->inspection[t->place].hash == t->name.hash)
+            return all->now_us < all->inspection[t->place].until_us;
     return false;
 }
 
@@ -24,10 +25,7 @@ bool targets_read(struct targets *all, enum sql_dialect dialect, const struct jo
     bool known = true;
     all->n = 0;
     all->too_many = false;
-    if (now_us >= all->until_us) {
-        all->passed = 0;
-        all->until_us = now_us + PASSED_US;
-    }
+    all->now_us = now_us;
     for (uint32_t i = 0; run->group && i < run->statements && !all->too_many; i++) {
         if (i > 0 && bytes_equal(run->statement[i].text, run->statement[i - 1].text))
             continue;
@@ -36,8 +34,8 @@ bool targets_read(struct targets *all, enum sql_dialect dialect, const struct jo
             continue;
         all->too_many = all->n == TARGETS_MAX;
         if (!all->too_many)
-            all->target[all->n++] = (struct target){name, i};
-        known = known && !all->too_many && has_passed(all, name.hash);
+            all->target[all->n++] = (struct target){.name = name, .statement = i};
+        known = known && !all->too_many && has_passed(all, &all->target[all->n - 1]);
     }
     return known;
 }
@@ -47,14 +45,18 @@ void targets_inspect(const struct server *server, struct connection *c)
     struct targets *all = &c->targets;
     if (all->too_many)
         job_fail(c->job, ASSENT_OVERLOADED, "a group can write at most %u tables", TARGETS_MAX);
+    if (all->passed + all->n > TARGETS_MAX)
+        all->passed = 0;
     for (uint32_t i = 0; i < all->n && c->job->status == ASSENT_OK; i++) {
-        const struct sql_target *name = &all->target[i].name;
-        if (has_passed(all, name->hash))
+        struct target *t = &all->target[i];
+        if (has_passed(all, t))
             continue;
-        if (name->hash == 0 || !server->is_independent(c, name))
+        if (t->name.hash == 0 || !server->is_independent(c, t)) {
             targets_refuse(c, i);
-        else if (all->passed < TARGETS_MAX)
-            all->passed_hash[all->passed++] = name->hash;
+            return;
+        }
+        all->passed += t->place == all->passed;
+        all->inspection[t->place] = (struct inspection){t->name.hash, all->now_us + PASSED_US};
     }
 }
 

@@ -2,7 +2,8 @@
  * one database transaction.
  *
  * A connection inspects a table before it runs a group, unless it has done so within the last
- * second. Each driver looks again after the statements, whose locks keep the table as it is. */
+ * second. After the statements, whose locks keep the table as it is, each driver makes sure that the
+ * result still holds. */
 #ifndef PARTICIPANT_DATABASE_TARGETS_H
 #define PARTICIPANT_DATABASE_TARGETS_H
 
@@ -20,12 +21,15 @@ struct targets {
     struct target {
         struct sql_target name;
         uint32_t statement; /* The index of the first one that has it. */
+        uint32_t place;     /* Its index in `inspection`, or `passed` if it is not there yet. */
     } target[TARGETS_MAX];
     bool too_many;
+    uint64_t now_us; /* When they were read. */
 
-    uint32_t passed; /* These have passed an inspection, which holds until `until_us`. */
-    uint64_t passed_hash[TARGETS_MAX];
-    uint64_t until_us;
+    uint32_t passed; /* These tables have passed an inspection. */
+    struct inspection {
+        uint64_t hash, until_us;
+    } inspection[TARGETS_MAX];
 };
 
 /* Reads the targets of a RUN. Returns false if targets_inspect() has to come before it is sent. */

@@ -12,7 +12,7 @@ enum step {
     STEP_ISOLATION,
     STEP_OWN,
     STEP_STATEMENT,
-    STEP_TARGET, /* It precedes the prepare, which releases the locks on the tables' definitions. */
+    STEP_PROBE, /* It precedes the prepare, which releases the locks on the tables' definitions. */
     STEP_PREPARE
 };
 
@@ -62,18 +62,6 @@ static bool may_read_insert_id(const struct job *run)
     return false;
 }
 
-/* MySQL passes only variables to a prepared statement. */
-static void append_target(struct mariadb *m, struct bytes table)
-{
-    if (m->is_mysql)
-        writer_format(begin_step(m, STEP_OWN), "SET @assent = ");
-    else
-        writer_format(begin_step(m, STEP_TARGET), "EXECUTE " NO_TRIGGER " USING ");
-    maria_append_value(&m->message, ASSENT_TEXT, table);
-    if (m->is_mysql)
-        writer_format(begin_step(m, STEP_TARGET), "EXECUTE " NO_TRIGGER " USING @assent");
-}
-
 /* If the job fails here, the message stays as it was. */
 static void append_run(struct mariadb *m, struct job *run)
 {
@@ -89,7 +77,8 @@ static void append_run(struct mariadb *m, struct job *run)
         maria_append_statement(m, run, i);
     }
     for (uint32_t i = 0; i < m->c.targets.n; i++)
-        append_target(m, m->c.targets.target[i].name.table);
+        writer_format(begin_step(m, STEP_PROBE), "EXECUTE " PROBE_NAME,
+                      m->c.targets.target[i].place);
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
     for (uint32_t i = 0; i < run->id_rows; i++)
@@ -159,6 +148,9 @@ static void step_ends(struct mariadb *m)
 
 static void run_fails(struct mariadb *m, struct job *run, enum step step)
 {
+    m->table_changed = step == STEP_PROBE && run->status == ASSENT_OK;
+    if (step == STEP_PROBE)
+        m->c.targets.passed = 0;
     maria_fail(m, run, step == STEP_STATEMENT);
     run->unsettled = !m->c.broken;
     m->call = CALL_NONE;
@@ -284,9 +276,6 @@ static void take_answer(struct mariadb *m, bool good)
     }
     if (step == STEP_STATEMENT || step == STEP_ISOLATION)
         job_statement_done(run, run->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
-    if (step == STEP_TARGET && mysql_affected_rows(m->conn) != 1)
-        targets_refuse(&m->c, m->targets_answered);
-    m->targets_answered += step == STEP_TARGET;
     /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
     run->prepared = step == STEP_PREPARE;
     step_ends(m);
@@ -337,7 +326,8 @@ enum exchange maria_receive(struct connection *c)
 enum exchange maria_send(struct connection *c)
 {
     struct mariadb *m = maria_of(c);
-    m->message.len = m->steps.len = m->answered = m->targets_answered = 0;
+    m->message.len = m->steps.len = m->answered = 0;
+    m->table_changed = false;
     m->row_count = 0;
     if (c->finish != NULL)
         append_finish(m, c->finish);
@@ -347,7 +337,8 @@ enum exchange maria_send(struct connection *c)
     return maria_receive(c);
 }
 
-/* Most errors roll back one statement only. */
+/* Most errors roll back one statement only. A group whose table has changed is tried again, which
+ * begins with a new inspection. */
 void maria_settle(struct connection *c, struct job *job)
 {
     struct mariadb *m = maria_of(c);
@@ -361,6 +352,8 @@ void maria_settle(struct connection *c, struct job *job)
         c->broken = true;
     else if (mysql_warning_count(m->conn) > 0) /* "some tables could not be rolled back" */
         fail_for_good(job);
+    else
+        job->again = m->table_changed && ++job->repeats <= JOB_REPEATS_MAX;
     note_settings(m);
     c->broken |= m->altered;
 }

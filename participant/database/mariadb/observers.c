@@ -5,10 +5,6 @@
 /* From this version on, MariaDB shows a table's triggers to every user who may write it. */
 #define MARIADB_SHOWING_TRIGGERS 101100
 
-#define HAS_TRIGGER                                                                                \
-    "EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "    \
-    "AND event_object_table = "
-
 #define IS_OWN_GRANT                                                                               \
     "privilege_type = 'TRIGGER' AND REPLACE(grantee, CHAR(39 USING ascii), '') = CURRENT_USER()"
 
@@ -40,34 +36,64 @@ bool maria_cascades_observe(struct mariadb *m, struct job *job)
                "'CASCADE|SET') > 0 LIMIT 1")) != 0;
 }
 
-/* The participant's inspections cover only its own schema. */
-bool maria_is_independent(struct connection *c, const struct sql_target *target)
+/* A query for triggers costs as much as ten statements, so a group only asks whether its tables have
+ * changed. The server then parses a prepared statement again, and its literals get the session's
+ * current collation. The probe is parsed under another one, and overflows if it has lost that.
+ *
+ * MariaDB does not parse again for a CREATE TRIGGER that has begun before the PREPARE. The first
+ * execution therefore waits behind any such statement, by asking for a writer's lock. */
+static bool prepare_probe(struct mariadb *m, const struct target *target)
 {
-    struct mariadb *m = maria_of(c);
-    struct job aside = {0};
+    struct writer text = {0}, literal = {0};
+    writer_format(&text,
+                  "SELECT EXP(1000 * (COLLATION(' ') = @@collation_connection)) INTO @assent "
+                  "FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
+    writer_raw(&text, target->name.written.data, target->name.written.len);
+    writer_format(&text, " WHERE FALSE%s) LIMIT 1", m->is_mysql ? "" : " FOR UPDATE");
+    maria_append_value(&literal, ASSENT_TEXT, writer_view(&text));
+    m->c.broken |= !maria_command(m,
+                                  "SET @assent_text = %.*s, @assent = @@collation_connection, "
+                                  "collation_connection = 'utf8mb4_esperanto_ci'",
+                                  (int)literal.len, (const char *)literal.data);
+    const bool prepared =
+        !m->c.broken && maria_command(m, "PREPARE " PROBE_NAME " FROM @assent_text", target->place);
+    m->c.broken = m->c.broken || !maria_command(m, "SET collation_connection = @assent");
+    writer_free(&text);
+    writer_free(&literal);
+    return prepared && !m->c.broken && maria_command(m, "EXECUTE " PROBE_NAME, target->place);
+}
+
+/* The participant's inspections cover only its own schema. */
+static bool is_plain_table(struct mariadb *m, const struct sql_target *name, struct job *job)
+{
     struct writer w = {0};
-    writer_format(
-        &w, "SELECT MIN(table_type = 'BASE TABLE' AND engine = 'InnoDB') AND NOT " HAS_TRIGGER);
-    maria_append_value(&w, ASSENT_TEXT, target->table);
+    writer_format(&w, "SELECT MIN(table_type = 'BASE TABLE' AND engine = 'InnoDB') AND NOT EXISTS "
+                      "(SELECT 1 FROM information_schema.triggers WHERE event_object_schema = "
+                      "DATABASE() AND event_object_table = ");
+    maria_append_value(&w, ASSENT_TEXT, name->table);
     writer_u8(&w, ')');
-    if (target->schema.len > 0) {
+    if (name->schema.len > 0) {
         writer_format(&w, " AND CAST(DATABASE() AS BINARY) = ");
-        maria_append_value(&w, ASSENT_BYTES, target->schema);
+        maria_append_value(&w, ASSENT_BYTES, name->schema);
     }
     writer_format(&w, " FROM information_schema.tables WHERE table_schema = DATABASE() AND "
                       "table_name = ");
-    maria_append_value(&w, ASSENT_TEXT, target->table);
-    m->sees_triggers = m->sees_triggers && maria_sees_triggers(m, &aside);
-    if (!m->no_trigger_parsed &&
-        !(m->no_trigger_parsed = maria_command(
-              m, "PREPARE " NO_TRIGGER
-                 " FROM 'SELECT 1 INTO @assent FROM DUAL WHERE NOT " HAS_TRIGGER "?) LIMIT 1'")))
-        maria_fail(m, &aside, false);
-    const bool independent =
-        m->sees_triggers && m->no_trigger_parsed &&
-        maria_number(maria_query(m, &aside, "%.*s LIMIT 1", (int)w.len, (const char *)w.data)) != 0;
+    maria_append_value(&w, ASSENT_TEXT, name->table);
+    const bool plain =
+        maria_number(maria_query(m, job, "%.*s LIMIT 1", (int)w.len, (const char *)w.data)) != 0;
     writer_free(&w);
+    return plain;
+}
+
+bool maria_is_independent(struct connection *c, const struct target *target)
+{
+    struct mariadb *m = maria_of(c);
+    struct job aside = {0};
+    m->sees_triggers = m->sees_triggers && maria_sees_triggers(m, &aside);
+    const bool independent = m->sees_triggers &&
+                             (target->place < c->targets.passed || prepare_probe(m, target)) &&
+                             is_plain_table(m, &target->name, &aside);
     if (c->broken)
-        return job_fail(c->job, ASSENT_UNREACHABLE, "%s", aside.detail);
+        return job_fail(c->job, ASSENT_UNREACHABLE, "the connection to the database is lost");
     return independent;
 }

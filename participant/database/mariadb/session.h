@@ -37,7 +37,6 @@ struct mariadb {
     bool plain_backslashes; /* In this sql_mode, some backslashes in quotes are no escapes. */
     bool expects_tls;       /* The options name a certificate authority. */
     bool sees_triggers;     /* The session has been able to, ever since it began. */
-    bool no_trigger_parsed;
     struct kept kept;
     unsigned long long message_max; /* bytes */
     bool altered;                   /* a program has changed a setting of the session */
@@ -45,7 +44,8 @@ struct mariadb {
     /* The exchange in progress. */
     struct writer message;
     struct writer steps; /* One byte for each statement of the message. */
-    uint32_t answered, targets_answered;
+    uint32_t answered;
+    bool table_changed; /* A probe has failed. */
     enum maria_call call;
     int waits_for; /* These are the library's MYSQL_WAIT_ flags; 0 if the call has not begun. */
     MYSQL_RES *rows;
@@ -103,9 +103,10 @@ void maria_settle(struct connection *c, struct job *job);
 bool maria_sees_triggers(struct mariadb *m, struct job *job);
 /* Returns whether a foreign key action could reach a table that can observe a group. */
 bool maria_cascades_observe(struct mariadb *m, struct job *job);
-/* It also prepares this statement, which affects one row if the named table has no trigger. */
-#define NO_TRIGGER "assent_no_trigger"
-bool maria_is_independent(struct connection *c, const struct sql_target *target);
+/* It also prepares a probe: the statement of this name, with the target's place. The probe fails
+ * once the table's definition or triggers have changed. */
+#define PROBE_NAME "assent_probe%u"
+bool maria_is_independent(struct connection *c, const struct target *target);
 
 /* recovery.c */
 /* Finds out what became of a transaction that was not found, or confirms job->fate. */

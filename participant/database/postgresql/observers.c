@@ -47,7 +47,7 @@ bool pg_send_observers(struct postgresql *pg, const struct sql_target *target)
 }
 
 /* The role may be unable to read the catalogs. The answer is then no. */
-bool pg_is_independent(struct connection *c, const struct sql_target *target)
+bool pg_is_independent(struct connection *c, const struct target *target)
 {
     struct postgresql *pg = pg_of(c);
     bool independent = false;
@@ -56,7 +56,7 @@ bool pg_is_independent(struct connection *c, const struct sql_target *target)
         pg->observers_parsed = pg_is_good(result);
         PQclear(result);
     }
-    if (pg->observers_parsed && pg_send_observers(pg, target))
+    if (pg->observers_parsed && pg_send_observers(pg, &target->name))
         for (PGresult *result; (result = PQgetResult(pg->conn)) != NULL; PQclear(result)) {
             independent = pg_is_good(result) && PQntuples(result) == 0;
             c->broken |= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") == 0;

@@ -88,7 +88,7 @@ enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
 
 /* observers.c */
-bool pg_is_independent(struct connection *c, const struct sql_target *target);
+bool pg_is_independent(struct connection *c, const struct target *target);
 /* Queues a query that returns a row if the table can observe a group. It must follow a call of
  * pg_is_independent() on this session. Returns false if libpq could not queue it. */
 bool pg_send_observers(struct postgresql *pg, const struct sql_target *target);

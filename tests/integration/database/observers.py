@@ -116,6 +116,30 @@ def a_new_trigger_never_sees_a_group(database):
     assert seen and all(each.startswith("1;") for each in seen), (database, seen)
 
 
+def a_trigger_that_was_waiting_during_the_inspection_never_sees_a_group(database):
+    name = create(database, f"{TABLE}); CREATE TABLE @_seen (id varchar(40))")
+    running = "SELECT 1 FROM information_schema.processlist WHERE info LIKE '{}%'"
+    with ThreadPoolExecutor(2) as other:
+        for statement in (f"INSERT INTO {name} VALUES (SLEEP(0.5))",
+                          f"CREATE TRIGGER {name} AFTER INSERT ON {name} FOR EACH ROW "
+                          f"INSERT INTO {name}_seen VALUES (NEW.id)"):
+            begun = other.submit(column, database, statement)
+            for _ in repeat(f"{statement} has begun"):
+                if begun.done() or column(database, running.format(statement)):
+                    break
+        found = groups(database, INSERT.replace("@", name))
+    seen = [found[id] for id in column(database, f"SELECT id FROM {name}_seen")]
+    assert all(each.startswith("1;") for each in seen), (database, seen)
+
+
+def a_harmless_change_does_not_end_combining(database):
+    name = create(database, f"{TABLE})")
+    insert = INSERT.replace("@", name)
+    require(database, insert, True)
+    column(database, f"ALTER TABLE {name} ADD n int")
+    require(database, insert, True)
+
+
 def no_member_satisfies_the_deferred_constraint_of_another():
     name = create("ledger", f"{TABLE}); {CHILD} INITIALLY DEFERRED)")
     insert = INSERT.replace("@", name)
@@ -145,6 +169,9 @@ def main():
             for statement in combined + alone:
                 require(database, statement.replace("@", name), statement in combined)
         a_new_trigger_never_sees_a_group(database)
+        a_harmless_change_does_not_end_combining(database)
+        if database != "ledger":
+            a_trigger_that_was_waiting_during_the_inspection_never_sees_a_group(database)
     no_member_satisfies_the_deferred_constraint_of_another()
     a_parameter_for_the_current_time_runs_alone()
 
