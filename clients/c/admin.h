@@ -121,10 +121,6 @@ void admin_txn_set_priority(assent_txn *t, uint64_t priority_ms);
  * can identify it. Call it before sealing, with a fresh random number other than 0. The last
  * operation's value has the tag as eight hex digits at `offset`, where a group puts its own. */
 void admin_txn_set_tag(assent_txn *t, uint32_t tag, size_t offset);
-/* Says that the application is ready to commit its own branches. Call it before adding them. */
-void admin_txn_take_branches(assent_txn *t);
-/* After the commit, returns whether the application may commit the branch with this name. */
-bool admin_txn_is_handed(const assent_txn *t, const char *branch);
 /* Only the thread of a handle from assent_open_uv() may call this. */
 const struct combining_counts *admin_combining(const assent *db);
 /* Makes the databases and services that are added afterwards keep evidence of this id, and refuse

@@ -64,20 +64,6 @@ void admin_txn_set_tag(assent_txn *t, uint32_t tag, size_t offset)
     t->tag_at = offset;
 }
 
-void admin_txn_take_branches(assent_txn *t)
-{
-    t->commits_branches = true;
-}
-
-bool admin_txn_is_handed(const assent_txn *t, const char *branch)
-{
-    node_id node = 0;
-    struct txid id;
-    sql_name_read(t->view->cluster->id, bytes_of_text(branch), &node, &id);
-    const int part = participants_index(&t->participants, node);
-    return part >= 0 && (t->handed >> part & 1) != 0;
-}
-
 const struct combining_counts *admin_combining(const assent *db)
 {
     return &db->groups.combiner.counts;

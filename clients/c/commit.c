@@ -44,7 +44,6 @@ assent_status commit_begin(assent_txn *t, uint32_t timeout_ms, struct pursuit_co
         .ops = t->encoded,
         .standbys = &t->standbys,
         .txn = t,
-        .takes_branches = t->commits_branches,
     };
     send_as_sealed(t, config);
     return ASSENT_OK;
@@ -112,7 +111,6 @@ void commit_end(assent_txn *t, struct pursuit_call *c, uint64_t began_us, assent
     token_raise(&t->db->clock.issued, s->commit_ts);
     if (s->status == ASSENT_OK)
         txn_take_results(t, s->results);
-    t->handed = c->handed;
     sql_committed(t, s, c->unfinished, c->undone);
     pursuit_free(s);
 }

@@ -337,9 +337,6 @@
     X(SQL_GROUP_SHARES_DAMAGE, "one branch that was ended by hand makes every member mixed") \
     X(SQL_RELEASE_NOT_AWAITED, "a member is refused because its aborted group has its branch") \
     X(SQL_RELEASED_UNCHECKED, "an aborted group does not notice a branch that has committed") \
-    X(SQL_HANDED_UNRECORDED, "an application commits before its id has evidence") \
-    X(SQL_HANDED_FOREVER, "a branch that its application leaves behind stays prepared") \
-    X(SQL_CALLER_TRUSTED, "a handed branch that is gone counts as committed") \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
 
 /* tests/sim/points/sim.c must find these. */

@@ -41,19 +41,14 @@ static void ask(struct errand *e, const struct adoptions *all,
 
 static void adopt(struct errand *e)
 {
-    struct adoptions branches = {0}, ids = {0}, commits = {0}, checks = {0};
+    struct adoptions branches = {0}, ids = {0}, commits = {0};
     struct job **job = e->adoptions.job;
     for (uint32_t i = 0; i < e->adoptions.n; i++)
-        if (job[i]->kind == JOB_RECORD && e->server->record == NULL)
-            job[i]->journaled = false;
-        else if (job[i]->kind == JOB_CHECK)
-            checks.job[checks.n++] = job[i];
-        else if ((job[i]->records || job[i]->kind == JOB_RECORD) && job[i]->journaled)
+        if (job[i]->records && job[i]->journaled)
             commits.job[commits.n++] = job[i];
         else if (job[i]->kind == JOB_ADOPT && job[i]->branch)
             branches.job[branches.n++] = job[i];
     ask(e, &commits, e->server->record);
-    ask(e, &checks, e->server->check);
     ask(e, &branches, e->server->adopt);
     for (uint32_t i = 0; i < e->adoptions.n; i++)
         if (*job[i]->id.hash != '\0' && job[i]->journaled && job[i]->status == ASSENT_OK &&

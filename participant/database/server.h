@@ -116,8 +116,6 @@ struct server {
     void (*recall)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Writes the journal's rows for branches that are about to be committed. It can be NULL. */
     void (*record)(struct connection *c, const struct adoptions *all, struct job *query);
-    /* Carries out CHECK jobs. It leaves a fate unknown unless it is a commit. */
-    void (*check)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
     /* Calls sampler_found() for each session that waits for a lock. */

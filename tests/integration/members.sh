@@ -42,11 +42,11 @@ members_await() {
     for condition; do eventually members_exceed "${counts[i++]}" "$condition" || return; done
 }
 
-members_combine() { members_await '.group > 1 and .way == "statements"' '.group > 1 and .finished > 0'; }
+members_combine() { members_await '.group > 1 and .way == "statements"' '.group > 1 and .branches != {}'; }
 
 members_summary() {
-    echo "# $(members_count true) answers: $(members_count '.group > 1') from groups, $(members_count '.finished > 0')" \
-        "with own commits, $(members_count '.status == "aborted"') aborted, $(members_count '.status == "unknown"') unknown"
+    echo "# $(members_count true) answers: $(members_count '.group > 1') from groups," \
+        "$(members_count '.status == "aborted"') aborted, $(members_count '.status == "unknown"') unknown"
 }
 
 points() { (PYTHONPATH=$ROOT/clients/python members_exec points.py "$@"); }

@@ -279,7 +279,6 @@ static void write_route(const assent_txn *t, struct writer *w)
 {
     writer_u64(w, (uintptr_t)t->view);
     writer_u8(w, t->no_wait);
-    writer_u8(w, t->commits_branches);
     writer_u8(w, t->caller_id != NULL);
     for (const struct txn_part *part = t->part; part < t->part + t->parts; part++) {
         writer_u16(w, part->node);

@@ -690,7 +690,7 @@ void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
     full.seed = prng_u64(&e->prng);
     pursuit_init(&c->pursuit, &full);
     c->unfinished = full.databases;
-    c->undone = c->handed = 0;
+    c->undone = 0;
     engine_dial_some(e, full.participants, full.databases); /* It overlaps with the commit. */
     HASH_FIND(hh, e->topics, &full.head.txid, sizeof full.head.txid, topic);
     if (topic == NULL) {

@@ -51,7 +51,6 @@ struct pursuit_call {
     /* Masks of the participants: databases that are not known to have committed, and those that
      * never will. */
     uint64_t unfinished, undone;
-    uint64_t handed; /* Those of the unfinished whose branches the application may commit. */
     int questions;   /* about that, without an answer yet */
 };
 

@@ -16,10 +16,7 @@ static void answered(struct call *call)
 {
     struct question *q = call->arg;
     struct pursuit_call *c = q->commit;
-    if (call->status == ASSENT_OK && c->pursuit.config.takes_branches &&
-        blob_bytes(q->read.read.results).len > 0)
-        c->handed |= q->part;
-    else if (call->status == ASSENT_OK)
+    if (call->status == ASSENT_OK)
         c->unfinished &= ~q->part;
     if (call->status == ASSENT_SQL_FAILED)
         c->undone |= q->part;
@@ -40,8 +37,7 @@ static void ask(struct engine *e, struct pursuit_call *c, int part)
                                .replica = {node},
                                .level = READ_EVENTUAL};
     snprintf(read.where, sizeof read.where, "%s", name == NULL ? "" : name);
-    const struct sql_key key =
-        sql_key_mark(sql_key_of(read.where), commit->takes_branches ? SQL_MARK_CALLER : "");
+    const struct sql_key key = sql_key_of(read.where);
     const struct op op = {.kind = OP_FINISHED,
                           .key = bytes_of_text(key.text),
                           .value = bytes_of(commit->head.txid.b, TXID_BYTES)};

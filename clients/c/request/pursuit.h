@@ -38,7 +38,6 @@ struct pursuit_config {
     struct blob *const *ops;
     const struct txn_standbys *standbys; /* borrowed likewise; may be NULL */
     uint64_t databases;     /* mask of the participants that are waited for (finishing.h) */
-    bool takes_branches;    /* They may hand their branches back instead of committing them. */
     uint64_t decide_by_us;  /* If not 0, it is sent and decided by then, or not at all. */
     struct assent_txn *txn; /* It is borrowed, and only groups_start() uses it. */
     const struct txn_context *context; /* It is borrowed like ops, and may be NULL. */

@@ -71,7 +71,6 @@ struct assent_txn {
     enum combine combine;      /* What the program has asked for. */
     uint32_t group_size;       /* That of its last attempt. */
     enum alone_reason alone;
-    bool commits_branches;          /* See admin_txn_take_branches(). */
     const struct sql_id *caller_id; /* See admin_txn_set_id(). It can be NULL. */
     bool sealed;
     bool told;          /* the program knows the id */
@@ -112,7 +111,7 @@ struct assent_txn {
     bool no_wait;
     bool committed;
     uint64_t databases;                  /* since the seal */
-    uint64_t unfinished, undone, handed; /* as in struct pursuit_call */
+    uint64_t unfinished, undone; /* as in struct pursuit_call */
     char sqlstate[6];
     uint32_t statements;
     struct txn_rows *rows; /* of each */

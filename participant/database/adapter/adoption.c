@@ -2,12 +2,18 @@
  * and even after a failure, so that an abort can roll back every one that is prepared. */
 #include "participant/database/adapter/part.h"
 
+static struct job *new_job(struct piece *piece)
+{
+    piece->job = job_new(JOB_ADOPT, piece->name);
+    piece->job->branch = true;
+    return piece->job;
+}
+
 void adoption_begin(struct liaison *l, struct part *p)
 {
     part_move(p, PART_LOOKING);
     EACH_PIECE (piece, p) {
-        struct job *job = piece->job = job_new(JOB_ADOPT, piece->name);
-        job->branch = true;
+        struct job *job = new_job(piece);
         if (piece->claim != NULL) {
             job->id = piece->claim->id;
             job->now_ms = txid_ms(&p->head.txid);
@@ -82,4 +88,28 @@ void adoption_ran(struct liaison *l, struct part *p)
         timer_clear(&l->timers, &p->timer);
         ids_check(l, p);
     }
+}
+
+/* ---- the branches of an aborted group (D9) ---- */
+
+void adoption_release(struct liaison *l, struct part *p)
+{
+    part_move(p, PART_RELEASING);
+    timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
+    EACH_PIECE (piece, p) {
+        new_job(piece);
+        piece_submit(l, piece);
+    }
+}
+
+/* A branch that was not found takes the usual way of a rollback, which finds out its fate. */
+void adoption_released(struct liaison *l, struct part *p)
+{
+    EACH_PIECE (piece, p) {
+        piece->prepared = piece->job->status != ASSENT_OK;
+        if (MUTANT(SQL_RELEASED_UNCHECKED))
+            piece->prepared &= !piece->job->absent;
+        piece_drop_job(piece);
+    }
+    finish_tell(l, p);
 }

@@ -54,7 +54,9 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
         hold_expire(l, UINT64_MAX); /* A forced commit has not waited for the other votes. */
     if (!l->hears_decision)
         note_first(l, p);
-    else if (!handover_begins(l, p))
+    else if (p->outcome.kind == OUTCOME_ABORTED && part_releases(p))
+        adoption_release(l, p);
+    else
         finish_tell(l, p);
     if (MUTANT(SQL_SETTLED_BEFORE_TOLD))
         effect_persist(l->effects, record->record.kind, &p->head.txid, record->record.ts,
@@ -114,13 +116,12 @@ void finish_restored(struct liaison *l)
     }
 }
 
-void finish_submit(struct liaison *l, struct piece *piece, enum job_kind kind)
+static void submit(struct liaison *l, struct piece *piece, enum job_kind kind)
 {
     const struct part *p = piece->part;
     struct job *job = piece->job = job_new(kind, piece->name);
     job->branch = sql_is_branch(&piece->id);
-    if (kind != JOB_CHECK || p->outcome.kind == OUTCOME_COMMITTED)
-        job->proof = piece->proof;
+    job->proof = piece->proof;
     if (p->outcome.kind == OUTCOME_COMMITTED && piece->claim != NULL && !piece->has_id_row)
         job->row = sql_id_row(&piece->claim->id, l->config.self, &p->head.txid);
     job->detached = piece->has_id_row;
@@ -151,7 +152,7 @@ void finish_tell(struct liaison *l, struct part *p)
         p->piece[1].prepared = false;
     EACH_PIECE (piece, p)
         if (piece->prepared)
-            finish_submit(l, piece,
+            submit(l, piece,
                           p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
     turns_leave(l, p); /* The next statements for its rows can follow in the same message. */
     if (p->awaited == 0)
@@ -325,13 +326,11 @@ static bool is_unharmed(const struct part *p, const struct sql_id *id)
     return false;
 }
 
-static void await_commit(struct liaison *l, struct part *p, const struct asker *asker)
+static void await_commit(struct part *p, const struct asker *asker)
 {
     if (p->askers < PART_ASKERS_MAX)
         p->asker = xrealloc(p->asker, (p->askers + 1) * sizeof *p->asker);
     p->asker[p->askers++ % PART_ASKERS_MAX] = *asker;
-    if (p->state == PART_HANDED)
-        handover_answer(l, p);
 }
 
 static bool may_be_lost(const struct liaison *l, const struct txid *txid)
@@ -352,7 +351,7 @@ void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker
     if (MUTANT(SQL_CLIENT_HURRIES))
         p = NULL;
     if (p != NULL && p->state != PART_FINISHED)
-        await_commit(l, p, &asker);
+        await_commit(p, &asker);
     else if (diverged != NULL &&
              !(diverged->partial && has_id && (p == NULL || is_unharmed(p, &asker.id))))
         liaison_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);

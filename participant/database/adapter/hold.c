@@ -205,9 +205,6 @@ static uint64_t begin_hold(struct liaison *l, uint32_t limit_ms)
     h->began_us = h->n == 0 ? l->now_us : h->began_us;
     h->active[h->n++] = (struct hold){h->last_token, l->now_us + limit_ms * UINT64_C(1000), 0};
     set_timer(l);
-    for (struct part *p = l->parts; p != NULL; p = p->hh.next)
-        if (p->state == PART_HANDED)
-            handover_check(l, p);
     return h->last_token;
 }
 

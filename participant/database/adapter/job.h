@@ -17,8 +17,6 @@ enum job_kind {
     JOB_COMMIT,
     JOB_ROLLBACK,
     JOB_SURVEY, /* what is prepared there, and what the server lacks */
-    JOB_RECORD, /* The journal's rows for a branch that its application is about to commit. */
-    JOB_CHECK,  /* Whether a branch is still prepared, or else whether its proof shows a commit. */
 };
 
 /* What became of a prepared transaction. Numbers are part of the disk format. */
@@ -101,7 +99,7 @@ struct job {
     bool group;       /* RUN: the statements are those of several transactions. */
     uint32_t id_rows; /* RUN writes these. */
     struct sql_id_row *id_row;
-    /* COMMIT and RECORD write this row, if any. ADOPT empties it if the branch has it. */
+    /* COMMIT writes this row, if any. ADOPT empties it if the branch has it. */
     struct sql_id_row row;
     struct sql_evidence evidence; /* ADOPT */
     bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */
@@ -125,7 +123,7 @@ struct job {
 
     assent_status status;
     char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
-    bool prepared;       /* RUN, ADOPT, CHECK: it is, or may be, whatever the status */
+    bool prepared;       /* RUN, ADOPT: it is, or may be, whatever the status */
     bool absent;         /* ADOPT has failed because nothing has that name yet. */
     enum fate fate;      /* COMMIT, ROLLBACK */
     struct writer found; /* See job_found() and job_statement_done(). */

@@ -121,7 +121,6 @@ static void answer_read(struct liaison *l, const struct op *op, const char *clie
         return;
     }
     asker.id = sql_id_of(op->key);
-    asker.takes_branches = sql_key_has(op->key, SQL_MARK_CALLER);
     const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
     if (op->kind != OP_UNCONFIRMED)
         memcpy(txid.b, op->value.data, TXID_BYTES);
@@ -185,7 +184,7 @@ static bool on_stored(struct liaison *l, const struct event *e)
     struct part *p = part_find(l, &e->stored.txid);
     if (p != NULL && e->stored.kind == RECORD_PREPARED) {
         /* The core now acts on an abort that it has heard earlier, perhaps before the part existed.
-         * A group must release its branches in that case too (D10). */
+         * A group must release its branches in that case too (D9). */
         l->hears_decision = part_releases(p);
         part_stored(l, p, e);
         return true;
@@ -219,10 +218,8 @@ static void on_piece(struct liaison *l, struct piece *piece)
         return;
     if (p->state == PART_RUNNING)
         adoption_ran(l, p);
-    else if (p->state == PART_HANDING)
-        handover_recorded(l, p);
-    else if (p->state == PART_CHECKING)
-        handover_checked(l, p);
+    else if (p->state == PART_RELEASING)
+        adoption_released(l, p);
     else
         finish_told(l, p);
 }
@@ -274,8 +271,6 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         turns_timer(l, p);
     else if (p->state == PART_AWAITING)
         adoption_run(l, p);
-    else if (p->state == PART_HANDED)
-        handover_check(l, p);
     else if (!part_cut(l, p))
         finish_tell(l, p);
 }

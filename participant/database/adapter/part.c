@@ -24,11 +24,8 @@ static const struct sm_state part_states[] = {
                         SM_TO(PART_HELD) | SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_HELD] = {"HELD", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
-    [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_HANDING) |
-                                       SM_TO(PART_CHECKING) | SM_TO(PART_FINISHING)},
-    [PART_HANDING] = {"HANDING", SM_TO(PART_HANDED) | SM_TO(PART_FINISHING)},
-    [PART_HANDED] = {"HANDED", SM_TO(PART_CHECKING)},
-    [PART_CHECKING] = {"CHECKING", SM_TO(PART_FINISHING)},
+    [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_RELEASING) | SM_TO(PART_FINISHING)},
+    [PART_RELEASING] = {"RELEASING", SM_TO(PART_FINISHING)},
     [PART_DECIDED] = {"DECIDED", SM_TO(PART_NOTING)},
     [PART_NOTING] = {"NOTING", SM_TO(PART_FINISHING)},
     [PART_FINISHING] = {"FINISHING",
@@ -176,7 +173,6 @@ static void read_keys(const struct liaison *l, struct part *p)
     const struct op *op = job->ops.op;
     const bool marked = job->ops.n > 0 && op->kind != OP_GUARD;
     p->group = job->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
-    p->for_caller = job->branch && sql_key_has(op->key, SQL_MARK_CALLER);
     p->claim = xcalloc(p->group ? job->ops.n : 1, sizeof *p->claim);
     for (uint32_t i = 0; i < job->ops.n; i++) {
         const struct sql_id id = sql_id_of(op[i].key);
@@ -424,7 +420,7 @@ void part_run(struct liaison *l, struct part *p)
     l->host.submit(l->host.arg, p->job);
 }
 
-/* D10. Returns the group that still has one of the new part's branches, or NULL. */
+/* D9. Returns the group that still has one of the new part's branches, or NULL. */
 static struct part *predecessor_of(struct liaison *l, struct part *p)
 {
     if (MUTANT(SQL_RELEASE_NOT_AWAITED))

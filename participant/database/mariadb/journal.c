@@ -41,20 +41,6 @@ void maria_recall(struct connection *c, const struct adoptions *all, struct job 
     mysql_free_result(rows);
 }
 
-void maria_find_commits(struct mariadb *m, const struct adoptions *all, struct job *query)
-{
-    struct writer condition = {0};
-    for (uint32_t i = 0; i < all->n; i++)
-        writer_format(&condition, "%s'%s'", i == 0 ? "entry IN (" : ",", all->job[i]->proof.text);
-    writer_format(&condition, ")" ALL_ROWS);
-    MYSQL_RES *rows = read_committed(m, query, "entry", &condition);
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
-        for (uint32_t i = 0; i < all->n; i++)
-            if (strcmp(row[0], all->job[i]->proof.text) == 0)
-                all->job[i]->fate = FATE_COMMITTED;
-    mysql_free_result(rows);
-}
-
 void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w)
 {
     struct writer condition = {0};

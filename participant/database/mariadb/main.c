@@ -28,7 +28,6 @@ int main(int argc, char **argv)
         .settle = maria_settle,
         .adopt = maria_adopt,
         .recall = maria_recall,
-        .check = maria_check,
         .survey = maria_survey,
         .lock_waits = maria_lock_waits,
     };

@@ -83,42 +83,20 @@ static void find_proofs(struct mariadb *m, const struct adoptions *listed, struc
     m->c.broken |= query->status != ASSENT_OK; /* The isolation level may still be pending. */
 }
 
-/* Sets `prepared` in each job. Returns false if the query has failed. */
-static bool find_prepared(struct mariadb *m, const struct adoptions *all, struct job *query)
-{
-    MYSQL_RES *rows = maria_query(m, query, "XA RECOVER");
-    if (rows == NULL)
-        return false;
-    for (uint32_t i = 0; i < all->n; i++)
-        all->job[i]->prepared = is_listed(m, rows, &all->job[i]->name);
-    mysql_free_result(rows);
-    return true;
-}
-
 void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query)
 {
     struct adoptions listed = {0};
-    if (!find_prepared(maria_of(c), all, query))
-        return;
-    for (uint32_t i = 0; i < all->n; i++)
+    MYSQL_RES *rows = maria_query(maria_of(c), query, "XA RECOVER");
+    for (uint32_t i = 0; rows != NULL && i < all->n; i++) {
+        all->job[i]->prepared = is_listed(maria_of(c), rows, &all->job[i]->name);
         if (all->job[i]->prepared)
             listed.job[listed.n++] = all->job[i];
         else
             fail_absent(all->job[i]);
+    }
+    mysql_free_result(rows);
     if (listed.n > 0)
         find_proofs(maria_of(c), &listed, query);
-}
-
-void maria_check(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct adoptions gone = {0};
-    if (!find_prepared(maria_of(c), all, query))
-        return;
-    for (uint32_t i = 0; i < all->n; i++)
-        if (!all->job[i]->prepared && *all->job[i]->proof.text != '\0')
-            gone.job[gone.n++] = all->job[i];
-    if (gone.n > 0)
-        maria_find_commits(maria_of(c), &gone, query);
 }
 
 /* "No such thing" is also the answer while another session has it in hand. */

@@ -112,7 +112,6 @@ bool maria_is_independent(struct connection *c, const struct target *target);
 /* Finds out what became of a transaction that was not found, or confirms job->fate. */
 void maria_find_fate(struct mariadb *m, struct job *job);
 void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query);
-void maria_check(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_survey(struct connection *c, struct job *job);
 
 /* point.c */
@@ -129,8 +128,6 @@ void maria_lock_waits(struct connection *c, struct job *job);
 /* Appends a condition that begins with OR for each adoption that has an id. */
 void maria_match_ids(struct writer *condition, const struct adoptions *all);
 void maria_recall(struct connection *c, const struct adoptions *all, struct job *query);
-/* Sets the fate of each job whose proof is a committed row. */
-void maria_find_commits(struct mariadb *m, const struct adoptions *all, struct job *query);
 void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w);
 void maria_sweep(struct mariadb *m, struct job *survey);
 

@@ -28,7 +28,6 @@ int main(int argc, char **argv)
         .adopt = pg_adopt,
         .recall = pg_recall,
         .record = pg_record,
-        .check = pg_check,
         .survey = pg_survey,
         .lock_waits = pg_lock_waits,
     };

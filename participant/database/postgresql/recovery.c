@@ -68,44 +68,6 @@ void pg_adopt(struct connection *c, const struct adoptions *all, struct job *que
     writer_free(&names);
 }
 
-/* A branch stays listed until a synchronous standby has its commit. */
-static const char check_branches[] =
-    "PREPARE checks(text[]) AS SELECT CASE WHEN split_part(r, '/', 1) = ANY (ARRAY(SELECT gid FROM "
-    "pg_prepared_xact())) THEN 'prepared' WHEN split_part(r, '/', 3) <> (SELECT " PG_TIMELINE
-    ") THEN '' "
-    "WHEN split_part(r, '/', 2)::xid8 < (SELECT pg_snapshot_xmax(pg_current_snapshot())) THEN "
-    "pg_xact_status(split_part(r, '/', 2)::xid8) END FROM unnest((SELECT $1)) WITH ORDINALITY "
-    "AS each(r, n) ORDER BY n";
-
-void pg_check(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct postgresql *pg = pg_of(c);
-    struct adoptions committed = {0};
-    struct writer names = {0};
-    pg->check_parsed = pg->check_parsed || pg_rows(pg, query, check_branches, NULL) >= 0;
-    if (!pg->check_parsed)
-        return;
-    for (uint32_t i = 0; i < all->n; i++)
-        writer_format(&names, "%c%s/%s", i == 0 ? '{' : ',', all->job[i]->name.text,
-                      all->job[i]->proof.text);
-    writer_raw(&names, "}", sizeof "}");
-    const char *const array = (const char *)names.data;
-    PGresult *found = PQexecPrepared(pg->conn, "checks", 1, &array, NULL, NULL, 0);
-    if (!pg_is_good(found))
-        pg_fail(pg, query, found, false);
-    for (int i = 0; i < PQntuples(found) && i < (int)all->n; i++) {
-        struct job *job = all->job[i];
-        job->prepared = strcmp(PQgetvalue(found, i, 0), "prepared") == 0;
-        if (strcmp(PQgetvalue(found, i, 0), "committed") == 0 && job->journaled) {
-            job->fate = FATE_COMMITTED;
-            committed.job[committed.n++] = job;
-        }
-    }
-    PQclear(found);
-    writer_free(&names);
-    pg_record_late(pg, &committed, query); /* A crash of the server may have lost the records. */
-}
-
 void pg_finish_as_owner(struct postgresql *pg, struct job *job)
 {
     char finish[QUERY_BYTES];

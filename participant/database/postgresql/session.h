@@ -29,7 +29,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed, check_parsed, recall_parsed, record_parsed, observers_parsed;
+    bool adoption_parsed, recall_parsed, record_parsed, observers_parsed;
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -99,7 +99,6 @@ void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
-void pg_check(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
 
 /* point.c */

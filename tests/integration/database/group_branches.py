@@ -58,7 +58,7 @@ def failing_once(way):
     assert statuses(send(members)) == wanted, [member.answer.get("message") for member in members]
     assert next(iter(missing.branches)) in missing.answer["message"], missing.answer
     expect(cancelled.answer["reason"], "ROLLED_BACK")
-    expect((repeated.answer["txid"], repeated.answer.get("yours")), (first.answer["txid"], None))
+    expect(repeated.answer["txid"], first.answer["txid"])
     expect(outcomes(member.id for member in members), wanted)
     for database in DATABASES:
         any(rows(members, database) == [status == "committed" for status in wanted] for _ in attempts())
@@ -68,16 +68,13 @@ def failing_once(way):
     return any(member.answer["group"] > 1 for member in members)
 
 
-def yours(action):
-    members = prepared("own")
+def offered():
+    members = prepared("bare")
     expect(statuses(send(members)), ["committed"] * SIZE)
-    for member in members if action == "commits" else []:
-        member.commit_yours()
-    for database in DATABASES:  # Nobody asks for the outcome during this wait.
-        any(rows(members, database) == [1] * SIZE for _ in attempts())
-    expect(outcomes(member.id for member in members), ["committed"] * SIZE)
-    return any(member.answer["group"] > 1 and member.answer.get("yours") == list(member.branches)
-               and (action != "commits" or member.finished > 0) for member in members)
+    expect([member.answer.get("yours") for member in members], [None] * SIZE)
+    for database in DATABASES:
+        expect(rows(members, database), [1] * SIZE)
+    return True
 
 
 def damaged(members):
@@ -107,17 +104,6 @@ def mixed_branches(participant):
     if members[2].answer["group"] < 2:
         return False
     expect(answers, ["mixed" if number == 2 else "committed" for number in range(SIZE)])
-    damaged(members)
-    return True
-
-
-def mixed_own():
-    members = prepared("own")
-    expect(statuses(send(members)), ["committed"] * SIZE)
-    if members[2].answer["group"] < 2 or not roll_back(members[2]):
-        return False
-    for member in members[:4]:
-        member.commit_yours()
     damaged(members)
     return True
 

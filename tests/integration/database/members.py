@@ -3,9 +3,8 @@
 Each member inserts its id into every database, in one of these ways, and appends its answer to $WORK/members:
 
     statements  Assent runs the statements.
-    branches    The participants commit its branches.
-    own         It offers to commit its branches. Every third member then leaves them behind.
-    bare        The same, without prepare_with_id.
+    branches    It prepares branches.
+    bare        The same, without prepare_with_id, and with an offer to commit them itself.
     python-*    The Python package on PYTHONPATH sends the statements.
 """
 
@@ -100,7 +99,7 @@ def insert(database):
 class Member:
     def __init__(self, way):
         self.id = f"{time.time_ns() // 10**6:012x}{os.urandom(8).hex()}"
-        self.way, self.branches, self.finished, self.fails, self.answer = way, {}, 0, False, {}
+        self.way, self.branches, self.fails, self.answer = way, {}, False, {}
         self.ops = [{"op": "put", "key": KEYS + self.id, "value": ""}] if KEYS else []
 
     def prepare(self, within=4 * DEADLINE):
@@ -131,7 +130,7 @@ class Member:
         return "PUT", f"/v1/txn/{self.id}?timeout={TIMEOUT}", json.dumps({"ops": self.ops}).encode()
 
     def headers(self, again=True):
-        prefer = "assent-combine=true" + (", assent-finish=caller" if self.way in ("own", "bare") else "")
+        prefer = "assent-combine=true" + (", assent-finish=caller" if self.way == "bare" else "")
         age = time.time_ns() // 10**6 - int(self.id[:12], 16)
         return {"Content-Type": "application/json", "Prefer": prefer} | ({"Idempotency-Age": age} if again else {})
 
@@ -144,12 +143,6 @@ class Member:
             if is_final(self.answer):
                 return
         self.answer = self.repeat()
-
-    def commit_yours(self):
-        yours = self.answer.get("yours", [])
-        self.finished = sum(end_branch(self.branches[name], name, "COMMIT") for name in yours)
-        if self.finished < len(yours):
-            self.answer = call("GET", f"/v1/txn/{self.id}") | {"group": self.answer["group"]}
 
     def record(self):
         with (WORK / "members").open("a") as file:
@@ -186,10 +179,8 @@ def greet():
 
 
 def finish(sent):
-    for number, (member, connection) in enumerate(sent):
+    for member, connection in sent:
         member.hear(connection)
-        if number % 3 != 2:
-            member.commit_yours()
         member.record()
 
 

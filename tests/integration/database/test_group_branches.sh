@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Groups of branches and commits by the application, on real servers: each member has an outcome of its own.
+# Groups of branches, on real servers: each member has an outcome of its own.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -31,20 +31,15 @@ mend() { warns '.*: transaction' | grep -o 'mended .*' | xargs -r -L 1 "$ASSENT"
 other=${databases[-1]}
 for at in "${databases[@]}"; do
     restart "$other" # It then reads its log for each PREPARE, which an abort can overtake.
-    for way in branches own; do
-        ok "$at, $way: a missing branch, a cancelled id and a repeated id harm no other member" passes failing $way
-    done
-    ok "$at: the caller commits its branches" passes yours commits
-    ok "$at: the participant commits the branches that the caller leaves behind" passes yours leaves
+    ok "$at: a missing branch, a cancelled id and a repeated id harm no other member" passes failing branches
+    ok "$at: the participant commits the branches although the caller offers to" passes offered
     is "$at: no database has diverged" "$(warns '.*: transaction')" ''
-    for way in branches own; do
-        ok "$at, $way: a rollback by hand makes one member mixed" passes mixed_$way
-        ok 'the log names its branch' eventually logged "$at" "branch_diverged.*'assent-.*$(jq -r .txid "$WORK/damaged")"
-        restart "$at"
-        ok 'only that member is mixed after a restart' passes still_mixed
-        like 'the status reports the group' "$(warns "$at")" "$(jq -r .txid "$WORK/damaged") .*It is a group"
-        mend
-    done
+    ok "$at: a rollback by hand makes one member mixed" passes mixed_branches
+    ok 'the log names its branch' eventually logged "$at" "branch_diverged.*'assent-.*$(jq -r .txid "$WORK/damaged")"
+    restart "$at"
+    ok 'only that member is mixed after a restart' passes still_mixed
+    like 'the status reports the group' "$(warns "$at")" "$(jq -r .txid "$WORK/damaged") .*It is a group"
+    mend
     other=$at
 done
 

@@ -19,7 +19,7 @@ ok 'node add corrects the URL' change node add "ledger=$(address_of ledger)" --d
 ok 'the participant uses it without a restart' eventually updates
 
 gateway_start
-members_start statements own
+members_start statements branches
 ok 'groups commit' members_combine
 ok 'dc3-p gives up the only copy that it has' change prefix remove dc3/
 ok 'the receipts get a majority prefix' change prefix set '' --writes majority

@@ -62,15 +62,15 @@ crash() {
 }
 
 for at in "${databases[@]}"; do
-    for case in {before,after}-database:{'RUN statements','ADOPT own','RECORD bare','CHECK own','CHECK own failing'} \
-        {{before,after}-{store:PREPARED,database:COMMIT},after-store:COMMITTED}' '{statements,own} \
-        {before,after}-database:ROLLBACK' '{statements,own}' failing'; do
+    for case in {before,after}-database:{'RUN statements','ADOPT branches','ADOPT branches failing','COMMIT bare'} \
+        {{before,after}-{store:PREPARED,database:COMMIT},after-store:COMMITTED}' '{statements,branches} \
+        {before,after}-database:ROLLBACK' '{statements,branches}' failing'; do
         read -ra words <<<"$case"
         for victim in node server sessions gateway; do crash $victim "$at" "${words[@]}"; done
     done
 done
 for step in before-send:PREPARE {before,after}-store:ACCEPT before-send:DECIDE before-store:FINISHED; do
-    for way in statements own; do
+    for way in statements branches; do
         for victim in node gateway; do crash $victim dc1-c "$step" $way; done
     done
 done

@@ -60,7 +60,7 @@ as_reader() { (unset ASSENT_CLUSTER CLIENT && ASSENT_CREDENTIALS=$WORK/reader "$
 ok 'a client without grants may not pause commits' eventually as_reader point_says 'DENIED .*right to write' 0 true
 
 export MEMBER_KEYS=dc1/members/
-members_start statements own branches
+members_start statements bare branches
 points_start 2
 ok 'points are taken under load' points_continue
 ok 'the keys move meanwhile' eventually "$ASSENT" prefix set dc1/ --participants dc2-p --yes

@@ -21,7 +21,7 @@ ok 'the cluster starts' start_all || finish
 gateway_start
 export MEMBER_KEYS=members/
 members_start statements
-members_start own branches
+members_start bare branches
 ok 'the load runs' members_combine
 ok 'the base backups are taken' typed 'Take base backups'
 ok 'an earlier point is created' eventually "$ASSENT" point create sunday "$backup/assent"

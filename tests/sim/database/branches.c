@@ -1,13 +1,5 @@
-/* Applications that commit their own branches, and members that return after an abort. */
+/* The members of groups, which return after an abort. */
 #include "tests/sim/database/world.h"
-
-static void commit_own(struct world *w, struct txn *t)
-{
-    require(w, first_of(t)->outcome.kind == OUTCOME_COMMITTED, "a branch is handed back too early");
-    require(w, t->untagged || *t->id_row.entry != '\0', "a branch is handed back without evidence");
-    t->state = COMMITTED;
-    t->position = ++w->commits;
-}
 
 /* The branch moves to a new entry, which has a transaction of its own. */
 static void submit_again(struct world *w, struct txn *t)
@@ -32,10 +24,8 @@ void branches_step(struct world *w, struct txn *t)
 {
     if (t->state != PREPARED || t->restored)
         return;
-    if ((t->grouped || t->for_caller) && !w->fails_over && one_in(w, 25))
+    if (t->grouped && !w->fails_over && one_in(w, 25))
         server_meddle(w, t);
-    else if (first_of(t)->handed && one_in(w, 3))
-        commit_own(w, t);
     else if (t->grouped && first_of(t)->outcome.kind == OUTCOME_ABORTED && w->txns < TXNS)
         submit_again(w, t);
 }

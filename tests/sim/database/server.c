@@ -68,6 +68,12 @@ static void give_back(struct world *w, struct work *work)
     work->job = NULL;
 }
 
+static bool is_release(const struct work *work)
+{
+    return work->kind == JOB_ADOPT && work->txn != NULL && work->txn->grouped &&
+           first_of(work->txn)->outcome.kind == OUTCOME_ABORTED;
+}
+
 static void lose(struct world *w, struct work *work)
 {
     if (work->job == NULL)
@@ -78,7 +84,7 @@ static void lose(struct world *w, struct work *work)
         service_fails(w, work);
     if (work->kind == JOB_COMMIT)
         work->txn->commit_lost = true;
-    if (work->kind == JOB_COMMIT || work->kind == JOB_ROLLBACK || work->kind == JOB_CHECK)
+    if (work->kind == JOB_COMMIT || work->kind == JOB_ROLLBACK || is_release(work))
         work->txn->unconfirmed = true;
     if (work->kind == JOB_ROLLBACK)
         work->txn->late = false;
@@ -163,16 +169,7 @@ static void do_work(struct world *w, struct work *work)
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
         job->proof = work->txn->row = (struct proof){"its number"};
-    } else if (work->kind == JOB_RECORD) {
-        if (work->txn->state == PREPARED)
-            work->txn->id_row = work->row;
-    } else if (work->kind == JOB_CHECK) {
-        job->prepared = work->txn->state == PREPARED;
-        work->txn->released |= work->txn->grouped && *work->proof.text == '\0';
-        if (work->txn->state == COMMITTED && *work->proof.text != '\0') {
-            job->fate = FATE_COMMITTED;
-            ids_commit(w, work, job);
-        }
+        work->txn->released |= is_release(work);
     } else {
         finish(w, work, job);
         if (work->kind == JOB_COMMIT && job->fate == FATE_COMMITTED)

@@ -84,8 +84,6 @@ static void heard(struct run *r, const struct msg *m)
     } else if (m->type == MSG_READ_RESULT && m->read_result.request >= OF_MEMBER) {
         branches_check_answer(&r->w, &r->w.txn[m->read_result.request - OF_MEMBER],
                               m->read_result.status);
-    } else if (m->type == MSG_READ_RESULT && m->read_result.results != NULL) {
-        r->w.txn[m->read_result.request - 1].handed = true;
     } else if (m->type == MSG_READ_RESULT && m->read_result.request >= 1 &&
                m->read_result.request <= TXNS) {
         const struct txn *t = &r->w.txn[m->read_result.request - 1];
@@ -332,7 +330,6 @@ static void begin(struct run *r)
         t->id = txid_make(wall_ms(r), SQL_BRANCH_ROUTE, prng_u64(&w->prng));
         t->state = one_in(w, 3) ? ABSENT : PREPARED;
         t->late = one_in(w, 3);
-        t->for_caller = one_in(w, 2);
     }
     t->name = sql_name_of(cluster, SELF, &t->id);
     if (t->guard != 0 || w->txns == TXNS || one_in(w, 2))
@@ -347,12 +344,11 @@ static void begin(struct run *r)
     t->twin = twin;
 }
 
-static struct sql_key key_of(const struct txn *t, bool with_id, bool for_caller)
+static struct sql_key key_of(const struct txn *t, bool with_id)
 {
     const struct sql_id id = id_of(t->caller);
     const struct sql_key key = sql_id_attach(sql_key_of("db"), with_id ? &id : NULL);
-    return sql_key_mark(sql_key_mark(key, for_caller ? SQL_MARK_CALLER : ""),
-                        t->grouped ? SQL_MARK_GROUP : "");
+    return sql_key_mark(key, t->grouped ? SQL_MARK_GROUP : "");
 }
 
 static void send_prepare(struct run *r, struct txn *t)
@@ -361,8 +357,8 @@ static void send_prepare(struct run *r, struct txn *t)
     sql_statement_write(
         &statement, bytes_of_text(t->guard == ROW ? "UPDATE t SET n = 1 WHERE id = 7" : "SELECT 1"),
         1, NULL, 0);
-    const struct sql_key key = key_of(t, !t->untagged, t->for_caller);
-    const struct sql_key second = key_of(t->grouped ? t->twin : t, t->grouped, false);
+    const struct sql_key key = key_of(t, !t->untagged);
+    const struct sql_key second = key_of(t->grouped ? t->twin : t, t->grouped);
     const struct op op[] = {
         {.kind = OP_BRANCH, .key = bytes_of_text(key.text), .value = bytes_of(t->id.b, TXID_BYTES)},
         {.kind = OP_BRANCH,
@@ -391,7 +387,7 @@ static void send_read(struct run *r, const struct txn *t, enum op_kind kind, uin
 {
     struct msg *m = msg_new(MSG_READ, NULL);
     const struct sql_key key =
-        key_of(t, request >= OF_MEMBER, t->for_caller && request < OF_MEMBER);
+        key_of(t, request >= OF_MEMBER);
     m->read.request = request;
     m->read.ops = ops_encode(&(struct op){.kind = kind,
                                           .key = bytes_of_text(key.text),

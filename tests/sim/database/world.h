@@ -38,7 +38,6 @@ struct txn {
     bool grouped;   /* Its twin is another member of its group, with another id. */
     bool split;     /* One of the two has been submitted again. */
     bool released;  /* Its group has aborted, and it is an orphan again. */
-    bool for_caller, handed; /* Its application offers to commit it, and has been allowed to. */
     /* at the coordinators */
     struct vote vote;
     struct outcome outcome;

@@ -7,15 +7,10 @@
 #define TIMEOUT_MS 400u /* It exceeds the limit, so that an abort does not hide a stuck drain. */
 #define RESEND_US  50000u
 
-static struct sql_key key_of(const struct share *s)
-{
-    return sql_key_mark(sql_key_of("db"), s->kind == OWN_BRANCH ? SQL_MARK_CALLER : "");
-}
-
 static void send_prepare(struct database *db, const struct txn *t)
 {
     const struct share *s = &t->share[db->index];
-    const struct sql_key key = key_of(s);
+    const struct sql_key key = sql_key_of("db");
     const char *text = s->kind == HOT_ROW ? "UPDATE t SET n = 1 WHERE id = 7" : "SELECT 1";
     struct writer statement = {0};
     sql_statement_write(&statement, bytes_of_text(text), 1, NULL, 0);
@@ -36,16 +31,9 @@ static void send_prepare(struct database *db, const struct txn *t)
 
 static void send_decision(struct database *db, const struct txn *t)
 {
-    const struct share *s = &t->share[db->index];
-    const struct sql_key key = key_of(s);
     struct msg *m = msg_new(MSG_DECIDE, &t->head);
     m->decide = (struct msg_decide){t->outcome, t->participants};
     sim_send_to(db, m);
-    if (s->kind == OWN_BRANCH && t->outcome.kind == OUTCOME_COMMITTED)
-        sim_send_read(db, (uint64_t)(t - db->w->txn) + 1,
-                      &(struct op){.kind = OP_FINISHED,
-                                   .key = bytes_of_text(key.text),
-                                   .value = bytes_of(t->head.txid.b, TXID_BYTES)});
 }
 
 /* Returns false once every participant has acknowledged the outcome. */
@@ -118,12 +106,6 @@ static void count_votes(struct world *w, struct txn *t)
 void load_receive(struct world *w, const struct action *a)
 {
     const struct msg *m = a->msg;
-    if (m->type == MSG_READ_RESULT) {
-        struct share *s = &w->txn[m->read_result.request - 1].share[a->db->index];
-        if (m->read_result.results != NULL && s->state == PREPARED && !fault(w, 4))
-            s->state = COMMITTED; /* The application commits the branch that it has got back. */
-        return;
-    }
     for (struct txn *t = w->txn; t < w->txn + TXNS; t++) {
         struct share *s = &t->share[a->db->index];
         if (!txid_equal(&t->head.txid, &m->head.txid))

@@ -21,7 +21,7 @@
 #define WALL_MS    UINT64_C(1800000000000)
 
 enum in_server { ABSENT, PREPARED, COMMITTED, ROLLED_BACK };
-enum share_kind { UNUSED, PLAIN, HOT_ROW, GUARDED, BRANCH, OWN_BRANCH, SHARE_KINDS };
+enum share_kind { UNUSED, PLAIN, HOT_ROW, GUARDED, BRANCH, SHARE_KINDS };
 
 /* The work of one transaction in one database. */
 struct share {

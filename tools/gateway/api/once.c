@@ -50,7 +50,6 @@ struct once {
     struct loss loss;       /* One that may have discarded its writes, unless to_ms is 0. */
     assent_version version; /* That of the commit. */
     enum receipt_origin origin;
-    json_t *yours; /* The branches that the caller is to commit, or NULL. */
     struct preferences preferences;
     struct commit_trace trace;
     bool grouped; /* This request's own commit was that of a group. */
@@ -86,7 +85,6 @@ static void on_closed(uv_handle_t *pause)
     struct once *o = pause->data;
     plan_free(&o->plan);
     json_decref(o->results);
-    json_decref(o->yours);
     writer_free(&o->key);
     free(o);
 }
@@ -177,8 +175,6 @@ static void tell_committed(struct once *o, json_t *results)
                   render_txid(&o->version.txid), "timestamp", render_timestamp(o->version.ts),
                   "session", render_session(o->db, o->version.ts), "databases",
                   o->undone != 0 ? "mixed" : o->databases, "results", results);
-    if (json_array_size(o->yours) > 0)
-        json_object_set(json, "yours", o->yours);
     if (mixed == NULL && o->loss.to_ms != 0)
         json_object_set_new(json, "warning",
                             json_sprintf("%s. If the transaction wrote any keys, check them; GET "
@@ -473,8 +469,6 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
         o->undone = admin_txn_state(t).undone;
         if (o->undone != 0) /* It may only be unsure, or mean another member of the group. */
             o->receipt.databases = admin_txn_databases(t);
-        else if (o->preferences.takes_branches)
-            o->yours = preferences_handed(&o->plan, t);
         if (receipt_committed(&o->receipt))
             preferences_report(&o->preferences, t, o->request);
         o->grouped = assent_txn_group_size(t) > 1;
@@ -567,7 +561,7 @@ void once_commit(struct request *r)
         return;
     if (!commit_trace_begin(&o->trace, r, &no) ||
         !plan_parse(writer_view(&r->body), receipts, &o->plan, &no) ||
-        !preferences_read(r, &o->plan, &o->preferences, &no)) {
+        !preferences_read(r, &o->preferences, &no)) {
         answer_refusal(o, &no);
         return;
     }

@@ -2,8 +2,6 @@
 
 #include <stdio.h>
 
-#include "clients/c/admin.h"
-
 static bool is(const char *value, const char *word)
 {
     return value != NULL && strcasecmp(value, word) == 0;
@@ -20,21 +18,20 @@ static bool prefers(const char *list, const char *preference)
     return false;
 }
 
-bool preferences_read(const struct request *r, const struct plan *plan, struct preferences *out,
+bool preferences_read(const struct request *r, struct preferences *out,
                       struct refusal *no)
 {
     const char *combine = request_header(r, "Assent-Combine");
     const char *finish = request_header(r, "Assent-Finish"), *list = request_header(r, "Prefer");
     if (combine != NULL && !is(combine, "true") && !is(combine, "false"))
         return refuse_invalid(no, "the header Assent-Combine must be true or false");
+    /* This header is an offer, which is never taken up. */
     if (finish != NULL && !is(finish, "caller"))
         return refuse_invalid(no, "the header Assent-Finish can only be caller");
     if (is(combine, "false") || prefers(list, "assent-combine=false"))
         out->combine = COMBINE_NEVER;
     else if (combine != NULL || prefers(list, "assent-combine=true"))
         out->combine = COMBINE_ALWAYS;
-    out->takes_branches = plan->has_branch && !plan->no_wait &&
-                          (finish != NULL || prefers(list, "assent-finish=caller"));
     return true;
 }
 
@@ -42,8 +39,6 @@ void preferences_apply(const struct preferences *p, assent_txn *t)
 {
     if (p->combine != COMBINE_ON_REQUEST)
         assent_txn_combine(t, p->combine == COMBINE_ALWAYS);
-    if (p->takes_branches)
-        admin_txn_take_branches(t);
 }
 
 void preferences_report(const struct preferences *p, const assent_txn *t, struct request *r)
@@ -55,13 +50,4 @@ void preferences_report(const struct preferences *p, const assent_txn *t, struct
     snprintf(text, sizeof text, "%u%s%s", size, size < 2 ? ";reason=" : "",
              assent_txn_alone_reason(t));
     request_set_header(r, "Assent-Group", text);
-}
-
-json_t *preferences_handed(const struct plan *plan, const assent_txn *t)
-{
-    json_t *names = json_array();
-    for (const struct step *s = plan->step; s < plan->step + plan->steps; s++)
-        if (s->kind == STEP_BRANCH && admin_txn_is_handed(t, s->branch))
-            json_array_append_new(names, json_string(s->branch));
-    return names;
 }

@@ -10,16 +10,13 @@
 
 struct preferences {
     enum combine combine;
-    bool takes_branches;
 };
 
-bool preferences_read(const struct request *r, const struct plan *plan, struct preferences *out,
+bool preferences_read(const struct request *r, struct preferences *out,
                       struct refusal *no);
 /* Call it before the transaction gets its operations. */
 void preferences_apply(const struct preferences *p, assent_txn *t);
 /* Describes a committed transaction's group in a header of the response. */
 void preferences_report(const struct preferences *p, const assent_txn *t, struct request *r);
-/* Returns a new array with the branches that the caller is to commit. */
-json_t *preferences_handed(const struct plan *plan, const assent_txn *t);
 
 #endif
