@@ -91,6 +91,7 @@ final class Adoption {
         }
         if (List.of(args).contains("coverage")) {
             SpringUnits.run();
+            SpringEntityManagers.run();
             SpringConnections.run();
             SpringSnapshots.run();
             SpringDifferential.run(Long.parseLong(System.getenv("SAMPLE")), 10);

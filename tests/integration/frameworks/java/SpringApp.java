@@ -153,8 +153,12 @@ final class SpringApp implements AutoCloseable {
         return new JdbcTemplate(source(bean));
     }
 
+    EntityManagerFactory factory(String unit) {
+        return beans.getBean(unit, EntityManagerFactory.class);
+    }
+
     EntityManager entities(String unit) {
-        return SharedEntityManagerCreator.createSharedEntityManager(beans.getBean(unit, EntityManagerFactory.class));
+        return SharedEntityManagerCreator.createSharedEntityManager(factory(unit));
     }
 
     void write(String bean, String id) {

@@ -1,6 +1,5 @@
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRED;
 
-import jakarta.persistence.EntityManagerFactory;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
@@ -8,6 +7,8 @@ import javax.sql.DataSource;
 import org.hibernate.Session;
 import org.hibernate.context.spi.CurrentTenantIdentifierResolver;
 import org.hibernate.engine.jdbc.connections.spi.AbstractDataSourceBasedMultiTenantConnectionProviderImpl;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -83,6 +84,7 @@ final class SpringUnits {
     static void run() {
         tenantsAndRouters();
         outside();
+        formerDefaults();
         refusals();
     }
 
@@ -138,10 +140,15 @@ final class SpringUnits {
         }
     }
 
+    /** This is the effect of {@code @Bean(defaultCandidate = false)}. */
+    private static void requireQualifier(BeanDefinition definition) {
+        ((AbstractBeanDefinition) definition).setDefaultCandidate(false);
+    }
+
     private static void outside() {
         SpringApp app = new SpringApp().excluded("other", () -> SpringApp.pool("ledger")).unit("unit", "other", Map::of);
         app.beans.registerBean("own", JpaTransactionManager.class,
-                () -> new JpaTransactionManager(app.beans.getBean(EntityManagerFactory.class)));
+                () -> new JpaTransactionManager(app.factory("unit")), SpringUnits::requireQualifier);
         try (SpringApp started = app.start()) {
             SpringApp.check("a transaction that would lose the changes of an excluded unit rolls back", id ->
                     Checks.fails(InvalidDataAccessApiUsageException.class, "would lose its changes",
@@ -171,6 +178,15 @@ final class SpringUnits {
         return app;
     }
 
+    private static void formerDefaults() {
+        SpringApp jdbc = new SpringApp().excluded("other", () -> SpringApp.pool("ledger"));
+        jdbc.beans.registerBean("own", JdbcTransactionManager.class, () -> new JdbcTransactionManager(jdbc.source("other")));
+        refuses("an excluded data source whose manager was the default", "defaultCandidate = false", jdbc);
+        SpringApp jpa = new SpringApp().excluded("other", () -> SpringApp.pool("ledger")).unit("unit", "other", Map::of);
+        jpa.beans.registerBean("own", JpaTransactionManager.class, () -> new JpaTransactionManager(jpa.factory("unit")));
+        refuses("an excluded unit whose manager was the default", "defaultCandidate = false", jpa);
+    }
+
     private static void refusals() {
         refuses("an excluded unit without any manager", "unit would have no transaction manager",
                 new SpringApp().excluded("other", () -> SpringApp.pool("ledger")).unit("unit", "other", Map::of));
@@ -180,12 +196,12 @@ final class SpringUnits {
         automatic.beans.registerBean(PersistenceManagedTypes.class,
                 () -> PersistenceManagedTypes.of(SpringApp.Note.class.getName()));
         automatic.beans.registerBean("own", JdbcTransactionManager.class,
-                () -> new JdbcTransactionManager(automatic.source("other")));
+                () -> new JdbcTransactionManager(automatic.source("other")), SpringUnits::requireQualifier);
         refuses("Spring Boot's own unit on an excluded data source", "a rollback would not undo", automatic,
                 Automatic.class);
         SpringApp local = new SpringApp().unit("unit", "dataSource", Map::of);
         local.beans.registerBean("own", JpaTransactionManager.class,
-                () -> new JpaTransactionManager(local.beans.getBean(EntityManagerFactory.class)));
+                () -> new JpaTransactionManager(local.factory("unit")), SpringUnits::requireQualifier);
         refuses("a local manager for a unit that takes part", "the manager own cannot control", local);
         refuses("a unit that bypasses its data source", "has not accepted the settings", new SpringApp()
                 .unit("unit", "dataSource", () -> Map.of("hibernate.connection.datasource", SpringApp.pool("ledger"))));

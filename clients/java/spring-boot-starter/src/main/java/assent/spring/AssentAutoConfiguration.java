@@ -87,7 +87,7 @@ public class AssentAutoConfiguration {
         return adapter;
     }
 
-    private static Persistence persistence(ListableBeanFactory beans) {
+    static Persistence persistence(ListableBeanFactory beans) {
         return beans.getBeanProvider(Persistence.class).getIfAvailable(() -> new Persistence() { });
     }
 
@@ -98,7 +98,7 @@ public class AssentAutoConfiguration {
     }
 
     @Bean
-    static ManagerCheck assentManagerCheck(ListableBeanFactory beans) {
+    static ManagerCheck assentManagerCheck(ConfigurableListableBeanFactory beans) {
         return new ManagerCheck(beans);
     }
 

@@ -43,7 +43,8 @@ final class HibernateEnlister {
     }
 
     private interface Listener {
-        void returned(Method method, Object[] arguments, Object result) throws SQLException;
+        /** Returns the result for the caller. */
+        Object returned(Method method, Object[] arguments, Object result) throws SQLException;
     }
 
     private final AssentTransactionManager manager;
@@ -98,6 +99,7 @@ final class HibernateEnlister {
                         if (method.getName().equals("postProcessEntityManager") && isInSnapshot()) {
                             PersistenceUnit.bypassCache((EntityManager) arguments[0]);
                         }
+                        return result;
                     }, JpaVendorAdapter.class));
         }
     }
@@ -110,8 +112,7 @@ final class HibernateEnlister {
                 return true; // After the transaction, a provider could no longer undo its switch to a tenant's schema.
             }
             Object result = AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
-            listener.returned(method, arguments, result);
-            return result;
+            return listener.returned(method, arguments, result);
         };
         Class<?>[] marked = Arrays.copyOf(types, types.length + 1);
         marked[types.length] = Observed.class;
@@ -123,13 +124,14 @@ final class HibernateEnlister {
     }
 
     /** A read-only transaction may use a replica that is not Assent's. */
-    private void checkConnection(Method method, Object[] arguments, Object result) throws SQLException {
+    private Object checkConnection(Method method, Object[] arguments, Object result) throws SQLException {
         if (result instanceof Connection connection && !Routes.claim(connection)
                 && (manager.getStatus() != Status.STATUS_NO_TRANSACTION
                         && !TransactionSynchronizationManager.isCurrentTransactionReadOnly() || isInSnapshot())) {
             connection.close();
             throw Routes.strayConnection("the persistence unit " + name);
         }
+        return result instanceof Connection connection ? OwnEntityManager.guard(connection) : result;
     }
 
     private static <T extends Service> T service(EntityManagerFactory factory, Class<T> type) {

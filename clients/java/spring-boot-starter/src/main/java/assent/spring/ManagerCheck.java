@@ -13,21 +13,26 @@ import javax.sql.DataSource;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.TransactionManagementConfigurer;
 import org.springframework.transaction.jta.JtaTransactionManager;
+import org.springframework.transaction.support.ResourceTransactionManager;
 
-/** Requires that Assent's manager is the default one, and that it covers the data source that Spring Boot's would. */
+/** Requires that Assent's manager is the default one, and that it covers the database that the former default did. */
 final class ManagerCheck implements SmartInitializingSingleton {
+    static final String OWN_MANAGER =
+            "give it a manager of its own with @Bean(defaultCandidate = false), and name that in @Transactional";
     private static final String BEAN = "transactionManager";
     /** These would have created a manager for the primary data source. */
     private static final List<String> CONFIGURATIONS = List.of(
             "org.springframework.boot.autoconfigure.jdbc.DataSourceTransactionManagerAutoConfiguration",
             "org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration");
 
-    private final ListableBeanFactory beans;
+    private final ConfigurableListableBeanFactory beans;
 
-    ManagerCheck(ListableBeanFactory beans) {
+    ManagerCheck(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
     }
 
@@ -36,9 +41,12 @@ final class ManagerCheck implements SmartInitializingSingleton {
         if (!beans.isTypeMatch(BEAN, JtaTransactionManager.class)) {
             throw new IllegalStateException("the bean transactionManager has replaced Assent's manager; remove it");
         }
-        if (beans.getBeanNamesForType(TransactionManagementConfigurer.class).length == 0 && !hasUniqueDefault()) {
-            throw new IllegalStateException("another transaction manager is primary, like Assent's, so @Transactional"
-                    + " would have no default; remove its @Primary");
+        if (beans.getBeanNamesForType(TransactionManagementConfigurer.class).length == 0) {
+            if (!hasUniqueDefault()) {
+                throw new IllegalStateException("another transaction manager is primary, like Assent's, so @Transactional"
+                        + " would have no default; remove its @Primary, and name it wherever a transaction needs it");
+            }
+            requireNoFormerDefault();
         }
         if (hasOtherManagers(beans) || CONFIGURATIONS.stream().noneMatch(beans::containsBean)) {
             return;
@@ -47,8 +55,32 @@ final class ManagerCheck implements SmartInitializingSingleton {
         if (primary != null && !isCovered(primary)) {
             throw new IllegalStateException("the primary data source would have no transaction manager, so a rollback"
                     + " would not undo its writes; move it from assent.excluded-data-sources to assent.data-sources,"
-                    + " or give it a manager of its own and name that manager in @Transactional");
+                    + " or " + OWN_MANAGER);
         }
+    }
+
+    /** Without Assent, an application's only manager runs every transaction that names none. */
+    private void requireNoFormerDefault() {
+        List<String> others = Stream.of(beans.getBeanNamesForType(PlatformTransactionManager.class))
+                .filter(name -> !name.equals(BEAN) && isDefaultCandidate(name)).toList();
+        if (others.size() == 1 && beans.getBean(others.get(0)) instanceof ResourceTransactionManager local
+                && isOutside(local.getResourceFactory())) {
+            throw new IllegalStateException("Assent's transaction manager replaces " + others.get(0) + " as the default,"
+                    + " but does not cover its database, so a rollback would not undo writes there; name the data"
+                    + " source in assent.data-sources and remove " + others.get(0) + ", or declare that bean with"
+                    + " @Bean(defaultCandidate = false) and name it wherever a transaction needs it");
+        }
+    }
+
+    private boolean isDefaultCandidate(String name) {
+        return !(beans.containsBeanDefinition(name) && beans.getBeanDefinition(name) instanceof AbstractBeanDefinition bean)
+                || bean.isAutowireCandidate() && bean.isDefaultCandidate();
+    }
+
+    /** A persistence unit that takes part cannot have a local manager. */
+    private boolean isOutside(Object resource) {
+        return resource instanceof DataSource source ? !isCovered(source)
+                : AssentAutoConfiguration.persistence(beans).isUnit(resource);
     }
 
     private boolean hasUniqueDefault() {

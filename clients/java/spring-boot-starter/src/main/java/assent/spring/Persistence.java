@@ -6,6 +6,10 @@ import java.util.function.Consumer;
 
 /** The JPA side of a transaction. The default methods are those for an application without JPA. */
 interface Persistence extends Snapshot.Listener {
+    default boolean isUnit(Object resource) {
+        return false;
+    }
+
     default boolean hasEnlistedUnits() {
         return false;
     }

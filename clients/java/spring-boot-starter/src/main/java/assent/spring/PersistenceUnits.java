@@ -24,6 +24,7 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -63,6 +64,8 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof LocalContainerEntityManagerFactoryBean && starting.containsKey(bean)) {
             enlisted.add(starting.remove(bean));
+        } else if (bean instanceof EntityManagerFactory factory && enlisted.stream().anyMatch(each -> each.hasCreated(bean))) {
+            return OwnEntityManager.watchAll(factory, beans.getBean(AssentTransactionManager.class));
         }
         return bean;
     }
@@ -110,7 +113,8 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
     /** In a unit that uses JTA, such a manager would silently ignore REQUIRES_NEW and NOT_SUPPORTED. */
     private void requireNoLocalManager(String unit, EntityManagerFactory factory) {
         beans.getBeansOfType(PlatformTransactionManager.class).forEach((name, other) -> {
-            if (other instanceof ResourceTransactionManager local && local.getResourceFactory() == factory) {
+            if (other instanceof ResourceTransactionManager local
+                    && TransactionSynchronizationUtils.sameResourceFactory(local, factory)) {
                 throw new IllegalStateException(unit + " uses Assent's transactions, which the manager " + name
                         + " cannot control; remove that bean and all references to its name");
             }
@@ -127,7 +131,12 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
         return (HAS_HIBERNATE && HibernateEnlister.isHibernate(factory)
                 ? "define it as a LocalContainerEntityManagerFactoryBean on a data source in assent.data-sources"
                 : "configure its provider for JTA with the AssentTransactionManager bean")
-                + ", or give it a manager of its own and name that manager in @Transactional";
+                + ", or " + ManagerCheck.OWN_MANAGER;
+    }
+
+    @Override
+    public boolean isUnit(Object resource) {
+        return resource instanceof EntityManagerFactory;
     }
 
     @Override

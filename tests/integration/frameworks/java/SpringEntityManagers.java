@@ -1,0 +1,97 @@
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Compares what an entity manager of the application's own stores inside a transaction, with and without Assent. */
+final class SpringEntityManagers {
+    /** Each outcome is for an outer transaction that commits, and for one that rolls back. */
+    private record Program(String name, BiConsumer<EntityManager, String> body, String plain, String onePhase,
+            String jta) {
+    }
+
+    private static final String REFUSED = "refused refused";
+    private static final List<Program> PROGRAMS = List.of(
+            new Program("persists in its own transaction",
+                    inOwnTransaction(SpringEntityManagers::persist), "stored stored", REFUSED, REFUSED),
+            new Program("runs an update in its own transaction", inOwnTransaction((entities, id) ->
+                    entities.createNativeQuery("INSERT INTO note VALUES ('" + id + "')").executeUpdate()),
+                    "stored stored", REFUSED, REFUSED),
+            new Program("reads in its own transaction",
+                    inOwnTransaction((entities, id) -> entities.find(SpringApp.Note.class, id)),
+                    "absent absent", "absent absent", "absent absent"),
+            new Program("joins", (entities, id) -> {
+                entities.joinTransaction();
+                persist(entities, id);
+            }, "stored absent", "stored absent", "stored absent"),
+            new Program("persists without a transaction",
+                    SpringEntityManagers::persist, "absent absent", "refused absent", "stored absent"));
+
+    private SpringEntityManagers() {
+    }
+
+    private static void persist(EntityManager entities, String id) {
+        entities.persist(SpringApp.Note.of(id));
+    }
+
+    private static BiConsumer<EntityManager, String> inOwnTransaction(BiConsumer<EntityManager, String> body) {
+        return (entities, id) -> {
+            entities.getTransaction().begin();
+            body.accept(entities, id);
+            entities.getTransaction().commit();
+        };
+    }
+
+    static void run() {
+        LocalContainerEntityManagerFactoryBean plain =
+                SpringApp.newUnit(Bank.POOLS.get("ledger"), Map.of(), SpringApp.Note.class);
+        plain.afterPropertiesSet();
+        PlatformTransactionManager local = new JpaTransactionManager(plain.getObject());
+        try (SpringApp onePhase = new SpringApp().unit("unit", "dataSource", Map::of).start();
+                SpringApp jta = new SpringApp().unit("unit", "dataSource", Map::of).option("--assent.one-phase=false")
+                        .start()) {
+            for (Program program : PROGRAMS) {
+                SpringApp.check("inside a transaction, an entity manager that " + program.name
+                        + " keeps its meaning or is refused", id -> {
+                    Checks.equal(outcomes(program, local, plain.getObject()), program.plain);
+                    Checks.equal(outcomes(program, onePhase.manager(), onePhase.factory("unit")), program.onePhase);
+                    Checks.equal(outcomes(program, jta.manager(), jta.factory("unit")), program.jta);
+                });
+            }
+        } finally {
+            plain.destroy();
+        }
+    }
+
+    private static String outcomes(Program program, PlatformTransactionManager manager, EntityManagerFactory factory)
+            throws Exception {
+        return outcome(program, manager, factory, true) + " " + outcome(program, manager, factory, false);
+    }
+
+    private static String outcome(Program program, PlatformTransactionManager manager, EntityManagerFactory factory,
+            boolean commits) throws Exception {
+        String id = Bank.newId();
+        try {
+            new TransactionTemplate(manager).executeWithoutResult(status -> {
+                try (EntityManager entities = factory.createEntityManager()) {
+                    program.body.accept(entities, id);
+                }
+                if (!commits) {
+                    status.setRollbackOnly();
+                }
+            });
+        } catch (RuntimeException e) {
+            Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> {
+                throw e;
+            });
+            SpringApp.expect(id);
+            return "refused";
+        }
+        return Bank.query("ledger", "SELECT id FROM note WHERE id = '" + id + "'").isEmpty() ? "absent" : "stored";
+    }
+}
