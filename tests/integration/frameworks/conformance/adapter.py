@@ -4,7 +4,8 @@ import asyncio
 import inspect
 import os
 import sys
-from contextlib import ExitStack, contextmanager, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 
 import assent.django
@@ -20,6 +21,7 @@ from bank import DATABASES, LEDGER, WORK
 from dbutils.pooled_db import PooledDB
 from django.conf import settings
 from django.db import IntegrityError, connections, transaction
+from django_observers import around
 from sqlalchemy import event
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
@@ -29,6 +31,7 @@ WITHIN = 600  # A branch that the package leaves prepared outlasts the scenario.
 PARENT = os.getpid()
 loop = asyncio.new_event_loop()
 HOOK_ERROR = ArithmeticError("the hook's own error")
+heard, listeners = [], ExitStack()
 
 
 def failing_hook(*_):
@@ -113,6 +116,14 @@ class Driver:
         raw = self.raw(name)
         (psycopg.Cursor if isinstance(raw, psycopg.Connection) else psycopg2.extensions.cursor)(raw).execute(statement)
 
+    def nested(self, name, statement):
+        with self.raw(name).transaction():
+            self.raw(name).execute(statement)
+
+    def stranger(self, name, statement):
+        with ThreadPoolExecutor() as pool:
+            pool.submit(self.request, name, statement).result()
+
     def call(self, name, method):
         return getattr(self.raw(name), method)(*[True] * (method == "ping"))
 
@@ -145,6 +156,18 @@ class Django(Driver):
 
     def after(self, how):
         transaction.on_commit(failing_hook, using="ledger", robust=how == "robust")
+
+    def listen(self, name):
+        def note(call, original, wrapper):
+            original()
+            heard.extend([call] * (wrapper.alias == name))
+
+        for call in "commit", "rollback":
+            listeners.enter_context(around(type(self.c[name]), call, partial(note, call)))
+
+    def request(self, name, statement):
+        with closing(connections[name]), transaction.atomic(using=name):
+            bank.execute(connections[name], statement)
 
 
 class DjangoSettings(Django):
@@ -191,6 +214,14 @@ class Sqlalchemy(Driver):
 
     def after(self, _):
         event.listen(self.session, "after_commit", failing_hook)
+
+    def listen(self, _):
+        for call in "commit", "rollback":
+            event.listen(self.session, f"after_{call}", lambda _, call=call: heard.append(call))
+
+    def request(self, name, statement):
+        with Session(self.c[name], twophase=True) as session, session.begin():
+            session.connection().exec_driver_sql(statement)
 
 
 class AsyncSqlalchemy(Sqlalchemy):
@@ -245,13 +276,17 @@ class Asyncio(Driver):
     def sql(self, name, statement):
         return self.c[name].execute(statement)
 
+    async def nested(self, name, statement):
+        async with self.c[name].transaction():
+            await self.c[name].execute(statement)
+
     def cancel(self):
         asyncio.current_task().cancel()
         return loop.create_future()
 
 
 def configure(mode):
-    """Returns a new client for the line `open`, `one-phase` or `elsewhere`."""
+    """Returns a new client for the line `open`, or for a mode."""
     database = connections["ledger"].settings_dict["NAME"] = "postgres" if mode == "elsewhere" else "bank"
     bank.LEDGER = LEDGER.replace("/bank", f"/{database}")
     settings.ASSENT["ONE_PHASE"] = mode == "one-phase"
@@ -269,6 +304,16 @@ while (fields := read()) != [""]:
         else:
             PARENT, loop = os.getpid(), asyncio.new_event_loop()
         say("ok", PARENT)
+        continue
+    if fields[0] == "heard":
+        listeners.close()
+        say("+".join(heard) or "nothing")
+        heard.clear()
+        continue
+    if fields[0] == "queried":
+        with answering():
+            for name in driver.c:
+                driver.sql(name, "SELECT count(*) FROM trial")
         continue
     if fields[0] == "open":
         kind, os.environ["PGOPTIONS"] = fields[1:]

@@ -28,37 +28,42 @@ LOG = Path(WORK, "ledger.log")
 #   strings     COMMIT in SQL
 #   statements  all transaction control in SQL
 # A driver with no-calls lacks the methods that the scenarios call. One with no-kills sends the same messages as
-# another. The other traits name optional steps.
+# another. One with only-traits shares its code with another, and runs only the scenarios that ask for a trait. The
+# other traits name optional steps.
 STRICT = "commit methods strings statements"
 DRIVERS = {
     "python": {
-        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills",
+        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills nested",
         "psycopg2+MySQLdb": "commit strings statements bypass fork xa-readers",
         "dbutils": STRICT,
-        "sqlalchemy": f"{STRICT} bypass hook after xa-readers",
-        "django": f"{STRICT} bypass fork after robust xa-readers",
-        "django-settings": f"{STRICT} fork after robust",
+        "sqlalchemy": f"{STRICT} bypass hook after xa-readers nested listen shared",
+        "django": f"{STRICT} bypass fork after robust xa-readers nested listen",
+        "django-settings": f"{STRICT} fork after robust nested listen shared queried",
         "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills no-snapshots",
         "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills no-snapshots",
-        "psycopg-async": f"{STRICT} cancel only-postgresql",
-        "asyncpg": "cancel only-postgresql no-calls",
+        "psycopg-async": f"{STRICT} cancel only-postgresql nested",
+        "asyncpg": "cancel only-postgresql no-calls nested",
     },
     "nodejs": {
         "pools": f"{STRICT} cancel one-phase-kills",
         "clients": f"{STRICT} bypass cancel",
-        "knex": f"{STRICT} cancel",
-        "typeorm": f"{STRICT} cancel hook after no-kills",
-        "sequelize+adopted": f"{STRICT} native after no-kills",
+        "knex": f"{STRICT} cancel nested",
+        "typeorm": f"{STRICT} cancel hook after no-kills nested listen shared",
+        "sequelize+adopted": f"{STRICT} native after no-kills nested shared ambient",
     },
     "go": {"stdlib": "cancel one-phase-kills", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
-    "java": {"jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere"},
+    "java": {
+        "jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere id",
+        "spring": "only-traits listen entity sequence replica read-only queried",
+    },
 }
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
             "nodejs": "id probe one-phase quiet schema elsewhere xa-readers",
-            "go": "probe one-phase native quiet elsewhere schema xa-readers", "java": "id"}
+            "go": "probe one-phase native quiet elsewhere schema xa-readers", "java": ""}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
-MODES = ["one-phase", "elsewhere"]  # These steps precede the block, and need the trait of the same name.
+# These steps precede the block, and need the trait of the same name.
+MODES = ["one-phase", "elsewhere", "shared", "ambient", "replica", "read-only", "queried"]
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
 
 relay = Relay()
@@ -147,12 +152,14 @@ class Trial:
     def __init__(self, adapter, driver, traits):
         self.adapter, self.driver, self.traits = adapter, driver, traits
         self.databases = ["ledger"] if "only-postgresql" in traits else DATABASES
-        self.chosen = None
+        self.chosen, self.listens = None, False
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
 
     def applies(self, steps):
         words = [[*step.split(), ""][:2] for step in steps]
+        if "only-traits" in self.traits and not any(verb in ["needs", *MODES] for verb, _ in words):
+            return False
         return all((verb != "needs" or word in self.traits) and (verb != "call" or "no-calls" not in self.traits)
                    and (verb != "kill" or "no-kills" not in self.traits)
                    and (verb != "snapshot" or "no-snapshots" not in self.traits)
@@ -202,9 +209,18 @@ class Trial:
             self.step("sql", name, f"SELECT (SELECT {count} UNION SELECT count(*) FROM trial WHERE id = 'other-{id}')")
         self.expect(["ok" if count == "1" else "error"], "get", f"dc1/trial/{id}")
 
+    def commits_alone(self, verb, name):
+        """Another session must see the step's write while the block is still open."""
+        row = f"other-{self.id}"
+        count = "SELECT n FROM trial_counter" if verb == "sequence" else f"SELECT count(*) FROM trial WHERE id = '{row}'"
+        before = query(name, count)
+        self.expect(["ok"], verb, name, f"INSERT INTO trial VALUES ('{row}')")
+        if query(name, count) == before:
+            self.faults.append(f"the {verb} has not committed")
+
     def step(self, verb, *rest):
         match verb:
-            case "needs" | "open" | "kill" | "one-phase" | "elsewhere" | "down" | "snapshot":
+            case _ if verb in ["needs", "open", "kill", "down", "snapshot", *MODES]:
                 pass
             case "commit":
                 txn = db.txn().put(f"dc1/trial/{rest[0]}", "")
@@ -221,9 +237,14 @@ class Trial:
                 for name in self.databases:
                     self.step("row", name)
                 self.step("put")
-            case "row":
-                self.expect(["ok"], "sql", *rest, f"INSERT INTO trial VALUES ('{self.id}')")
+            case "row" | "nested" | "entity":
+                text = self.id if verb == "entity" else f"INSERT INTO trial VALUES ('{self.id}')"
+                self.expect(["ok"], "sql" if verb == "row" else verb, *rest, text)
                 self.written.add((*rest, self.id))
+            case "stranger" | "sequence":
+                self.commits_alone(verb, *rest)
+            case "listen":
+                self.listens = self.expect(["ok"], verb, *rest) == "ok"
             case "use":
                 self.expect(["ok"], "sql", *rest, "USE trial_schema")
                 self.adapter.opened = None
@@ -282,6 +303,8 @@ class Trial:
             self.compare(self.written if committed else set())
         if relay.commits:
             self.check_requests(answer, committed)
+        if self.listens:
+            self.expect(["commit" if committed else "rollback"], "heard")
 
     def check_requests(self, answer, committed):
         (id, age), *retries = relay.commits

@@ -1,40 +1,63 @@
 import assent.client.Snapshot;
+import assent.jta.AssentTransactionManager;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.Synchronization;
 import jakarta.transaction.SystemException;
+import java.io.PrintStream;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Scanner;
+import java.util.Set;
 import org.postgresql.PGConnection;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /** The adapter for the conformance suite. ../conformance/README.md describes the protocol. */
 public record Adapter(boolean isAfter) implements Synchronization {
     private static final Scanner LINES = new Scanner(System.in);
+    private static final PrintStream ANSWERS = System.out;
+    private static final Set<String> MODES = new HashSet<>();
+    static final List<String> HEARD = new ArrayList<>();
     private static Bank bank;
+    /** This is null until the driver "spring" is opened, which is the last one. */
+    private static SpringAdapter spring;
 
     public static void main(String[] args) throws Exception {
+        System.setOut(System.err); // Spring's libraries print notices.
         Bank.POOLS.values().forEach(pool -> pool.setMaximumPoolSize(1));
         while (LINES.hasNextLine()) {
             String[] fields = read();
             switch (fields[0]) {
-                case "open" -> open(fields[2]);
+                case "begin" -> HEARD.clear();
+                case "open" -> open(fields[1], fields[2]);
                 case "one-phase" -> bank.manager.setOnePhase(true);
                 case "elsewhere" -> {
                     PGSimpleDataSource other = new PGSimpleDataSource();
                     other.setUrl(Bank.POOLS.get("ledger").getJdbcUrl().replace("/bank", "/postgres"));
                     bank.sources.put("ledger", bank.manager.dataSource("ledger", other));
                 }
-                default -> { }
+                default -> MODES.add(fields[0]);
             }
-            String answer = fields[0].equals("begin") ? transaction() : fields[0].equals("snapshot") ? snapshot() : "ok";
-            System.out.println(answer.replace('\n', ' '));
+            String answer = switch (fields[0]) {
+                case "begin" -> spring == null ? transaction() : spring.transaction();
+                case "snapshot" -> spring == null ? snapshot() : spring.snapshot();
+                case "heard" -> HEARD.isEmpty() ? "nothing" : String.join("+", HEARD);
+                default -> "ok";
+            };
+            ANSWERS.println(answer.replace('\n', ' '));
         }
         System.exit(0);
     }
 
-    private static void open(String options) throws SQLException {
+    private static void open(String driver, String options) throws SQLException {
+        MODES.clear();
+        if (driver.equals("spring") && spring == null) {
+            Bank.POOLS.values().forEach(pool -> pool.setMaximumPoolSize(2));
+            spring = new SpringAdapter(MODES);
+        }
         bank = new Bank(Bank.CLIENT, Duration.ofMinutes(10));
         for (String name : Bank.POOLS.keySet()) {
             bank.sql(name, !name.equals("ledger") ? "USE bank"
@@ -80,8 +103,8 @@ public record Adapter(boolean isAfter) implements Synchronization {
     }
 
     /** Returns the step that ends the block. */
-    private static String block() {
-        System.out.println("ok");
+    static String block() {
+        ANSWERS.println("ok");
         while (true) {
             String[] fields = read();
             if (fields.length == 1) {
@@ -89,20 +112,24 @@ public record Adapter(boolean isAfter) implements Synchronization {
             }
             try {
                 step(fields[0], fields[1], fields[fields.length - 1]);
-                System.out.println("ok");
+                ANSWERS.println("ok");
             } catch (SQLException e) {
-                System.out.println("error " + e.toString().replace('\n', ' '));
+                ANSWERS.println("error " + e.toString().replace('\n', ' '));
             }
         }
     }
 
     private static void step(String verb, String name, String text) throws SQLException {
+        if (spring != null && spring.step(verb, name, text)) {
+            return;
+        }
+        AssentTransactionManager manager = spring == null ? bank.manager : spring.manager();
         switch (verb.equals("call") ? text : verb) {
-            case "put" -> bank.manager.operations().put(name, "");
+            case "put" -> manager.operations().put(name, "");
             case "get" -> Snapshot.current().orElseThrow().get(name).orElseThrow(SQLException::new);
-            case "check" -> bank.manager.operations().checkValue(name, "");
-            case "id" -> bank.manager.setTransactionId(name);
-            case "after" -> bank.manager.registerInterposedSynchronization(new Adapter(true));
+            case "check" -> manager.operations().checkValue(name, "");
+            case "id" -> manager.setTransactionId(name);
+            case "after" -> manager.registerInterposedSynchronization(new Adapter(true));
             case "commit" -> bank.sources.get(name).getConnection().commit();
             case "rollback" -> bank.sources.get(name).getConnection().rollback();
             case "ping" -> bank.sources.get(name).getConnection().isValid(0);

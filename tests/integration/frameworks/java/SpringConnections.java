@@ -46,31 +46,30 @@ final class SpringConnections {
     static void run() {
         SpringConnections checks = new SpringConnections();
         SpringApp app = checks.app;
-        app.named("replicated", "ledger", () -> lazy(server("primary"), server("replica")));
         app.named("primary", "ledger", () -> server("primary"));
         app.named("twice", "ledger", () -> lazy(app.source("primary"), server("replica")));
         app.excluded("excluded", () -> lazy(app.source("primary"), server("replica")));
         app.excluded("transparent",
                 () -> new TransparentRouter(Map.of("ledger", app.source("dataSource"), "shop", app.source("shop"))));
-        try (SpringApp started = app.start()) {
+        app.start();
+        try (app) {
             checks.routes();
             checks.ownConnections();
             checks.failingHook();
-            sequence(started, "with");
         }
         try (SpringApp started = new SpringApp().option("--assent.one-phase=false").start()) {
-            sequence(started, "without");
+            sequence(started);
             SpringApp.check("without one-phase, a direct connection that turns auto-commit off stays in the transaction",
                     id -> started.commit(() -> insert(started.source("shop"), false, id).close()), "shop");
         }
         unknownOutcome();
     }
 
-    private static DataSource server(String name) {
+    static DataSource server(String name) {
         return new DriverManagerDataSource(Bank.POOLS.get("ledger").getJdbcUrl() + "&ApplicationName=" + name);
     }
 
-    private static DataSource lazy(DataSource primary, DataSource replica) {
+    static DataSource lazy(DataSource primary, DataSource replica) {
         LazyConnectionDataSourceProxy proxy = new LazyConnectionDataSourceProxy(primary);
         proxy.setReadOnlyDataSource(replica);
         return proxy;
@@ -84,7 +83,7 @@ final class SpringConnections {
     }
 
     private void routes() {
-        for (String bean : List.of("replicated", "twice", "excluded")) {
+        for (String bean : List.of("twice", "excluded")) {
             SpringApp.check(bean + ": only a read-only transaction uses the replica", id -> {
                 Checks.Body readOnly = () -> {
                     app.jdbc(bean).execute("SET LOCAL trial.scope = ' in one transaction'");
@@ -114,8 +113,8 @@ final class SpringConnections {
     }
 
     /** Spring Batch takes its ids in MySQL from this class, which commits on a connection of its own. */
-    private static void sequence(SpringApp app, String setting) {
-        SpringApp.check(setting + " one-phase, a sequence in a table commits by itself", id -> {
+    private static void sequence(SpringApp app) {
+        SpringApp.check("without one-phase, a sequence in a table commits by itself", id -> {
             app.jdbc("shop").execute("CREATE OR REPLACE TABLE counter AS SELECT 0 AS n");
             MySQLMaxValueIncrementer sequence = new MySQLMaxValueIncrementer(app.source("shop"), "counter", "n");
             Checks.Body work = () -> {

@@ -1,4 +1,3 @@
-import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NOT_SUPPORTED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_SUPPORTS;
 
 import assent.client.AssentClient;
@@ -59,18 +58,15 @@ final class SpringSnapshots {
 
     private void spring() {
         DataSource ledger = app.source("dataSource");
-        for (int propagation : new int[] {PROPAGATION_SUPPORTS, PROPAGATION_NOT_SUPPORTED}) {
-            SpringApp.check("a snapshot after a query reads at its point, with the propagation " + propagation,
-                    id -> SpringApp.in(app.manager(), propagation, false, () -> {
-                        sees(id, 0, "dataSource");
-                        inSnapshot(ledger, id, () -> {
-                            sees(id, 0, "dataSource", "shop");
-                            app.read(() -> sees(id, 0, "dataSource", "shop"));
-                            Checks.equal(app.entities("unit").find(SpringApp.Note.class, id), null);
-                        });
-                        sees(id, 1, "dataSource", "shop");
-                    }), "ledger", "shop");
-        }
+        SpringApp.check("a method's transactions and entities are at the point only during its snapshot",
+                id -> SpringApp.in(app.manager(), PROPAGATION_SUPPORTS, false, () -> {
+                    sees(id, 0, "dataSource");
+                    inSnapshot(ledger, id, () -> {
+                        app.read(() -> sees(id, 0, "dataSource", "shop"));
+                        Checks.equal(app.entities("unit").find(SpringApp.Note.class, id), null);
+                    });
+                    sees(id, 1, "dataSource", "shop");
+                }), "ledger", "shop");
         SpringApp.check("a snapshot does not show an entity that the request has loaded before", id -> {
             EntityManagerFactory factory = app.beans.getBean("unit", EntityManagerFactory.class);
             app.write("dataSource", id);

@@ -113,8 +113,8 @@ final class SpringUnits {
                 "hibernate.boot.allow_jdbc_metadata_access", false));
         try (SpringApp started = app.start()) {
             SpringApp.Router router = (SpringApp.Router) started.source("router");
-            SpringApp.check("a unit with a provider for tenants takes part, and releases its connections in time", id -> {
-                commitsAndRollsBack(app, "tenants", id);
+            SpringApp.check("a unit with a provider for tenants releases its connections in time", id -> {
+                app.commit(() -> transfer(app, "tenants", id));
                 Checks.equal(tenants.unreleased, 0);
             }, "ledger", "shop");
             // See https://github.com/apache/incubator-seata/issues/1792.

@@ -1,14 +1,22 @@
 // The adapter for the conformance suite. ../conformance/README.md describes the protocol.
+import { AsyncResource } from "node:async_hooks";
 import { createInterface } from "node:readline";
 
-import { afterCommit, close, nested, newClient, open, sql, subscribe } from "./harness.mjs";
+import { afterCommit, close, nested, newClient, open, sql, subscribe, withNamespace } from "./harness.mjs";
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const read = async () => (await lines.next()).value?.replaceAll("\\n", "\n").split("\t");
 const say = (word, error = "") => console.log(word, JSON.stringify(String(error)), error.id);
 const hookError = new Error("the hook's own error");
 let sources = {};
-let db, kind, adopted;
+let db, kind, adopted, mode;
+const heard = [];
+/** A queue that restores each caller's context runs another request's work like this. */
+const inOtherRequest = AsyncResource.bind((work) => work());
+
+function inSavepoint(handle, work) {
+  return handle.afterCommit ? handle.sequelize.transaction({ transaction: handle }, work) : handle.transaction(work);
+}
 
 function answerTo(error) {
   if (error === hookError) return "hook-error";
@@ -18,7 +26,13 @@ function answerTo(error) {
 
 async function block(controller, connections, txn) {
   const steps = {
-    sql: (name, statement) => sql(connections[name], statement),
+    sql: (name, statement) => (mode === "ambient" ? sources[name].query(statement) : sql(connections[name], statement)),
+    nested: (name, statement) => inSavepoint(connections[name], (handle) => sql(handle, statement)),
+    stranger: (name, statement) => inOtherRequest(() => sources[name].transaction((handle) => sql(handle, statement))),
+    listen(name) {
+      subscribe(connections[name], "afterTransactionCommit", () => heard.push("commit"));
+      subscribe(connections[name], "afterTransactionRollback", () => heard.push("rollback"));
+    },
     bypass: (name, statement) => sql(sources[name], statement),
     // A client of node-postgres has no such methods, so applications send the statement.
     call: (name, method) => (method in connections[name] ? connections[name][method]() : steps.sql(name, method)),
@@ -46,23 +60,31 @@ async function block(controller, connections, txn) {
 
 function begin() {
   const controller = new AbortController();
-  if (adopted) return nested(sources, (handles) => block(controller, handles, db.txnOf(handles.ledger)));
+  if (adopted && mode !== "ambient")
+    return nested(sources, (handles) => block(controller, handles, db.txnOf(handles.ledger)));
   return db.atomic(sources, block.bind(null, controller), { withinMs: 600_000, signal: controller.signal });
 }
 
 for (let fields; (fields = await read()); ) {
   const [verb, driver, options] = fields;
   if (verb === "begin" || verb === "snapshot") {
-    await (verb === "begin" ? begin() : db.snapshot(sources, block.bind(null, null))).then(
+    const run = () => (verb === "begin" ? begin() : db.snapshot(sources, block.bind(null, null)));
+    await (mode === "ambient" ? withNamespace(run) : run()).then(
       () => say("committed"),
       (error) => say(answerTo(error), error),
     );
     continue;
   }
+  if (verb === "heard") {
+    say(heard.splice(0).join("+") || "nothing");
+    continue;
+  }
+  mode = verb;
   if (verb === "open") [process.env.PGOPTIONS, kind, adopted] = [options, ...driver.split("+")];
   if (verb !== "one-phase") {
     close(sources).catch(() => {}); // If a scenario has ended a connection, older versions of pg never finish this.
-    sources = await open(kind, (name) => verb === "elsewhere" && name === "ledger" && { database: "postgres" });
+    const elsewhere = (name) => verb === "elsewhere" && name === "ledger" && { database: "postgres" };
+    sources = await open(kind, verb === "shared" ? () => ({ poolSize: 2 }) : elsewhere);
   }
   db = newClient(verb === "one-phase" || adopted !== undefined);
   if (adopted) db.adopt(sources);

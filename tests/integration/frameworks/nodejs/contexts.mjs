@@ -1,13 +1,13 @@
 // Tests of which transaction or snapshot a piece of code belongs to.
 import assert from "node:assert/strict";
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { AsyncResource } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 
 import { Client } from "assent-client";
 import { Sequelize } from "sequelize";
 
-import { NAMES, PATIENT_MS, close, open, sql } from "./harness.mjs";
+import { NAMES, PATIENT_MS, close, open, sql, withNamespace } from "./harness.mjs";
 
 const ORMS = ["typeorm", "typeorm03", "sequelize"];
 const failure = new Error("injected");
@@ -36,27 +36,13 @@ function testWith(kinds, name, body, options = {}) {
   }
 }
 
-/** Runs the work with Sequelize's CLS. */
-async function withNamespace(work) {
-  const storage = new AsyncLocalStorage();
-  Sequelize.useCLS({
-    bind() {},
-    run: (body) => storage.run(new Map(storage.getStore()), body),
-    get: (key) => storage.getStore()?.get(key),
-    set: (key, value) => storage.getStore().set(key, value),
-  });
-  await work().finally(() => delete Sequelize._cls);
-}
-
 testWith(ORMS, "a context that a library restores is honoured", async ({ ledger, shop }, id) => {
-  const unrelated = AsyncResource.bind(() => shop.transaction((handle) => save(handle, `${id}-unrelated`)));
   const transfer = ledger.transaction(async () => {
-    await unrelated();
     await inTimer(AsyncResource.bind(() => shop.transaction((handle) => save(handle, id))));
     throw failure;
   });
   await assert.rejects(transfer, failure);
-  assert.deepEqual([await placesOf(id), await placesOf(`${id}-unrelated`)], [[], ["shop"]]);
+  assert.deepEqual(await placesOf(id), []);
 });
 
 testWith(["sequelize"], "timers, ticks and microtasks carry no context", async ({ ledger, shop }, id) => {

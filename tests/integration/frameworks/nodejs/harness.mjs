@@ -1,4 +1,6 @@
 // Connections to the test's servers, and wrappers that inject a fault at any statement or HTTP request.
+import { AsyncLocalStorage } from "node:async_hooks";
+
 import { Client } from "assent-client";
 import mysql from "mysql2";
 import pg from "pg";
@@ -96,6 +98,19 @@ export function nested(sources, block, handles = {}) {
   return name
     ? sources[name].transaction((handle) => nested(sources, block, { ...handles, [name]: handle }))
     : block(handles);
+}
+
+/** Runs the work with Sequelize's CLS. */
+export async function withNamespace(work) {
+  const { Sequelize } = await import("sequelize");
+  const storage = new AsyncLocalStorage();
+  Sequelize.useCLS({
+    bind() {},
+    run: (body) => storage.run(new Map(storage.getStore()), body),
+    get: (key) => storage.getStore()?.get(key),
+    set: (key, value) => storage.getStore().set(key, value),
+  });
+  await work().finally(() => delete Sequelize._cls);
 }
 
 export function insert(connection, id) {
