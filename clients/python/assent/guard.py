@@ -62,6 +62,8 @@ def screened(base: Any) -> type:
                 return getattr(base, name)(self, *arguments, **options)
             query = arguments[0] if arguments else options.get(keyword, "")
             guard.check(query if type(query) is str else text_of(query, self))
+            if guard.before is not None:
+                guard.before(text_of(query, self), arguments[1] if arguments[1:] else options.get("params", options.get("vars")))
             try:
                 return getattr(base, name)(self, *arguments, **options)
             finally:
@@ -88,6 +90,8 @@ def restore(attributes: dict[str, Any], new: dict[str, object], old: dict[str, o
 
 
 class Guard:
+    before: Callable[[str, object], None] | None = None  # It gets the text and the parameters of each checked statement.
+
     def __init__(self, database: str) -> None:
         self.database = database
         self.violation: Exception | None = None

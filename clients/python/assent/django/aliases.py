@@ -20,6 +20,7 @@ from . import shortcut
 from .checks import check_driver
 from .config import config
 from .lazy_guard import LazyGuard
+from .local_settings import LocalSettings
 from .outermost import Method
 from .wrappers import Wrapper, connect
 
@@ -120,6 +121,11 @@ class PostgresqlAlias(Alias):
             enter(frame.block)
             frame.library_hooks = len(self.wrapper.run_on_commit)
         self.guard.begin()
+        if frame.group.frames:  # The block is inside one of another alias.
+            self.guard.before = LocalSettings(self.guard, self.driver, self.wrapper, self.frames, self.accepts_work).before
+
+    def accepts_work(self) -> bool:
+        return bool(self.group and self.group.frames) and self.guard.session.transaction_status != postgresql.FAILED
 
     def has_failed(self) -> bool:
         self.guard.observe()

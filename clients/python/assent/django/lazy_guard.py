@@ -32,6 +32,7 @@ class LazyGuard(Guard):
 
     def begin(self) -> None:
         self.is_alone, self.has_begun, self.committed_early, self.violation = True, False, False, None
+        self.before = None
         self.replace_all(self.driver, self.methods)
         self.screen(self.driver)
 

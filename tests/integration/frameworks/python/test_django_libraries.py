@@ -6,6 +6,7 @@ import subprocess
 import sys
 from contextlib import closing, contextmanager, nullcontext, suppress
 from pathlib import Path
+from typing import ClassVar
 from unittest import mock
 
 import assent.django
@@ -303,9 +304,71 @@ class Driver(Blocks):
             connections["ledger"].close_if_unusable_or_obsolete()
 
 
+class LocalSettings(Case):
+    SHOW = ("SELECT current_setting('search_path'), current_user, current_setting('TimeZone'), "
+            "coalesce(current_setting('my.tenant', true), '')")
+    FIRST_BLOCKS: ClassVar = [
+        [("SET LOCAL search_path = north; /* ; */ set local \"my\".Tenant TO 'a;b'", None)],
+        [("SET LOCAL SCHEMA 'north'; SET LOCAL TIME ZONE 'Asia/Tokyo'; SET LOCAL ROLE \"trial's tenant\"", None)],
+        [("SELECT pg_catalog.set_config('my.tenant', concat('a', ','), true), 'set_config(x, y, true)'", None)],
+        [("SELECT %s, set_config(%s, %s, %s)", [1, "search_path", "north", True])],
+        [("SELECT set_config(%(name)s::text, 'north', 't')", {"name": "my.tenant"})],
+        [("DO $$ BEGIN SET LOCAL my.tenant = 'north'; END $$", None)],
+        [("SET my.tenant = 'kept'", None), ("SET LOCAL my.tenant = 'a'", None), ("SET LOCAL my.tenant = 'b'", None)],
+        [("SET LOCAL my.tenant = 'a'", None), ("SELECT set_config('my.tenant', 'kept', false)", None)],
+        [("SET LOCAL my.tenant = 'a'", None), ("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", None)],
+        [("SET LOCAL my.tenant = 'a'", None), ("SET LOCAL no_such_setting = 1", None)],
+    ]
+
+    def in_block(self):
+        with atomic("ledger"):
+            return sql("ledger", self.SHOW)
+
+    def in_server_cursor(self):
+        with connections["ledger"].chunked_cursor() as cursor:
+            cursor.execute(self.SHOW)
+            return cursor.fetchall()
+
+    def observe(self, outer, statements, later):
+        with outer:
+            with suppress(DatabaseError), atomic("ledger"), connections["ledger"].cursor() as cursor:
+                for statement in statements:
+                    cursor.execute(*statement)
+                inside = self.in_block()
+                self.assertEqual(self.in_block(), inside)
+            seen = later()
+        seen += sql("ledger", self.SHOW)
+        sql("ledger", "RESET my.tenant")
+        return seen
+
+    def test_a_local_setting_ends_with_its_inner_block(self):
+        for statements in self.FIRST_BLOCKS:
+            for later in self.in_block, self.in_server_cursor, lambda: sql("ledger", self.SHOW):
+                self.assertEqual(self.observe(atomic("shop"), statements, later),
+                                 self.observe(nullcontext(), statements, later), statements)
+
+    def test_a_local_setting_lasts_for_the_blocks_inside_its_own(self):
+        with atomic("shop"), atomic("ledger"):
+            sql("ledger", "SET LOCAL my.tenant = 'north'")
+            with atomic("shop"):
+                self.in_block()
+            self.assertEqual(self.in_block()[0][-1], "north")
+
+    def test_a_setting_whose_name_is_unknown_allows_no_later_statement(self):
+        for later in list, self.in_block:
+            refusal = nullcontext() if later is list else self.assertRaisesRegex(RuntimeError, "cannot restore")
+            with refusal, atomic("shop"):
+                with atomic("ledger"):
+                    sql("ledger", insert(self.fresh()))
+                    sql("ledger", "SELECT set_config('my.' || 'tenant', 'north', true)")
+                with suppress(RuntimeError):
+                    later()
+            self.assertEqual(places(self.id_), ["ledger"] * (later is list))
+
+
 class Psycopg2(Case):
     def test_psycopg_2_is_guarded_in_the_same_way(self):
         program = "import sys, unittest, bank; sys.modules['psycopg'] = None; unittest.main('test_django_libraries')"
-        done = subprocess.run([sys.executable, "-B", "-c", program, "Driver"], cwd=os.path.dirname(__file__), text=True,
-                              capture_output=True, check=False)
+        done = subprocess.run([sys.executable, "-B", "-c", program, "Driver", "LocalSettings"], text=True,
+                              cwd=os.path.dirname(__file__), capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
