@@ -64,7 +64,7 @@ async def read_at_point(client: AsyncClient, connections: Mapping[str, AsyncConn
                     check = point["databases"][reader.database]["check"]
                     if await uninterrupted(reader.ask(f"SELECT EXISTS ({check})::text")) != "true":
                         raise wrong_server(reader.database)
-                with at_point({database: [connection] for database, connection in connections.items()}):
+                with at_point(point, {database: [connection] for database, connection in connections.items()}):
                     yield AsyncSnapshot(client, int(point["timestamp"]))
                 for reader in readers:
                     try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Callable, Iterator, Mapping
+from typing import Any, Callable, Iterator, Mapping
 
 from .drivers import Connection
 
@@ -17,14 +17,17 @@ READ = re.compile(r"(?:[\s(]|--.*\n|/\*(?:[^*]|\*(?!/))*\*/)*(?:SELECT|WITH|TABL
 ABOUT_SERVER = re.compile(r"\s*SELECT\s+(?:VERSION\(\)|@@|[\w\s,]+\bFROM\s+(?:pg_type\b|information_schema\.))", re.I)
 
 scopes: ContextVar[tuple[Readers, ...]] = ContextVar("assent_points", default=())
+server_checks: dict[str, str] = {}
+"""For each participant, the query of its latest point that returns a row only in the participant's server."""
 observers: list[Callable[[Connection], None]] = []
 """These functions get each connection whose snapshot has begun."""
 
 
 @contextmanager
-def at_point(readers: Mapping[str, list[Connection]]) -> Iterator[None]:
+def at_point(point: Mapping[str, Any], readers: Mapping[str, list[Connection]]) -> Iterator[None]:
     """A task that the block starts inherits the scope, so the scope is emptied at the end instead of removed."""
     scope = dict(readers)
+    server_checks.update({database: point["databases"][database]["check"] for database in scope})
     scopes.set((*filter(None, scopes.get()), scope))
     try:
         for observer in observers:

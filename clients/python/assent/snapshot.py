@@ -144,7 +144,7 @@ def read_at_point(client: Client, connections: Mapping[str, Connection], limit: 
                 if not reader.has_rows(point["databases"][reader.database]["check"]):
                     raise wrong_server(reader.database)
                 reader.has_rows(MARK)
-            with at_point({reader.database: [reader.given, reader.connection] for reader in readers}):
+            with at_point(point, {reader.database: [reader.given, reader.connection] for reader in readers}):
                 yield Snapshot(client, int(point["timestamp"]))
             for reader in readers:
                 reader.verify()

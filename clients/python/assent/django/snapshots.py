@@ -12,14 +12,15 @@ from django.db import connections
 from django.db.backends.signals import connection_created
 
 from ..client import Client
-from ..points import is_read, open_points, outside_snapshot, scopes
+from ..points import is_read, open_points, outside_snapshot, scopes, server_checks
 from ..snapshot import Snapshot
 from .block import Blocks
 from .config import config, named_aliases
 from .wrappers import Wrapper, in_test_case
 
 ADDRESS_OPTIONS = ("service", "read_default_file", "unix_socket")
-IS_REPLICA = {"postgresql": "SELECT pg_catalog.pg_is_in_recovery()", "mysql": "SELECT @@read_only + 0"}
+DATABASE_NAME = {"postgresql": "pg_catalog.current_database()", "mysql": "DATABASE()"}
+IS_REPLICA = {"postgresql": "pg_catalog.pg_is_in_recovery()", "mysql": "@@read_only + 0"}
 
 
 @contextmanager
@@ -77,25 +78,35 @@ def check_read(execute: Callable[..., Any], statement: Any, parameters: Any, man
     return execute(statement, parameters, many, context)
 
 
+def leads_to(wrapper: Wrapper, database: str) -> bool:
+    """Whether an alias leads to a participant's database, or to a replica of it."""
+    aliases = getattr(settings, "ASSENT", {}).get("DATABASES", {})
+    return any(wrapper.alias == alias or is_copy(wrapper, connections[alias], server_checks[database])
+               for alias in {aliases.get(database), named_aliases.get(database)} - {None})
+
+
+def ask(wrapper: Wrapper, columns: str) -> Any:
+    wrapper.ensure_connection()
+    with wrapper.wrap_database_errors, closing(wrapper.connection.cursor()) as cursor:
+        cursor.execute(f"SELECT {columns}")
+        return cursor.fetchone()
+
+
+def name_of(wrapper: Wrapper) -> object:
+    return wrapper.settings_dict["NAME"] or ask(wrapper, DATABASE_NAME[wrapper.vendor])[0]
+
+
 def address_of(wrapper: Wrapper) -> list[object]:
     given = wrapper.settings_dict
     return [given["HOST"], str(given["PORT"]), *map(given["OPTIONS"].get, ADDRESS_OPTIONS)]
 
 
-def leads_to(wrapper: Wrapper, database: str) -> bool:
-    """Whether an alias leads to a participant's database, or to a replica of it."""
-    aliases = getattr(settings, "ASSENT", {}).get("DATABASES", {})
-    return any(wrapper.alias == alias or is_copy(wrapper, connections[alias])
-               for alias in {aliases.get(database), named_aliases.get(database)} - {None})
-
-
-def is_copy(wrapper: Wrapper, original: Wrapper) -> bool:
+def is_copy(wrapper: Wrapper, original: Wrapper, check: str) -> bool:
+    """A server can have several addresses. In PostgreSQL, the check also finds a database that a pooler has renamed."""
     if wrapper.settings_dict["TEST"]["MIRROR"] == original.alias:
         return True
-    if (wrapper.vendor, wrapper.settings_dict["NAME"]) != (original.vendor, original.settings_dict["NAME"]):
+    if wrapper.vendor != original.vendor:
         return False
-    if address_of(wrapper) == address_of(original):
-        return True
-    with wrapper.wrap_database_errors, closing(wrapper.connection.cursor()) as cursor:
-        cursor.execute(IS_REPLICA[wrapper.vendor])
-        return bool(cursor.fetchone()[0])
+    if name_of(wrapper) != name_of(original):
+        return wrapper.vendor == "postgresql" and any(ask(wrapper, f"EXISTS ({check})"))
+    return address_of(wrapper) == address_of(original) or any(ask(wrapper, f"EXISTS ({check}), {IS_REPLICA[wrapper.vendor]}"))

@@ -1,12 +1,14 @@
 """Inside a snapshot, a read through an ORM is at the point, or it fails."""
 
 import asyncio
-from contextlib import closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, nullcontext
+from contextvars import copy_context
 
 import assent.django
 import assent.sqlalchemy
 from asgiref.sync import async_to_sync
-from bank import DATABASES, DEADLINE, DRIVERS, GATEWAY, LEDGER, Case, async_engine, connect, db, engine, insert, places
+from bank import DATABASES, DEADLINE, DRIVERS, GATEWAY, LEDGER, WORK, Case, async_engine, connect, db, engine, insert, places
 from django.db import connections
 from django_observers import Cache, Item
 from psycopg import AsyncConnection
@@ -52,6 +54,27 @@ class Django(Snapshots):
             for name in DATABASES[2:]:
                 self.assertTrue(Item.objects.using(name).filter(id=self.commit()).exists())
         self.assertTrue(Item.objects.using("plain-ledger").exists())
+
+    def test_an_alias_with_another_address_of_the_same_database_cannot_read(self):
+        others = {"ledger": {"HOST": f"{WORK}/ledger/."}, "shop": {"NAME": "bank", "HOST": f"{WORK}/shop/socket"}}
+        unrelated = {"ledger": {"NAME": "postgres"}, "shop": {"NAME": "information_schema"}}
+        with assent.django.snapshot():
+            for name in others:
+                for changes in others[name], unrelated[name]:
+                    refusal = self.assertRaisesRegex(RuntimeError, NOT_AT_POINT) if changes is others[name] else nullcontext()
+                    with closing(connections[f"plain-{name}"].copy()) as other, refusal:
+                        other.settings_dict.update(changes)
+                        other.cursor().execute("SELECT 1")
+
+    def test_another_thread_is_inside_the_snapshot_only_if_it_has_the_context(self):
+        def read():
+            with closing(connections["ledger"]):
+                return Item.objects.using("ledger").filter(id=self.id_).count()
+
+        with assent.django.snapshot(), ThreadPoolExecutor() as pool:
+            self.commit()
+            self.assertRaisesRegex(RuntimeError, NOT_AT_POINT, pool.submit(copy_context().run, read).result)
+            self.assertEqual(pool.submit(read).result(), 1)
 
     def test_the_orm_cannot_read_inside_a_snapshot_of_other_connections(self):
         async def read():
