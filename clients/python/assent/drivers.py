@@ -16,6 +16,8 @@ Connection = Any
 """A connection of psycopg 2 or 3, PyMySQL or mysqlclient."""
 UNNAMED = Branch("", ["BEGIN"], [])
 """Stands for a PostgreSQL branch until it has to be prepared."""
+NO_RECONNECTION: dict[str, object] = {"_transaction": True, "_failures": ()}
+"""DBUtils would answer many errors with a new connection, and it has no public way to suspend that."""
 
 driver_classes: WeakSet[type] = WeakSet()
 """The classes whose connections are known to be no wrappers, which takes a cursor to find out."""
@@ -58,6 +60,17 @@ def driver_connection(connection: Connection) -> Connection:
         if (driver := getattr(cursor, "connection", None)) is connection:
             driver_classes.add(type(connection))
         return connection if driver is None else driver
+
+
+def steady_connection(connection: Connection) -> Connection | None:
+    """Returns the object of DBUtils that takes NO_RECONNECTION, or None for another kind of connection."""
+    if not type(connection).__module__.startswith("dbutils."):
+        return None
+    steady = getattr(connection.cursor(), "_con", None)
+    if not NO_RECONNECTION.keys() <= getattr(steady, "__dict__", {}).keys():
+        raise RuntimeError("Assent cannot keep this version of DBUtils from reconnecting inside a block; "
+                           "install DBUtils 3, or pass the driver's own connection")
+    return steady
 
 
 def is_psycopg(connection: Connection) -> bool:
@@ -133,10 +146,10 @@ class OpenBranch(ABC):
         """Rolls back, whichever step was the last to reach the server."""
 
     def begin(self) -> None:
+        steady = steady_connection(self.given)
         self.start()
-        if type(self.given).__module__.startswith("dbutils."):
-            # DBUtils would answer many errors with a new connection, and it has no public way to suspend that.
-            self.guard.replace(self.given.cursor()._con, _transaction=True, _failures=())
+        if steady is not None:
+            self.guard.replace_all(steady, NO_RECONNECTION)
 
     def settle(self) -> None:
         """Takes the connection back from the block."""

@@ -7,8 +7,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping
 
 from .atomic import check_blocking
-from .drivers import Connection, already_in_transaction, driver_connection, is_psycopg
+from .drivers import NO_RECONNECTION, Connection, already_in_transaction, driver_connection, is_psycopg, steady_connection
 from .errors import Error, Refused
+from .guard import Guard
 from .points import at_point
 from .postgresql import check_idle
 from .transport import Transport, attempts, with_query
@@ -83,10 +84,9 @@ class Reader:
             cleanup.callback(self.restore, self.connection.autocommit)
             self.connection.autocommit = False
         cleanup.callback(self.roll_back)
-        if type(given).__module__.startswith("dbutils."):  # It would repeat a failed statement on a new connection.
-            steady = given.cursor()._con
-            cleanup.callback(vars(steady).update, _transaction=steady._transaction, _failures=steady._failures)
-            steady._transaction, steady._failures = True, ()
+        if (steady := steady_connection(given)) is not None:
+            cleanup.callback((guard := Guard(database)).release)
+            guard.replace_all(steady, NO_RECONNECTION)
 
     def has_rows(self, statement: str) -> bool:
         with closing(self.connection.cursor()) as cursor:

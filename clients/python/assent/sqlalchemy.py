@@ -11,7 +11,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, TypeVar
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, TypeVar
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from sqlalchemy import Connection, Engine, Pool, __version__, event
@@ -255,10 +256,14 @@ def blocking_engines(engines: Mapping[str, Any] | None, named: Mapping[str, Any]
     return {database: getattr(each, "sync_engine", each) for database, each in {**(engines or {}), **named}.items()}
 
 
-def check_hooks() -> None:
+def check_hooks(engines: Iterable[Engine]) -> None:
     """Checks the parts of SQLAlchemy that are not public. claim_branch() checks that the hooks have taken effect."""
-    for owner, name in ((Session().begin(), "_connections"), (SessionTransaction, "_connection_for_bind"),
-                        (Connection, "_handle_dbapi_exception")):
+    hooks: list[tuple[object, str]] = [(Session().begin(), "_connections"), (SessionTransaction, "_connection_for_bind"),
+                                       (Connection, "_handle_dbapi_exception")]
+    if any(engine.dialect.driver == "asyncpg" for engine in engines):
+        module = import_module("sqlalchemy.dialects.postgresql.asyncpg")
+        hooks.append((getattr(module, "AsyncAdapt_asyncpg_connection", None), "_handle_exception"))
+    for owner, name in hooks:
         if not hasattr(owner, name):
             raise unsupported(f"it lacks {name}")
 
@@ -276,8 +281,9 @@ def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEng
     Client.atomic().
     """
     client = blocking(client)
-    check_hooks()
-    for database, engine in blocking_engines(engines, named).items():
+    given = blocking_engines(engines, named)
+    check_hooks(given.values())
+    for database, engine in given.items():
         databases.setdefault(client, {})[database] = ref(engine)
         watch_reads(engine, database)
         replacement = TwoPhase(client, database, within)

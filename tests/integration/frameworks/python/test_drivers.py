@@ -8,7 +8,8 @@ from unittest import mock
 import assent
 import psycopg
 from assent.transport import Transport
-from bank import DATABASES, DEADLINE, DRIVERS, Case, connect, db, execute, insert, places, prepared, query
+from bank import DATABASES, DEADLINE, DRIVERS, LEDGER, Case, connect, db, execute, insert, places, prepared, query
+from dbutils.pooled_db import PooledDB
 from harness import eventually
 
 
@@ -203,3 +204,12 @@ class Drivers(Case):
         for c in self.each():
             with self.assertRaises(assent.Refused), assent.Client("unix:/nonexistent", timeout=0.1).atomic(c):
                 self.fail("the block ran")
+
+
+class Pools(Case):
+    def test_dbutils_is_refused_if_its_reconnection_cannot_be_suspended(self):
+        for block in db.atomic, db.snapshot:
+            with closing(PooledDB(psycopg, conninfo=LEDGER).connection()) as ledger:
+                del ledger.cursor()._con._failures
+                with self.assertRaisesRegex(RuntimeError, "version of DBUtils"), block(ledger=ledger):
+                    self.fail("the block ran")

@@ -2,12 +2,14 @@
 
 import pickle
 from contextlib import suppress
+from unittest import mock
 
 import assent.django
 import assent.sqlalchemy
 import django.db
 import psycopg
-from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, db, engine, execute, insert, places, prepared
+from bank import (ALIASES, DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, async_engine, db, engine, execute, insert, places,
+                  prepared)
 from django.db import connections, transaction
 from harness import eventually
 from sqlalchemy import event, text
@@ -134,6 +136,11 @@ class Sqlalchemy(Case):
             self.assertRaisesRegex(RuntimeError, "without Assent", session.execute, text(insert(self.fresh())))
             self.assertRaises(PendingRollbackError, session.execute, text(insert(self.id_)))
         self.nowhere()
+
+    def test_sqlalchemy_refuses_an_asyncpg_engine_whose_errors_it_cannot_translate(self):
+        with mock.patch("sqlalchemy.dialects.postgresql.asyncpg.AsyncAdapt_asyncpg_connection", object):
+            self.assertRaisesRegex(RuntimeError, "lacks _handle_exception", assent.sqlalchemy.enlist,
+                                   assent.Client(GATEWAY), ledger=async_engine("ledger", ["asyncpg"]))
 
     def test_sqlalchemy_leaves_ordinary_transactions_alone(self):
         for _ in self.each():
