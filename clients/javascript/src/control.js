@@ -11,6 +11,12 @@ const OPENING = /--|\/\*|['"]|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\
 /** @type {Record<string, RegExp | undefined>} */
 const MARKS = { "--": /[\n\r]/g, "/*": /\/\*|\*\//g, "e'": /\\[^]|''|'/g };
 
+/** @param {any} argument The first one of a driver's query method. @returns {string | undefined} */
+export function sqlOf(argument) {
+  const sql = argument?.text ?? argument?.sql ?? argument;
+  return typeof sql === "string" ? sql : undefined;
+}
+
 /**
  * Returns the position after a quotation or a comment.
  * @param {string} sql @param {string} opening @param {number} position
@@ -29,15 +35,26 @@ function endOf(sql, opening, position) {
   return sql.length;
 }
 
+/**
+ * Replaces the quotations and comments in PostgreSQL's statements.
+ * @param {string} sql @param {(mark: string, text: string, before: string) => string} replace
+ */
+export function codeOf(sql, replace) {
+  let code = "";
+  for (let position = 0; ; ) {
+    OPENING.lastIndex = position;
+    const opening = OPENING.exec(sql);
+    if (!opening) return code + sql.slice(position);
+    const [mark, start] = [opening[0], OPENING.lastIndex];
+    code += sql.slice(position, opening.index);
+    position = endOf(sql, mark, start);
+    code += replace(mark, sql.slice(start, position - (mark[0] === "$" ? mark.length : 1)), code);
+  }
+}
+
 /** @param {string} sql @returns {string | undefined} */
 export function controlInPostgresql(sql) {
-  let code = "";
-  let position = 0;
-  for (let opening; (opening = OPENING.exec(sql)); ) {
-    code += `${sql.slice(position, opening.index)} `;
-    position = OPENING.lastIndex = endOf(sql, opening[0], OPENING.lastIndex);
-  }
-  const found = ANY_STATEMENT.exec((code + sql.slice(position)).replace(FUNCTION_BODY, ""));
+  const found = ANY_STATEMENT.exec(codeOf(sql, () => " ").replace(FUNCTION_BODY, ""));
   return found?.[1] ?? found?.[2];
 }
 

@@ -1,15 +1,14 @@
 // Keeps a block from ending its transaction, and from using a connection after the block has ended.
-import { controlInMysql, controlInPostgresql, savepointIn } from "./control.js";
+import { controlInMysql, controlInPostgresql, savepointIn, sqlOf } from "./control.js";
 import { Aborted, invalid } from "./errors.js";
 import { tap } from "./tap.js";
 
 const STATEMENT_METHODS = ["query", "execute", "prepare"];
 const FORBIDDEN_METHODS = ["beginTransaction", "commit", "rollback", "changeUser", "reset", "release"];
 
-/** @param {object} target A connection or a prepared statement. @param {any} argument That of its query method. */
-export function transactionControlIn(target, argument) {
-  const sql = argument?.text ?? argument?.sql ?? argument;
-  if (typeof sql !== "string" || "statement" in target) return undefined;
+/** @param {object} target A connection or a prepared statement. @param {string | undefined} sql */
+export function transactionControlIn(target, sql) {
+  if (sql === undefined || "statement" in target) return undefined;
   return "escapeIdentifier" in target ? controlInPostgresql(sql) : controlInMysql(sql);
 }
 
@@ -26,10 +25,11 @@ export class Guard {
   /**
    * Fails the transaction if it returns to a savepoint after which another database has joined, because that
    * database keeps its work.
-   * @param {object} connection @param {unknown} sql @param {string} [database] That of the connection, if it can join.
+   * @param {object} connection @param {string | undefined} sql
+   * @param {string} [database] That of the connection, if it can join.
    */
   noteSavepoint(connection, sql, database) {
-    const savepoint = typeof sql === "string" ? savepointIn(sql) : undefined;
+    const savepoint = sql === undefined ? undefined : savepointIn(sql);
     if (savepoint === undefined) return;
     const known = this.#savepoints.get(connection) ?? new Map();
     this.#savepoints.set(connection, known);
@@ -43,16 +43,19 @@ export class Guard {
   /** @param {string} action */
   forbid(action) {
     const message = `${action} is not allowed inside an atomic block; return from the block to commit, or throw to roll back`;
-    return this.#refuse(message);
+    return this.refuse(message);
   }
 
   /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
   forbidLate() {
-    return this.#refuse("the block has ended; await all of its statements and inner transactions before it returns");
+    return this.refuse("the block has ended; await all of its statements and inner transactions before it returns");
   }
 
-  /** @param {string} message */
-  #refuse(message) {
+  /**
+   * Returns an error that also fails the transaction.
+   * @param {string} message
+   */
+  refuse(message) {
     const error = invalid(message);
     this.violation ??= error;
     return error;
@@ -75,11 +78,11 @@ export class Guard {
     for (const remove of this.#taps) remove();
   }
 
-  /** @param {object} target @param {string} method @param {any} argument */
-  #refusalOf(target, method, argument) {
+  /** @param {object} target @param {string} method @param {string | undefined} sql */
+  #refusalOf(target, method, sql) {
     if (!this.open) return this.forbidLate();
-    this.noteSavepoint(target, argument?.text ?? argument?.sql ?? argument);
-    const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, argument);
+    this.noteSavepoint(target, sql);
+    const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, sql);
     return action === undefined ? undefined : this.forbid(action);
   }
 
@@ -95,7 +98,7 @@ export class Guard {
         if (typeof name !== "string" || typeof member !== "function") return member;
         if (!STATEMENT_METHODS.includes(name) && !FORBIDDEN_METHODS.includes(name)) return member;
         return (/** @type {any[]} */ ...args) => {
-          const error = this.#refusalOf(target, name, args[0]);
+          const error = this.#refusalOf(target, name, sqlOf(args[0]));
           if (error === undefined) {
             const result = member.apply(target, args);
             const isStatement = name === "prepare" && !returnsEmitters;

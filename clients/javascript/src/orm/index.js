@@ -110,7 +110,7 @@ async function join({ unit, inside }, source, orm, options, callback) {
   } else if (options.deferrable && !member.options.deferrable) {
     throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
-  return member.run(run);
+  return member.run(run, inside.includes(source));
 }
 
 /**
@@ -129,7 +129,8 @@ export async function joinExplicitly(outer, source, callback, { isolationLevel, 
   if (!unit.guard.open) throw unit.guard.forbidLate();
   const { owner } = unit;
   const scope = currentScope();
-  const inside = scope?.unit === unit ? scope.inside : owner ? [owner.source] : [];
+  const inside = scope?.unit === unit ? [...scope.inside] : owner ? [owner.source] : [];
+  if (link && link === unit.members.get(source)) inside.push(source);
   const options = isolationLevel ? { isolationLevel: isolationLevel.toUpperCase() } : {};
   if (owner?.source !== source) return join({ unit, inside }, source, orm, options, callback);
   if (isolationLevel) throw unit.guard.forbid("a change of the isolation level");

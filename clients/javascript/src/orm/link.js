@@ -26,6 +26,7 @@ export class Link {
   /** Whether the callback of the transaction() call that owns the unit is running. */
   inCallback = false;
   detach = () => {};
+  /** @type {import("./settings.js").LocalSettings["before"] | undefined} */ before;
   /** @type {Promise<unknown> | undefined} */ #ended;
 
   /**
@@ -63,7 +64,7 @@ export class Link {
       if (/^\W*(ROLLBACK|XA)\b/i.test(error.sql) || (this.unit.ending && !implicitCommit)) return undefined;
       return (implicitCommit ??= this.end("COMMIT"));
     };
-    this.detach = tap(connection, divert, this.dialect === mysql ? recover : undefined);
+    this.detach = tap(connection, divert, this.dialect === mysql ? { recover } : { before: this.before });
   }
 
   /** Call this after the ORM has begun the transaction, and before the application can write in it. */

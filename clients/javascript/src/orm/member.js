@@ -1,6 +1,8 @@
 // An ORM's transaction that has joined a unit. Its COMMIT waits for the unit's outcome, so the ORM's hooks before the
 // commit belong to the unit, and those after it run only when every database has committed.
+import { postgresql } from "../dialects.js";
 import { Link, NO_ROWS } from "./link.js";
+import { LocalSettings } from "./settings.js";
 
 export class Member extends Link {
   /** @type {Promise<void>} */ closed = Promise.resolve();
@@ -8,6 +10,7 @@ export class Member extends Link {
   /** @type {((value?: unknown) => void) | undefined} */ #noteCommit;
   /** @type {((value?: unknown) => void) | undefined} */ #answerCommit;
   #isClosed = false;
+  /** @type {LocalSettings | undefined} */ #settings;
 
   /**
    * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
@@ -18,19 +21,21 @@ export class Member extends Link {
     this.hasCompany = hasCompany;
     this.options = options;
     this.orm = orm;
+    this.before = (/** @type {string} */ sql, /** @type {unknown} */ values) => this.#settings?.before(sql, values);
     this.transaction = orm.create(this, options);
     this.begun = this.transaction.begin();
   }
 
   /**
    * Runs the callback of a transaction() call.
-   * @param {(handle: any) => unknown} callback
+   * @param {(handle: any) => unknown} callback @param {boolean} isNested Whether it is inside another of its calls.
    */
-  run(callback) {
+  run(callback, isNested) {
     return this.unit.runInner(this.database, async () => {
       await this.begun;
       this.requireBegun();
-      return callback(this.transaction.handle);
+      const call = () => callback(this.transaction.handle);
+      return isNested || !this.#settings ? call() : this.#settings.during(call);
     });
   }
 
@@ -51,6 +56,7 @@ export class Member extends Link {
   /** @param {import("../drivers.js").Session} session */
   async begin(session) {
     const result = await super.begin(session);
+    if (this.dialect === postgresql) this.#settings = new LocalSettings(this.unit, this.database, session);
     if (!this.unit.ending) return result;
     await this.part?.rollBack(); // The unit has failed in the meantime.
     throw this.unit.guard.forbidLate();

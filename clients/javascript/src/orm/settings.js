@@ -1,0 +1,183 @@
+// Ends PostgreSQL's local settings with the inner transaction that has made them. Without Assent, each inner call is
+// a transaction of its own. The earlier values return only before the database is used again, so that hooks and
+// deferred triggers still see the settings of the last call.
+import { codeOf } from "../control.js";
+
+const CHANGE = new RegExp(
+  String.raw`(?:^|;|\b(?:begin|then|else|loop)\b)\s*(?:re)?set\s+(?:(local)\s+|session\s+(?!authorization))?` +
+    String.raw`(time\s+zone|session\s+authorization|xml\s+option|[\p{L}\w.$]+)|\bset_config\s*\(`,
+  "gu",
+);
+const NAME = /^[\p{L}\w.$]+$/u;
+const CONSTANT = /^\s*(?:'([^']*)'|\$(\d+)|(true|false))\s*(?:::\s*\w+\s*)?$/;
+const SYNONYMS = new Map([
+  ["time zone", "timezone"],
+  ["session authorization", "session_authorization"],
+  ["xml option", "xmloption"],
+  ["schema", "search_path"],
+  ["names", "client_encoding"],
+]);
+/** It stands for a setting whose name, or whose earlier value, cannot be known. */
+const UNKNOWN = "?";
+/** The setting does not exist, or the user may not read it. */
+const UNREADABLE = ["42704", "42501"];
+
+/**
+ * Keeps the quotations that can be a setting's name, and the body of DO.
+ * @param {string} mark @param {string} text @param {string} before @returns {string}
+ */
+function keepNames(mark, text, before) {
+  if (mark === "--" || mark === "/*") return " ";
+  if (mark[0] === "$" && /\bdo\s*(language\s+\w+\s*)?$/.test(before)) return `;${codeOf(text, keepNames)};`;
+  if (!NAME.test(text)) return "?";
+  return mark === '"' ? text : `'${text}'`;
+}
+
+/** @param {string} code The text after a function's opening parenthesis. */
+function argumentsIn(code) {
+  const found = [""];
+  let depth = 0;
+  for (const character of code) {
+    depth += Number("([".includes(character)) - Number(")]".includes(character));
+    if (depth < 0) break;
+    if (character === "," && depth === 0) found.push("");
+    else found[found.length - 1] += character;
+  }
+  return found;
+}
+
+/**
+ * Returns the settings that the statements change.
+ * @param {string} sql It is in lower case. @param {any} values Its parameters.
+ */
+function changesIn(sql, values) {
+  const code = codeOf(sql, keepNames);
+  return [...code.matchAll(CHANGE)].map(({ 0: all, 1: local, 2: words, index }) => {
+    if (words) return { name: SYNONYMS.get(words.replace(/\s+/, " ")) ?? words, isLocal: Boolean(local) };
+    const [name, , flag = ""] = argumentsIn(code.slice(index + all.length)).map((argument) => {
+      const [, text, number, word] = CONSTANT.exec(argument) ?? [];
+      const value = number ? values?.[Number(number) - 1] : (text ?? word);
+      return ["string", "boolean"].includes(typeof value) ? String(value).toLowerCase() : "";
+    });
+    const isLocal = !/^(false|f|off|no|0)$/.test(flag);
+    return { name: NAME.test(name) && (!isLocal || /^(true|t|on|yes|1)$/.test(flag)) ? name : UNKNOWN, isLocal };
+  });
+}
+
+export class LocalSettings {
+  /** @type {Map<string, {value?: string | null}>} A value is missing until it has been read. */ #earlier = new Map();
+  /** The number of inner calls that are running, without those inside another. */
+  #running = 0;
+  /** Whether the call that has made the settings has returned. */
+  #isOver = false;
+  /** @type {Promise<unknown> | undefined} Later statements wait for it, so that they keep their order. */ #pending;
+
+  /** @param {import("../unit.js").Unit} unit @param {string} database @param {import("../drivers.js").Session} session */
+  constructor(unit, database, session) {
+    this.unit = unit;
+    this.database = database;
+    this.session = session;
+  }
+
+  /** @template T @param {() => T | Promise<T>} call An inner call that is not inside another. @returns {Promise<T>} */
+  async during(call) {
+    if (this.#earlier.size > 0 && !this.#isOver) throw this.#refuseOverlap();
+    this.#running++;
+    try {
+      return await call();
+    } finally {
+      this.#running--;
+      this.#isOver = true;
+    }
+  }
+
+  #refuseOverlap() {
+    return this.unit.guard.refuse(
+      `a local setting in ${this.database} would apply to a concurrent inner transaction; run them one after the other`,
+    );
+  }
+
+  /**
+   * Returns a promise if the statement must wait for it.
+   * @param {string} sql @param {unknown} values @returns {Promise<unknown> | undefined}
+   */
+  before(sql, values) {
+    /** @type {(() => Promise<unknown>)[]} */ const steps = [];
+    try {
+      if (this.#isOver && this.#earlier.size > 0 && this.unit.guard.open && !/^(RELEASE|ROLLBACK)/.test(sql)) {
+        steps.push(...this.#restore());
+      }
+      if ((this.#earlier.size > 0 ? /set/i : /local|set_config/i).test(sql)) steps.push(...this.#note(sql, values));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    if (steps.length === 0 && !this.#pending) return undefined;
+    const ready = this.#runAfter(this.#pending, steps);
+    const pending = (this.#pending = ready
+      .catch(() => {})
+      .then(() => this.#pending === pending && (this.#pending = undefined)));
+    return ready;
+  }
+
+  /** @param {Promise<unknown> | undefined} earlier @param {(() => Promise<unknown>)[]} steps */
+  async #runAfter(earlier, steps) {
+    await earlier;
+    for (const step of steps) if (!this.unit.ending) await step();
+    if (this.unit.ending) throw this.unit.guard.forbidLate();
+  }
+
+  /** @param {string} sql @param {unknown} values */
+  *#note(sql, values) {
+    const lasting = new Set(); // The same string has changed these for the session.
+    for (const { name, isLocal } of changesIn(sql.toLowerCase(), values)) {
+      if (name.startsWith("assent.")) continue;
+      if (!isLocal && (name !== UNKNOWN || this.#earlier.size === 0)) {
+        lasting.add(name);
+        const reset = name === "all" ? [...this.#earlier.keys()] : [name];
+        for (const each of reset) if (each === name || ![UNKNOWN, "role"].includes(each)) this.#earlier.delete(each);
+      } else if (this.#running > 1) {
+        throw this.#refuseOverlap();
+      } else if (this.#running === 1) {
+        const key = lasting.has(name) ? UNKNOWN : name;
+        const note = this.#earlier.get(key) ?? {};
+        this.#earlier.set(key, note);
+        this.#isOver = false;
+        if (key !== UNKNOWN) yield () => this.#read(key, note);
+      }
+    }
+  }
+
+  /**
+   * A query would begin the transaction's snapshot. SHOW does not, but it fails if the setting does not exist.
+   * @param {string} name @param {{value?: string | null}} note
+   */
+  async #read(name, note) {
+    if (note.value !== undefined) return;
+    try {
+      const [, shown] = await this.session.query(`SAVEPOINT assent_setting; SHOW "${name}"; RELEASE assent_setting`);
+      note.value = String(Object.values(shown.rows[0])[0]);
+    } catch (/** @type {any} */ error) {
+      if (!UNREADABLE.includes(error.code)) throw error;
+      await this.session.query("ROLLBACK TO assent_setting; RELEASE assent_setting");
+      note.value = null;
+    }
+  }
+
+  *#restore() {
+    if (this.#earlier.has(UNKNOWN)) {
+      throw this.unit.guard.refuse(
+        `Assent cannot restore a local setting of an earlier inner transaction in ${this.database}; give ` +
+          "set_config() its name and is_local as constants or parameters, and change a setting only once in each query",
+      );
+    }
+    for (const [name, note] of [...this.#earlier].reverse()) {
+      yield async () => {
+        if (note.value === undefined) return;
+        const value = note.value === null ? "NULL" : this.session.connection.escapeLiteral(note.value);
+        const differs = `pg_catalog.current_setting('${name}', true) IS DISTINCT FROM ${value}`;
+        await this.session.query(`SELECT pg_catalog.set_config('${name}', ${value}, true) WHERE ${differs}`);
+      };
+    }
+    this.#earlier.clear();
+  }
+}
