@@ -23,6 +23,7 @@ import { typeorm } from "./typeorm.js";
  * @property {(link: Link, options: Options) => OrmTransaction} create
  * @property {(handle: unknown, work: () => unknown) => unknown} supply Makes the handle the ORM's current one, if it
  *   has such a concept.
+ * @property {() => boolean} [hidesIntent] Whether a library takes the end of each transaction() call for its commit.
  * @property {{shared: import("../unit.js").Shared, database: string}} [adoption]
  */
 /**
@@ -57,6 +58,12 @@ export function ormOf(source) {
       const scope = orm.adoption?.shared.strict ? undefined : (currentScope() ?? interruptedScope());
       // In both ORMs, a transaction() call inside another one of the same instance is independent of it.
       const joins = scope && !scope.inside.includes(source) && (orm.adoption || scope.unit.members.has(source));
+      if (joins && orm.hidesIntent?.()) {
+        const message =
+          "a transaction of typeorm-transactional cannot join another implicitly, because Assent sees neither its " +
+          "propagation nor its hooks; give the client the option strict: true, and use join() to commit together";
+        return Promise.reject(scope.unit.guard.refuse(message));
+      }
       return joins ? join(scope, source, orm, options, callback) : own(source, orm, callback, native);
     },
   };

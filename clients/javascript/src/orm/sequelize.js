@@ -6,6 +6,13 @@ import { links } from "./link.js";
 
 /** CLS holds one transaction for all instances, but a block has one for each. They are stored under this key. */
 const BLOCK = "assent block";
+const TEMPORARY_FUNCTION = new RegExp(
+  String.raw`^CREATE OR REPLACE FUNCTION pg_temp\.testfunc\(OUT response (?<table>.+?), OUT sequelize_caught_exception ` +
+    String.raw`text\) RETURNS RECORD AS (?<quote>\$func_\w+\$) BEGIN (?<insert>.* INTO response;) ` +
+    String.raw`(?<handler>EXCEPTION WHEN [^;]*;) END \k<quote> LANGUAGE plpgsql; (?<columns>SELECT .*) ` +
+    String.raw`FROM pg_temp\.testfunc\(\); DROP FUNCTION [^;]*;$`,
+  "s",
+);
 
 /**
  * Returns the transaction that CLS supplies to this instance, if any.
@@ -52,6 +59,25 @@ export function withCls(connections, work) {
   });
 }
 
+/**
+ * In PostgreSQL, findOrCreate() catches a duplicate key in a temporary function, with which the server would not
+ * prepare the transaction. This runs the function's body with DO, and passes its results through local settings.
+ * @param {string} sql
+ */
+function withoutTemporaryFunction(sql) {
+  const { table, quote, insert, handler, columns } = TEMPORARY_FUNCTION.exec(sql)?.groups ?? {};
+  if (table === undefined) return sql;
+  const keep = (/** @type {string} */ row, /** @type {string} */ detail) =>
+    `PERFORM pg_catalog.set_config('assent.row', ${row}, true), pg_catalog.set_config('assent.detail', ${detail}, true);`;
+  return (
+    `DO ${quote} DECLARE response ${table}; sequelize_caught_exception text; BEGIN ${insert} ` +
+    `${keep("response::text", "''")} ${handler} ${keep("''", "sequelize_caught_exception")} END ${quote}; ` +
+    `${columns} FROM (SELECT nullif(kept, '')::${table} AS response, CASE kept WHEN '' THEN ` +
+    "pg_catalog.current_setting('assent.detail') END AS sequelize_caught_exception " +
+    "FROM pg_catalog.current_setting('assent.row') AS kept) AS testfunc;"
+  );
+}
+
 /** @type {import("./index.js").Adapter} */
 export function sequelize(source, { newLink, managed }) {
   const { Sequelize } = source;
@@ -66,6 +92,8 @@ export function sequelize(source, { newLink, managed }) {
   source.query = async (/** @type {any} */ sql, /** @type {any} */ options) => {
     const transaction = options?.transaction === undefined ? heldFor(source) : options.transaction;
     if (!links.get(transaction)?.isSnapshot) checkRead(source, sql?.query ?? sql);
+    if (options?.exception && links.get(transaction) && sql.query)
+      sql = { ...sql, query: withoutTemporaryFunction(sql.query) };
     return query(sql, transaction === options?.transaction ? options : { ...options, transaction });
   };
 

@@ -7,6 +7,8 @@ import { links } from "./link.js";
 /** With this query, dropSchema lists the tables to drop. The participant's journal is removed from the result. */
 const TABLES_TO_DROP = /^SELECT (?:(?:concat\()?'DROP TABLE IF EXISTS |quote_ident\(schemaname\).* FROM "pg_tables")/;
 const JOURNAL = /\.["`]?assent_journal\b/;
+/** typeorm-transactional gives this property to the data sources that it manages. */
+const TRANSACTIONAL = "@transactional/data-source";
 
 /** @type {import("./index.js").Adapter} */
 export function typeorm(source, { newLink, managed }) {
@@ -68,6 +70,7 @@ export function typeorm(source, { newLink, managed }) {
 
   return {
     dialect: type === "postgres" ? postgresql : mysql,
+    hidesIntent: () => TRANSACTIONAL in source,
     supply: (_, work) => work(),
     create(link, { isolationLevel }) {
       const unused = [link]; // A hook after the commit may begin another transaction with the same runner.

@@ -194,6 +194,75 @@ testWith(["sequelize"], "a later inner transaction cannot ask to defer constrain
   await assert.rejects(shop.transaction(() => ledger.transaction(() => {}).then(deferred)), /option deferrable/);
 });
 
+const SETTINGS =
+  "SELECT current_setting('search_path') AS path, current_user AS role, current_setting('TimeZone') AS zone, " +
+  "coalesce(current_setting('my.tenant', true), '') AS tenant";
+const FIRST_TRANSACTIONS = [
+  [[`SET LOCAL search_path = north; /* ; */ set local "my".Tenant TO 'a;b'`]],
+  [[`SET LOCAL SCHEMA 'north'; SET LOCAL TIME ZONE 'Asia/Tokyo'; SET LOCAL ROLE "trial's tenant"`]],
+  [["SELECT pg_catalog.set_config('my.tenant', concat('a', ','), true), 'set_config(x, y, true)'"]],
+  [["SELECT set_config($2::text, $1, $3)", ["north", "search_path", true]]],
+  [["DO $$ BEGIN SET LOCAL my.tenant = 'north'; END $$"]],
+  [["SET my.tenant = 'kept'"], ["SET LOCAL my.tenant = 'a'"], ["SET LOCAL my.tenant = 'b'"]],
+  [["SET LOCAL my.tenant = 'a'"], ["SELECT set_config('my.tenant', 'kept', false)"]],
+  [["SET LOCAL my.tenant = 'a'"], ["SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"]],
+];
+
+testWith(ORMS, "a local setting ends with its inner transaction", async ({ ledger, shop }, id, db) => {
+  const send = (transaction, text, bind) =>
+    transaction.sequelize ? ledger.query(text, { transaction, bind }) : transaction.query(text, bind);
+  const observe = async (inner, statements) => [
+    await inner(async (handle) => {
+      for (const statement of statements) await send(handle, ...statement);
+      return db.join(handle, ledger, (same) => sql(same, SETTINGS));
+    }),
+    await inner((handle) => Promise.all([sql(handle, SETTINGS), sql(handle, SETTINGS), sql(handle, "RESET my.tenant")])),
+  ];
+  const implicit = (work) => ledger.transaction(work);
+  for (const statements of FIRST_TRANSACTIONS) {
+    const separate = await observe(implicit, statements);
+    assert.deepEqual(await shop.transaction(() => observe(implicit, statements)), separate);
+    assert.deepEqual(await shop.transaction((outer) => observe((work) => db.join(outer, ledger, work), statements)), separate);
+  }
+  await db.atomic({ ledger, shop }, async (connections) => {
+    await sql(connections.ledger, "SET LOCAL my.tenant = 'block'");
+    await implicit((handle) => sql(handle, "SET LOCAL my.tenant = 'inner'"));
+    assert.equal((await sql(connections.ledger, SETTINGS))[0].tenant, "block");
+  });
+});
+
+testWith(ORMS, "a local setting that would reach another inner transaction is refused", async ({ ledger, shop }, id) => {
+  const inner = (statement) => ledger.transaction((handle) => sql(handle, statement).then(() => save(handle, id)));
+  const unknown = () => inner("SELECT set_config('my.' || 'tenant', 'north', true)");
+  const later = () => ledger.transaction((handle) => sql(handle, "SELECT 1")).catch(() => {});
+  await assert.rejects(shop.transaction(() => unknown().then(later)), /cannot restore/);
+  await assert.rejects(shop.transaction(() => Promise.all([inner("SET LOCAL my.tenant = 'a'"), later()])), /one after/);
+  assert.deepEqual(await placesOf(id), []);
+  await shop.transaction(unknown);
+  assert.deepEqual(await placesOf(id), ["ledger"]);
+});
+
+testWith(["typeorm"], "a data source of typeorm-transactional joins only explicitly", async ({ ledger, shop }, id, db) => {
+  shop["@transactional/data-source"] = "shop"; // The library's addTransactionalDataSource() leaves this mark.
+  const work = (name) => shop.transaction((inner) => save(inner, name));
+  await assert.rejects(ledger.transaction(() => work(id).catch(() => {})), /typeorm-transactional/);
+  assert.deepEqual(await placesOf(id), []);
+  await work(id);
+  await ledger.transaction((outer) => db.join(outer, shop, (inner) => save(inner, `${id}-2`)));
+  assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["shop"], ["shop"]]);
+});
+
+testWith(["sequelize"], "findOrCreate can be prepared in PostgreSQL, also after a conflict", async ({ ledger, shop }, id) => {
+  const results = await ledger.transaction(async (transaction) => {
+    await shop.transaction((inner) => save(inner, id));
+    const ids = [id, id, `${id} '$1 $$ ("\\`];
+    const found = await Promise.all(ids.map((id) => ledger.models.note.findOrCreate({ where: { id }, transaction })));
+    assert.deepEqual(found.map(([note]) => note.id), ids);
+    return found.map(([, isNew]) => isNew);
+  });
+  assert.deepEqual([results, await placesOf(id)], [[true, false, true], ["ledger", "shop"]]);
+});
+
 testWith(ORMS, "a transaction is refused if the adapter's hook has no effect", async ({ ledger, shop }, id, db) => {
   const { createQueryRunner } = shop;
   if (createQueryRunner) {
