@@ -2,7 +2,7 @@
 import { currentScope, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { driverOf } from "./drivers.js";
-import { Refused, invalid, withoutEffect } from "./errors.js";
+import { Refused, invalid, requireKnown, withoutEffect } from "./errors.js";
 import { ormOf } from "./orm/index.js";
 import { Member } from "./orm/member.js";
 import { withCls } from "./orm/sequelize.js";
@@ -66,10 +66,9 @@ export function driversOf(sources) {
 }
 
 /** @param {AtomicOptions} options */
-function checked({ id, withinMs = WITHIN_MS, isolationLevel, signal, ...others }) {
-  const [unknown] = Object.keys(others);
-  if (unknown)
-    throw new TypeError(`unknown option ${unknown}; the options are id, withinMs, isolationLevel and signal`);
+function checked(options) {
+  requireKnown(options, "id", "withinMs", "isolationLevel", "signal");
+  const { id, withinMs = WITHIN_MS, isolationLevel, signal } = options;
   if (!Number.isInteger(withinMs) || withinMs <= 0) throw new TypeError("withinMs must be a positive integer");
   if (isolationLevel !== undefined && !ISOLATION_LEVELS.includes(isolationLevel)) {
     throw new TypeError(`isolationLevel must be one of: ${ISOLATION_LEVELS.join(", ")}`);

@@ -9,8 +9,8 @@ import { checkRead } from "./reads.js";
  * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
  * @property {(guard: Guard) => Promise<{handle: any}>} expose Returns the object that the block receives.
- * @property {() => boolean} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
- *   checkRead(). Returns true.
+ * @property {() => void} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
+ *   checkRead().
  * @property {(failure?: {error: unknown}) => void} [settle] Reports the outcome to the driver.
  * @property {() => void} [release] Returns the connection to its pool, if it has one.
  * @property {() => void} discard Closes the connection.
@@ -110,7 +110,7 @@ async function knexSession(client, isPostgresql) {
         transaction.begin = async () => void (begun = true);
         transaction.catch(reject);
       }),
-    watchReads: () => Boolean(snapshotsOf(client).add(connection.__knexUid)),
+    watchReads: () => void snapshotsOf(client).add(connection.__knexUid),
     settle(failure) {
       if (transaction === undefined) return;
       transaction._completed = true;

@@ -31,6 +31,18 @@ export function invalid(message) {
 }
 
 /**
+ * Throws a TypeError if there is an option that is not among the names.
+ * @param {object} options @param {string[]} names
+ */
+export function requireKnown(options, ...names) {
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  const last = names.pop();
+  const known = names.length > 0 ? `the options are ${names.join(", ")} and ${last}` : `the only option is ${last}`;
+  throw new TypeError(`unknown option ${unknown}; ${known}`);
+}
+
+/**
  * Rethrows an error that occurred before any gateway received the commit request, when the outcome is not in doubt.
  * @param {unknown} error @returns {never}
  */

@@ -1,6 +1,6 @@
 // A client of assent-gateway: atomic transactions across datacenters.
 import { atomic } from "./atomic.js";
-import { Aborted } from "./errors.js";
+import { Aborted, requireKnown } from "./errors.js";
 import { adopt, joinExplicitly, txnOf } from "./orm/index.js";
 import { snapshot } from "./snapshot.js";
 import { Transaction } from "./transaction.js";
@@ -40,12 +40,8 @@ export class Client {
    *   `strict`, an ORM's transaction becomes part of another only through join().
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, strict = false, ...others } = options;
-    const [unknown] = Object.keys(others);
-    if (unknown) {
-      const known = "token, timeoutMs, idPrefix, onePhase, combine and strict";
-      throw new TypeError(`unknown option ${unknown}; the options are ${known}`);
-    }
+    requireKnown(options, "token", "timeoutMs", "idPrefix", "onePhase", "combine", "strict");
+    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, strict = false } = options;
     if (typeof (combine ?? false) !== "boolean") throw new TypeError("combine must be true or false");
     if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
     if (typeof strict !== "boolean") throw new TypeError("strict must be true or false");

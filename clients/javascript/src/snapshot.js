@@ -3,7 +3,7 @@ import { driversOf } from "./atomic.js";
 import { currentScope, currentSnapshots, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { sessionOn } from "./drivers.js";
-import { Refused, invalid } from "./errors.js";
+import { Refused, invalid, requireKnown } from "./errors.js";
 import { Guard } from "./guard.js";
 import { hookFailed } from "./orm/link.js";
 import { withCls } from "./orm/sequelize.js";
@@ -129,9 +129,8 @@ async function capture(transport, readers, limitMs) {
  * @param {object} sources @param {(connections: any, snapshot: Snapshot) => T | Promise<T>} block
  * @param {{limitMs?: number}} options @returns {Promise<T>}
  */
-export async function snapshot(client, transport, sources, block, { limitMs, ...others }) {
-  const [unknown] = Object.keys(others);
-  if (unknown) throw new TypeError(`unknown option ${unknown}; the only option is limitMs`);
+export async function snapshot(client, transport, sources, block, options) {
+  requireKnown(options, "limitMs");
   if (typeof block !== "function" || /GeneratorFunction/.test(Object.prototype.toString.call(block))) {
     throw new TypeError("the second argument of snapshot() must be a function, and not a generator");
   }
@@ -145,9 +144,10 @@ export async function snapshot(client, transport, sources, block, { limitMs, ...
     for (const driver of driversOf(sources)) {
       const session = await (driver.orm ? ormSession(driver.orm, driver.database) : driver.open());
       readers.push(new Reader(driver, session));
-      if (driver.orm || session.watchReads?.()) watched.set(driver.identity, driver.database);
+      session.watchReads?.();
+      if (driver.orm || session.watchReads) watched.set(driver.identity, driver.database);
     }
-    const { timestamp, databases } = await capture(transport, readers, limitMs);
+    const { timestamp, databases } = await capture(transport, readers, options.limitMs);
     for (const reader of readers) {
       connections[reader.database] = (await reader.expose(databases[reader.database].check, guard)).handle;
     }

@@ -11,7 +11,8 @@ import { sqlOf } from "./control.js";
  * @param {(sql: string, values: unknown) => Promise<unknown> | undefined} [hooks.before] A statement of pg waits for
  *   its promise.
  */
-export function tap(connection, divert, { recover, before } = {}) {
+export function tap(connection, divert, hooks = {}) {
+  const { recover, before } = hooks;
   const removers = ["query", "execute"].filter((name) => name in connection).map((name) => {
     const [method, isOwn] = [connection[name], Object.hasOwn(connection, name)];
     connection[name] = (/** @type {any[]} */ ...args) => {

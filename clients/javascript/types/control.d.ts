@@ -1,3 +1,10 @@
+/** @param {any} argument The first one of a driver's query method. @returns {string | undefined} */
+export function sqlOf(argument: any): string | undefined;
+/**
+ * Replaces the quotations and comments in PostgreSQL's statements.
+ * @param {string} sql @param {(mark: string, text: string, before: string) => string} replace
+ */
+export function codeOf(sql: string, replace: (mark: string, text: string, before: string) => string): string;
 /** @param {string} sql @returns {string | undefined} */
 export function controlInPostgresql(sql: string): string | undefined;
 /**

@@ -21,9 +21,9 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
     }>;
     /**
      * Marks it as a snapshot's, and passes the other statements of its source to
-     * checkRead(). Returns true.
+     * checkRead().
      */
-    watchReads?: (() => boolean) | undefined;
+    watchReads?: (() => void) | undefined;
     /**
      * Reports the outcome to the driver.
      */
@@ -62,9 +62,9 @@ export type Session = {
     }>;
     /**
      * Marks it as a snapshot's, and passes the other statements of its source to
-     * checkRead(). Returns true.
+     * checkRead().
      */
-    watchReads?: (() => boolean) | undefined;
+    watchReads?: (() => void) | undefined;
     /**
      * Reports the outcome to the driver.
      */

@@ -1,6 +1,11 @@
 /** @param {string} message */
 export function invalid(message: string): Refused;
 /**
+ * Throws a TypeError if there is an option that is not among the names.
+ * @param {object} options @param {string[]} names
+ */
+export function requireKnown(options: object, ...names: string[]): void;
+/**
  * Rethrows an error that occurred before any gateway received the commit request, when the outcome is not in doubt.
  * @param {unknown} error @returns {never}
  */

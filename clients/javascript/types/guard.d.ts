@@ -1,5 +1,5 @@
-/** @param {object} target A connection or a prepared statement. @param {any} argument That of its query method. */
-export function transactionControlIn(target: object, argument: any): string | undefined;
+/** @param {object} target A connection or a prepared statement. @param {string | undefined} sql */
+export function transactionControlIn(target: object, sql: string | undefined): string | undefined;
 export class Guard {
     /** Whether the block is still running. */
     open: boolean;
@@ -9,13 +9,19 @@ export class Guard {
     /**
      * Fails the transaction if it returns to a savepoint after which another database has joined, because that
      * database keeps its work.
-     * @param {object} connection @param {unknown} sql @param {string} [database] That of the connection, if it can join.
+     * @param {object} connection @param {string | undefined} sql
+     * @param {string} [database] That of the connection, if it can join.
      */
-    noteSavepoint(connection: object, sql: unknown, database?: string | undefined): undefined;
+    noteSavepoint(connection: object, sql: string | undefined, database?: string | undefined): undefined;
     /** @param {string} action */
     forbid(action: string): import("./errors.js").Refused;
     /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
     forbidLate(): import("./errors.js").Refused;
+    /**
+     * Returns an error that also fails the transaction.
+     * @param {string} message
+     */
+    refuse(message: string): import("./errors.js").Refused;
     /**
      * Refuses the transaction of a library that holds the original pg client, because its COMMIT would end the branch.
      * @param {object} client @param {boolean} strict Whether to refuse a COMMIT or ROLLBACK even without a BEGIN.

@@ -5,7 +5,7 @@
  * @param {object} sources @param {(connections: any, snapshot: Snapshot) => T | Promise<T>} block
  * @param {{limitMs?: number}} options @returns {Promise<T>}
  */
-export function snapshot<T>(client: import("./index.js").Client, transport: import("./transport.js").Transport, sources: object, block: (connections: any, snapshot: Snapshot) => T | Promise<T>, { limitMs, ...others }: {
+export function snapshot<T>(client: import("./index.js").Client, transport: import("./transport.js").Transport, sources: object, block: (connections: any, snapshot: Snapshot) => T | Promise<T>, options: {
     limitMs?: number;
 }): Promise<T>;
 export type Session = import("./drivers.js").Session;

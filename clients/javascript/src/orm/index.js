@@ -1,6 +1,6 @@
 // Decides to which unit each transaction of TypeORM or Sequelize belongs.
 import { currentScope, currentSnapshots, interruptedScope, runIn } from "../context.js";
-import { invalid } from "../errors.js";
+import { invalid, requireKnown } from "../errors.js";
 import { Unit, units } from "../unit.js";
 import { Link, hookFailed, links } from "./link.js";
 import { Member } from "./member.js";
@@ -105,15 +105,18 @@ async function join({ unit, inside }, source, orm, options, callback) {
   if (!unit.guard.open) throw unit.guard.forbidLate();
   const context = { scope: { unit, inside: [...inside, source] }, snapshots: currentSnapshots() };
   const run = (/** @type {unknown} */ handle) => runIn(context, () => orm.supply(handle, () => callback(handle)));
+  const owner = unit.owner?.source === source ? unit.owner : undefined;
   let member = unit.members.get(source);
+  if (options.isolationLevel && (member ? options.isolationLevel !== member.options.isolationLevel : owner)) {
+    throw unit.guard.forbid("a change of the isolation level");
+  }
+  if (owner) return unit.runInner(unit.parts[0].database.name, () => run(owner.handle));
   if (member === undefined) {
     const { adoption } = orm;
     if (adoption?.shared !== unit.shared || unit.parts.some((part) => part.database.name === adoption.database)) {
       throw unit.guard.forbid("a transaction of another client, or a second connection to one database,");
     }
     unit.members.set(source, (member = new Member(unit, adoption.database, orm, options, true)));
-  } else if (options.isolationLevel && options.isolationLevel !== member.options.isolationLevel) {
-    throw unit.guard.forbid("a change of the isolation level");
   } else if (options.deferrable && !member.options.deferrable) {
     throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
@@ -124,27 +127,19 @@ async function join({ unit, inside }, source, orm, options, callback) {
  * Implements Client.join().
  * @param {object} outer @param {object} source @param {Callback} callback @param {Options} options
  */
-export async function joinExplicitly(outer, source, callback, { isolationLevel, ...others }) {
-  const [unknown] = Object.keys(others);
-  if (unknown) throw new TypeError(`unknown option ${unknown}; the only option is isolationLevel`);
+export async function joinExplicitly(outer, source, callback, options) {
+  requireKnown(options, "isolationLevel");
   if (typeof callback !== "function") throw new TypeError("the third argument of join() must be a function");
   const link = links.get(outer);
   const unit = link?.isSnapshot ? undefined : (link?.unit ?? units.get(outer));
   if (!unit) throw invalid("join() needs the manager, the object or the txn of an adopted transaction or a block");
   const orm = orms.get(source);
   if (!orm || !(orm.adoption || unit.members.has(source))) throw invalid("pass the instance to adopt() before join()");
-  if (!unit.guard.open) throw unit.guard.forbidLate();
-  const { owner } = unit;
   const scope = currentScope();
-  const inside = scope?.unit === unit ? [...scope.inside] : owner ? [owner.source] : [];
+  const inside = scope?.unit === unit ? [...scope.inside] : unit.owner ? [unit.owner.source] : [];
   if (link && link === unit.members.get(source)) inside.push(source);
-  const options = isolationLevel ? { isolationLevel: isolationLevel.toUpperCase() } : {};
-  if (owner?.source !== source) return join({ unit, inside }, source, orm, options, callback);
-  if (isolationLevel) throw unit.guard.forbid("a change of the isolation level");
-  const context = { scope: { unit, inside }, snapshots: currentSnapshots() };
-  return unit.runInner(unit.parts[0].database.name, () =>
-    runIn(context, () => orm.supply(owner.handle, () => callback(owner.handle))),
-  );
+  const isolationLevel = options.isolationLevel?.toUpperCase();
+  return join({ unit, inside }, source, orm, isolationLevel ? { isolationLevel } : {}, callback);
 }
 
 /**

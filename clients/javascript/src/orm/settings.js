@@ -52,7 +52,7 @@ function argumentsIn(code) {
  */
 function changesIn(sql, values) {
   const code = codeOf(sql, keepNames);
-  return [...code.matchAll(CHANGE)].map(({ 0: all, 1: local, 2: words, index }) => {
+  return [...code.matchAll(CHANGE)].map(({ 0: all, 1: local, 2: words, index = 0 }) => {
     if (words) return { name: SYNONYMS.get(words.replace(/\s+/, " ")) ?? words, isLocal: Boolean(local) };
     const [name, , flag = ""] = argumentsIn(code.slice(index + all.length)).map((argument) => {
       const [, text, number, word] = CONSTANT.exec(argument) ?? [];
@@ -113,9 +113,10 @@ export class LocalSettings {
     }
     if (steps.length === 0 && !this.#pending) return undefined;
     const ready = this.#runAfter(this.#pending, steps);
-    const pending = (this.#pending = ready
-      .catch(() => {})
-      .then(() => this.#pending === pending && (this.#pending = undefined)));
+    const pending = (this.#pending = ready.catch(() => {}));
+    pending.then(() => {
+      if (this.#pending === pending) this.#pending = undefined;
+    });
     return ready;
   }
 

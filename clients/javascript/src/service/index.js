@@ -1,4 +1,5 @@
 // Lets your own HTTP service take part in Assent's transactions.
+import { requireKnown } from "../errors.js";
 import { Reservation, purgeBatch } from "./barrier.js";
 import { MAX_BODY_BYTES, parseCall, response } from "./calls.js";
 import { inTransaction, sessionsOf } from "./database.js";
@@ -28,7 +29,6 @@ export { readSecrets } from "./signature.js";
  * @property {(error: Error) => void} [onError] Logs a call that failed. The default is console.error.
  */
 
-const OPTIONS = "secrets, prepare, commit, abort, retentionMs and onError";
 const WEEK_MS = 7 * 24 * 3600 * 1000;
 
 /**
@@ -48,9 +48,8 @@ export class Service {
    * @param {ServiceOptions<P>} options
    */
   constructor(pool, options) {
-    const { secrets = [], prepare, commit, abort, retentionMs = WEEK_MS, onError = console.error, ...others } = options;
-    const [unknown] = Object.keys(others);
-    if (unknown) throw new TypeError(`unknown option ${unknown}; the options are ${OPTIONS}`);
+    requireKnown(options, "secrets", "prepare", "commit", "abort", "retentionMs", "onError");
+    const { secrets = [], prepare, commit, abort, retentionMs = WEEK_MS, onError = console.error } = options;
     for (const [name, value] of Object.entries({ prepare, commit, abort, onError })) {
       if (typeof value !== "function") throw new TypeError(`${name} must be a function`);
     }

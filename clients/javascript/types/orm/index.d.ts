@@ -7,7 +7,7 @@ export function ormOf(source: any): Orm | undefined;
  * Implements Client.join().
  * @param {object} outer @param {object} source @param {Callback} callback @param {Options} options
  */
-export function joinExplicitly(outer: object, source: object, callback: Callback, { isolationLevel, ...others }: Options): Promise<unknown>;
+export function joinExplicitly(outer: object, source: object, callback: Callback, options: Options): Promise<unknown>;
 /**
  * Implements Client.adopt().
  * @param {import("../unit.js").Shared} shared @param {object} sources
@@ -41,6 +41,10 @@ export type Orm = {
      * has such a concept.
      */
     supply: (handle: unknown, work: () => unknown) => unknown;
+    /**
+     * Whether a library takes the end of each transaction() call for its commit.
+     */
+    hidesIntent?: (() => boolean) | undefined;
     adoption?: {
         shared: import("../unit.js").Shared;
         database: string;

@@ -18,6 +18,7 @@ export class Link {
     /** Whether the callback of the transaction() call that owns the unit is running. */
     inCallback: boolean;
     detach: () => void;
+    /** @type {import("./settings.js").LocalSettings["before"] | undefined} */ before: import("./settings.js").LocalSettings["before"] | undefined;
     unit: import("../unit.js").Unit;
     database: string;
     dialect: import("../dialects.js").Dialect;

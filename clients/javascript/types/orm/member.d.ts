@@ -7,13 +7,14 @@ export class Member extends Link {
     /** @type {Promise<void>} */ closed: Promise<void>;
     options: import("./index.js").Options;
     orm: import("./index.js").Orm;
+    before: (sql: string, values: unknown) => Promise<unknown> | undefined;
     transaction: import("./index.js").OrmTransaction;
     begun: Promise<void>;
     /**
      * Runs the callback of a transaction() call.
-     * @param {(handle: any) => unknown} callback
+     * @param {(handle: any) => unknown} callback @param {boolean} isNested Whether it is inside another of its calls.
      */
-    run(callback: (handle: any) => unknown): Promise<unknown>;
+    run(callback: (handle: any) => unknown, isNested: boolean): Promise<unknown>;
     /** Resolves when the ORM has run its hooks and sends COMMIT. */
     reachCommit(): Promise<any>;
     /** @param {string} command */
