@@ -63,7 +63,8 @@ def screened(base: Any) -> type:
             query = arguments[0] if arguments else options.get(keyword, "")
             guard.check(query if type(query) is str else text_of(query, self))
             if guard.before is not None:
-                guard.before(text_of(query, self), arguments[1] if arguments[1:] else options.get("params", options.get("vars")))
+                parameters = arguments[1] if arguments[1:] else options.get("params", options.get("vars"))
+                guard.before(query if type(query) is str else text_of(query, self), parameters)
             try:
                 return getattr(base, name)(self, *arguments, **options)
             finally:
@@ -71,7 +72,16 @@ def screened(base: Any) -> type:
 
         return method
 
+    def callproc(self: Any, name: Any, *parameters: Any) -> Any:
+        """In psycopg 2, it does not call execute(). A function cannot end the transaction."""
+        reference = guards.get(id(self.connection))
+        if reference is not None and (guard := reference()) is not None and guard.before is not None:
+            guard.before(f"SELECT {name}(%s, %s, %s)", parameters[0] if parameters else None)
+        return base.callproc(self, name, *parameters)
+
     methods = {name: checked(name, keyword) for name, keyword in STATEMENT_ARGUMENTS.items() if hasattr(base, name)}
+    if hasattr(base, "copy_expert"):
+        methods["callproc"] = callproc
     return type(base.__name__, (base,), {**methods, "assent_screened": True})
 
 
@@ -90,7 +100,7 @@ def restore(attributes: dict[str, Any], new: dict[str, object], old: dict[str, o
 
 
 class Guard:
-    before: Callable[[str, object], None] | None = None  # It gets the text and the parameters of each checked statement.
+    before: Callable[[str, object], None] | None = None  # It gets each checked statement and its parameters.
 
     def __init__(self, database: str) -> None:
         self.database = database

@@ -7,7 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping
 
 from .atomic import check_blocking
-from .drivers import NO_RECONNECTION, Connection, already_in_transaction, driver_connection, is_psycopg, steady_connection
+from .drivers import (NO_RECONNECTION, Connection, already_in_transaction, driver_connection, is_psycopg,
+                      steady_connection)
 from .errors import Error, Refused
 from .guard import Guard
 from .points import at_point

@@ -258,7 +258,8 @@ def blocking_engines(engines: Mapping[str, Any] | None, named: Mapping[str, Any]
 
 def check_hooks(engines: Iterable[Engine]) -> None:
     """Checks the parts of SQLAlchemy that are not public. claim_branch() checks that the hooks have taken effect."""
-    hooks: list[tuple[object, str]] = [(Session().begin(), "_connections"), (SessionTransaction, "_connection_for_bind"),
+    hooks: list[tuple[object, str]] = [(Session().begin(), "_connections"),
+                                       (SessionTransaction, "_connection_for_bind"),
                                        (Connection, "_handle_dbapi_exception")]
     if any(engine.dialect.driver == "asyncpg" for engine in engines):
         module = import_module("sqlalchemy.dialects.postgresql.asyncpg")

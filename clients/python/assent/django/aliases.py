@@ -122,7 +122,8 @@ class PostgresqlAlias(Alias):
             frame.library_hooks = len(self.wrapper.run_on_commit)
         self.guard.begin()
         if frame.group.frames:  # The block is inside one of another alias.
-            self.guard.before = LocalSettings(self.guard, self.driver, self.wrapper, self.frames, self.accepts_work).before
+            settings = LocalSettings(self.guard, self.driver, self.wrapper, self.frames, self.accepts_work)
+            self.guard.before = settings.before
 
     def accepts_work(self) -> bool:
         return bool(self.group and self.group.frames) and self.guard.session.transaction_status != postgresql.FAILED

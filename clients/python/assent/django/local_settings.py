@@ -20,7 +20,8 @@ BEFORE_CODE = re.compile(r"\bdo\s*(?:language\s+\w+\s*)?$")
 CONSTANT = re.compile(r"\s*'?([\w.$]+)'?\s*(?:::\s*\w+\s*)?")
 SYNONYMS = {"time zone": "timezone", "session authorization": "session_authorization", "xml option": "xmloption",
             "schema": "search_path", "names": "client_encoding"}
-BOOLEANS = {**dict.fromkeys(("true", "t", "on", "yes", "1"), True), **dict.fromkeys(("false", "f", "off", "no", "0"), False)}
+BOOLEANS = {**dict.fromkeys(("true", "t", "on", "yes", "1"), True),
+            **dict.fromkeys(("false", "f", "off", "no", "0"), False)}
 RESTORE = "SELECT pg_catalog.set_config(%s, %s, true) WHERE pg_catalog.current_setting(%s, true) IS DISTINCT FROM %s"
 
 
@@ -86,7 +87,8 @@ class LocalSettings:
 
     def __init__(self, guard: Guard, driver: Connection, wrapper: Any, blocks: Sequence[object],
                  can_restore: Callable[[], bool]) -> None:
-        self.guard, self.driver, self.wrapper, self.blocks, self.can_restore = guard, driver, wrapper, blocks, can_restore
+        self.guard, self.driver, self.wrapper = guard, driver, wrapper
+        self.blocks, self.can_restore = blocks, can_restore
         self.earlier: dict[str | None, str | None] = {}  # The key None stands for a setting that is unknown.
         self.block: object = None  # The outermost block of the alias when the settings were made, if there was one.
         self.is_busy = False

@@ -109,4 +109,5 @@ def is_copy(wrapper: Wrapper, original: Wrapper, check: str) -> bool:
         return False
     if name_of(wrapper) != name_of(original):
         return wrapper.vendor == "postgresql" and any(ask(wrapper, f"EXISTS ({check})"))
-    return address_of(wrapper) == address_of(original) or any(ask(wrapper, f"EXISTS ({check}), {IS_REPLICA[wrapper.vendor]}"))
+    return (address_of(wrapper) == address_of(original)
+            or any(ask(wrapper, f"EXISTS ({check}), {IS_REPLICA[wrapper.vendor]}")))

@@ -212,7 +212,8 @@ class Trial:
     def commits_alone(self, verb, name):
         """Another session must see the step's write while the block is still open."""
         row = f"other-{self.id}"
-        count = "SELECT n FROM trial_counter" if verb == "sequence" else f"SELECT count(*) FROM trial WHERE id = '{row}'"
+        count = f"SELECT count(*) FROM trial WHERE id = '{row}'"
+        count = "SELECT n FROM trial_counter" if verb == "sequence" else count
         before = query(name, count)
         self.expect(["ok"], verb, name, f"INSERT INTO trial VALUES ('{row}')")
         if query(name, count) == before:

@@ -354,6 +354,12 @@ class LocalSettings(Case):
                 self.in_block()
             self.assertEqual(self.in_block()[0][-1], "north")
 
+    def test_a_local_setting_from_callproc_ends_with_its_inner_block(self):
+        with atomic("shop"):
+            with atomic("ledger"), connections["ledger"].cursor() as cursor:
+                cursor.callproc("set_config", ["my.tenant", "north", True])
+            self.assertEqual(self.in_block()[0][-1], "")
+
     def test_a_setting_whose_name_is_unknown_allows_no_later_statement(self):
         for later in list, self.in_block:
             refusal = nullcontext() if later is list else self.assertRaisesRegex(RuntimeError, "cannot restore")

@@ -8,8 +8,8 @@ import assent.django
 import assent.sqlalchemy
 import django.db
 import psycopg
-from bank import (ALIASES, DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, async_engine, db, engine, execute, insert, places,
-                  prepared)
+from bank import (ALIASES, DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, async_engine, db, engine, execute, insert,
+                  places, prepared)
 from django.db import connections, transaction
 from harness import eventually
 from sqlalchemy import event, text

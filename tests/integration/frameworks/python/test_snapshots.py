@@ -8,7 +8,8 @@ from contextvars import copy_context
 import assent.django
 import assent.sqlalchemy
 from asgiref.sync import async_to_sync
-from bank import DATABASES, DEADLINE, DRIVERS, GATEWAY, LEDGER, WORK, Case, async_engine, connect, db, engine, insert, places
+from bank import (DATABASES, DEADLINE, DRIVERS, GATEWAY, LEDGER, WORK, Case, async_engine, connect, db, engine, insert,
+                  places)
 from django.db import connections
 from django_observers import Cache, Item
 from psycopg import AsyncConnection
@@ -60,8 +61,8 @@ class Django(Snapshots):
         unrelated = {"ledger": {"NAME": "postgres"}, "shop": {"NAME": "information_schema"}}
         with assent.django.snapshot():
             for name in others:
-                for changes in others[name], unrelated[name]:
-                    refusal = self.assertRaisesRegex(RuntimeError, NOT_AT_POINT) if changes is others[name] else nullcontext()
+                for changes, refusal in ((others[name], self.assertRaisesRegex(RuntimeError, NOT_AT_POINT)),
+                                         (unrelated[name], nullcontext())):
                     with closing(connections[f"plain-{name}"].copy()) as other, refusal:
                         other.settings_dict.update(changes)
                         other.cursor().execute("SELECT 1")
