@@ -72,12 +72,12 @@ def screened(base: Any) -> type:
 
         return method
 
-    def callproc(self: Any, name: Any, *parameters: Any) -> Any:
+    def callproc(self: Any, procname: Any, *parameters: Any, **options: Any) -> Any:
         """In psycopg 2, it does not call execute(). A function cannot end the transaction."""
         reference = guards.get(id(self.connection))
         if reference is not None and (guard := reference()) is not None and guard.before is not None:
-            guard.before(f"SELECT {name}(%s, %s, %s)", parameters[0] if parameters else None)
-        return base.callproc(self, name, *parameters)
+            guard.before(f"SELECT {procname}(%s, %s, %s)", parameters[0] if parameters else options.get("vars"))
+        return base.callproc(self, procname, *parameters, **options)
 
     methods = {name: checked(name, keyword) for name, keyword in STATEMENT_ARGUMENTS.items() if hasattr(base, name)}
     if hasattr(base, "copy_expert"):

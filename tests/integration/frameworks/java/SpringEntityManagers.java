@@ -3,6 +3,9 @@ import jakarta.persistence.EntityManagerFactory;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
+import org.hibernate.Session;
+import org.hibernate.SessionFactory;
+import org.hibernate.Transaction;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -63,6 +66,25 @@ final class SpringEntityManagers {
                     Checks.equal(outcomes(program, jta.manager(), jta.factory("unit")), program.jta);
                 });
             }
+            SpringApp.check("a session, or an entity manager from the factory bean itself, is refused likewise", id -> {
+                EntityManagerFactory factory =
+                        jta.beans.getBean("&unit", LocalContainerEntityManagerFactoryBean.class).getObject();
+                Checks.equal(outcomes(PROGRAMS.get(0), jta.manager(), factory), REFUSED);
+                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> jta.commit(() -> {
+                    try (Session session = jta.factory("unit").unwrap(SessionFactory.class).openSession()) {
+                        Transaction own = session.beginTransaction();
+                        persist(session, id);
+                        own.commit();
+                    }
+                }));
+            });
+            SpringApp.check("the shared entity manager that Spring 7 offers has the transaction's entities",
+                    id -> onePhase.undo(() -> {
+                SpringApp.Note note = SpringApp.Note.of(id);
+                onePhase.entities("unit").persist(note);
+                onePhase.beans.getBeanProvider(EntityManager.class)
+                        .ifAvailable(shared -> Checks.equal(shared.contains(note), true));
+            }));
         } finally {
             plain.destroy();
         }

@@ -7,6 +7,7 @@ import jakarta.persistence.EntityTransaction;
 import jakarta.persistence.SynchronizationType;
 import jakarta.transaction.Status;
 import java.io.Serializable;
+import java.lang.reflect.Field;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -18,9 +19,11 @@ import org.hibernate.Session;
 import org.hibernate.SessionEventListener;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.InfrastructureProxy;
+import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Watches an entity manager that the application has created. Without JTA, it would be independent of Spring's
@@ -32,6 +35,7 @@ final class OwnEntityManager implements SessionEventListener {
     private static final Pattern QUERY = Pattern.compile("(?is)(?:[\\s(]|/\\*.*?\\*/)*+"
             + "(?:SELECT\\b|WITH\\b(?!.*\\b(?:INSERT|DELETE|MERGE|(?<!FOR )UPDATE)\\b))");
     private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "createStatement");
+    private static final Set<String> OPENS = Set.of("createEntityManager", "openSession");
     /** The entity manager for which Hibernate is obtaining a connection. */
     private static final ThreadLocal<OwnEntityManager> CONNECTING = new ThreadLocal<>();
 
@@ -51,9 +55,11 @@ final class OwnEntityManager implements SessionEventListener {
                 return target;
             }
             Object result = forward(self, target, method, arguments);
-            return manager != null && method.getName().equals("createEntityManager")
-                    && (arguments == null || !(arguments[0] instanceof SynchronizationType))
-                    ? new OwnEntityManager(manager, target, (EntityManager) result).proxy : result;
+            if (manager != null && result instanceof EntityManager entities && OPENS.contains(method.getName())
+                    && (arguments == null || !(arguments[0] instanceof SynchronizationType))) {
+                return new OwnEntityManager(manager, target, entities).proxy;
+            }
+            return result == target ? self : result;
         }
     }
 
@@ -76,11 +82,23 @@ final class OwnEntityManager implements SessionEventListener {
         target.unwrap(Session.class).addEventListeners(this);
     }
 
-    /** Returns a factory whose entity managers are watched. Spring binds resources under the original one. */
-    static Object watchAll(EntityManagerFactory factory, AssentTransactionManager manager) {
-        Set<Class<?>> types = ClassUtils.getAllInterfacesAsSet(factory);
-        types.add(InfrastructureProxy.class);
-        return wrap(new Factory(factory, manager), ClassUtils.toClassArray(types));
+    /**
+     * Replaces the bean's factory by one whose entity managers are watched. A post-processor could replace it only for
+     * injection, and not for callers of getObject().
+     */
+    static void watchAll(AbstractEntityManagerFactoryBean bean, AssentTransactionManager manager) {
+        EntityManagerFactory original = bean.getObject();
+        Set<Class<?>> types = ClassUtils.getAllInterfacesAsSet(original);
+        types.add(InfrastructureProxy.class); // Spring then binds the same resources for both factories.
+        Object watched = wrap(new Factory(original, manager), ClassUtils.toClassArray(types));
+        Field field = ReflectionUtils.findField(bean.getClass(), "entityManagerFactory", EntityManagerFactory.class);
+        if (field != null && field.trySetAccessible()) {
+            ReflectionUtils.setField(field, bean, watched);
+        }
+        if (bean.getObject() != watched) {
+            throw new IllegalStateException("cannot watch the entity managers of " + bean.getClass().getName()
+                    + "; use a version of Spring Boot that the starter supports, and do not override getObject()");
+        }
     }
 
     /** Returns the connection that Hibernate gets in place of this one. */

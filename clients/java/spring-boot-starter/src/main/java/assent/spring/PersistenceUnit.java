@@ -34,10 +34,6 @@ final class PersistenceUnit {
         this.bean = bean;
     }
 
-    boolean hasCreated(Object factory) {
-        return factory == bean.getObject();
-    }
-
     boolean isBehind(EntityManagerFactory factory) {
         return factory instanceof EntityManagerFactoryInfo info
                 && info.getNativeEntityManagerFactory() == bean.getNativeEntityManagerFactory();

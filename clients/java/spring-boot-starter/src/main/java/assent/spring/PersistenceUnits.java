@@ -24,7 +24,6 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -62,10 +61,9 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof LocalContainerEntityManagerFactoryBean && starting.containsKey(bean)) {
+        if (bean instanceof LocalContainerEntityManagerFactoryBean factory && starting.containsKey(bean)) {
+            OwnEntityManager.watchAll(factory, beans.getBean(AssentTransactionManager.class));
             enlisted.add(starting.remove(bean));
-        } else if (bean instanceof EntityManagerFactory factory && enlisted.stream().anyMatch(each -> each.hasCreated(bean))) {
-            return OwnEntityManager.watchAll(factory, beans.getBean(AssentTransactionManager.class));
         }
         return bean;
     }
@@ -113,8 +111,7 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
     /** In a unit that uses JTA, such a manager would silently ignore REQUIRES_NEW and NOT_SUPPORTED. */
     private void requireNoLocalManager(String unit, EntityManagerFactory factory) {
         beans.getBeansOfType(PlatformTransactionManager.class).forEach((name, other) -> {
-            if (other instanceof ResourceTransactionManager local
-                    && TransactionSynchronizationUtils.sameResourceFactory(local, factory)) {
+            if (other instanceof ResourceTransactionManager local && local.getResourceFactory() == factory) {
                 throw new IllegalStateException(unit + " uses Assent's transactions, which the manager " + name
                         + " cannot control; remove that bean and all references to its name");
             }
