@@ -262,7 +262,7 @@ class Driver(Blocks):
         self.nowhere()
 
     def test_a_transaction_of_the_driver_on_an_unused_connection_is_a_savepoint(self):
-        """The conformance suite has psycopg 3 with several aliases."""
+        # The conformance suite has psycopg 3 with several aliases.
         connections["ledger"].ensure_connection()
         driver = connections["ledger"].connection
         is_old = not hasattr(driver, "transaction")
@@ -319,6 +319,9 @@ class LocalSettings(Case):
         [("SET LOCAL my.tenant = 'a'", None), ("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", None)],
         [("SET LOCAL my.tenant = 'a'", None), ("SET LOCAL no_such_setting = 1", None)],
     ]
+
+    def setUp(self):
+        sql("ledger", "RESET my.tenant")
 
     def in_block(self):
         with atomic("ledger"):
