@@ -6,6 +6,7 @@ import java.util.function.BiConsumer;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.Transaction;
+import org.springframework.data.jpa.provider.PersistenceProvider;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -85,6 +86,14 @@ final class SpringEntityManagers {
                 onePhase.beans.getBeanProvider(EntityManager.class)
                         .ifAvailable(shared -> Checks.equal(shared.contains(note), true));
             }));
+            SpringApp.check("Spring Data, which unwraps the factory in a loop, recognizes Hibernate", id -> {
+                EntityManagerFactory factory = jta.factory("unit");
+                Checks.equal(factory.unwrap(EntityManagerFactory.class) == factory, false);
+                Checks.equal(PersistenceProvider.fromEntityManager(jta.entities("unit")), PersistenceProvider.HIBERNATE);
+                try (EntityManager own = factory.createEntityManager()) {
+                    Checks.equal(PersistenceProvider.fromEntityManager(own), PersistenceProvider.HIBERNATE);
+                }
+            });
         } finally {
             plain.destroy();
         }

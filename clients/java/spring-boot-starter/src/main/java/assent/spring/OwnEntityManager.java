@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import org.hibernate.Session;
 import org.hibernate.SessionEventListener;
+import org.hibernate.SessionFactory;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.InfrastructureProxy;
 import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
@@ -59,7 +60,8 @@ final class OwnEntityManager implements SessionEventListener {
                     && (arguments == null || !(arguments[0] instanceof SynchronizationType))) {
                 return new OwnEntityManager(manager, target, entities).proxy;
             }
-            return result == target ? self : result;
+            // Spring Data unwraps to EntityManagerFactory until it has no proxy, so that call must make progress.
+            return result == target && arguments != null && arguments[0] == SessionFactory.class ? self : result;
         }
     }
 
