@@ -55,7 +55,6 @@ record Manager(String name, TransactionManager transactions, DataSource ledger, 
         AssentTransactionManager manager =
                 new AssentTransactionManager(AssentClient.builder(System.getenv("GATEWAY")).build());
         manager.setWaitForDatabases(waits);
-        manager.setOwnCommit(System.getenv("OWN_COMMIT") != null);
         return new Manager(name, manager, manager.dataSource("ledger", hikari(LEDGER, connections)),
                 manager.dataSource("shop", hikari(SHOP, connections)));
     }

@@ -159,12 +159,6 @@ crashes Crashes
 all_agree
 is 'only the transaction that was killed after its commit request has committed' \
     "$(grep ^halted "$WORK/keys")" halted-after-commit-0
-crashes Crashes own
-ok 'nothing stays prepared after own commits' eventually nothing_prepared
-notes() { "$1" "SELECT id FROM note WHERE id LIKE 'own-%' FOR UPDATE" 2>&1 | LC_ALL=C sort; }
-for db in "${databases[@]:1}"; do is "PostgreSQL and $db have the same own commits" "$(notes "$db")" "$(notes ledger)"; done
-is 'exactly those that were killed after the decision have committed' "$(notes ledger | grep halted)" \
-    "$(seq -f own-halted-after-commit-%g 0 $((2 * ${#databases[@]})))"
 
 # ---- other XAResources ----
 

@@ -15,50 +15,25 @@ import java.util.concurrent.atomic.AtomicInteger;
  * Fails one transaction at each step, where a step is the moment before or after a statement or an HTTP request.
  * It first throws an exception at each step. It then halts one thread at each step, prints HALTED, and waits to be
  * killed. It does the same for every combination of steps at which a request and the prepares can overlap. The script
- * checks afterwards that the databases and the keys agree. With the argument "own", the manager commits its
- * branches itself. It does that only without keys and without overlap, so these transactions only write notes.
+ * checks afterwards that the databases and the keys agree.
  */
 final class Crashes {
     private static final Duration SHORT = Duration.ofSeconds(3);
 
     private final Relay relay = new Relay(Bank.GATEWAY);
     private final Map<String, Bank.Hook> hooks = new ConcurrentHashMap<>();
-    private final boolean own;
 
-    private Crashes(boolean own) throws IOException {
-        this.own = own;
+    private Crashes() throws IOException {
         relay.hook = (step, path) -> {
             hooks.get(path.split("/")[1]).at(step);
             return 0;
         };
     }
 
-    private void begin(Bank bank, String id) throws Exception {
-        if (!own) {
-            bank.begin(id);
-            return;
-        }
-        bank.manager.begin();
-        for (String name : bank.sources.keySet()) {
-            bank.sql(name, "INSERT INTO note VALUES ('own-" + id + "')");
-        }
-    }
-
-    private boolean isApplied(String id) throws SQLException {
-        return own ? !Bank.query("ledger", "SELECT id FROM note WHERE id = 'own-" + id + "'").isEmpty()
-                : Bank.CLIENT.get("dc1/item/" + id).isPresent();
-    }
-
-    /** A participant that has waited too long commits by itself, so an attempt may lack the last steps. */
     private List<String> steps() throws Exception {
-        for (int i = 0; i < 100; i++) {
-            List<String> steps = new CopyOnWriteArrayList<>();
-            Checks.equal(attempt("whole-" + i, Bank.PATIENT, steps::add), true);
-            if (!own || steps.stream().filter(step -> step.matches("after .*COMMIT .*")).count() == Bank.POOLS.size()) {
-                return steps;
-            }
-        }
-        throw new AssertionError("the manager does not commit its branches");
+        List<String> steps = new CopyOnWriteArrayList<>();
+        Checks.equal(attempt("whole", Bank.PATIENT, steps::add), true);
+        return steps;
     }
 
     /** Returns whether the transaction committed. The path of its requests tells the relay which hook to call. */
@@ -67,9 +42,9 @@ final class Crashes {
         Bank.HOOK.set(hook);
         AssentClient client = AssentClient.builder(relay.url + "/" + id).timeout(Duration.ofHours(1)).build();
         Bank bank = new Bank(client, branchTimeout);
-        bank.manager.setOwnCommit(own);
+        bank.manager.setOwnCommit(true); // A released program may still call it.
         try {
-            begin(bank, id);
+            bank.begin(id);
         } catch (SQLException e) {
             bank.manager.rollback();
             return false;
@@ -113,7 +88,7 @@ final class Crashes {
     }
 
     public static void main(String[] args) throws Exception {
-        Crashes crashes = new Crashes(List.of(args).contains("own"));
+        Crashes crashes = new Crashes();
         List<String> steps = crashes.steps();
         int decision = steps.indexOf("after PUT");
         Checks.check("an exception at each of " + steps.size() + " steps gives the outcome that commit reports", () -> {
@@ -124,7 +99,7 @@ final class Crashes {
                     throw new SQLException("injected");
                 }));
                 Checks.equal(steps.get(i) + " " + committed, steps.get(i) + " " + commits);
-                Checks.equal(crashes.isApplied("thrown-" + i), committed);
+                Checks.equal(Bank.CLIENT.get("dc1/item/thrown-" + i).isPresent(), committed);
             }
         });
         Semaphore halted = new Semaphore(0);
@@ -144,7 +119,7 @@ final class Crashes {
         }
         crashes.relay.within = SHORT.toSeconds() + "s";
         List<String> moments = List.of("before", "after");
-        int overlaps = crashes.own ? 0 : 8;
+        int overlaps = 8;
         for (int i = 0; i < overlaps; i++) {
             crashes.haltOverlapped(moments.get(i % 2), moments.get(i / 2 % 2), moments.get(i / 4), halted);
         }

@@ -58,31 +58,7 @@ public final class AssentClient {
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
-        return Commit.fromJson(put(id, operations, new HashMap<>()));
-    }
-
-    /**
-     * Commits, and offers to finish the branches on the application's own connections.
-     *
-     * @param commitsBranch commits the prepared branch with the given name, and returns false after any error
-     */
-    public void commit(String id, Operations operations, Predicate<String> commitsBranch) {
-        boolean finished = true;
-        for (JsonNode name : put(id, operations, new HashMap<>(Map.of("Prefer", "assent-finish=caller"))).path("yours")) {
-            finished &= commitsBranch.test(name.asText());
-        }
-        // The look-up makes the participants finish the rest, and reports a mixed outcome.
-        try {
-            if (finished || outcome(id).isPresent()) {
-                return;
-            }
-        } catch (AbortedException | RefusedException e) {
-            // The transaction has committed, so these answers must not reach the caller.
-        }
-        throw new UnknownException(Transport.failure("UNKNOWN", "it has committed, but a branch is unconfirmed"), id);
-    }
-
-    private JsonNode put(String id, Operations operations, Map<String, String> headers) {
+        Map<String, String> headers = new HashMap<>();
         ObjectNode body = Transport.object();
         ArrayNode list = body.putArray("ops").addAll(operations.list);
         if (operations instanceof Transaction transaction) {
@@ -98,7 +74,12 @@ public final class AssentClient {
             headers.merge("Prefer", operations.labelPreference, (first, second) -> first + ", " + second);
         }
         Tracing.traceparent().ifPresent(value -> headers.put("traceparent", value));
-        return call("PUT", id, body.toString().getBytes(UTF_8), headers);
+        return Commit.fromJson(call("PUT", id, body.toString().getBytes(UTF_8), headers));
+    }
+
+    /** Commits as {@link #commit(String, Operations)} does, and never calls the predicate. */
+    public void commit(String id, Operations operations, Predicate<String> commitsBranch) {
+        commit(id, operations);
     }
 
     /** Commits the function's operations. If a key that it read has changed, the function is called again. */

@@ -36,7 +36,6 @@ public final class AssentTransactionManager
     final Executor background = Executors.newCachedThreadPool(this::daemon);
     volatile XaRecovery recovery;
     volatile boolean onePhase;
-    volatile boolean ownCommit;
     volatile boolean combines = true;
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
@@ -101,9 +100,8 @@ public final class AssentTransactionManager
         this.combines = combines;
     }
 
-    /** Sets whether such transactions commit their branches on their own connections. The default is false. */
+    /** Has no effect, because the participants commit all branches. */
     public void setOwnCommit(boolean ownCommit) {
-        this.ownCommit = ownCommit;
     }
 
     public boolean isOnePhase() {

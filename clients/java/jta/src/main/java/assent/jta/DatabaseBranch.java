@@ -241,24 +241,6 @@ final class DatabaseBranch {
         return background == null && !source.distance.isFar();
     }
 
-    /** Commits a prepared branch. An error proves nothing, because the participant may have been faster. */
-    boolean commitPrepared() {
-        Future<?> watchdog = transaction.manager.schedule(this::abortUnlessReleased, transaction.manager.branchTimeout);
-        lock.lock();
-        try {
-            connection.setAutoCommit(true);
-            session.commitPrepared();
-            return true;
-        } catch (SQLException | RuntimeException e) {
-            AssentTransactionManager.LOG.log(Level.DEBUG, "leaving a commit to the participant", e);
-            return false;
-        } finally {
-            lock.unlock();
-            watchdog.cancel(false);
-            release();
-        }
-    }
-
     /** Waits until the connection is released, and returns the error of a prepare in the background, or null. */
     Throwable awaitHandOver() {
         if (background != null) {

@@ -66,27 +66,14 @@ final class DatabaseBranches {
     void submit(String id, Operations operations, boolean generatedId) {
         AssentTransactionManager manager = transaction.manager;
         boolean plain = operations.isEmpty() && !writers.isEmpty() && writers.stream().allMatch(DatabaseBranch::isNear);
-        boolean own = manager.ownCommit && plain && manager.waitsForDatabases;
-        try {
-            writers.forEach(branch -> operations.branch(branch.name()));
-            if (plain && generatedId && !operations.hasChosenCombining() && manager.combines) {
-                operations.combine(true);
-            }
-            if (own) {
-                manager.client.commit(id, operations, this::commitWriter);
-            } else if (!operations.isEmpty()) {
-                writers.forEach(DatabaseBranch::handOver);
-                manager.client.commit(id, manager.waitsForDatabases ? operations : operations.noWait());
-            }
-        } finally {
-            if (own) {
-                writers.forEach(DatabaseBranch::handOver);
-            }
+        writers.forEach(branch -> operations.branch(branch.name()));
+        if (plain && generatedId && !operations.hasChosenCombining() && manager.combines) {
+            operations.combine(true);
         }
-    }
-
-    private boolean commitWriter(String name) {
-        return writers.stream().anyMatch(branch -> branch.name().equals(name) && branch.commitPrepared());
+        if (!operations.isEmpty()) {
+            writers.forEach(DatabaseBranch::handOver);
+            manager.client.commit(id, manager.waitsForDatabases ? operations : operations.noWait());
+        }
     }
 
     void finishReaders(boolean commit) {

@@ -81,11 +81,6 @@ final class PostgresqlSession extends Session {
         connection.commit();
     }
 
-    @Override
-    void commitPrepared() throws SQLException {
-        execute("COMMIT PREPARED '" + named.name() + "'");
-    }
-
     /** A deferred trigger can raise any error. An error after the commit record ends the session. */
     @Override
     boolean provesRollback(SQLException error) throws SQLException {

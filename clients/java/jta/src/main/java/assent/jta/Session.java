@@ -115,11 +115,6 @@ class Session {
         throw new SQLException("Assent cannot prepare a transaction in " + source.database);
     }
 
-    /** The connection must be in auto-commit mode. */
-    void commitPrepared() throws SQLException {
-        throw new SQLException("nothing is prepared in " + source.database);
-    }
-
     /** Rolls back a branch that is not prepared. */
     void rollback() throws SQLException {
         connection.rollback();

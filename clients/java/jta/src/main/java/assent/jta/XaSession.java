@@ -124,11 +124,6 @@ final class XaSession extends Session {
         execute(idle ? commit : "BEGIN NOT ATOMIC XA END '" + name + "'; " + commit + "; END");
     }
 
-    @Override
-    void commitPrepared() throws SQLException {
-        execute("XA COMMIT '" + name + "'");
-    }
-
     /** MySQL needs a round trip for each statement, and cannot tell its participant when the last has ended. */
     @Override
     boolean canOverlap() {

@@ -59,7 +59,6 @@ public class AssentAutoConfiguration {
                 new AssentTransactionManager(client, properties.transactionTimeout(), properties.branchTimeout());
         manager.setOnePhase(properties.onePhase());
         manager.setCombine(properties.combine());
-        manager.setOwnCommit(properties.ownCommit());
         manager.setWaitForDatabases(properties.waitForDatabases());
         manager.setOverlapThreshold(properties.overlapThreshold());
         return manager;

@@ -14,7 +14,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param url the gateways, which are tried in turn
  * @param onePhase whether a transaction that writes to at most one database commits without the cluster
  * @param combine whether concurrent transactions share their votes
- * @param ownCommit whether a transaction commits its branches on its own connections
+ * @param ownCommit has no effect
  * @param token the bearer token for the gateways
  * @param sslBundle the name of the SSL bundle that holds the trusted certificates
  * @param requestTimeout the time for which a request to the gateways is repeated
