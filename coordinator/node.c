@@ -144,6 +144,14 @@ static int participants_of(const struct cluster *cluster, node_id *out)
     return n;
 }
 
+static struct node_set databases_of(const struct cluster *cluster)
+{
+    struct node_set databases = {0};
+    for (int i = 0; i < cluster->nodes; i++)
+        node_set_put(&databases, cluster->node[i].id, cluster_has_database(&cluster->node[i]));
+    return databases;
+}
+
 static bool describe(void *arg, struct coordinator *core, const struct map *map, char *why,
                      size_t why_size)
 {
@@ -159,6 +167,7 @@ static bool describe(void *arg, struct coordinator *core, const struct map *map,
                                                 .coordinator = next->coordinator,
                                                 .participants = participants_of(next, participant),
                                                 .participant = participant,
+                                                .databases = databases_of(next),
                                                 .retention_ms = next->retention_ms,
                                                 .lease_ms = next->lease_ms,
                                                 .slow_replica_ms = next->slow_replica_ms,
@@ -256,6 +265,7 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     memcpy(config.coordinator, cluster->coordinator, sizeof config.coordinator);
     config.participants = participants_of(cluster, participant);
     config.participant = participant;
+    config.databases = databases_of(cluster);
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;

@@ -7,6 +7,7 @@
 
 #include "lib/base/index.h"
 #include "coordinator/core/record.h"
+#include "coordinator/name_table.h"
 #include "lib/storage/outcomes.h"
 #include "lib/storage/notes.h"
 #include "lib/storage/sqlite/store_file.h"
@@ -27,6 +28,7 @@ struct entry {
 struct coordinator_store {
     sqlite3_stmt *put, *drop;
     struct outcomes outcomes;
+    struct name_table names;
     uint64_t durable_n, applied_n;
     uint64_t confirmed_n;          /* applied_n as of the last apply that was committed */
     struct index newest;           /* of each transaction, by txid */
@@ -57,7 +59,7 @@ static bool has_txid(const void *entry, const void *txid)
 
 static void entry_free(struct coordinator_store *s, struct entry *b)
 {
-    if (b->newer == NULL)
+    if (b->newer == NULL && b->record.kind != RECORD_NAMES)
         index_remove(&s->newest, hash_of_txid(&b->record.txid), b);
     blob_unref(b->record.body);
     free(b);
@@ -69,6 +71,7 @@ static void statements_free(struct coordinator_store *s)
     sqlite3_finalize(s->drop);
     s->put = s->drop = NULL;
     outcomes_close(&s->outcomes);
+    name_table_close(&s->names);
 }
 
 void coordinator_store_free(struct coordinator_store *s)
@@ -134,7 +137,7 @@ static void on_rollback(void *arg)
 static bool is_note(enum record_kind kind)
 {
     return kind == RECORD_MAP_CHOSEN || kind == RECORD_MAP_PROMISE || kind == RECORD_MAP_ACCEPT ||
-           kind == RECORD_LEASED || kind == RECORD_ROLLBACK;
+           kind == RECORD_LEASED || kind == RECORD_ROLLBACK || kind == RECORD_NAMES_GAP;
 }
 
 static int load_unsettled(struct coordinator_store *s, struct sqlite3 *db)
@@ -188,10 +191,12 @@ void coordinator_store_durable(struct coordinator_store *s, const struct record 
     b->nth = ++s->durable_n;
     b->record = *record;
     blob_ref(b->record.body);
+    TAILQ_INSERT_TAIL(&s->unapplied, b, link);
+    if (record->kind == RECORD_NAMES) /* It neither replaces another record nor is replaced. */
+        return;
     uint32_t hash = hash_of_txid(&record->txid);
     older = index_find(&s->newest, hash, has_txid, &record->txid);
     index_add(&s->newest, hash, b);
-    TAILQ_INSERT_TAIL(&s->unapplied, b, link);
     if (older == NULL)
         return;
     index_remove(&s->newest, hash, older);
@@ -237,6 +242,8 @@ static int apply(void *arg, const struct record *record)
     int rc = SQLITE_OK;
     if (is_note(record->kind)) {
         rc = store_notes_apply(db, record);
+        if (rc == SQLITE_OK && record->kind == RECORD_NAMES_GAP)
+            rc = name_table_gap(&s->names, db, record);
         const int format = store_notes_format(record);
         if (rc == SQLITE_OK && format != 0)
             rc = store_file_format_set(db, format);
@@ -286,8 +293,12 @@ static int flush_records(struct coordinator_store *s, uint64_t rows, int *finish
         s->flushed = b;
         if (b->newer != NULL)
             continue;
-        bool done = b->record.kind == RECORD_FINISHED;
-        rc = done ? flush_finished(s, b, &ended[n++]) : flush_unsettled(s, b);
+        if (b->record.kind == RECORD_NAMES)
+            rc = name_table_put(&s->names, sqlite3_db_handle(s->put), &b->record);
+        else if (b->record.kind == RECORD_FINISHED)
+            rc = flush_finished(s, b, &ended[n++]);
+        else
+            rc = flush_unsettled(s, b);
         if (rc == SQLITE_OK && n == OUTCOMES_AT_ONCE) {
             rc = outcomes_put(&s->outcomes, ended, n);
             *finished += (int)n;
@@ -319,7 +330,7 @@ static void applied(void *arg, uint64_t seq)
         TAILQ_REMOVE(&s->unapplied, b, link);
         blob_unref(b->record.body);
         b->record.body = NULL;
-        if (b->newer != NULL || b->record.kind == RECORD_FINISHED)
+        if (b->newer != NULL || b->record.kind == RECORD_FINISHED || b->record.kind == RECORD_NAMES)
             entry_free(s, b);
     }
 }
@@ -330,11 +341,27 @@ struct store_role coordinator_store_role(struct coordinator_store *s)
                                flush, applied, NULL, connect_to, {0}};
 }
 
+static assent_status look_up_name(struct coordinator_store *s, struct sqlite3 *db,
+                                  const struct txid *key, bool *found, struct record *out)
+{
+    const struct entry *b;
+    *out = (struct record){.kind = RECORD_NAMES, .txid = *key};
+    *found = false;
+    if (name_table_get(db, key, &out->body) != SQLITE_OK)
+        return ASSENT_STORAGE;
+    TAILQ_FOREACH (b, &s->unapplied, link)
+        if (b->record.kind == RECORD_NAMES)
+            name_table_search(&b->record, key, &out->body);
+    *found = out->body != NULL;
+    return ASSENT_OK;
+}
+
 assent_status coordinator_store_lookup(struct coordinator_store *s, struct sqlite3 *db,
                                        const struct txid *txid, bool *found, struct record *out)
 {
     struct entry *b;
-    (void)db;
+    if (txid_route(txid) != 0)
+        return look_up_name(s, db, txid, found, out);
     *out = (struct record){.kind = RECORD_FINISHED, .txid = *txid};
     b = index_find(&s->newest, hash_of_txid(txid), has_txid, txid);
     *found = b != NULL && b->record.kind == RECORD_FINISHED;

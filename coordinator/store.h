@@ -3,6 +3,7 @@
  *
  *   transactions  txid, body          the newest ACCEPT or PROMISE of what is not finished
  *   outcomes      txid, outcome, ts, reason
+ *   names         see coordinator/name_table.h
  *   outcomes_all, undecided           views for people */
 #ifndef COORDINATOR_STORE_H
 #define COORDINATOR_STORE_H
@@ -19,7 +20,8 @@ struct store_role coordinator_store_role(struct coordinator_store *s);
 
 /* A record of the coordinator is durable: exactly once per record, in log order. */
 void coordinator_store_durable(struct coordinator_store *s, const struct record *record);
-/* The FINISHED record of a transaction, if *found; the caller owns out->body. ASSENT_STORAGE is not
+/* The FINISHED record of a transaction, if *found; the caller owns out->body. For a key of
+ * names_key(), the body is an encoded struct name_answer. ASSENT_STORAGE is not
  * "none": say nothing then. */
 assent_status coordinator_store_lookup(struct coordinator_store *s, struct sqlite3 *db,
                                        const struct txid *txid, bool *found, struct record *out);

@@ -92,6 +92,12 @@ $(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*
                $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 
+REPLACEMENT_SIM := $(BUILD)/tests/sim/replacement/sim
+$(REPLACEMENT_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/replacement/*.c participant/database/adapter/*.c) \
+                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c)) \
+                    $(call archives,$(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
+	$(LINK)
+
 SINK_TESTS := $(BUILD)/tests/integration/sinks
 $(SINK_TESTS)/%.o: ALL_CFLAGS += $(SINK_CFLAGS)
 $(SINK_TESTS)/kafka_%: LIBS = $(call pkg,rdkafka)
@@ -103,7 +109,7 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 
 quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.
-tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS_SIM) \
+tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS_SIM) $(REPLACEMENT_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers)
 

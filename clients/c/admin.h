@@ -281,7 +281,8 @@ const char *admin_node_status(const assent_node *nodes, size_t n, size_t i);
 /* Returns whether that node was reached and did not admit this client. */
 bool admin_node_refused(const assent_node *nodes, size_t n, size_t i);
 
-/* Another question than STATUS to all: one that DOUBTS answers, or MSG_STATUS for the map alone. */
+/* Another question than STATUS to all: one that DOUBTS answers, or MSG_STATUS. That asks for
+ * the map alone, or with `only` for the status of that node. */
 struct nodes_question {
     enum msg_type type;
     struct blob *body;

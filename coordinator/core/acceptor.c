@@ -17,6 +17,15 @@ static struct effect *emit(struct coordinator *c, struct txn *t, enum record_kin
     struct blob *body =
         acceptor_record_encode(&t->head, t->promised, t->whole_abort, t->whole_ballot,
                                t->accepted == NULL ? &none : &t->participants, t->accepted);
+    const struct blob *manifest = t->manifest;
+    if (MUTANT(NAMES_NOT_DURABLE))
+        manifest = NULL;
+    if (manifest != NULL) {
+        struct blob *votes = body;
+        body = blob_join(blob_bytes(votes), blob_bytes(manifest));
+        blob_unref(votes);
+        names_begin(c);
+    }
     struct effect *persist = effect_persist(c->effects, kind, &t->head.txid, 0, body);
     persist->ballot = b;
     t->has_record = true;
@@ -119,6 +128,7 @@ void acceptor_vote(struct coordinator *c, const struct event *e, struct txn *t)
             send_decide(c, t, e->from.node);
         return;
     }
+    names_take(c, t, blob_bytes(e->msg->manifest));
     if (maps_freeze(c, t) || maps_closed(c, t))
         return; /* the map decides it; who is in doubt asks */
     if (v->one_phase) {
@@ -146,6 +156,7 @@ void acceptor_vote(struct coordinator *c, const struct event *e, struct txn *t)
 
 void acceptor_fill_promise(const struct txn *t, struct msg *m)
 {
+    m->manifest = blob_ref(t->manifest);
     m->promise.outcome = t->outcome;
     m->promise.whole_abort = t->whole_abort;
     m->promise.whole_ballot = t->whole_ballot;
@@ -254,6 +265,7 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
         return;
     }
     t->promised = p->ballot;
+    names_take(c, t, blob_bytes(m->manifest));
     leader_higher_ballot(c, t, p->ballot);
     cover_votes(c, p->participants.n, p->votes);
     if (p->whole_abort) {

@@ -85,6 +85,7 @@ void txn_remove(struct coordinator *c, struct txn *t)
     TAILQ_REMOVE(&c->txns, t, all_link);
     c->stats.in_memory--;
     receipts_free(t);
+    names_drop(t);
     free(t->recovery);
     free(t->accepted);
     free(t);
@@ -95,6 +96,8 @@ void txn_finish(struct coordinator *c, struct txn *t)
     timer_clear(&c->timers, &t->timer);
     txn_move(t, TXN_FINISHED);
     receipts_free(t);
+    if (t->storing == 0)
+        names_drop(t);
     t->finished_us = c->now_us;
     c->open_n--;
     TAILQ_REMOVE(&c->open, t, link);
@@ -173,6 +176,7 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
                                                 .coordinator = config->coordinator,
                                                 .participants = config->participants,
                                                 .participant = config->participant,
+                                                .databases = config->databases,
                                                 .retention_ms = config->retention_ms,
                                                 .lease_ms = config->lease_ms,
                                                 .slow_replica_ms = config->slow_replica_ms,
@@ -185,6 +189,7 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
     TAILQ_INIT(&c->open);
     TAILQ_INIT(&c->txns);
     TAILQ_INIT(&c->finished);
+    names_init(c);
     c->second.kind = TIMER_SECOND;
     c->forget_timer.kind = TIMER_FORGET;
     struct map *bare = map_new(0);
@@ -205,6 +210,7 @@ void coordinator_free(struct coordinator *c)
     stash_free(&c->past.stash);
     maps_free(c);
     inquests_free(&c->inquests);
+    names_free(c);
     free(c);
 }
 
@@ -239,6 +245,7 @@ static bool restore_acceptor(struct coordinator *c, const struct record *record)
     t->whole_abort = a.whole_abort;
     t->whole_ballot = a.whole_ballot;
     t->has_record = true;
+    names_take(c, t, a.manifest);
     if (MUTANT(RESTORED_WITHOUT_VOTES))
         return true;
     if (a.participants.n > 0) {
@@ -282,6 +289,10 @@ bool coordinator_restore(struct coordinator *c, const struct record *record)
         return restore_acceptor(c, record);
     case RECORD_FINISHED:
         return restore_finished(c, record);
+    case RECORD_NAMES:
+        return true;
+    case RECORD_NAMES_GAP:
+        return names_restore(c, record);
     case RECORD_CEILING:
         c->maps.ceiling = record->ts;
         return true;
@@ -342,6 +353,7 @@ void coordinator_start(struct coordinator *c, uint64_t now_us, uint64_t wall_ms,
     TAILQ_FOREACH (t, &c->open, link)
         overdue_later(c, t);
     c->member = c->seated && c->rollbacks.own.stage == ROLLBACK_OVER;
+    names_start(c);
     maps_start(c);
     health_forget_peers(c);
     if (c->f == 0 && c->rollbacks.own.stage == ROLLBACK_OVER)
@@ -405,7 +417,9 @@ static void again(void *arg, const struct event *e)
 static void on_loaded(struct coordinator *c, const struct event *e)
 {
     const struct txid txid = e->loaded.txid;
-    if (e->loaded.record != NULL && txn_find(c, &txid) == NULL)
+    if (txid_route(&txid) != 0)
+        names_loaded(c, &e->loaded);
+    else if (e->loaded.record != NULL && txn_find(c, &txid) == NULL)
         coordinator_restore(c, e->loaded.record);
     stash_replay(&c->past.stash, &txid, e, again, c);
     maps_loaded(c, &txid);
@@ -569,6 +583,10 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         operator_ask(c, e);
         return;
     }
+    if (m->type == MSG_NAME_ASK) {
+        names_ask(c, e);
+        return;
+    }
     if (m->type == MSG_RESCUE) {
         operator_rescue(c, e);
         return;
@@ -632,7 +650,8 @@ static void on_stored(struct coordinator *c, const struct event_stored *s)
         leases_ceiling_stored(c);
         return;
     }
-    if (s->kind == RECORD_LEASED || s->kind == RECORD_ROLLBACK)
+    if (s->kind == RECORD_LEASED || s->kind == RECORD_ROLLBACK || s->kind == RECORD_NAMES ||
+        s->kind == RECORD_NAMES_GAP)
         return;
     if (maps_is_record(s->kind)) {
         maps_stored(c, s);
@@ -644,6 +663,7 @@ static void on_stored(struct coordinator *c, const struct event_stored *s)
     if (t->storing > 0)
         t->storing--;
     if (s->kind == RECORD_FINISHED) {
+        names_drop(t);
         if (t->outcome.kind == OUTCOME_NONE)
             txn_remove(c, t);
     } else if (!c->member) {
@@ -667,6 +687,7 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
         maps_peer_up(c, peer->node, peer->understands); /* ahead of all that goes by the map */
     leader_meets(c, peer->node, peer->incarnation);
     health_peer_up(c, peer);
+    names_peer_up(c, peer);
     if (!c->member)
         return; /* others see to what is open */
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {

@@ -6,9 +6,9 @@
 #define COORDINATOR_CORE_CORE_H
 
 #include "lib/protocol/effects.h"
+#include "lib/protocol/map.h"
 
 struct coordinator;
-struct map;
 struct observed;
 
 /* What the core must ask about cluster files: it does not know what is in them. */
@@ -62,6 +62,7 @@ struct coordinator_config {
     node_id coordinator[COORDINATORS_MAX]; /* ascending, self among them */
     int participants;
     const node_id *participant; /* every participant of the cluster; copied */
+    struct node_set databases;  /* The votes of these participants have manifests. */
     uint32_t retention_ms;
     uint32_t txid_skew_ms;
     uint32_t clock_ahead_ms;
@@ -98,6 +99,7 @@ struct coordinator_members {
     const node_id *coordinator; /* ascending; copied */
     int participants;
     const node_id *participant; /* copied */
+    struct node_set databases;
     uint32_t txid_skew_ms, clock_ahead_ms, retention_ms, lease_ms, slow_replica_ms;
 };
 void coordinator_members(struct coordinator *c, const struct coordinator_members *m);

@@ -113,6 +113,10 @@ void overdue_ask_participants(struct coordinator *c)
         }
         if (t->state == TXN_DECIDED && settle_gone(c, t))
             continue;
+        if (t->state == TXN_KNOWN && names_orphaned(c, t) && !maps_closed(c, t)) {
+            recovery_asked(c, t, true); /* It inquires in place of the removed participant. */
+            continue;
+        }
         t->settled |= gone(c, t);
         for (int i = 0; i < t->participants.n; i++)
             if ((t->settled >> i & 1) == 0)

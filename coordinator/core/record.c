@@ -29,7 +29,9 @@ bool acceptor_record_decode(struct bytes body, struct acceptor_record *out)
     participants_read(&r, &out->participants);
     for (int i = 0; i < out->participants.n; i++)
         accepted_read(&r, &out->accepted[i]);
-    return reader_done(&r) && (out->participants.n == 0 || participants_valid(&out->participants));
+    out->manifest = r.rest;
+    return !r.bad && manifest_valid(r.rest) &&
+           (out->participants.n == 0 || participants_valid(&out->participants));
 }
 
 struct blob *finished_record_encode(const struct outcome *outcome)
@@ -50,4 +52,35 @@ bool finished_record_decode(const struct record *record, struct outcome *out)
     out->commit_ts = record->ts;
     out->kind = kind <= OUTCOME_ABORTED ? (enum outcome_kind)kind : OUTCOME_NONE;
     return reader_done(&r) && kind <= OUTCOME_ABORTED;
+}
+
+struct blob *names_record_encode(enum name_fate fate, struct bytes manifest)
+{
+    const uint8_t first = (uint8_t)fate;
+    return blob_join(bytes_of(&first, 1), manifest);
+}
+
+struct reader names_record_decode(struct bytes body, enum name_fate *fate)
+{
+    struct reader r = reader_of(body);
+    *fate = reader_u8(&r) == NAME_COMMITTED ? NAME_COMMITTED : NAME_UNKNOWN;
+    return r;
+}
+
+struct blob *names_gap_record_encode(uint64_t prune_ms)
+{
+    struct writer w = {0};
+    writer_u64(&w, prune_ms);
+    return writer_blob(&w);
+}
+
+uint64_t names_gap_record_decode(struct bytes body)
+{
+    struct reader r = reader_of(body);
+    return reader_u64(&r);
+}
+
+struct txid names_key(node_id node, const struct txid *id)
+{
+    return txid_make(txid_ms(id), node, txid_half(id, 1));
 }

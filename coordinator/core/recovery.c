@@ -86,7 +86,10 @@ bool recovery_wonder(struct coordinator *c, struct txn *t)
     struct recovery *r = recovery_of(t);
     r->not_leading = 0;
     r->in_doubt = false;
-    r->unasked = true;
+    /* A part in a user's database may have lost its participant, and then nobody else inquires. */
+    r->unasked = t->manifest == NULL;
+    if (MUTANT(NAMES_WAIT_FOR_ALL))
+        r->unasked = true;
     r->asked = asked;
     if (asked == 0) {
         recovery_start(c, t); /* the only coordinator: its records are all there is */
@@ -193,6 +196,8 @@ static void propose(struct coordinator *c, struct txn *t)
         r->any_vote = false;
     if (MUTANT(WHOLE_ABORT_IGNORED))
         r->whole_abort = false;
+    if (!MUTANT(NAMES_NOT_PROPOSED))
+        m->manifest = blob_ref(t->manifest);
     m->propose.ballot = r->ballot;
     m->propose.whole_abort = !r->any_vote;
     if (r->any_vote) {
@@ -269,6 +274,7 @@ void recovery_promise(struct coordinator *c, struct txn *t, const struct msg *m,
     notice_late_answer(t, p->ballot);
     if (t->state != TXN_PROMISING || acceptor < 0 || !ballot_equal(p->ballot, r->ballot))
         return;
+    names_take(c, t, blob_bytes(m->manifest));
     if (p->outcome.kind != OUTCOME_NONE) {
         if (p->participants.n > 0)
             txn_participants(t, &p->participants);

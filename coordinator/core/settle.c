@@ -162,6 +162,7 @@ void settle_finish(struct coordinator *c, struct txn *t)
 {
     /* An abort that left no record needs none: no record means aborted (presumed abort). */
     if (t->has_record) {
+        names_finish(c, t);
         effect_persist(c->effects, RECORD_FINISHED, &t->head.txid, t->outcome.commit_ts,
                        finished_record_encode(&t->outcome));
         t->storing++;

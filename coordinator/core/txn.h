@@ -11,6 +11,7 @@
  *   forget.c    FORGET: the coordinators tell each other what is finished
  *   overdue.c   records that nobody has finished
  *   members.c   who the coordinators are
+ *   names.c     what is told to the successor of a database participant
  *   operator.c  what is told to an operator; a rescue
  *
  * States (one function moves: txn_move):
@@ -41,6 +42,7 @@
 #include "coordinator/core/health/health.h"
 #include "coordinator/core/map/maps.h"
 #include "coordinator/core/map/rollbacks.h"
+#include "coordinator/core/names.h"
 #include "coordinator/core/receipts.h"
 #include "coordinator/core/record.h"
 
@@ -120,6 +122,8 @@ struct txn {
     bool whole_abort;
     struct ballot whole_ballot;
     struct accepted *accepted; /* one per participant, or NULL */
+    struct blob *manifest;     /* Those of its votes until FINISHED is durable, or NULL. */
+    LIST_ENTRY(txn) names_link;
     bool has_record;
     uint32_t storing;          /* records emitted and not durable yet */
     bool listed;               /* a map has decided it, which is as good as a record */
@@ -183,6 +187,7 @@ struct coordinator {
     struct health health;
     struct rollbacks rollbacks;
     struct inquests inquests;
+    struct names names;
     struct forget_entry forget[FORGET_MAX];
     uint16_t forget_n;
     uint32_t leading;

@@ -356,6 +356,24 @@
     X(POINT_LOSES_JOURNAL_KEY, "a part with a new timestamp does not store its journal key") \
     X(POINT_FIRST_RELEASE_ENDS_ALL, "one release lets votes pass although other holds remain")
 
+/* tests/sim/replacement/sim.c must find these. */
+#define REPLACEMENT_MUTANT_MAP(X) \
+    X(NAMES_NOT_DURABLE, "an acceptor's record lacks the manifest") \
+    X(NAMES_NOT_PROPOSED, "a recovery's proposal lacks the manifest") \
+    X(NAMES_NOT_FROM_MAPS, "the commits that a map decides leave no names") \
+    X(NAMES_END_WITH_RECORD, "an acknowledged commit leaves no names") \
+    X(NAMES_GAP_IGNORED, "a vote without a manifest leaves no gap") \
+    X(NAMES_UNFENCED, "a name is called unused although its transaction can still be recovered") \
+    X(NAMES_OF_NEWCOMER, "a new coordinator answers for names that are older than it") \
+    X(NAMES_NOBODY_INQUIRES, "an old transaction of a removed participant is never recovered") \
+    X(NAMES_WAIT_FOR_ALL, "an overdue vote of a database is recovered only if all can be asked") \
+    X(SUCCESSOR_ASKS_ONE, "one coordinator's answer suffices for a rollback") \
+    X(SUCCESSOR_SURVEYS_EARLY, "a successor trusts a survey from before it has joined") \
+    X(SUCCESSOR_VOTES_EARLY, "a successor votes before it has finished the inherited commits") \
+    X(SUCCESSOR_GRANTS_POINT, "a point is granted while an inherited commit is prepared") \
+    X(SUCCESSOR_WITHOUT_ID_ROW, "an inherited branch commits without evidence of its id") \
+    X(SUCCESSOR_COMMITS_REUSED, "a second branch with the name of a committed one is committed")
+
 /* The same simulator must find these in the client's combiner. */
 #define GROUP_MUTANT_MAP(X) \
     X(GROUP_SHARES_KEY, "two members of a group have the same key") \
@@ -385,7 +403,7 @@ enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
-        POINT_MUTANT_MAP(MUTANT_ENUM)
+        POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

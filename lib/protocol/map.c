@@ -118,6 +118,7 @@ struct map *map_copy(const struct map *m)
     *copy = *m;
     blob_ref(copy->text);
     blob_ref(copy->history);
+    blob_ref(copy->manifest);
     copy->placement = placement;
     memcpy(placement, m->placement, (size_t)m->placements * sizeof *placement);
     copy->list = xcalloc((size_t)m->listed + 1, sizeof *m->list);
@@ -132,6 +133,7 @@ void map_free(struct map *m)
         return;
     blob_unref(m->text);
     blob_unref(m->history);
+    blob_unref(m->manifest);
     free(m->placement);
     free(m->list);
     free(m);
@@ -650,6 +652,7 @@ bool map_promise_decode(struct bytes body, struct map_promise *out)
 
 void map_promise_free(struct map_promise *p)
 {
+    blob_unref(p->manifest);
     for (uint32_t i = 0; i < p->n; i++)
         free(p->held[i].accepted);
     free(p->held);

@@ -173,6 +173,7 @@ struct map {
     uint32_t closed_at[NODES_MAX + 1];
     uint32_t listed;
     struct map_listed *list; /* ascending by txid */
+    struct blob *manifest;   /* That of a proposal's commits, or NULL. It is not encoded. */
     /* Only in a plan, and not encoded: the nodes at which it merges replicas of different ages, and
      * the greatest `since` among those. */
     struct node_set mixing;
@@ -325,6 +326,7 @@ struct map_promise {
     struct map *accepted; /* NULL: none */
     uint32_t n;
     struct map_held *held;
+    struct blob *manifest; /* That of `accepted`, else of `held`, or NULL. It is not encoded. */
 };
 
 struct blob *map_ask_encode(const struct map_ask *a);

@@ -5,8 +5,12 @@
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \
         return offsetof(struct msg, field) + sizeof(((struct msg *)NULL)->field)
+#define EMPTY(name, other)                                                                         \
+    case MSG_##name:                                                                               \
+    case MSG_##other:                                                                              \
+        return offsetof(struct msg, commit)
 
-static size_t msg_size(enum msg_type type)
+size_t msg_size(enum msg_type type)
 {
     switch (type) {
         PART(COMMIT, commit);
@@ -58,9 +62,8 @@ static size_t msg_size(enum msg_type type)
         PART(BASE, base);
         PART(HEALTH, health);
         PART(DETOUR, detour);
-        PART(VOTE_ASK, head);
+        EMPTY(VOTE_ASK, RECEIPT);
         PART(KEEP, keep);
-        PART(RECEIPT, head);
         PART(STANDING, members);
         PART(COLLECT, members);
         PART(COLLECTED, members);
@@ -72,6 +75,7 @@ static size_t msg_size(enum msg_type type)
         PART(ACCEPT_LOSS, doubt_ask);
         PART(CONTEXT, members);
         PART(ACTIVITY, doubt_ask);
+        PART(NAME_ASK, doubt_ask);
         PART(FOLLOWED, fill);
         PART(FAILOVER, failover);
         PART(DOUBT_ASK, doubt_ask);
@@ -172,6 +176,7 @@ static void operator_free(struct msg *m)
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
     case MSG_ACTIVITY:
+    case MSG_NAME_ASK:
         blob_unref(m->doubt_ask.body);
         break;
     case MSG_DOUBTS:
@@ -250,6 +255,7 @@ static void msg_free(struct msg *m)
         operator_free(m);
         break;
     }
+    blob_unref(m->manifest);
     free(m);
 }
 
@@ -313,6 +319,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_MARKS;
     if (type == MSG_CONTEXT || type == MSG_ACTIVITY)
         return UNDERSTANDS_ACTIVITY;
+    if (type == MSG_NAME_ASK)
+        return UNDERSTANDS_NAMES;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -332,6 +340,12 @@ uint32_t msg_needs_of(const struct msg *m)
                     (m->type == MSG_PREPARE && m->prepare.has_standbys) ||
                     (m->type == MSG_VOTE && m->vote.needs != NULL);
     return majority ? UNDERSTANDS_MAJORITY : msg_needs(m->type);
+}
+
+bool msg_takes_manifest(enum msg_type type)
+{
+    return type == MSG_VOTE || type == MSG_PROMISE || type == MSG_PROPOSE ||
+           type == MSG_MAP_PROMISE || type == MSG_MAP_PROPOSE;
 }
 
 bool msg_has_head(enum msg_type type)
@@ -390,6 +404,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_ROLLED_BACK:
     case MSG_CONTEXT:
     case MSG_ACTIVITY:
+    case MSG_NAME_ASK:
     case MSG_READMIT:
         return false;
     default:

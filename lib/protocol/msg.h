@@ -60,7 +60,7 @@
     X(FEED_OLD,    42, ROLE_CLIENT,                    ROLE_PARTICIPANT)                           \
     X(FAILOVER,    43, ROLE_CLIENT,                    ROLE_COORDINATOR)                           \
     X(DOUBT_ASK,   44, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
-    X(DOUBTS,      45, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_CLIENT)                           \
+    X(DOUBTS,      45, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_CLIENT | ROLE_PARTICIPANT)        \
     X(FORCE,       46, ROLE_CLIENT,                    ROLE_PARTICIPANT)                           \
     X(RESCUE,      47, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(ROLL_CALL,   48, ROLE_PARTICIPANT,               ROLE_PARTICIPANT)                           \
@@ -86,7 +86,8 @@
     X(READMIT,     68, ROLE_COORDINATOR,               ROLE_COORDINATOR)                           \
     X(ACCEPT_LOSS, 69, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(CONTEXT,     70, ROLE_CLIENT | ROLE_COORDINATOR, ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
-    X(ACTIVITY,    71, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)
+    X(ACTIVITY,    71, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
+    X(NAME_ASK,    72, ROLE_CLIENT | ROLE_PARTICIPANT, ROLE_COORDINATOR)
 /* clang-format on */
 
 enum msg_type {
@@ -522,6 +523,8 @@ struct msg {
     uint32_t refs;
     enum msg_type type;
     struct tx_head head; /* zero for messages that are about no transaction */
+    /* It can accompany the types of msg_takes_manifest(), and is left out for released nodes. */
+    struct blob *manifest;
     union {
         struct msg_commit commit;
         struct msg_prepare prepare;
@@ -561,7 +564,7 @@ struct msg {
         struct msg_base_ask base_ask;
         struct msg_base base;
         struct msg_failover failover;
-        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE, ACCEPT_LOSS, ACTIVITY too */
+        struct msg_doubt_ask doubt_ask; /* FORCE, RESCUE, ACCEPT_LOSS, ACTIVITY, NAME_ASK too */
         struct msg_doubts doubts;
         struct msg_health health;
         struct msg_detour detour;
@@ -573,6 +576,8 @@ struct msg {
 
 /* A zeroed message with one reference; only the part of its own type is allocated. */
 struct msg *msg_new(enum msg_type type, const struct tx_head *head);
+/* The number of bytes that such a message has. */
+size_t msg_size(enum msg_type type);
 struct msg *msg_ref(struct msg *m);
 /* Drops a reference and, with the last, the message and its blobs; NULL is fine. */
 void msg_unref(struct msg *m);
@@ -584,6 +589,8 @@ bool msg_type_known(uint64_t number);
 bool msg_allowed(enum msg_type type, enum role from, enum role to);
 /* Whether the message is about one transaction, so that its head must be checked. */
 bool msg_has_head(enum msg_type type);
+/* Whether the message can report votes, and thus have a manifest (lib/protocol/sql/manifest.h). */
+bool msg_takes_manifest(enum msg_type type);
 /* What its receiver must understand (UNDERSTANDS_MAPS, ...); 0: every build knows it. */
 uint32_t msg_needs(enum msg_type type);
 /* The same for one message, which may have optional fields that need more. */

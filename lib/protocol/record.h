@@ -21,6 +21,8 @@
     X(FINISHED, 12)    /* every participant has settled; ts = commit_ts */                         \
     X(MAP_PROMISE, 13) /* of the next map: no lower ballot, and whom it closes */                  \
     X(MAP_ACCEPT, 14)  /* the next map, accepted at a ballot */                                    \
+    X(NAMES, 15)       /* prepared transactions that have committed, or may have */                \
+    X(NAMES_GAP, 16)   /* a node's names up to ts may be missing */                                \
     /* participant */                                                                              \
     X(PREPARED, 20)  /* the prepared record; ts = prepare_ts */                                    \
     X(COMMITTED, 21) /* applies a prepared record; ts = commit_ts */                               \

@@ -122,6 +122,8 @@ int store_notes_format(const struct record *record)
 {
     if (record->kind == RECORD_ROLLBACK)
         return STORE_FORMAT_ROLLBACK;
+    if (record->kind == RECORD_NAMES_GAP)
+        return STORE_FORMAT_NAMES;
     struct map *m = record->kind == RECORD_MAP_CHOSEN ? map_decode(blob_bytes(record->body)) : NULL;
     const bool needs = m != NULL && map_has_majority(m);
     map_free(m);

@@ -1,6 +1,6 @@
 /* A frame is [type, head, fields...]: the head's fields where msg_has_head(), then those of the
  * message in the order of its struct in lib/protocol/msg.h. The functions in lib/wire/messages/
- * pack and unpack those fields.
+ * pack and unpack those fields. A manifest follows the array as one more value.
  *
  * Decoding
  *   1. Every field is read from where it lies, checked and copied into a new message; the first
@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "lib/protocol/sql/manifest.h"
 #include "lib/wire/messages/bodies.h"
 
 /* More than the fields of any message. */
@@ -46,6 +47,8 @@ bool codec_encode(const struct msg *m, struct writer *out)
     writer_u32(out, 0);
     pack_start(&p, out, FRAME_BYTES_MAX);
     body_pack(&p, m);
+    if (m->manifest != NULL)
+        pack_blob(&p, m->manifest, MANIFEST_BYTES_MAX);
     size_t length = out->len - start - FRAME_HEADER_BYTES;
     if (p.refused) {
         out->len = start;
@@ -54,6 +57,14 @@ bool codec_encode(const struct msg *m, struct writer *out)
     for (size_t i = 0; i < FRAME_HEADER_BYTES; i++)
         out->data[start + i] = (uint8_t)(length >> (24 - 8 * i));
     return true;
+}
+
+static void manifest_unpack(const struct unpack *fields, struct msg *m)
+{
+    struct unpack behind = {fields->tree, 1};
+    m->manifest = unpack_blob(&behind, 1, MANIFEST_BYTES_MAX, "manifest");
+    if (!manifest_valid(blob_bytes(m->manifest)))
+        unpack_fail(&behind, ASSENT_MALFORMED, "manifest", "an entry cannot be read");
 }
 
 static struct msg *message_unpack(struct unpack *u, char *why, size_t why_size)
@@ -70,6 +81,8 @@ static struct msg *message_unpack(struct unpack *u, char *why, size_t why_size)
     if (msg_has_head(m->type))
         m->head = head_unpack(u);
     body_unpack(u, m);
+    if (msg_takes_manifest(m->type) && u->left == 0 && u->tree->rest.len > 0)
+        manifest_unpack(u, m);
     unpack_close(u, "fields");
     if (unpack_good(u))
         return m;

@@ -296,6 +296,11 @@ void participant_free(struct participant *p)
     free(p);
 }
 
+const struct participant_config *participant_config_of(const struct participant *p)
+{
+    return &p->config;
+}
+
 const struct map *participant_map(const struct participant *p)
 {
     return p->map;
@@ -542,7 +547,7 @@ static void on_message(struct participant *p, const struct event *e)
         force_rescue_message(p, e);
     } else if (e->msg->type == MSG_SETTLE_ASK) {
         settle_ask(p, e);
-    } else {
+    } else if (e->msg->type != MSG_DOUBTS) {
         struct branch *b = branch_find(p, &e->msg->head.txid);
         if (MUTANT(PREPARES_AFTER_ABORT) && b != NULL && b->state == BRANCH_ABORTED) {
             branch_remove(p, b);

@@ -94,6 +94,8 @@ void participant_step(struct participant *p, const struct event *event, struct e
 uint64_t participant_deadline(const struct participant *p);
 void participant_stats(const struct participant *p, uint64_t now_us, struct participant_stats *out);
 
+/* Its settings, with the coordinators of the active cluster file. */
+const struct participant_config *participant_config_of(const struct participant *p);
 /* The map that it works by. */
 const struct map *participant_map(const struct participant *p);
 /* The state of its recovery from a restored disk. It is never NULL. */

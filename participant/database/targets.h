@@ -2,8 +2,8 @@
  * one database transaction.
  *
  * A connection inspects a table before it runs a group, unless it has done so within the last
- * second. After the statements, whose locks keep the table as it is, each driver makes sure that the
- * result still holds. */
+ * second. After the statements, whose locks keep the table as it is, each driver makes sure that
+ * the result still holds. */
 #ifndef PARTICIPANT_DATABASE_TARGETS_H
 #define PARTICIPANT_DATABASE_TARGETS_H
 

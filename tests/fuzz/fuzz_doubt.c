@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/protocol/evidence.h"
+#include "lib/protocol/sql/manifest.h"
 
 #define NODES 4
 
@@ -22,6 +23,28 @@ static void round_trip(const struct doubt_account *account)
     writer_free(&twice);
 }
 
+static void read_names(struct bytes input)
+{
+    struct manifest_entry entry;
+    struct name_answer answer;
+    struct reader r = reader_of(input);
+    struct txid txid;
+    name_ask_decode(input, &entry);
+    if (name_answer_decode(input, &answer)) {
+        struct blob *again = name_answer_encode(&answer);
+        if (!bytes_equal(blob_bytes(again), input))
+            abort();
+        blob_unref(again);
+    }
+    for (struct bytes entries; manifest_next_txn(&r, &txid, &entries);) {
+        struct blob *merged = NULL;
+        manifest_merge(&merged, input, &txid);
+        if (!manifest_valid(blob_bytes(merged)))
+            abort();
+        blob_unref(merged);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct reader r = reader_of(bytes_of(data, size));
@@ -31,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct outcome outcome;
     struct evidence e;
     size_t n = 0;
+    read_names(r.rest);
     doubt_ask_decode(r.rest, &ask);
     force_decode(r.rest, &txid, &outcome);
     for (; n < NODES; n++) {

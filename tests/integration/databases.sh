@@ -159,3 +159,18 @@ branch_prepare() {
 }
 
 warns() { "$ASSENT" status --client app 2>&1 | grep -E "^WARNING: $1"; }
+
+# replace_lost NODE...: deletes the disks of these stopped nodes, and lets new ones join at their addresses.
+replace_lost() {
+    local node replacer
+    for node; do rm -r "${cluster:?}/$node"; done
+    "$ASSENT" node replace "$@" --yes --token-dir "$WORK/tokens" --timeout "${DEADLINE}s" >"$WORK/replace.out" 2>&1 &
+    children+=($!) && replacer=$!
+    for node; do
+        eventually test -s "$WORK/tokens/$node.token"
+        "$ASSENT" join "$(address_of "$node")" "$(cat "$WORK/tokens/$node.token")" "$WORK/$node-new" >"$WORK/$node-new.log" 2>&1 &
+        children+=($!)
+    done
+    wait "$replacer"
+    report $? "the cluster replaces $*" "$(cat "$WORK/replace.out")"
+}

@@ -321,6 +321,7 @@ static const char *map_difference(const struct msg *a, const struct msg *b)
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
     case MSG_ACTIVITY:
+    case MSG_NAME_ASK:
         SAME(doubt_ask.request);
         SAME_BLOB(doubt_ask.body);
         break;
@@ -422,6 +423,8 @@ const char *msg_difference(const struct msg *a, const struct msg *b)
     const char *head = head_difference(&a->head, &b->head);
     if (head != NULL)
         return head;
+    if (!bytes_equal(blob_bytes(a->manifest), blob_bytes(b->manifest)))
+        return "manifest";
     switch (a->type) {
     case MSG_COMMIT:
         return commit_difference(&a->commit, &b->commit);

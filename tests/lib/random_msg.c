@@ -1,5 +1,7 @@
 #include "tests/lib/random_msg.h"
 
+#include "lib/protocol/sql/manifest.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -244,6 +246,8 @@ static struct txid *fill_txids(struct prng *p, uint16_t *n)
 static void fill_copies(struct prng *p, struct msg *m)
 {
     switch (m->type) {
+    case MSG_VOTE_ASK:
+        break;
     case MSG_FILL_ASK:
     case MSG_FOLLOW_ASK:
         m->fill_ask = (struct msg_fill_ask){
@@ -306,6 +310,7 @@ static void fill_maps(struct prng *p, struct msg *m)
     case MSG_RESCUE:
     case MSG_ACCEPT_LOSS:
     case MSG_ACTIVITY:
+    case MSG_NAME_ASK:
         m->doubt_ask = (struct msg_doubt_ask){number(p), blob_or_null(p)};
         break;
     case MSG_DOUBTS:
@@ -330,8 +335,6 @@ static void fill_maps(struct prng *p, struct msg *m)
     case MSG_DETOUR:
         m->detour = (struct msg_detour){(node_id)prng_below(p, NODES_MAX + 1), number32(p),
                                         blob_or_null(p)};
-        break;
-    case MSG_VOTE_ASK:
         break;
     case MSG_LEASE_ASK:
         m->lease_ask = (struct msg_lease_ask){number32(p), number(p), number(p), blob_or_null(p)};
@@ -447,10 +450,21 @@ static void fill_rest(struct prng *p, struct msg *m)
     }
 }
 
+static struct blob *manifest(struct prng *p)
+{
+    struct writer w = {0};
+    do
+        manifest_write(&w, &(struct manifest_entry){txid(p), node(p), txid(p),
+                                                    bytes_of("detail", prng_below(p, 7))});
+    while (coin(p));
+    return writer_blob(&w);
+}
+
 struct msg *random_msg(struct prng *p, enum msg_type type)
 {
     struct tx_head head = {txid(p), {node(p), number32(p)}, number32(p), number(p)};
     struct msg *m = msg_new(type, msg_has_head(type) ? &head : NULL);
+    m->manifest = msg_takes_manifest(type) && coin(p) ? manifest(p) : NULL;
     switch (type) {
     case MSG_COMMIT:
         fill_commit(p, &m->commit);

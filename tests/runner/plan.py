@@ -116,6 +116,7 @@ def simulators(build: str, count: int) -> Iterator[Test]:
     yield untimed(build, "sim/progress", progress)
     yield untimed(build, "sim/progress-sample", f"{progress} {base + 1}")
     yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count} {base + 1}")
+    yield untimed(build, "sim/replacement", f"{build}/tests/sim/replacement/sim {count // 4} {base + 1}")
     yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4} {base + 1}")
     done = 0
     while done < count:

@@ -453,7 +453,8 @@ static void on_durable(void *arg, struct machine *m, const struct record *record
         record->kind == RECORD_STANDING)
         return;
     if (record->kind == RECORD_MAP_PROMISE || record->kind == RECORD_MAP_ACCEPT ||
-        record->kind == RECORD_FILLED || record->kind == RECORD_REACHED)
+        record->kind == RECORD_FILLED || record->kind == RECORD_REACHED ||
+        record->kind == RECORD_NAMES_GAP)
         return;
     struct seen *t = see(o, &record->txid);
     switch (record->kind) {

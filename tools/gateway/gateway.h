@@ -37,6 +37,7 @@ struct gateway {
     struct losses_recorded losses;
     uint32_t losses_map;    /* The map whose history they come from, or 0. */
     uint64_t losses_due_us; /* When to ask again even if no newer map has been heard of. */
+    struct liveness *liveness;
     struct server *server;
     struct sweeper *sweeper;
     struct verifier *verifier;

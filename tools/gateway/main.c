@@ -2,6 +2,7 @@
 #include <sysexits.h>
 
 #include "clients/c/admin.h"
+#include "tools/gateway/api/liveness.h"
 #include "tools/gateway/monitor/health.h"
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/monitor/verifier.h"
@@ -95,6 +96,7 @@ static int start(struct gateway *g)
         assent_close_uv(g->db, NULL, NULL);
         return fd < 0 ? -fd : EX_OSERR;
     }
+    g->liveness = liveness_new(g);
     start_parts(g);
     for (size_t i = 0; i < SIGNALS; i++) {
         uv_signal_init(g->loop, &signals[i]);
@@ -120,6 +122,7 @@ int main(int argc, char **argv)
     uv_run(g.loop, UV_RUN_DEFAULT);
     uv_loop_close(g.loop);
     exporter_stop(g.exporter);
+    liveness_free(g.liveness);
     free(g.access);
     free(g.losses.loss);
     tls_free();

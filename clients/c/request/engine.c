@@ -744,7 +744,9 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
 {
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
-    if (question != NULL && question->type == MSG_STATUS)
+    if (question != NULL && question->type == MSG_STATUS && question->only != 0)
+        nodes_ask_one(&c->nodes, question->only);
+    else if (question != NULL && question->type == MSG_STATUS)
         nodes_ask_map(&c->nodes);
     else if (question != NULL)
         nodes_ask(&c->nodes, question);

@@ -51,7 +51,7 @@ struct pursuit_call {
     /* Masks of the participants: databases that are not known to have committed, and those that
      * never will. */
     uint64_t unfinished, undone;
-    int questions;   /* about that, without an answer yet */
+    int questions; /* about that, without an answer yet */
 };
 
 struct read_call {

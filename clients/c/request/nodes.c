@@ -61,7 +61,16 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question)
     s->answer = xcalloc(s->n, sizeof *s->answer);
     for (size_t i = 0; i < s->n; i++) {
         s->answer[i].status = ASSENT_UNREACHABLE;
-        s->settled[i] = question->only != 0 && question->only != s->cluster->node[i].id;
+        s->settled[i] = (question->only != 0 && question->only != s->cluster->node[i].id) ||
+                        !msg_allowed(question->type, ROLE_CLIENT, s->cluster->node[i].role);
+        s->left -= s->settled[i];
+    }
+}
+
+void nodes_ask_one(struct nodes *s, node_id node)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        s->settled[i] = s->cluster->node[i].id != node;
         s->left -= s->settled[i];
     }
 }

@@ -34,6 +34,8 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question);
 /* After nodes_init(): only coordinators are asked, who tell their map with the answer, and only
  * until F+1 have. */
 void nodes_ask_map(struct nodes *s);
+/* Asks only this node for its status. */
+void nodes_ask_one(struct nodes *s, node_id node);
 /* Moves the nodes and their answers out of a question that has ended. */
 struct node_answers nodes_take_answers(struct nodes *s);
 void nodes_free_answers(struct nodes *s);

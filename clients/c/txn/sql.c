@@ -35,7 +35,7 @@ static assent_status add(assent_txn *t, const struct cluster_node *node, enum op
 {
     const struct txn_part *part = part_of(t, node);
     const struct sql_key key =
-sql_id_attach(sql_key_of(node->name), part == NULL ? t->caller_id : NULL);
+        sql_id_attach(sql_key_of(node->name), part == NULL ? t->caller_id : NULL);
     if (part != NULL && t->op[part->op[0]].op.kind != kind)
         return error_set(ASSENT_INVALID,
                          "branches in %s must be all that the transaction does in that database: "

@@ -345,6 +345,9 @@ bool txn_place_anew(assent_txn *t, const struct view *view)
     struct txn_op *op = t->op;
     const uint32_t n = t->n;
     assent_status status = ASSENT_OK;
+    for (uint32_t i = 0; i < n; i++) /* The successor of a database's participant has another id. */
+        if (op[i].database != 0 && cluster_node(view->cluster, op[i].database) == NULL)
+            return false;
     for (int i = 0; i < t->parts; i++)
         free(t->part[i].op);
     for (int i = 0; i < PARTICIPANTS_MAX; i++) {

@@ -110,7 +110,7 @@ struct assent_txn {
     /* with databases (clients/c/txn/sql.c); masks are over the participants */
     bool no_wait;
     bool committed;
-    uint64_t databases;                  /* since the seal */
+    uint64_t databases;          /* since the seal */
     uint64_t unfinished, undone; /* as in struct pursuit_call */
     char sqlstate[6];
     uint32_t statements;

@@ -126,6 +126,7 @@ static void promise(struct coordinator *c)
                               ? map_lease_ms_max(s->map, c->config.lease_ms) * UINT64_C(1000)
                               : p.lease_left_us;
     fill_held(c, ask, &p);
+    p.manifest = names_of_promise(c, &p);
     struct effect *persist =
         effect_persist(c->effects, RECORD_MAP_PROMISE, &id, 0, promise_record(s));
     persist->ballot = ask->ballot;
@@ -136,6 +137,7 @@ static void promise(struct coordinator *c)
     } else {
         struct msg *m = msg_new(MSG_MAP_PROMISE, NULL);
         m->map.body = map_promise_encode(&p);
+        m->manifest = blob_ref(p.manifest);
         effect_then_send(persist, addr_node(from), m);
         map_promise_free(&p);
     }
@@ -223,6 +225,10 @@ void maps_propose(struct coordinator *c, struct ballot b, const struct map *m, n
     struct writer w = {0};
     ballot_write(&w, b);
     map_write(&w, m, true);
+    if (m->manifest != NULL) {
+        names_begin(c);
+        writer_raw(&w, m->manifest->data, m->manifest->len);
+    }
     struct effect *persist =
         effect_persist(c->effects, RECORD_MAP_ACCEPT, &id, 0, blob_new(writer_view(&w)));
     writer_free(&w);

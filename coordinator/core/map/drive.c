@@ -32,6 +32,7 @@ static void gathered_free(struct drive *d)
     HASH_ITER (hh, d->gathered, g, next) {
         HASH_DEL(d->gathered, g);
         free(g->held.accepted);
+        blob_unref(g->manifest);
         free(g);
     }
 }
@@ -221,7 +222,8 @@ static bool is_due(const struct coordinator *c, const struct map *want, bool evi
     if (want->cause == MAP_LOST && !evicts && awaits_another_loss(c))
         return false;
     bool urgent = want->cause == MAP_LOST || completes_takeover(s->map, want) ||
-                  has_paused_prefix(s->map) || (want->cause == MAP_AGAIN && s->freezes);
+                  has_paused_prefix(s->map) ||
+                  (want->cause == MAP_AGAIN && (s->freezes || !node_set_empty(&c->names.unfenced)));
     uint64_t turn_us = (urgent ? TURN_US : CALM_TURN_US) * turns_before(c, evicts);
     if (health_is_shared(c) && !health_can_lead(c, c->self_index))
         turn_us += IMPAIRED_US;
@@ -302,6 +304,18 @@ static void gather(struct coordinator *c, int acceptor, const struct map_held *h
             better = best->vote.kind == VOTE_NONE;
         if (better)
             *best = *a;
+    }
+}
+
+static void gather_manifests(struct drive *d, const struct blob *manifest)
+{
+    struct reader r = reader_of(blob_bytes(manifest));
+    struct txid txid;
+    for (struct bytes entries; manifest_next_txn(&r, &txid, &entries);) {
+        struct gathered *g;
+        HASH_FIND(hh, d->gathered, &txid, sizeof txid, g);
+        if (g != NULL)
+            manifest_merge(&g->manifest, entries, &txid);
     }
 }
 
@@ -432,9 +446,12 @@ void drive_promise(struct coordinator *c, int acceptor, const struct map_promise
         map_free(d->found);
         d->found = map_copy(p->accepted);
         d->found_ballot = p->accepted_ballot;
+        blob_unref(d->found->manifest);
+        d->found->manifest = blob_ref(p->manifest);
     }
     for (uint32_t i = 0; i < p->n; i++)
         gather(c, acceptor, &p->held[i]);
+    gather_manifests(d, p->manifest);
     if (__builtin_popcountll(d->promised) != d->needed || !complete(c))
         return;
     d->state = DRIVE_WAITING;
@@ -587,6 +604,8 @@ static struct map *build(struct coordinator *c)
     free(m->list);
     m->list = entries;
     m->listed = n;
+    blob_unref(m->manifest);
+    m->manifest = names_of_proposal(c, m);
     return m;
 }
 
@@ -605,6 +624,7 @@ void drive_leases_over(struct coordinator *c)
     struct msg *m = msg_new(MSG_MAP_PROPOSE, NULL);
     m->map.ballot = d->ballot;
     m->map.body = map_encode(d->proposed, true);
+    m->manifest = blob_ref(d->proposed->manifest);
     coordinator_broadcast(c, m);
     maps_propose(c, d->ballot, d->proposed, c->config.self);
 }

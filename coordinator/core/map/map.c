@@ -422,6 +422,7 @@ void maps_learn(struct coordinator *c, const struct map *m, bool oldest)
         return;
     }
     const struct txid id = record_id(m->number);
+    names_learn_map(c, m);
     s->adopting = map_copy(m);
     effect_persist(c->effects, RECORD_MAP_CHOSEN, &id, m->ceiling, map_encode(m, true));
     if (MUTANT(MAP_TOLD_EARLY))
@@ -479,10 +480,11 @@ static bool restore_accept(struct maps *s, struct bytes body)
     struct reader r = reader_of(body);
     struct ballot b = ballot_read(&r);
     struct map *m = map_read(&r);
-    if (m == NULL || !reader_done(&r)) {
+    if (m == NULL || r.bad || !manifest_valid(r.rest)) {
         map_free(m);
         return false;
     }
+    m->manifest = r.rest.len == 0 ? NULL : blob_new(r.rest);
     map_free(s->accepted);
     s->accepted = m;
     s->accepted_ballot = b;
@@ -634,14 +636,17 @@ void maps_message(struct coordinator *c, const struct event *e)
         break;
     case MSG_MAP_PROMISE:
         if (acceptor >= 0 && map_promise_decode(blob_bytes(m->map.body), &p)) {
+            p.manifest = blob_ref(m->manifest);
             drive_promise(c, acceptor, &p);
             map_promise_free(&p);
         }
         break;
     case MSG_MAP_PROPOSE:
         map = map_decode(blob_bytes(m->map.body));
-        if (map != NULL && m->map.ballot.node == from)
+        if (map != NULL && m->map.ballot.node == from) {
+            map->manifest = blob_ref(m->manifest);
             maps_propose(c, m->map.ballot, map, from);
+        }
         map_free(map);
         break;
     case MSG_MAP_ACCEPTED:

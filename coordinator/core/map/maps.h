@@ -52,7 +52,8 @@ struct gathered {
     UT_hash_handle hh;
     struct txid txid;     /* key */
     struct map_held held; /* of each participant the vote of the highest ballot */
-    uint64_t answered;    /* who has, a bit per coordinator */
+    struct blob *manifest;
+    uint64_t answered; /* who has, a bit per coordinator */
     bool any_vote;
 };
 

@@ -66,6 +66,8 @@ void coordinator_members(struct coordinator *c, const struct coordinator_members
     memset(c->is_participant, 0, sizeof c->is_participant);
     for (int i = 0; i < m->participants; i++) {
         c->is_participant[m->participant[i]] = true;
+        node_set_put(&c->names.others, m->participant[i],
+                     !node_set_has(&m->databases, m->participant[i]));
         if (m->participant[i] > c->health.last_participant)
             c->health.last_participant = m->participant[i];
     }

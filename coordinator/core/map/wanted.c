@@ -401,7 +401,7 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     if (m == NULL && !calm && (m = change_of(c, false, close)) != NULL)
         return m;
     if (m == NULL && (m = steps_plan(c)) == NULL)
-        return NULL;
+        return names_plan(c, close);
     if (m->cause == MAP_FAILOVER) {
         *evicts = close_dropped(c, m, close);
         return m;

@@ -26,7 +26,7 @@ struct sql_key sql_key_of(const char *participant);
 struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 
 /* Marks can end such a key. Released versions ignore them. */
-#define SQL_MARK_GROUP  "+g" /* The transaction is a group. */
+#define SQL_MARK_GROUP "+g" /* The transaction is a group. */
 struct sql_key sql_key_mark(struct sql_key key, const char *mark);
 bool sql_key_has(struct bytes key, const char *mark);
 

@@ -19,6 +19,8 @@
 #define STORE_FORMAT_MAJORITY 5
 /* The node has a ROLLBACK record, without which it would give false answers. */
 #define STORE_FORMAT_ROLLBACK 6
+/* The coordinator has stored the manifest of a vote, or a gap among those. */
+#define STORE_FORMAT_NAMES 7
 
 struct store_paths {
     char dir[STORE_PATH_BYTES];

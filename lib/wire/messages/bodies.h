@@ -99,7 +99,8 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(READMIT, members)                                                                            \
     X(ACCEPT_LOSS, doubt_ask)                                                                      \
     X(CONTEXT, members)                                                                            \
-    X(ACTIVITY, doubt_ask)
+    X(ACTIVITY, doubt_ask)                                                                         \
+    X(NAME_ASK, doubt_ask)
 
 #define BODY_FUNCTIONS(type, functions)                                                            \
     void functions##_pack(struct pack *p, const struct msg *m);                                    \

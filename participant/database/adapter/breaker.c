@@ -50,15 +50,11 @@ bool breaker_admits(struct liaison *l, struct part *p)
         return true;
     }
     b->refused++;
-    if (!is_service(l))
-        return job_fail(p->job, ASSENT_UNREACHABLE, BREAKER_SILENT);
-    return job_fail(p->job, b->status,
-                    "the service was not called, because its last %u transactions have failed: %s",
-                    b->failures, b->why);
+    return l->kind->refuse(l, p->job);
 }
 
 /* A failure that the payload, a short deadline or another participant has caused does not count. */
-static void count(struct liaison *l, const struct part *p, bool slow)
+void breaker_count(struct liaison *l, const struct part *p, bool slow)
 {
     struct breaker *b = &l->breaker;
     const struct job *job = p->job;
@@ -80,8 +76,8 @@ void breaker_votes(struct liaison *l, const struct part *p)
     struct breaker *b = &l->breaker;
     const uint64_t took_us = l->now_us - p->queued_us;
     const bool slow = took_us >= SLOW_US;
-    if (is_service(l))
-        count(l, p, slow);
+    if (l->kind->votes != NULL)
+        l->kind->votes(l, p, slow);
     if (breaker_is_open(l))
         b->rest_until_us = l->now_us + MAX(slow ? MIN(took_us, REST_US_MAX) : 0,
                                            MIN(p->job->retry_after_us, ASKED_US_MAX));

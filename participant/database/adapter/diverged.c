@@ -34,10 +34,10 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
         s.text, sizeof s.text,
         "transaction %s is %s%.400s, but %s%s%s. Correct its %s, then run: assent mended %s %s",
         txid, d->outcome == OUTCOME_COMMITTED ? "committed" : "aborted", (const char *)others.data,
-        is_service(l) ? "" : "this database ",
-        is_service(l) ? "its call to this service was abandoned" : fates[d->fate],
-        d->partial ? ". It is a group, and the log names the affected branches" : "",
-        is_service(l) ? "reservation" : "tables", self == NULL ? "DATABASE" : self, txid);
+        l->kind->has_journal ? "this database " : "",
+        l->kind->has_journal ? fates[d->fate] : "its call to this service was abandoned",
+        d->partial ? ". It is a group, and the log names the affected branches" : "", l->kind->data,
+        self == NULL ? "DATABASE" : self, txid);
     writer_free(&others);
     return s;
 }
@@ -110,15 +110,15 @@ void diverged_add(struct liaison *l, const struct piece *piece, enum fate fate)
         return;
     keep(l, &d);
     note(l);
-    l->host.warn(l->host.arg, is_service(l) ? "service.abandoned" : "database.diverged",
-                 sentence_of(l, &d).text);
+    l->host.warn(l->host.arg, l->kind->diverged_event, sentence_of(l, &d).text);
 }
 
 assent_status diverged_answer(const struct liaison *l, const struct diverged *d,
                               const struct asker *asker)
 {
-    return d->fate == FATE_UNKNOWN && *asker->id.hash != '\0' && !is_service(l) ? ASSENT_UNKNOWN
-                                                                                : ASSENT_SQL_FAILED;
+    return d->fate == FATE_UNKNOWN && *asker->id.hash != '\0' && l->kind->has_journal
+               ? ASSENT_UNKNOWN
+               : ASSENT_SQL_FAILED;
 }
 
 void diverged_forget(struct liaison *l)

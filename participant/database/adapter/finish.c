@@ -8,10 +8,10 @@
 
 #include "lib/wire/ops_codec.h"
 
-#define LINGER_US            5000u
-#define PAUSE_US             15000u /* before the database is told again */
-#define PAUSE_DOUBLINGS      6u     /* then it is a second, and worth a warning */
-#define SERVICE_PAUSE_US_MAX 30000000u
+#define LINGER_US        5000u
+#define PAUSE_US         15000u /* before the database is told again */
+#define FAILURES_TO_WARN 6u     /* The pause has then reached a second. */
+#define PAUSE_US_MAX     30000000u
 
 static void note_first(struct liaison *l, struct part *p)
 {
@@ -20,27 +20,11 @@ static void note_first(struct liaison *l, struct part *p)
     p->noted = l->unnoted = true;
 }
 
-/* The answer to `assent force` would wait for the service to confirm, and the command would not
- * reach the other participants. It leaves with the FORCED record instead, which the core has just
- * emitted, and from which a restart finishes the transaction. */
-static void answer_force_early(struct liaison *l, struct effect *record)
-{
-    struct effect *forced = TAILQ_LAST(l->effects, effects), *send, *next;
-    if (forced == NULL || forced->kind != EFFECT_PERSIST || forced->record.kind != RECORD_FORCED)
-        return;
-    TAILQ_FOREACH_SAFE (send, &record->then, link, next) {
-        if (send->msg->type == MSG_DECIDED)
-            continue;
-        TAILQ_REMOVE(&record->then, send, link);
-        TAILQ_INSERT_TAIL(&forced->then, send, link);
-    }
-}
-
 void finish_decided(struct liaison *l, struct part *p, struct effect *record)
 {
     p->held = record;
-    if (is_service(l))
-        answer_force_early(l, record);
+    if (l->kind->decided != NULL)
+        l->kind->decided(l, record);
     if (record->record.kind == RECORD_COMMITTED)
         p->outcome = (struct outcome){OUTCOME_COMMITTED, record->record.ts, ASSENT_OK};
     else
@@ -144,7 +128,7 @@ void finish_tell(struct liaison *l, struct part *p)
         timer_set(&l->timers, &p->timer, p->not_before_us);
         return;
     }
-    if (is_service(l)) /* Its calls have a timeout of their own. */
+    if (!l->kind->has_pool) /* Its calls have a timeout of their own. */
         timer_clear(&l->timers, &p->timer);
     else
         timer_set(&l->timers, &p->timer, l->now_us + JOB_PATIENCE_US);
@@ -152,8 +136,7 @@ void finish_tell(struct liaison *l, struct part *p)
         p->piece[1].prepared = false;
     EACH_PIECE (piece, p)
         if (piece->prepared)
-            submit(l, piece,
-                          p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
+            submit(l, piece, p->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
     turns_leave(l, p); /* The next statements for its rows can follow in the same message. */
     if (p->awaited == 0)
         finished(l, p);
@@ -173,18 +156,17 @@ static void tell_later(struct liaison *l, struct part *p, const struct piece *fa
     const char *why = failed->job->detail;
     char sentence[2 * DETAIL_BYTES_MAX];
     char txid[TXID_TEXT_BYTES];
-    const uint32_t doublings = MIN(p->failures, (is_service(l) ? 2 : 1) * PAUSE_DOUBLINGS);
-    timer_set(&l->timers, &p->timer, l->now_us + MIN(PAUSE_US << doublings, SERVICE_PAUSE_US_MAX));
+    const uint32_t doublings = MIN(p->failures, l->kind->pause_doublings);
+    timer_set(&l->timers, &p->timer, l->now_us + MIN(PAUSE_US << doublings, PAUSE_US_MAX));
     snprintf(l->unfinished_why, sizeof l->unfinished_why, "%s", why);
     blob_unref(p->failure);
     p->failure = blob_new(bytes_of_text(why));
     snprintf(sentence, sizeof sentence,
              "%s is decided, and the %s is told to apply the outcome until it succeeds: %s",
-             is_service(l) ? txid_text(&p->head.txid, txid) : failed->name.text,
-             is_service(l) ? "service" : "database", why);
-    if (++p->failures == PAUSE_DOUBLINGS)
-        l->host.warn(l->host.arg, is_service(l) ? "service.unconfirmed" : "database.unfinished",
-                     sentence);
+             p->payload != NULL ? txid_text(&p->head.txid, txid) : failed->name.text, l->kind->noun,
+             why);
+    if (++p->failures == FAILURES_TO_WARN)
+        l->host.warn(l->host.arg, l->kind->unfinished_event, sentence);
     if (p->held != NULL && !p->noted)
         note_first(l, p);
 }

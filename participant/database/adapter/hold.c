@@ -160,7 +160,10 @@ static const char *defect(const struct liaison *l)
         return BREAKER_SILENT;
     if (l->surveyed != NULL && l->surveyed->status != ASSENT_OK)
         return l->surveyed->detail;
-    return participant_distrusts(core_of(l), NULL, false);
+    const char *doubt = survey_doubt(l);
+    if (MUTANT(SUCCESSOR_GRANTS_POINT))
+        doubt = NULL;
+    return doubt != NULL ? doubt : participant_distrusts(core_of(l), NULL, false);
 }
 
 /* A hold that is going to fail must not pause anything. */
@@ -186,7 +189,7 @@ static bool refuses(struct liaison *l, uint32_t limit_ms, struct asker asker)
 static uint32_t wait_us(struct liaison *l)
 {
     const struct holds *h = &l->holds;
-    if (l->surveyed == NULL || witnesses_are_due(l)) {
+    if (l->surveyed == NULL || successor_is_blind(l) || witnesses_are_due(l)) {
         survey_hasten(l);
         return SOON_US;
     }

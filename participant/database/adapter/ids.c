@@ -326,7 +326,7 @@ void ids_asked(struct liaison *l, const struct txid *txid, struct asker asker)
     if (held == NULL)
         recall_begin(
             l, (struct recall){.id = asker.id, .now_ms = now_ms(l), .asker = asker, .txid = *txid},
-            !is_service(l), l->now_us + JOB_PATIENCE_US);
+            l->kind->has_journal, l->now_us + JOB_PATIENCE_US);
     else
         answer_evidence(
             l, asker,

@@ -53,8 +53,7 @@ void job_rewind(struct job *job)
 
 const char *job_name(enum job_kind kind)
 {
-    static const char *const names[] = {"RUN",    "ADOPT",  "COMMIT", "ROLLBACK",
-                                        "SURVEY"};
+    static const char *const names[] = {"RUN", "ADOPT", "COMMIT", "ROLLBACK", "SURVEY"};
     return names[kind];
 }
 

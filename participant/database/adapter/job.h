@@ -123,12 +123,12 @@ struct job {
 
     assent_status status;
     char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
-    bool prepared;       /* RUN, ADOPT: it is, or may be, whatever the status */
-    bool absent;         /* ADOPT has failed because nothing has that name yet. */
-    enum fate fate;      /* COMMIT, ROLLBACK */
-    struct writer found; /* See job_found() and job_statement_done(). */
-    uint32_t done;       /* RUN: statements that have ended */
-    uint32_t columns;    /* of the one that has not */
+    bool prepared;                     /* RUN, ADOPT: it is, or may be, whatever the status */
+    bool absent;                       /* ADOPT has failed because nothing has that name yet. */
+    enum fate fate;                    /* COMMIT, ROLLBACK */
+    struct writer found;               /* See job_found() and job_statement_done(). */
+    uint32_t done;                     /* RUN: statements that have ended */
+    uint32_t columns;                  /* of the one that has not */
     struct writer values, types;
     struct writer problems; /* SURVEY: lines */
 };

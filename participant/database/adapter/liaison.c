@@ -13,6 +13,7 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
 {
     struct liaison *l = xcalloc(1, sizeof *l);
     l->config = *config;
+    l->kind = config->dialect == SQL_SERVICE ? &kind_service : &kind_database;
     l->host = *host;
     l->floor = config->floor;
     l->survey_timer.kind = TIMER_SURVEY;
@@ -20,13 +21,15 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     l->breaker.timer.kind = TIMER_BREAKER;
     l->holds.timer.kind = TIMER_HOLD;
     effects_init(&l->breaker.deferred);
+    l->successor.timer.kind = TIMER_SUCCESSOR;
+    effects_init(&l->successor.deferred);
     effects_init(&l->asked);
     effects_init(&l->lingering);
     timers_init(&l->timers);
     TAILQ_INIT(&l->decided);
     TAILQ_INIT(&l->ids.recalls);
     l->witnesses.stored_ms = l->witnesses.storing_ms = UINT64_MAX;
-    if (is_service(l))
+    if (l->kind->restore != NULL)
         l->intent = xcalloc(SQL_PARTS_MAX, sizeof *l->intent);
     return l;
 }
@@ -40,6 +43,7 @@ void liaison_free(struct liaison *l)
     while (l->parts != NULL)
         part_remove(l, l->parts);
     effects_free(&l->breaker.deferred);
+    effects_free(&l->successor.deferred);
     writer_free(&l->fence.gtids);
     effects_free(&l->asked);
     survey_free(l);
@@ -73,7 +77,7 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return reader_done(&r);
     }
     if (record_id_number(&record->txid) >= NOTE_INTENTS)
-        return is_service(l) && intent_restore(l, record);
+        return l->kind->restore != NULL && l->kind->restore(l, record);
     l->noted = blob_ref(record->body);
     return true;
 }
@@ -106,10 +110,8 @@ void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *
 
 static bool is_own_read(const struct liaison *l, const struct op *op)
 {
-    if (op->kind == (is_service(l) ? OP_UNCONFIRMED : OP_POINT))
-        return true;
-    return op->value.len == TXID_BYTES && (op->kind == OP_FINISHED || op->kind == OP_MENDED ||
-                                           (is_service(l) && op->kind == OP_ABANDON));
+    return op->kind < 64 && (l->kind->reads >> op->kind & 1) != 0 &&
+           (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
 }
 
 static void answer_read(struct liaison *l, const struct op *op, const char *client,
@@ -164,6 +166,10 @@ static bool on_message(struct liaison *l, const struct event *e)
             part_not_needed(l, p);
         else
             l->early_abort[l->early_aborts++ % EARLY_ABORTS] = e->msg->head.txid;
+    }
+    if (e->msg->type == MSG_DOUBTS) {
+        successor_hears(l, e);
+        return true;
     }
     return e->msg->type == MSG_READ && on_read(l, e);
 }
@@ -227,10 +233,7 @@ static void on_piece(struct liaison *l, struct piece *piece)
 static void on_job(struct liaison *l, const struct job *job)
 {
     struct piece *piece = piece_named(l, &job->name);
-    if (is_service(l))
-        service_called(l, job);
-    else
-        breaker_hears(l, job);
+    l->kind->job_ended(l, job);
     if (job->connection > l->witnesses.connection)
         l->witnesses.connection = job->connection;
     if (job->kind == JOB_SURVEY)
@@ -265,12 +268,12 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         breaker_release(l);
     else if (timer->kind == TIMER_HOLD)
         hold_expire(l, l->now_us);
-    else if (p->state == PART_AWAITING && is_service(l))
-        service_retry(l, p);
+    else if (timer->kind == TIMER_SUCCESSOR)
+        successor_review(l);
     else if (p->state == PART_QUEUED)
         turns_timer(l, p);
     else if (p->state == PART_AWAITING)
-        adoption_run(l, p);
+        l->kind->resume(l, p);
     else if (!part_cut(l, p))
         finish_tell(l, p);
 }
@@ -286,6 +289,10 @@ static bool on_event(struct liaison *l, const struct event *e)
         return on_stored(l, e);
     case EVENT_LOADED:
         return ids_loaded(l, &e->loaded) || on_loaded(l, &e->loaded);
+    case EVENT_PEER_UP:
+        node_set_put(&l->successor.released, e->peer.node,
+                     (e->peer.understands & UNDERSTANDS_NAMES) == 0);
+        return false;
     case EVENT_PEER_CLOCK:
         l->ids.epoch_ms = l->wall_ms + (uint64_t)e->peer.clock_ahead_ms - l->now_us / 1000;
         return false;
@@ -309,6 +316,8 @@ static void on_effect(struct liaison *l, struct effect *effect)
     struct part *p = decides ? part_find(l, &effect->record.txid) : NULL;
     if (kind == RECORD_WATERMARK)
         l->floor = effect->record.ts;
+    if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && l->kind->inform != NULL)
+        l->kind->inform(l, effect->msg);
     if (effect->kind == EFFECT_PREPARE)
         part_prepare(l, effect);
     else if (p != NULL && p->state == PART_PREPARED)
@@ -344,8 +353,8 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     ids_start(l);
     take_effects(l);
     finish_restored(l);
-    if (!is_service(l))
-        survey_timer(l);
+    if (l->kind->start != NULL)
+        l->kind->start(l);
     step_ends(l);
 }
 
@@ -355,8 +364,8 @@ void liaison_step(struct liaison *l, const struct event *e, struct effects *effe
     l->wall_ms = e->wall_ms;
     l->effects = effects;
     l->hears_decision = e->kind == EVENT_MESSAGE && e->msg->type == MSG_DECIDE;
-    if (!l->confirmed && !e->unconfirmed && is_service(l))
-        intent_start(l);
+    if (!l->confirmed && !e->unconfirmed && l->kind->confirmed != NULL)
+        l->kind->confirmed(l);
     l->confirmed = !e->unconfirmed;
     if (!on_event(l, e))
         liaison_tell_core(l, *e);
@@ -386,8 +395,6 @@ void liaison_warning(struct writer *text, int *n, const char *format, ...)
 
 void liaison_status(const struct liaison *l, struct writer *text)
 {
-    char line[160];
-    int warnings = 0;
     const struct recent_sum server = recent_total(&l->votes.server, l->now_us);
     writer_format(text,
                   "own_votes %" PRIu64 "\nown_votes_server_us %" PRIu64
@@ -395,21 +402,5 @@ void liaison_status(const struct liaison *l, struct writer *text)
                   server.n, server.us, recent_total(&l->votes.sync, l->now_us).us);
     writer_format(text, "breaker_open %d\nbreaker_refused %" PRIu64 "\n", breaker_is_open(l),
                   l->breaker.refused);
-    if (is_service(l)) {
-        service_status(l, text);
-        return;
-    }
-    hold_status(l, text);
-    fence_status(l, text, &warnings);
-    witnesses_status(l, text, &warnings);
-    diverged_status(l, text, &warnings);
-    finish_status(l, text, &warnings);
-    survey_status(l, text, &warnings);
-    int n =
-        snprintf(line, sizeof line,
-                 "database_up %d\ndatabase_parts %u\ndatabase_diverged %u\ndatabase_warnings %d\n",
-                 l->surveyed != NULL && l->surveyed->status == ASSENT_OK && !breaker_is_open(l) &&
-                     !l->fence.up,
-                 HASH_COUNT(l->parts), l->divergences + (l->witnesses.lost_to_ms != 0), warnings);
-    writer_raw(text, line, (size_t)n);
+    l->kind->status(l, text);
 }

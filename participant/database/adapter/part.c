@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "lib/protocol/sm.h"
-#include "lib/protocol/sql/sql_text.h"
 #include "lib/wire/ops_codec.h"
 
 /* For statements whose transaction has aborted: cutting them off costs their connection. */
@@ -24,7 +23,8 @@ static const struct sm_state part_states[] = {
                         SM_TO(PART_HELD) | SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_HELD] = {"HELD", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_STORING] = {"STORING", SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
-    [PART_PREPARED] = {"PREPARED", SM_TO(PART_DECIDED) | SM_TO(PART_RELEASING) | SM_TO(PART_FINISHING)},
+    [PART_PREPARED] = {"PREPARED",
+                       SM_TO(PART_DECIDED) | SM_TO(PART_RELEASING) | SM_TO(PART_FINISHING)},
     [PART_RELEASING] = {"RELEASING", SM_TO(PART_FINISHING)},
     [PART_DECIDED] = {"DECIDED", SM_TO(PART_NOTING)},
     [PART_NOTING] = {"NOTING", SM_TO(PART_FINISHING)},
@@ -75,6 +75,7 @@ static void part_free(struct part *p)
     free(p->asker);
     blob_unref(p->results);
     blob_unref(p->payload);
+    blob_unref(p->manifest);
     blob_unref(p->failure);
     free(p);
 }
@@ -154,18 +155,6 @@ static uint32_t branches_among(const struct ops *ops)
     return ops->n <= SQL_BRANCHES_MAX ? ops->n : 0;
 }
 
-static void read_call(struct part *p)
-{
-    struct job *job = p->job;
-    if (job->ops.n != 1 || job->ops.op->kind != OP_CALL) {
-        job_fail(job, ASSENT_MALFORMED, "a service takes exactly one call in each transaction");
-        return;
-    }
-    p->payload = blob_new(job->ops.op->value);
-    job->payload = blob_ref(p->payload);
-    job->txid = p->head.txid;
-}
-
 /* The first operation of each member has that member's id. */
 static void read_keys(const struct liaison *l, struct part *p)
 {
@@ -218,56 +207,8 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
         piece->name = sql_name_of(l->config.cluster, l->config.self, &piece->id);
     }
     job->name = p->piece[0].name;
-    if (is_service(l))
-        read_call(p);
-    else if (branches == 0)
-        p->piece[0].proof = job->proof = liaison_journal_key(l, prepare_ts);
+    l->kind->read(l, p);
     return p;
-}
-
-static void read_statements(const struct liaison *l, struct job *job)
-{
-    job->statement = xcalloc((size_t)job->ops.n + 1, sizeof *job->statement);
-    for (uint32_t i = 0; i < job->ops.n && job->status == ASSENT_OK; i++) {
-        const struct op *op = &job->ops.op[i];
-        if (op->kind == OP_GUARD)
-            continue;
-        struct sql_statement *s = &job->statement[job->statements++];
-        const char *why =
-            op->kind == OP_SQL && sql_statement_read(op->value, s)
-                ? sql_text_refusal(l->config.dialect, s->text, s->parameter, s->parameters)
-                : "it is malformed";
-        const char *isolation = why == NULL ? sql_text_isolation(l->config.dialect, s->text) : NULL;
-        if (job->statements == 1)
-            job->isolation = isolation;
-        else if (isolation != NULL)
-            why = SQL_ISOLATION_LATE;
-        if (why != NULL)
-            job_fail(job, ASSENT_MALFORMED, "statement %u: %s", job->statements, why);
-    }
-    if (job->statements == 0)
-        job_fail(job, ASSENT_MALFORMED, "there is no statement for the database");
-}
-
-static void admit_call(const struct liaison *l, struct job *job)
-{
-    if (blob_bytes(job->payload).len > SERVICE_PAYLOAD_BYTES_MAX)
-        job_fail(job, ASSENT_TOO_LARGE, "a payload may have at most %u bytes",
-                 SERVICE_PAYLOAD_BYTES_MAX);
-    else if (!l->host.is_payload(blob_bytes(job->payload)))
-        job_fail(job, ASSENT_MALFORMED, "the payload is not valid JSON in UTF-8");
-}
-
-static void admit_branch(const struct liaison *l, struct part *p, const struct piece *piece)
-{
-    if (!txid_valid(&piece->id) || !sql_is_branch(&piece->id))
-        job_fail(p->job, ASSENT_MALFORMED, "%s is not a branch name", piece->name.text);
-    else if (txid_ms(&piece->id) > txid_ms(&p->head.txid) + l->config.txid_skew_ms)
-        job_fail(p->job, ASSENT_CLOCK_AHEAD, "%s was named on a host whose clock is ahead",
-                 piece->name.text);
-    for (const struct piece *earlier = p->piece; earlier < piece; earlier++)
-        if (txid_equal(&earlier->id, &piece->id))
-            job_fail(p->job, ASSENT_MALFORMED, "%s is included twice", piece->name.text);
 }
 
 static bool admit(struct liaison *l, struct part *p)
@@ -278,20 +219,17 @@ static bool admit(struct liaison *l, struct part *p)
                         "a database participant supports only two-phase commit");
     if (l->fence.up || l->fence.request.step == POINT_RESUME)
         return job_fail(job, ASSENT_UNREACHABLE, JOB_FENCED);
+    if (!successor_admits(l, job))
+        return false;
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
         return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
-                        SQL_PARTS_MAX, is_service(l) ? "service" : "database");
+                        SQL_PARTS_MAX, l->kind->noun);
     for (uint32_t i = 0; i < EARLY_ABORTS && p->group; i++)
         if (txid_equal(&l->early_abort[i], &p->head.txid))
             return job_fail(job, ASSENT_CONFLICT, "its group has aborted");
-    if (is_service(l))
-        admit_call(l, job);
-    else if (!job->branch)
-        read_statements(l, job);
+    l->kind->admit(l, p);
     for (const struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++) {
         const char *name = piece->name.text;
-        if (job->branch)
-            admit_branch(l, p, piece);
         if (piece_named(l, &piece->name) != NULL)
             return job_fail(job, ASSENT_SQL_FAILED, "another transaction is deciding %s", name);
         if (job->status == ASSENT_OK && !stray_yield(l, &piece->name))
@@ -393,7 +331,8 @@ void part_give_up(struct liaison *l, struct part *p, assent_status status, const
 
 static bool waits_for_connection(const struct liaison *l, const struct part *p)
 {
-    return p->state == PART_RUNNING && !is_service(l) && !p->job->branch && p->job->connection == 0;
+    return p->state == PART_RUNNING && l->kind->has_pool && !p->job->branch &&
+           p->job->connection == 0;
 }
 
 bool part_has_time(struct liaison *l, struct part *p)
@@ -433,10 +372,16 @@ static struct part *predecessor_of(struct liaison *l, struct part *p)
     return NULL;
 }
 
+void part_awaits_disk(const struct liaison *l, const struct part *p)
+{
+    if (l->host.waits != NULL)
+        l->host.waits(&p->head.txid, STAGE_DISK, NULL);
+}
+
 void part_prepare(struct liaison *l, struct effect *prepare)
 {
     struct prepared_record r;
-    if (breaker_defers(l, prepare))
+    if (successor_defers(l, prepare) || breaker_defers(l, prepare))
         return;
     prepared_record_decode(blob_bytes(prepare->record.body), &r); /* the core has just made it */
     struct part *p = part_new(l, &r, prepare->record.ts);
@@ -454,14 +399,7 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     }
     part_add(l, p);
     p->queued_us = l->now_us;
-    if (l->host.waits != NULL && (is_service(l) || p->job->branch))
-        l->host.waits(&p->head.txid, STAGE_DISK, NULL);
-    if (is_service(l))
-        intent_write(l, p);
-    else if (p->job->branch)
-        adoption_begin(l, p);
-    else
-        turns_join(l, p);
+    l->kind->begin(l, p);
 }
 
 /* The members of a group come back at once, so their ids have to be free. */
@@ -480,7 +418,7 @@ void part_not_needed(struct liaison *l, struct part *p)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
     else if (p->state == PART_HELD)
         part_vote(l, p);
-    else if ((p->state == PART_AWAITING && is_service(l)) || delays_others)
+    else if ((p->state == PART_AWAITING && !p->job->branch) || delays_others)
         timer_set(&l->timers, &p->timer, l->now_us);
     else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
         timer_set(&l->timers, &p->timer, l->now_us + GRACE_US);
@@ -504,7 +442,7 @@ void part_ran(struct liaison *l, struct part *p)
     if (MUTANT(SERVICE_RETRY_FORGETS_CALL))
         p->piece[0].prepared = false;
     p->piece[0].prepared |= p->job->prepared;
-    if (is_service(l) && service_retries(l, p))
+    if (l->kind->retries != NULL && l->kind->retries(l, p))
         return;
     p->piece[0].proof = p->job->proof;
     if (MUTANT(SQL_MAYBE_IS_PREPARED) && p->job->prepared)

@@ -1,5 +1,5 @@
-/* Calls to a service that fail: the retries of a prepare, what an operator sees, and how the
- * operator ends the repetition of a commit or abort call. */
+/* The operations of a service (kind.h): the retries of a prepare, what an operator sees, and how
+ * the operator ends the repetition of a commit or abort call. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -15,7 +15,60 @@
 #define RETRY_DOUBLINGS    5u
 #define BRIEF_RETRIES      2u
 
-void service_called(struct liaison *l, const struct job *job)
+static void read_call(const struct liaison *l, struct part *p)
+{
+    struct job *job = p->job;
+    (void)l;
+    if (job->ops.n != 1 || job->ops.op->kind != OP_CALL) {
+        job_fail(job, ASSENT_MALFORMED, "a service takes exactly one call in each transaction");
+        return;
+    }
+    p->payload = blob_new(job->ops.op->value);
+    job->payload = blob_ref(p->payload);
+    job->txid = p->head.txid;
+}
+
+static void admit_call(struct liaison *l, struct part *p)
+{
+    struct job *job = p->job;
+    if (blob_bytes(job->payload).len > SERVICE_PAYLOAD_BYTES_MAX)
+        job_fail(job, ASSENT_TOO_LARGE, "a payload may have at most %u bytes",
+                 SERVICE_PAYLOAD_BYTES_MAX);
+    else if (!l->host.is_payload(blob_bytes(job->payload)))
+        job_fail(job, ASSENT_MALFORMED, "the payload is not valid JSON in UTF-8");
+}
+
+static bool refuse(const struct liaison *l, struct job *job)
+{
+    const struct breaker *b = &l->breaker;
+    return job_fail(job, b->status,
+                    "the service was not called, because its last %u transactions have failed: %s",
+                    b->failures, b->why);
+}
+
+static void begin(struct liaison *l, struct part *p)
+{
+    part_awaits_disk(l, p);
+    intent_write(l, p);
+}
+
+/* The answer to `assent force` would wait for the service to confirm, and the command would not
+ * reach the other participants. It leaves with the FORCED record instead, which the core has just
+ * emitted, and from which a restart finishes the transaction. */
+static void answer_force_early(struct liaison *l, struct effect *record)
+{
+    struct effect *forced = TAILQ_LAST(l->effects, effects), *send, *next;
+    if (forced == NULL || forced->kind != EFFECT_PERSIST || forced->record.kind != RECORD_FORCED)
+        return;
+    TAILQ_FOREACH_SAFE (send, &record->then, link, next) {
+        if (send->msg->type == MSG_DECIDED)
+            continue;
+        TAILQ_REMOVE(&record->then, send, link);
+        TAILQ_INSERT_TAIL(&forced->then, send, link);
+    }
+}
+
+static void service_called(struct liaison *l, const struct job *job)
 {
     struct service_calls *calls = &l->calls;
     struct part *p = part_find(l, &job->txid);
@@ -36,7 +89,7 @@ void service_called(struct liaison *l, const struct job *job)
 
 /* If no call has been sent, the client retries instead, and holds no locks between its attempts.
  * The random bits of the txid spread the retries of transactions that have failed together. */
-bool service_retries(struct liaison *l, struct part *p)
+static bool service_retries(struct liaison *l, struct part *p)
 {
     const struct job *job = p->job;
     const uint64_t pause_us = (uint64_t)RETRY_PAUSE_US << MIN(p->retries, RETRY_DOUBLINGS);
@@ -52,7 +105,7 @@ bool service_retries(struct liaison *l, struct part *p)
     return true;
 }
 
-void service_retry(struct liaison *l, struct part *p)
+static void service_retry(struct liaison *l, struct part *p)
 {
     if (p->aborted) {
         part_move(p, PART_RUNNING);
@@ -117,7 +170,7 @@ void service_list(struct liaison *l, struct asker asker)
     free(result);
 }
 
-void service_status(const struct liaison *l, struct writer *text)
+static void service_status(const struct liaison *l, struct writer *text)
 {
     const struct service_calls *calls = &l->calls;
     uint32_t unconfirmed = 0;
@@ -146,3 +199,25 @@ void service_status(const struct liaison *l, struct writer *text)
                         calls->failed_in_a_row, calls->why);
     diverged_status(l, text, &warnings);
 }
+
+const struct kind kind_service = {
+    .noun = "service",
+    .data = "reservation",
+    .unfinished_event = "service.unconfirmed",
+    .diverged_event = "service.abandoned",
+    .reads = KIND_READ(OP_FINISHED) | KIND_READ(OP_MENDED) | KIND_READ(OP_UNCONFIRMED) |
+             KIND_READ(OP_ABANDON),
+    .pause_doublings = 12,
+    .restore = intent_restore,
+    .confirmed = intent_start,
+    .read = read_call,
+    .admit = admit_call,
+    .refuse = refuse,
+    .begin = begin,
+    .job_ended = service_called,
+    .retries = service_retries,
+    .resume = service_retry,
+    .votes = breaker_count,
+    .decided = answer_force_early,
+    .status = service_status,
+};

@@ -9,7 +9,8 @@
  *   nothing, below the floor    listed                       listed
  *
  * A branch that is named for another participant is listed after its timeout. That participant may
- * share the server, so only the operator can know that nobody will finish it. */
+ * share the server, so only the operator can know that nobody will finish it. If it has been
+ * removed, successor.c takes over. */
 #include "participant/database/adapter/part.h"
 
 #include <stdio.h>
@@ -18,22 +19,7 @@
 #define SURVEY_US  1000000u
 #define JOURNAL_MS 60000u /* rows that nobody needs stay so long, for people who look */
 
-enum stray_state { STRAY_WAITING, STRAY_LOOKING, STRAY_JUDGED, STRAY_LISTED };
-
-struct stray {
-    UT_hash_handle hh;
-    enum stray_state state;
-    struct sql_name name;
-    struct txid id;
-    uint64_t since_us;
-    uint64_t survey; /* the last that saw it */
-    enum job_kind verdict;
-    struct job *job; /* under way */
-    struct timer timer;
-    char *why; /* it stays; NULL: nothing to tell */
-};
-
-static struct stray *stray_find(struct liaison *l, const struct sql_name *name)
+struct stray *stray_find(struct liaison *l, const struct sql_name *name)
 {
     struct stray *s;
     HASH_FIND(hh, l->strays, name->text, (unsigned)strlen(name->text), s);
@@ -49,7 +35,7 @@ static void stray_remove(struct liaison *l, struct stray *s)
     free(s);
 }
 
-static void stray_stays(struct liaison *l, struct stray *s, const char *why)
+void stray_stays(struct liaison *l, struct stray *s, const char *why)
 {
     char sentence[2 * DETAIL_BYTES_MAX];
     if (s->why != NULL)
@@ -60,7 +46,7 @@ static void stray_stays(struct liaison *l, struct stray *s, const char *why)
     l->host.warn(l->host.arg, "database.left_prepared", sentence);
 }
 
-static void stray_list(struct liaison *l, struct stray *s, const char *why)
+void stray_list(struct liaison *l, struct stray *s, const char *why)
 {
     char more[DETAIL_BYTES_MAX + 64];
     snprintf(more, sizeof more, "%s; commit it or roll it back by hand", why);
@@ -81,11 +67,16 @@ bool stray_yield(struct liaison *l, const struct sql_name *name)
     return yields;
 }
 
-static void stray_tell(struct liaison *l, struct stray *s)
+void stray_tell(struct liaison *l, struct stray *s)
 {
     if (s->verdict == JOB_COMMIT)
         hold_expire(l, UINT64_MAX);
     s->job = job_new(s->verdict, s->name);
+    s->job->branch = s->inherited && s->verdict != JOB_ROLLBACK && sql_is_branch(&s->id);
+    if (s->verdict == JOB_COMMIT) {
+        s->job->proof = s->proof;
+        s->job->row = s->row;
+    }
     timer_set(&l->timers, &s->timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, s->job);
 }
@@ -120,23 +111,38 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
     return true;
 }
 
+static void report_finished(struct liaison *l, const struct stray *s)
+{
+    char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", s->name.text,
+             s->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
+             : s->inherited ? "committed: a removed participant had voted for it in transaction "
+                            : "committed again: the server has been restored to an earlier state",
+             s->verdict == JOB_COMMIT && s->inherited ? txid_text(&s->txid, txid) : "");
+    l->host.warn(l->host.arg, "database.stray_finished", sentence);
+}
+
 void stray_told(struct liaison *l, const struct job *job)
 {
-    char sentence[DETAIL_BYTES_MAX];
     struct stray *s = stray_find(l, &job->name);
     if (s == NULL)
         return;
-    snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s", s->name.text,
-             s->verdict == JOB_COMMIT
-                 ? "committed again: the server has been restored to an earlier state"
-                 : "rolled back: no transaction can commit it");
-    if (job->status != ASSENT_OK)
+    struct job *ended = s->job;
+    timer_clear(&l->timers, &s->timer);
+    s->job = NULL;
+    s->answered =
+        job->status == ASSENT_SQL_FAILED || (job->status == ASSENT_OK && job->kind != JOB_ADOPT);
+    if (job->status != ASSENT_OK && !job->absent)
         stray_stays(l, s, job->detail);
     else if (job->fate != FATE_UNKNOWN)
-        l->host.warn(l->host.arg, "database.stray_finished", sentence);
-    timer_clear(&l->timers, &s->timer);
-    job_free(s->job);
-    s->job = NULL;
+        report_finished(l, s);
+    if (job->kind == JOB_COMMIT &&
+        job->branch) /* Whatever has this name next may be another one. */
+        s->verdict = JOB_ADOPT;
+    else if (job->kind == JOB_ADOPT && job->status == ASSENT_OK)
+        successor_adopted(l, s, &job->proof);
+    job_free(ended);
+    successor_review(l);
 }
 
 static void list_misplaced(struct liaison *l, struct stray *s, const char *owner)
@@ -146,6 +152,7 @@ static void list_misplaced(struct liaison *l, struct stray *s, const char *owner
              "it was named for %s and has outlasted its timeout; unless %s uses this server, it "
              "was prepared in the wrong database and no transaction includes it",
              owner, owner);
+    s->misplaced = true;
     stray_list(l, s, why);
 }
 
@@ -158,7 +165,7 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
     struct piece *piece = own ? piece_named(l, &name) : NULL;
     if (piece != NULL)
         piece->missed = 0;
-    if (own ? piece != NULL : owner != NULL && !(here && sql_is_branch(id)))
+    if (own ? piece != NULL : !here || (owner != NULL && !sql_is_branch(id)))
         return;
     const uint64_t wait_us =
         sql_is_branch(id) ? sql_branch_timeout_ms(id, l->branch_timeout_ms) * UINT64_C(1000) : 0;
@@ -166,22 +173,23 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
     if (s == NULL) {
         s = xmalloc(sizeof *s);
         *s = (struct stray){.name = name,
+                            .node = node,
                             .id = *id,
                             .since_us = l->now_us,
                             .timer = {.kind = TIMER_STRAY, .owner = s}};
         HASH_ADD(hh, l->strays, name.text[0], (unsigned)strlen(name.text), s);
-    } else if (!own && owner == NULL) {
-        stray_list(l, s, "it belongs to a participant that is no longer in the cluster");
+    } else if (s->state == STRAY_JUDGED && s->job == NULL) {
+        stray_tell(l, s);
     } else if (!own) {
-        if (l->now_us - s->since_us >= wait_us)
+        if (owner != NULL && l->now_us - s->since_us >= wait_us)
             list_misplaced(l, s, owner);
     } else if (s->state == STRAY_WAITING && l->confirmed &&
                l->now_us - s->since_us >= MAX(wait_us, SURVEY_US)) {
         s->state = STRAY_LOOKING;
         effect_lookup(l->effects, id);
-    } else if (s->state == STRAY_JUDGED && s->job == NULL) {
-        stray_tell(l, s);
     }
+    if (!own && owner == NULL && s->state != STRAY_JUDGED)
+        successor_seen(l, s);
     s->survey = l->surveys;
 }
 
@@ -217,6 +225,7 @@ void survey_timer(struct liaison *l)
     witnesses_ask(l, l->survey);
     fence_ask(l, l->survey);
     breaker_surveys(l);
+    l->successor.sent_late = l->confirmed;
     timer_set(&l->timers, &l->survey_timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, l->survey);
 }
@@ -250,13 +259,15 @@ static void say_news(struct liaison *l, const struct job *before, const struct j
             l->host.warn(l->host.arg, "database.lacks", problem);
 }
 
-void survey_done(struct liaison *l)
+static void take_survey(struct liaison *l)
 {
     struct stray *s, *next;
     say_news(l, l->surveyed, l->survey);
     job_free(l->surveyed);
     l->surveyed = l->survey;
     l->survey = NULL;
+    l->surveyed_us = l->now_us;
+    l->successor.late = l->successor.sent_late;
     timer_set(&l->timers, &l->survey_timer, l->now_us + SURVEY_US);
     fence_surveyed(l, l->surveyed);
     if (l->surveyed->status == ASSENT_OK && !l->fence.up)
@@ -280,6 +291,24 @@ void survey_done(struct liaison *l)
     HASH_ITER (hh, l->strays, s, next)
         if (s->survey != l->surveys && s->state != STRAY_LOOKING && s->job == NULL)
             stray_remove(l, s);
+}
+
+void survey_done(struct liaison *l)
+{
+    take_survey(l);
+    successor_review(l);
+}
+
+const char *survey_doubt(const struct liaison *l)
+{
+    for (const struct stray *s = l->strays; s != NULL; s = s->hh.next) {
+        const bool may_commit =
+            (s->inherited || s->state == STRAY_JUDGED) && s->verdict != JOB_ROLLBACK;
+        if (s->state == STRAY_LISTED ? !s->misplaced
+                                     : may_commit && (!s->answered || s->why != NULL))
+            return "a prepared transaction in the database may have committed: see 'assent status'";
+    }
+    return NULL;
 }
 
 void survey_status(const struct liaison *l, struct writer *text, int *warnings)

@@ -36,9 +36,10 @@ bool maria_cascades_observe(struct mariadb *m, struct job *job)
                "'CASCADE|SET') > 0 LIMIT 1")) != 0;
 }
 
-/* A query for triggers costs as much as ten statements, so a group only asks whether its tables have
- * changed. The server then parses a prepared statement again, and its literals get the session's
- * current collation. The probe is parsed under another one, and overflows if it has lost that.
+/* A query for triggers costs as much as ten statements, so a group only asks whether its tables
+ * have changed. The server then parses a prepared statement again, and its literals get the
+ * session's current collation. The probe is parsed under another one, and overflows if it has lost
+ * that.
  *
  * MariaDB does not parse again for a CREATE TRIGGER that has begun before the PREPARE. The first
  * execution therefore waits behind any such statement, by asking for a writer's lock. */

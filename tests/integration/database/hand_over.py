@@ -38,5 +38,5 @@ while True:
         connections = {name: connect(name) for name in sys.argv[2:]}
         while True:
             commit_one(db, connections)
-    except (assent.Aborted, assent.Unknown, psycopg2.Error, pymysql.Error):
+    except (assent.Aborted, assent.Refused, assent.Unknown, psycopg2.Error, pymysql.Error):
         time.sleep(0.2)

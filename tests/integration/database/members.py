@@ -80,7 +80,7 @@ def receive(connection):
 
 
 def is_final(answer):
-    return answer["code"] not in (503, 504) or answer["reason"] == "FORGOTTEN"
+    return answer["code"] not in (424, 503, 504) or answer["reason"] == "FORGOTTEN"
 
 
 def call(method, path, body=None, headers=dict):

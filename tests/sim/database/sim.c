@@ -138,6 +138,11 @@ static void core_step(void *arg, const struct event *e, struct effects *effects)
     participant_step(((struct run *)arg)->core, e, effects);
 }
 
+static struct participant *core_of(void *arg)
+{
+    return ((struct run *)arg)->core;
+}
+
 static bool granted(void *arg, const char *client, bool admin)
 {
     return client != NULL && (!admin || ((struct world *)arg)->service);
@@ -192,7 +197,7 @@ static void start(struct run *r)
                                              .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
                                              .floor = r->floor},
                     &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
-                                           granted, node_name, warn, is_payload, NULL, NULL});
+                                           granted, node_name, warn, is_payload, core_of, NULL});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)
@@ -386,8 +391,7 @@ static void send_prepare(struct run *r, struct txn *t)
 static void send_read(struct run *r, const struct txn *t, enum op_kind kind, uint64_t request)
 {
     struct msg *m = msg_new(MSG_READ, NULL);
-    const struct sql_key key =
-        key_of(t, request >= OF_MEMBER);
+    const struct sql_key key = key_of(t, request >= OF_MEMBER);
     m->read.request = request;
     m->read.ops = ops_encode(&(struct op){.kind = kind,
                                           .key = bytes_of_text(key.text),

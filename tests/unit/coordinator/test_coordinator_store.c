@@ -472,6 +472,61 @@ static void a_step_that_fails_is_never_taken_for_nothing_found(void **state)
     assert_int_equal(flush(0), SQLITE_ERROR);
 }
 
+static void name(uint64_t ms, node_id node, enum name_fate fate)
+{
+    struct writer w = {0};
+    manifest_write(&w, &(struct manifest_entry){id(ms), node, id(ms), bytes_of_text("proof")});
+    durable((struct record){RECORD_NAMES, id(ms), 0, names_record_encode(fate, writer_view(&w))});
+    writer_free(&w);
+}
+
+static void gap(node_id node, uint64_t prune_ms)
+{
+    const struct record record = {RECORD_NAMES_GAP, record_id(node), 0,
+                                  names_gap_record_encode(prune_ms)};
+    durable((struct record){record.kind, record.txid, 0, blob_ref(record.body)});
+    assert_int_equal(r.role.apply(r.role.arg, &record), SQLITE_OK);
+    blob_unref(record.body);
+    apply(0);
+}
+
+static enum name_fate fate_of(uint64_t ms, node_id node)
+{
+    const struct txid txid = id(ms), key = names_key(node, &txid);
+    struct name_answer answer = {0};
+    struct record record;
+    bool is;
+    assert_int_equal(coordinator_store_lookup(r.s, r.db, &key, &is, &record), ASSENT_OK);
+    if (is) {
+        assert_true(name_answer_decode(blob_bytes(record.body), &answer));
+        assert_true(txid_equal(&answer.entry.txid, &txid));
+        assert_true(bytes_equal(answer.entry.detail, bytes_of_text("proof")));
+    }
+    blob_unref(record.body);
+    return answer.fate;
+}
+
+static void a_name_stays_until_its_own_participant_has_moved_on(void **state)
+{
+    (void)state;
+    open_tables();
+    assert_int_equal(fate_of(1000, 5), NAME_OPEN);
+    gap(0, 0);
+    name(1000, 5, NAME_COMMITTED);
+    name(1000, 5, NAME_UNKNOWN);
+    name(1000, 6, NAME_UNKNOWN);
+    assert_int_equal(fate_of(1000, 5), NAME_COMMITTED);
+    apply(3);
+    assert_int_equal(fate_of(1000, 5), NAME_COMMITTED);
+    gap(5, 2000);
+    for (uint64_t ms = 2000; ms < 2016; ms++)
+        name(ms, 5, NAME_COMMITTED);
+    apply(16);
+    assert_int_equal(fate_of(1000, 5), NAME_OPEN);
+    assert_int_equal(fate_of(2000, 5), NAME_COMMITTED);
+    assert_int_equal(fate_of(1000, 6), NAME_UNKNOWN);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -483,6 +538,7 @@ int main(void)
         TEST(an_apply_that_is_rolled_back_is_done_again_from_its_first_row),
         TEST(the_tables_are_what_a_naive_second_implementation_has),
         TEST(what_is_not_settled_is_handed_over_and_then_what_was_replayed),
+        TEST(a_name_stays_until_its_own_participant_has_moved_on),
         TEST(a_record_that_is_refused_is_damage),
         TEST(a_txid_of_the_wrong_length_is_damage),
         TEST(tables_that_are_not_there_are_an_error_everywhere),

@@ -144,6 +144,10 @@ static void a_body_cut_short_or_with_bytes_after_it_never_decodes(void **state)
         struct writer w = {0};
         char why[WHY_BYTES], follow[WHY_BYTES];
         snprintf(follow, sizeof follow, "%s, fields: bytes follow the end", msg_name(m->type));
+        if (msg_takes_manifest(m->type))
+            snprintf(follow, sizeof follow, "%s, manifest: not bytes", msg_name(m->type));
+        blob_unref(m->manifest); /* The frame is valid without it. */
+        m->manifest = NULL;
         assert_true(codec_encode(m, &w));
         struct bytes body = body_of(&w);
         size_t step = body.len > 4000 ? 97 : 1;

@@ -3,6 +3,7 @@
 
 #include "tools/cli/activity/query.h"
 #include "tools/cli/activity/screen.h"
+#include "tools/cli/data/name.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/receipt.h"
 #include "tools/status/activity/explanation.h"
@@ -125,7 +126,20 @@ static assent_status txid_of_id(const struct command_call *call, assent *db,
     return status;
 }
 
-/* The id of a gateway transaction can look like a txid. */
+static int find_by_name(const struct command_call *call, assent *db, struct records *records)
+{
+    struct name_finding found;
+    const int rc = name_find(call, db, call->word[0], &found);
+    if (rc != 0)
+        return rc;
+    if (!found.has_txid)
+        return command_fail(EXIT_FAILURE, "explain: %s", name_without_txid(&found));
+    query_nodes(call, db, (struct activity_query){.topic = ACTIVITY_BY_TXID, .txid = found.txid},
+                records);
+    return query_check_answered(call, records);
+}
+
+/* The id of a gateway transaction can look like a txid, or like a name. */
 static int find(const struct command_call *call, assent *db, struct records *records)
 {
     struct activity_query query = {.topic = ACTIVITY_BY_TXID};
@@ -137,6 +151,8 @@ static int find(const struct command_call *call, assent *db, struct records *rec
             return rc;
     }
     const assent_status status = txid_of_id(call, db, records, &query.txid);
+    if (status != ASSENT_OK && name_is_meant(call->word[0]))
+        return find_by_name(call, db, records);
     if (status == ASSENT_OK)
         query_nodes(call, db, query, records);
     const int rc = query_check_answered(call, records);
@@ -184,14 +200,16 @@ static int run(struct command_call *call)
 
 const struct command command_explain = {
     .name = "explain",
-    .words = "TXID|ID",
+    .words = "TXID|ID|NAME",
     .words_min = 1,
     .words_max = 1,
     .summary = "Show why a transaction was slow or aborted",
-    .detail = "The command takes a txid or the id of a gateway transaction. It prints one timeline "
-              "across all nodes, in which # marks the waits that delayed the transaction, and then "
-              "names the main cause. It changes nothing. The exit status is 1 if no node has a "
-              "record of the transaction.",
+    .detail =
+        "The command takes a txid, the id of a gateway transaction, or the name of a prepared "
+        "transaction in a database. It prints one timeline "
+        "across all nodes, in which # marks the waits that delayed the transaction, and then "
+        "names the main cause. It changes nothing. The exit status is 1 if no node has a "
+        "record of the transaction.",
     .connects = true,
     .options = options,
     .option = option,

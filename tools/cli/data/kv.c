@@ -9,6 +9,7 @@
 #include "lib/base/text.h"
 #include "tools/cli/data/interference.h"
 #include "tools/cli/data/level.h"
+#include "tools/cli/data/name.h"
 #include "tools/cli/data/value.h"
 #include "tools/common/commit.h"
 #include "tools/common/show.h"
@@ -248,12 +249,13 @@ static int run_get(struct command_call *call)
 
 /* ---- outcome ---- */
 
-static void show_outcome(const struct command_call *call, assent_status status, assent_ts ts)
+static void show_outcome(const struct command_call *call, const char *txid, assent_status status,
+                         assent_ts ts)
 {
     char text[COMMAND_TIME_TEXT];
     const bool never_seen = status != ASSENT_OK && admin_error_cause() == ADMIN_CAUSE_NEVER_SEEN;
     if (call->output == OUTPUT_JSON) {
-        command_json_print(command_json_outcome(call->word[0], status, never_seen, ts));
+        command_json_print(command_json_outcome(txid, status, never_seen, ts));
         return;
     }
     if (never_seen)
@@ -267,24 +269,20 @@ static void show_outcome(const struct command_call *call, assent_status status, 
                status == ASSENT_EXPIRED ? assent_error() : assent_status_text(status));
 }
 
-static void show_undone(const struct command_call *call)
+static void show_undone(const struct command_call *call, const char *txid)
 {
     if (call->output == OUTPUT_JSON)
-        command_json_print(command_json_outcome(call->word[0], ASSENT_EXPIRED, false, 0));
+        command_json_print(command_json_outcome(txid, ASSENT_EXPIRED, false, 0));
     else
         puts("unknown: EXPIRED: the transaction had committed, but a restore may have undone it");
 }
 
-static int run_outcome(struct command_call *call)
+static int tell_outcome(struct command_call *call, assent *db, const char *txid)
 {
-    assent *db;
     assent_txid id;
     assent_ts ts = 0;
-    if (assent_txid_parse(call->word[0], &id) != ASSENT_OK)
-        return command_fail(EX_USAGE, "outcome: %s", assent_error());
-    int rc = command_open(call, &db);
-    if (rc != 0)
-        return rc;
+    int rc = 0;
+    assent_txid_parse(txid, &id);
     assent_status status = assent_outcome(db, &id, call->timeout_ms, &ts);
     bool failed = status == ASSENT_INVALID || status == ASSENT_CLOSED || status == ASSENT_NOT_SENT;
     if (failed || status == ASSENT_UNKNOWN)
@@ -296,11 +294,64 @@ static int run_outcome(struct command_call *call)
     if (status == ASSENT_OK)
         rc = interference_report(db, &id, status, ts);
     if (status == ASSENT_OK && rc == EXIT_MAYBE)
-        show_undone(call);
+        show_undone(call, txid);
     else if (!failed)
-        show_outcome(call, status, ts);
+        show_outcome(call, txid, status, ts);
     if (!failed && rc == EXIT_ABORTED && interference_report(db, &id, status, ts) == EXIT_MIXED)
         rc = EXIT_MIXED;
+    return rc;
+}
+
+static int tell_without_txid(const struct command_call *call, const struct name_finding *found)
+{
+    const assent_status status = found->fate == NAME_UNUSED    ? ASSENT_RECOVERED
+                                 : found->fate == NAME_UNKNOWN ? ASSENT_EXPIRED
+                                                               : ASSENT_PENDING;
+    if (call->output == OUTPUT_JSON)
+        command_json_print(json_pack("{s:s, s:s, s:s}", "branch", call->word[0], "status",
+                                     command_outcome_word(status), "reason",
+                                     assent_status_name(status)));
+    else
+        printf("%s: %s: %s\n", command_outcome_word(status), assent_status_name(status),
+               name_without_txid(found));
+    return found->fate == NAME_UNUSED ? EXIT_ABORTED : EXIT_MAYBE;
+}
+
+/* If the transaction of a branch aborts, a group's member may still be sent again. */
+static int tell_of_name(struct command_call *call, assent *db)
+{
+    char txid[TXID_TEXT_BYTES];
+    struct name_finding found;
+    assent_txid id;
+    int rc = name_find(call, db, call->word[0], &found);
+    if (rc == 0 && found.is_branch && found.fate == NAME_UNDECIDED) {
+        memcpy(id.bytes, found.txid.b, TXID_BYTES);
+        if (!assent_maybe_committed(assent_outcome(db, &id, call->timeout_ms, &(assent_ts){0})))
+            rc = name_find(call, db, call->word[0], &found);
+    }
+    if (rc != 0)
+        return rc;
+    if (found.is_branch && found.fate != NAME_COMMITTED && found.fate != NAME_UNDECIDED)
+        return tell_without_txid(call, &found);
+    txid_text(&found.txid, txid);
+    if (call->output != OUTPUT_JSON)
+        printf("transaction %s\n", txid);
+    if (!found.is_branch || found.fate == NAME_COMMITTED)
+        return tell_outcome(call, db, txid);
+    show_outcome(call, txid, ASSENT_PENDING, 0);
+    return EXIT_MAYBE;
+}
+
+static int run_outcome(struct command_call *call)
+{
+    assent *db;
+    const bool named = name_is_meant(call->word[0]);
+    if (!named && assent_txid_parse(call->word[0], &(assent_txid){0}) != ASSENT_OK)
+        return command_fail(EX_USAGE, "outcome: %s", assent_error());
+    int rc = command_open(call, &db);
+    if (rc != 0)
+        return rc;
+    rc = named ? tell_of_name(call, db) : tell_outcome(call, db, call->word[0]);
     assent_close(db);
     return rc;
 }
@@ -373,7 +424,7 @@ const struct command command_get = {
 
 const struct command command_outcome = {
     .name = "outcome",
-    .words = "TXID",
+    .words = "TXID|NAME",
     .words_min = 1,
     .words_max = 1,
     .summary = "Show the outcome of a transaction",
@@ -382,7 +433,8 @@ const struct command command_outcome = {
         "begins with \"never seen\" (with -o json: \"seen\":false). After the retention time, the "
         "outcome is no longer stored, and the answer is \"expired\" (exit status 2). The same "
         "holds for a transaction from before a restore that the cluster does not know. If a "
-        "participant or a database has the opposite outcome, the exit status is 4.",
+        "participant or a database has the opposite outcome, the exit status is 4.\n\n"
+        "NAME is that of a prepared transaction, as pg_prepared_xacts or XA RECOVER shows it.",
     .connects = true,
     .tells_waiting = true,
     .run = run_outcome,

@@ -229,9 +229,10 @@ static int check_replaceable(const struct planning *p, const struct cluster_node
         return 0;
     return task_fail(
         p->change, EX_USAGE,
-        "%s is running, and only it knows the transactions that it has prepared in its "
-        "database or service. Stop the applications that use it, wait until 'assent "
-        "indoubt' lists nothing, stop the node, and run this command again",
+        "%s is running, and would go on preparing transactions in its database or service. Stop "
+        "the "
+        "applications that use it, wait until 'assent indoubt' lists nothing, stop the node, and "
+        "run this command again",
         node->name);
 }
 
@@ -370,10 +371,14 @@ void newcomers_note(struct change *c, const struct intake *in)
         if (n->replaces == n->node.id)
             change_note(c, false, "replaces coordinator %s; the old one can never rejoin",
                         n->node.name);
-        else if (!cluster_holds_keys(cluster_node(c->before, n->replaces)))
+        else if (cluster_node(c->before, n->replaces)->database.dialect == SQL_SERVICE)
             change_note(c, true,
                         "the new %s does not finish transactions that the old one left prepared: "
                         "check 'assent status' afterward",
+                        n->node.name);
+        else if (!cluster_holds_keys(cluster_node(c->before, n->replaces)))
+            change_note(c, false,
+                        "the new %s finishes the transactions that the old one left prepared",
                         n->node.name);
     }
 }

@@ -2,6 +2,7 @@
 
 #include "clients/c/admin.h"
 #include "tools/common/branch.h"
+#include "tools/gateway/api/liveness.h"
 
 #define NAMES_MAX 256
 
@@ -9,7 +10,7 @@ static bool choose(const struct request *r, char name[ASSENT_BRANCH_TEXT], struc
 {
     const char *database = (const char *)r->rest.data;
     uint32_t within_ms = 0;
-    uint32_t timeout_ms; /* clients send one with every request; this one never waits */
+    uint32_t timeout_ms; /* clients send one with every request; this one has a limit of its own */
     if (strlen(database) != r->rest.len)
         return refuse_invalid(no, "the database name must not contain a zero byte");
     if (!target_time(&r->target, "timeout", REQUEST_TIMEOUT_MS_MAX, &timeout_ms, no) ||
@@ -51,7 +52,7 @@ static void add_prepare_with_id(const struct request *r, json_t *answer, const c
     writer_free(&insert);
 }
 
-void branches_name(struct request *r)
+static void give_names(struct request *r)
 {
     char name[ASSENT_BRANCH_TEXT];
     struct refusal no;
@@ -68,4 +69,19 @@ void branches_name(struct request *r)
     }
     json_decref(answer);
     request_refuse(r, &no);
+}
+
+void branches_name(struct request *r)
+{
+    char name[ASSENT_BRANCH_TEXT];
+    struct refusal no;
+    uint64_t count;
+    node_id participant;
+    struct txid id;
+    if (!target_number(&r->target, "count", NAMES_MAX, &count, &no) || !choose(r, name, &no)) {
+        request_refuse(r, &no);
+        return;
+    }
+    sql_name_read(admin_view(r->gateway->db)->cluster->id, bytes_of_text(name), &participant, &id);
+    liveness_require(r, participant, give_names);
 }

@@ -338,6 +338,8 @@ static bool is_verdict(const struct once *o)
     switch (o->failed.status) {
     case ASSENT_CONFLICT: /* that abort rolls a branch back */
         return o->plan.has_branch;
+    case ASSENT_MAP_CHANGED:
+        return plan_is_outdated(&o->plan, admin_view(o->db)->cluster);
     case ASSENT_TIMED_OUT:
         return strstr(o->failed.why, SQL_TOO_SLOW) != NULL || o->failed.sqlstate[0] != '\0';
     case ASSENT_CHECK_FAILED:
@@ -392,7 +394,8 @@ static void go_on(struct once *o)
         attempt(o);
     } else if (is_verdict(o) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
-        assent_txid_text(&o->failed.txid, o->receipt.txid);
+        if (memcmp(&o->failed.txid, &(assent_txid){0}, sizeof o->failed.txid) != 0)
+            assent_txid_text(&o->failed.txid, o->receipt.txid);
         if (o->failed.sqlstate[0] != '\0')
             memcpy(o->receipt.sqlstate, o->failed.sqlstate, sizeof o->receipt.sqlstate);
         attempt(o);
@@ -494,6 +497,14 @@ static void attempt(struct once *o)
 {
     struct refusal no;
     assent_status status;
+    if (receipt_committed(&o->receipt) && plan_is_outdated(&o->plan, admin_view(o->db)->cluster)) {
+        /* A refusal would not stop an earlier request with this id, but a stored abort does. */
+        o->failed.status = ASSENT_MAP_CHANGED;
+        snprintf(o->failed.why, sizeof o->failed.why,
+                 "the participant of a branch has been replaced; repeat the work with a new name");
+        look_up(o);
+        return;
+    }
     assent_txn *t = admin_retry_txn(o->db, &o->retry);
     if (t == NULL) {
         give_up(o, ASSENT_NO_MEMORY, "");

@@ -278,6 +278,17 @@ bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no)
     return true;
 }
 
+bool plan_is_outdated(const struct plan *p, const struct cluster *c)
+{
+    node_id node;
+    struct txid id;
+    for (const struct step *s = p->step; s < p->step + p->steps; s++)
+        if (s->kind == STEP_BRANCH && sql_name_read(c->id, bytes_of_text(s->branch), &node, &id) &&
+            cluster_node(c, node) == NULL)
+            return true;
+    return false;
+}
+
 bool step_writes(const struct step *s)
 {
     return s->kind == STEP_PUT || s->kind == STEP_DELETE || s->kind == STEP_ADD;

@@ -39,6 +39,8 @@ struct step {
     struct statement statement;
 };
 
+struct cluster;
+
 struct plan {
     json_t *json;           /* owns the steps' bytes */
     struct writer payloads; /* It owns the payloads of calls. */
@@ -56,6 +58,8 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
 void plan_free(struct plan *p);
 /* Adds one operation for each step, in their order. */
 bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no);
+/* Returns whether a branch was named for a participant that this cluster no longer has. */
+bool plan_is_outdated(const struct plan *p, const struct cluster *c);
 
 bool step_writes(const struct step *s);
 bool step_has_result(const struct step *s);

@@ -18,8 +18,7 @@ static bool prefers(const char *list, const char *preference)
     return false;
 }
 
-bool preferences_read(const struct request *r, struct preferences *out,
-                      struct refusal *no)
+bool preferences_read(const struct request *r, struct preferences *out, struct refusal *no)
 {
     const char *combine = request_header(r, "Assent-Combine");
     const char *finish = request_header(r, "Assent-Finish"), *list = request_header(r, "Prefer");

@@ -12,8 +12,7 @@ struct preferences {
     enum combine combine;
 };
 
-bool preferences_read(const struct request *r, struct preferences *out,
-                      struct refusal *no);
+bool preferences_read(const struct request *r, struct preferences *out, struct refusal *no);
 /* Call it before the transaction gets its operations. */
 void preferences_apply(const struct preferences *p, assent_txn *t);
 /* Describes a committed transaction's group in a header of the response. */

@@ -1,0 +1,134 @@
+/* The applications. They learn the owner from any coordinator, so their knowledge can be old. */
+#include <stdio.h>
+
+#include "lib/protocol/sql/point.h"
+#include "lib/wire/ops_codec.h"
+#include "tests/sim/replacement/world.h"
+
+#define PROBE_US 20000u
+
+static const uint8_t cluster[SQL_CLUSTER_BYTES];
+
+static struct share share_of(struct world *w, node_id node, struct txid id)
+{
+    return (struct share){
+        .node = node, .id = id, .name = sql_name_of(cluster, node, &id), .number = ++w->numbers};
+}
+
+static struct blob *statements(bool guarded)
+{
+    struct writer statement = {0};
+    sql_statement_write(&statement, bytes_of_text("SELECT 1"), 1, NULL, 0);
+    const struct op op[] = {
+        {.kind = OP_SQL, .key = bytes_of_text("database:db/"), .value = writer_view(&statement)},
+        {.kind = OP_GUARD, .key = bytes_of_text("g")}};
+    struct blob *ops = ops_encode(op, guarded ? 2 : 1);
+    writer_free(&statement);
+    return ops;
+}
+
+static struct blob *branch(const struct transfer *t)
+{
+    struct sql_id id = {.body = "b0d1", .keep_ms = 100000};
+    snprintf(id.hash, sizeof id.hash, "%032x", (unsigned)t->ledger.number);
+    const struct sql_key key = sql_key_mark(sql_id_attach(sql_key_of("db"), &id),
+                                            t->grouped && t->attempts == 1 ? SQL_MARK_GROUP : "");
+    return ops_encode(&(struct op){.kind = OP_BRANCH,
+                                   .key = bytes_of_text(key.text),
+                                   .value = bytes_of(t->ledger.id.b, TXID_BYTES)},
+                      1);
+}
+
+static struct node *any_coordinator(struct world *w)
+{
+    struct node *n = &w->node[1 + below(w, COORDINATORS)];
+    return n->running ? n : &w->node[1 + n->id % COORDINATORS];
+}
+
+static void submit(struct world *w, const struct action *a)
+{
+    struct transfer *t = a->transfer;
+    struct node *home = any_coordinator(w);
+    if (!home->running)
+        return;
+    const struct txid txid = txid_make(wall_ms(w), 0, prng_u64(&w->prng));
+    t->txid[t->attempts] = txid;
+    t->shop[t->attempts++] = share_of(w, SHOP, txid);
+    if (!t->is_branch)
+        t->ledger = share_of(w, home->file.owner, txid);
+    struct msg *m =
+        msg_new(MSG_COMMIT, &(struct tx_head){.txid = txid,
+                                              .home = {home->id, home->incarnation},
+                                              .epoch = coordinator_map(home->coordinator)->number});
+    m->commit = (struct msg_commit){
+        .priority_ms = wall_ms(w),
+        .timeout_ms = 500 + (uint32_t)below(w, 3000),
+        .participants = {2, {SHOP, t->ledger.node}},
+        .ops = {statements(false), t->is_branch ? branch(t) : statements(t->guarded)}};
+    net_request(home, m);
+}
+
+static void prepare(struct world *w, const struct action *a)
+{
+    a->transfer->ledger.state = PREPARED;
+    if (!fault(w, 6)) /* Otherwise the application dies. */
+        sim_after(w, sim_latency_us(w), (struct action){.run = submit, .transfer = a->transfer});
+}
+
+void load_begin(struct world *w, const struct action *a)
+{
+    (void)a;
+    if (w->transfers == TRANSFERS)
+        return;
+    struct transfer *t = &w->transfer[w->transfers++];
+    const uint64_t pause_us = fault(w, 12) ? below(w, 5000000) : 0;
+    t->is_branch = below(w, 2) == 0;
+    t->grouped = t->is_branch && below(w, 3) == 0;
+    t->guarded = !t->is_branch && below(w, 2) == 0;
+    t->ledger = share_of(w, any_coordinator(w)->file.owner,
+                         sql_branch_id(wall_ms(w), 0, prng_u64(&w->prng)));
+    sim_after(w, t->is_branch ? pause_us : 0,
+              (struct action){.run = t->is_branch ? prepare : submit, .transfer = t});
+}
+
+/* Asks a new owner for a point, as often as a.number says. */
+void load_probe(struct world *w, const struct action *a)
+{
+    struct writer value = {0};
+    struct msg *m = msg_new(MSG_READ, NULL);
+    struct action again = *a;
+    point_request_write(&value, &(struct point_request){.step = POINT_PROBE, .limit_ms = 500});
+    m->read.ops = ops_encode(&(struct op){.kind = OP_POINT,
+                                          .key = bytes_of_text("database:db/"),
+                                          .value = writer_view(&value)},
+                             1);
+    writer_free(&value);
+    net_request(&w->node[a->from], m);
+    if (--again.number > 0)
+        sim_after(w, PROBE_US, again);
+}
+
+static bool would_hold(const struct msg_read_result *m)
+{
+    struct results results = {0};
+    struct point_report report;
+    const bool holds = m->status == ASSENT_OK &&
+                       results_decode(m->results, &results) == ASSENT_OK &&
+                       point_report_read(results.result->value, &report) && report.wait_us == 0;
+    results_free(&results);
+    return holds;
+}
+
+void load_hears(struct node *from, const struct msg *m)
+{
+    struct world *w = from->w;
+    if (m->type == MSG_READ_RESULT)
+        require(w, !would_hold(&m->read_result) || !server_owes(from, false),
+                "a point is granted while a committed part is prepared");
+    if (m->type != MSG_RESULT ||
+        !(m->result.status != ASSENT_OK && !assent_maybe_committed(m->result.status)))
+        return;
+    for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
+        if (t->grouped && t->attempts == 1 && txid_equal(&t->txid[0], &m->head.txid))
+            submit(w, &(struct action){.transfer = t});
+}

@@ -1,0 +1,134 @@
+/* The two servers. A command can take effect although its connection is lost or its participant is
+ * dead, until that same participant starts again. */
+#include <stdio.h>
+
+#include "tests/sim/replacement/world.h"
+
+static bool uses(const struct node *n, const struct transfer *t, const struct share *s)
+{
+    return (n->id == SHOP) != (s == &t->ledger);
+}
+
+static struct share *share_at(struct transfer *t, int i)
+{
+    return i == 0 ? &t->ledger : &t->shop[i - 1];
+}
+
+static struct share *share_named(struct world *w, const struct sql_name *name,
+                                 struct transfer **transfer)
+{
+    for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++) {
+        for (int i = 0; i <= ATTEMPTS; i++) {
+            *transfer = t;
+            if (strcmp(share_at(t, i)->name.text, name->text) == 0)
+                return share_at(t, i);
+        }
+    }
+    abort();
+}
+
+bool server_owes(const struct node *n, bool guarded)
+{
+    for (const struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++) {
+        const struct share *s = &t->ledger;
+        if (s->node < n->id && s->state == PREPARED && has_committed(t) && !s->reused &&
+            (!guarded || (t->guarded && !s->listed)))
+            return true;
+    }
+    return false;
+}
+
+static void survey(const struct node *n, struct job *job)
+{
+    for (uint32_t i = 0; i < job->witnesses; i++)
+        witness_found(&job->witness[i], job->witness[i].proof.text);
+    for (struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++)
+        for (int i = 0; i <= ATTEMPTS; i++)
+            if (uses(n, t, share_at(t, i)) && share_at(t, i)->state == PREPARED)
+                job_found(job, bytes_of_text(share_at(t, i)->name.text), true);
+}
+
+static void finish(struct share *s, struct job *job)
+{
+    if (s->state == PREPARED)
+        s->state = job->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
+    s->has_id_row |= job->kind == JOB_COMMIT && *job->row.entry != '\0';
+    if (s->state != ABSENT)
+        job->fate = s->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
+}
+
+static void execute(struct node *n, struct job *job)
+{
+    struct transfer *t;
+    if (job->kind == JOB_SURVEY) {
+        survey(n, job);
+        return;
+    }
+    if (*job->name.text == '\0') /* Every id is new. */
+        return;
+    struct share *s = share_named(n->w, &job->name, &t);
+    if (job->kind == JOB_RUN) {
+        require(n->w, s != &t->ledger || !t->guarded || !server_owes(n, true),
+                "statements run before an earlier commit with the same guard");
+        s->state = PREPARED;
+        job->prepared = true;
+    } else if (job->kind == JOB_ADOPT) {
+        snprintf(job->proof.text, sizeof job->proof.text, "%d/1", s->number);
+        job->prepared = s->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
+        job->absent = !job->prepared;
+    } else {
+        finish(s, job);
+    }
+}
+
+void server_cut(void *node, struct job *job)
+{
+    (void)node;
+    job_fail(job, ASSENT_UNREACHABLE, "the connection was lost");
+    job->prepared = job->kind == JOB_RUN;
+    job->absent = false;
+}
+
+static void answer(struct world *w, const struct action *a)
+{
+    if (a->job->kind == JOB_RUN && a->job->status == ASSENT_OK)
+        job_statement_done(a->job, 1);
+    if (fault(w, 60))
+        server_cut(a->node, a->job);
+    a->node->done = a->job;
+    node_step(a->node, (struct event){.kind = EVENT_TICK});
+}
+
+static void work(struct world *w, const struct action *a)
+{
+    struct node *n = a->node;
+    if (n->incarnation != a->number)
+        return;
+    execute(n, n->running ? a->job : a->copy);
+    if (n->running)
+        sim_after(
+            w, sim_latency_us(w),
+            (struct action){.run = answer, .node = n, .incarnation = a->number, .job = a->job});
+}
+
+void server_submit(void *node, struct job *job)
+{
+    struct node *n = node;
+    struct job *copy = job_new(job->kind, job->name);
+    copy->row = job->row;
+    job->journaled = true;
+    job->connection = 1;
+    sim_after(n->w,
+              job->kind == JOB_COMMIT && fault(n->w, 4) ? below(n->w, 400000)
+                                                        : sim_latency_us(n->w),
+              (struct action){
+                  .run = work, .node = n, .number = n->incarnation, .job = job, .copy = copy});
+}
+
+struct job *server_done(void *node)
+{
+    struct node *n = node;
+    struct job *job = n->done;
+    n->done = NULL;
+    return job;
+}

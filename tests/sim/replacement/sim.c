@@ -1,0 +1,178 @@
+/* sim [SEEDS [FIRST]]: that many runs of world.h must pass, and each mutant must fail one. */
+#define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/base/mutant.h"
+#include "tests/sim/replacement/world.h"
+
+#define MUTANT_SEEDS 100000
+#define HEAL_US      20000000u
+#define LAST_US      2000000u
+#define PAUSED_US    50000u
+
+enum mutant mutant_active;
+
+static unsigned long commits, left;
+
+void sim_after(struct world *w, uint64_t delay_us, struct action a)
+{
+    struct action *added = xmalloc(sizeof *added), *later;
+    *added = a;
+    added->at_us = w->now_us + delay_us;
+    TAILQ_FOREACH (later, &w->actions, link) {
+        if (later->at_us > added->at_us) {
+            TAILQ_INSERT_BEFORE(later, added, link);
+            return;
+        }
+    }
+    TAILQ_INSERT_TAIL(&w->actions, added, link);
+}
+
+uint64_t sim_latency_us(struct world *w)
+{
+    return 1 + below(w, fault(w, 300) ? 300000 : below(w, 8) == 0 ? 8000 : 1500);
+}
+
+static void action_free(struct action *a)
+{
+    msg_unref(a->msg);
+    job_free(a->copy);
+    free(a);
+}
+
+static void advance(struct world *w)
+{
+    struct action *a = TAILQ_FIRST(&w->actions);
+    struct node *due = &w->node[1];
+    for (struct node *n = due + 1; n < w->node + NODES; n++)
+        due = node_deadline_us(n) < node_deadline_us(due) ? n : due;
+    if (node_deadline_us(due) <= a->at_us) {
+        w->now_us = MAX(w->now_us, node_deadline_us(due));
+        node_step(due, (struct event){.kind = EVENT_TICK});
+        return;
+    }
+    TAILQ_REMOVE(&w->actions, a, link);
+    w->now_us = a->at_us;
+    if (a->node != NULL && a->node->paused) {
+        sim_after(w, PAUSED_US - w->now_us % PAUSED_US, *a);
+        free(a);
+        return;
+    }
+    if (a->incarnation == 0 || (a->node->running && a->incarnation == a->node->incarnation))
+        a->run(w, a);
+    action_free(a);
+}
+
+static void run_until(struct world *w, uint64_t until_us)
+{
+    while (w->now_us < until_us && w->violation == NULL)
+        advance(w);
+}
+
+/* After the retention time, an acceptor that has missed an outcome, or has lost it in a restart,
+ * cannot recover it. Its word is needed if another coordinator is lost. */
+static bool may_stay(const struct world *w, const struct transfer *t)
+{
+    bool complete = true;
+    for (node_id id = 1; id <= COORDINATORS; id++)
+        complete &= w->node[id].running && w->node[id].generation == 0;
+    return t->ledger.reused || (w->released && t->ledger.node == FIRST_OWNER) ||
+           (w->outlasted && !complete && w->restarted);
+}
+
+static void check(struct world *w, const struct transfer *t)
+{
+    const struct share *s = &t->ledger;
+    commits += has_committed(t);
+    left += s->state == PREPARED;
+    require(w, t->shop[0].state != COMMITTED || t->shop[1].state != COMMITTED,
+            "a transfer commits twice");
+    require(w, !s->reused || s->state == PREPARED, "a reused name is finished");
+    if (s->state == PREPARED)
+        require(w, s->listed && may_stay(w, t), "a part stays prepared");
+    else if (t->shop[0].state != PREPARED && t->shop[1].state != PREPARED)
+        require(w, (s->state == COMMITTED) == has_committed(t), "a transfer is half applied");
+    require(w, s->state != COMMITTED || !t->is_branch || s->has_id_row,
+            "a branch commits without evidence of its id");
+}
+
+static void clean_up(struct world *w)
+{
+    struct action *a, *next;
+    for (node_id id = 1; id < NODES; id++)
+        node_erase(&w->node[id]);
+    TAILQ_FOREACH_SAFE (a, &w->actions, link, next)
+        action_free(a);
+}
+
+/* Some mutants need a rare plan, so the search for them skips the other plans. */
+static bool suits_mutant(const struct world *w)
+{
+    if (mutant_active == MUTANT_NAMES_NOBODY_INQUIRES)
+        return w->restarts_all && !w->loses_coordinator && !w->released && !w->owner_returns;
+    if (mutant_active == MUTANT_NAMES_WAIT_FOR_ALL)
+        return w->outlasted && w->loses_coordinator && !w->restarts_all && !w->released;
+    if (mutant_active == MUTANT_NAMES_OF_NEWCOMER)
+        return w->loses_coordinator;
+    return mutant_active != MUTANT_SUCCESSOR_SURVEYS_EARLY || w->owner_returns;
+}
+
+/* Returns the first violation, or NULL. */
+static const char *run_seed(uint64_t seed)
+{
+    static struct world w;
+    w = (struct world){.now_us = 1, .wanted.owner = FIRST_OWNER};
+    prng_seed(&w.prng, seed);
+    w.released = below(&w, 8) == 0;
+    TAILQ_INIT(&w.actions);
+    for (node_id id = 1; id < NODES; id++)
+        w.node[id] = (struct node){.w = &w, .id = id, .first_file = w.wanted};
+    for (node_id id = 1; id <= FIRST_OWNER; id++)
+        node_start(&w.node[id]);
+    sim_after(&w, 0, (struct action){.run = net_tend});
+    w.faults_until_us = operator_plan(&w);
+    if (!suits_mutant(&w)) {
+        clean_up(&w);
+        return NULL;
+    }
+    run_until(&w, w.faults_until_us + HEAL_US);
+    struct transfer *last = &w.transfer[w.transfers];
+    load_begin(&w, NULL);
+    run_until(&w, w.now_us + LAST_US);
+    for (const struct transfer *t = w.transfer; t < w.transfer + w.transfers; t++)
+        check(&w, t);
+    require(&w, has_committed(last), "the last owner commits nothing");
+    clean_up(&w);
+    return w.violation;
+}
+
+static bool is_found(enum mutant mutant, const char *name)
+{
+    const char *violation = NULL;
+    int seed = 0;
+    mutant_active = mutant;
+    while (violation == NULL && seed < MUTANT_SEEDS)
+        violation = run_seed((uint64_t)++seed);
+    printf("%-28s seed %4d: %s\n", name, seed, violation == NULL ? "NOT FOUND" : violation);
+    return violation != NULL;
+}
+
+int main(int argc, char **argv)
+{
+    unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : 1000, failed = 0, all = seeds;
+    const unsigned long first = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
+    for (unsigned long seed = first; seed < first + seeds; seed++) {
+        const char *violation = run_seed(seed);
+        if (violation != NULL && failed++ < 10)
+            printf("seed %lu: %s\n", seed, violation);
+    }
+    printf("%lu commits, %lu parts left to the operator\n", commits, left);
+#define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
+    if (failed == 0) { /* Otherwise any mutant might seem to be found. */
+        REPLACEMENT_MUTANT_MAP(FIND)
+    }
+    printf("%lu passed, %lu failed\n", all - failed, failed);
+    return failed != 0;
+}
