@@ -330,7 +330,8 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     config.near_coordinator = near_coordinator(cluster, n);
     n->roll_forced = start->roll_forced;
     config.members = cluster_roll(cluster, n->self, n->roll_forced);
-    n->database_key = sql_key_for(start->self->database.dialect, start->self->name);
+    n->database_key =
+        sql_key_for(start->self->database.dialect, cluster_database_name(start->self));
     policy.database_key = n->database.restore == NULL ? NULL : n->database_key.text;
     n->resource = kv_resource_new(&policy);
     struct resource resource = kv_resource_ops(n->resource);

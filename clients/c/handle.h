@@ -4,6 +4,7 @@
 #define CLIENTS_C_HANDLE_H
 
 #include <sys/types.h>
+#include <stdatomic.h>
 
 #include "clients/c/group/groups.h"
 #include "clients/c/key_watch.h"
@@ -21,6 +22,7 @@ struct assent {
     struct hash data_key;         /* see struct admin_opened */
     struct key_watch key_watch;   /* Only the engine's loop uses it. */
     uint32_t timeout_ms;
+    atomic_bool knows_owners; /* It has asked for the map before naming a branch. */
     struct engine *engine;
     struct groups groups;
     struct host_clock clock;

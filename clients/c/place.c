@@ -7,6 +7,7 @@
 #include "clients/c/error.h"
 #include "clients/c/txn/masters.h"
 #include "clients/c/txn/txn.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/wire/ops_codec.h"
 
 /* A datacenter's index, or -1. */
@@ -33,7 +34,8 @@ static bool may_answer(enum replica_state state, const struct op *op,
 }
 
 /* Whatever it holds by now. */
-static assent_status place_at(const struct view *v, const char *where, struct read_config *config)
+static assent_status place_at(const struct view *v, const struct op *op, const char *where,
+                              struct read_config *config)
 {
     const struct cluster_node *node = where == NULL ? NULL : participant_named(v->cluster, where);
     if (node == NULL)
@@ -41,7 +43,9 @@ static assent_status place_at(const struct view *v, const char *where, struct re
                          where == NULL ? "" : where);
     config->replicas = 1;
     config->not_full = 0;
-    config->replica[0] = node->id;
+    config->of_owner = (op->kind == OP_FINISHED || op->kind == OP_POINT) &&
+                       map_candidate(v->map, node->id) != NULL;
+    config->replica[0] = config->of_owner ? view_owner(v, node)->id : node->id;
     snprintf(config->where, sizeof config->where, "%s", where);
     return ASSENT_OK;
 }
@@ -53,7 +57,7 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
     config->historic = (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE) &&
                        (config->watch.feed || config->level == READ_SNAPSHOT);
     if (op->kind == OP_READ_LEFT || op_is_for_database(op->kind))
-        return place_at(v, where, config);
+        return place_at(v, op, where, config);
     const struct placement *placement;
     const struct cluster *c = v->cluster;
     assent_status status =

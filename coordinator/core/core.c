@@ -605,6 +605,10 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         maps_tell_client(c, e->from);
         return;
     }
+    if (m->type == MSG_NAME_BOUND) {
+        names_take_bound(c, e);
+        return;
+    }
     if (m->type == MSG_HEALTH) {
         health_message(c, e);
         return;

@@ -209,6 +209,23 @@ static bool admit_map(struct coordinator *c, const struct event *e)
     return false;
 }
 
+/* O1 in map/owners.c */
+static bool admit_owners(struct coordinator *c, const struct event *e)
+{
+    const struct participants *p = &e->msg->commit.participants;
+    if (MUTANT(STANDBY_VOTES))
+        return true;
+    for (int i = 0; i < p->n; i++) {
+        if (!map_is_standby(c->maps.map, p->id[i]))
+            continue;
+        refuse(c, e, ASSENT_MAP_CHANGED, p->id[i],
+               "another participant owns this database, so nothing was sent: repeat the work, with "
+               "a new name for each branch");
+        return false;
+    }
+    return true;
+}
+
 /* The primary can tell which standbys get the writes only from the number of the map, so that must
  * be the map by which the client chose them. */
 static bool admit_standbys(struct coordinator *c, const struct event *e)
@@ -323,7 +340,8 @@ void leader_commit(struct coordinator *c, const struct event *e, struct txn *t)
                m->head.epoch, c->maps.map->number);
         return;
     }
-    if (!admit_route(c, e) || !admit(c, e) || !admit_map(c, e) || !admit_standbys(c, e))
+    if (!admit_owners(c, e) || !admit_route(c, e) || !admit(c, e) || !admit_map(c, e) ||
+        !admit_standbys(c, e))
         return;
     bool enough = admit_quorum(c, e);
     if (MUTANT(REFUSED_THOUGH_SENT))

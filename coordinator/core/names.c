@@ -6,7 +6,10 @@
  *       does an acceptor of a map for the commits that the map lists.
  *   N3  If it lacks a manifest that N2 needs, or deletes old names, it first records a gap.
  *   N4  It answers NAME_UNUSED only outside of its gaps, and only after a map has fenced the
- *       removed participant. Every quorum thus has a member that does not say so of a commit. */
+ *       removed participant, or the standby's name. Every quorum thus has a member that does not
+ *       say so of a commit.
+ *   N5  A gap has only names for which the participant had voted when the gap arose. The youngest
+ *       name that the participant reports afterwards therefore bounds it. */
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
@@ -67,11 +70,46 @@ void names_start(struct coordinator *c)
             youngest_name_ms(c, MAX(c->past.memory_ms, hlc_to_ms(c->past.watermark)));
 }
 
+static void forget_bounds(struct coordinator *c, node_id node)
+{
+    if (MUTANT(NAMES_BOUND_STAYS))
+        return;
+    c->names.misses++;
+    c->names.bound_ms[node] = 0;
+    if (node == 0)
+        memset(c->names.bound_ms, 0, sizeof c->names.bound_ms);
+}
+
+static uint64_t bound_token(const struct coordinator *c)
+{
+    return (uint64_t)c->config.incarnation << 32 ^ c->names.misses;
+}
+
+void names_ask_bound(struct coordinator *c, node_id node)
+{
+    if (c->names.bound_ms[node] != 0 || node_set_has(&c->names.others, node) ||
+        node_set_has(&c->maps.lack_standbys, node))
+        return;
+    struct msg *m = msg_new(MSG_NAME_BOUND, NULL);
+    m->ping.token = bound_token(c);
+    coordinator_send(c, node, m);
+}
+
+void names_take_bound(struct coordinator *c, const struct event *e)
+{
+    uint64_t *bound_ms = &c->names.bound_ms[e->from.node];
+    if (*bound_ms == 0 && e->msg->ping.token == bound_token(c))
+        *bound_ms = MAX(e->msg->ping.wall_ms, 1);
+}
+
 /* The store may delete the node's names from before `prune_ms`. */
 static void record_gap(struct coordinator *c, node_id node, uint64_t ms, uint64_t prune_ms)
 {
     const struct txid id = record_id(node);
     c->names.gap_ms[node] = MAX(c->names.gap_ms[node], ms);
+    if (c->names.bound_ms[node] != 0)
+        c->names.bound_ms[node] = MAX(c->names.bound_ms[node], prune_ms);
+    c->names.misses += prune_ms != 0;
     c->names.begun |= node == 0;
     effect_persist(c->effects, RECORD_NAMES_GAP, &id, hlc_from_ms(c->names.gap_ms[node]),
                    names_gap_record_encode(prune_ms));
@@ -94,6 +132,7 @@ void names_peer_up(struct coordinator *c, const struct event_peer *peer)
 static void miss(struct coordinator *c, node_id node, const struct txid *txid)
 {
     const uint64_t ms = youngest_name_ms(c, txid_ms(txid));
+    forget_bounds(c, node);
     if (ms > c->names.gap_ms[node])
         record_gap(c, node, ms + GAP_STEP_MS, 0);
 }
@@ -182,13 +221,18 @@ static bool is_removed(const struct coordinator *c, node_id node)
     return !c->is_participant[node];
 }
 
+static bool is_replaced(const struct coordinator *c, node_id node)
+{
+    return is_removed(c, node) || map_is_standby(c->maps.map, node);
+}
+
 bool names_orphaned(const struct coordinator *c, const struct txn *t)
 {
     struct reader r = reader_of(blob_bytes(t->manifest));
     if (MUTANT(NAMES_NOBODY_INQUIRES))
         return false;
     for (struct manifest_entry entry; manifest_next(&r, &entry);)
-        if (is_removed(c, entry.node) && t->head.epoch <= c->maps.map->number)
+        if (is_replaced(c, entry.node) && t->head.epoch <= c->maps.map->number)
             return true;
     return false;
 }
@@ -254,6 +298,8 @@ struct blob *names_of_proposal(const struct coordinator *c, const struct map *m)
 void names_learn_map(struct coordinator *c, const struct map *m)
 {
     const struct map *own = c->maps.accepted;
+    if (m->number != c->maps.map->number + 1 || map_last_born_at(m) == m->number)
+        forget_bounds(c, 0);
     if (c->seated && m->number != c->maps.map->number + 1 && !map_is_rescue(m))
         record_gap(c, 0, youngest_name_ms(c, m->made_ms + c->config.txid_skew_ms), 0);
     if (own == NULL || own->number != m->number || own->driver != m->driver ||
@@ -280,11 +326,13 @@ void names_learn_map(struct coordinator *c, const struct map *m)
 }
 
 /* The map that has removed the node is not known, but it is no later than the active file's. */
-static bool is_fenced(const struct coordinator *c, node_id node)
+static bool is_fenced(const struct coordinator *c, node_id node, uint64_t name_ms)
 {
     const struct map *m = c->maps.map;
     if (MUTANT(NAMES_UNFENCED))
         return true;
+    if (!is_removed(c, node))
+        return name_ms <= map_candidate(m, node)->fenced_ms || MUTANT(NAMES_BEYOND_FENCE);
     return m->closed_at[node] != 0 && m->closed_at[node] >= m->described;
 }
 
@@ -299,7 +347,7 @@ static bool map_leaves_open(const struct map *m, node_id node)
 /* If the map has left a transaction open, the next one may be able to decide it. */
 static bool needs_fence(const struct coordinator *c, node_id node)
 {
-    return !is_fenced(c, node) ||
+    return !is_fenced(c, node, c->names.unfenced_ms) ||
            (map_leaves_open(c->maps.map, node) && maps_age_us(c) >= REFENCE_US);
 }
 
@@ -307,7 +355,7 @@ struct map *names_plan(struct coordinator *c, struct node_set *close)
 {
     struct node_set *unfenced = &c->names.unfenced;
     for (node_id node = 1; node <= NODES_MAX && !node_set_empty(unfenced); node++)
-        if (!is_removed(c, node) || !needs_fence(c, node))
+        if (!is_replaced(c, node) || !needs_fence(c, node))
             node_set_drop(unfenced, node);
     if (node_set_empty(unfenced))
         return NULL;
@@ -325,17 +373,24 @@ static bool may_predate(const struct coordinator *c, const struct txid *id, uint
     return txid_ms(id) <= youngest_name_ms(c, ms + c->config.txid_skew_ms);
 }
 
-static bool may_be_missing(const struct coordinator *c, node_id node, const struct txid *id)
+static bool is_in_gap(const struct coordinator *c, node_id node, const struct txid *id)
 {
     const struct map *m = c->maps.map;
     const struct map_born *born = map_born(m, c->config.self);
-    const struct txn *t;
+    if (c->names.bound_ms[node] != 0 && txid_ms(id) > c->names.bound_ms[node])
+        return false;
     if (txid_ms(id) <= MAX(c->names.gap_ms[0], c->names.gap_ms[node]) ||
         (map_era(m->number) > 0 && may_predate(c, id, m->set.ms)))
         return true;
     if (MUTANT(NAMES_OF_NEWCOMER))
         born = NULL;
-    if (born != NULL && may_predate(c, id, born->ms))
+    return born != NULL && may_predate(c, id, born->ms);
+}
+
+static bool may_be_missing(const struct coordinator *c, node_id node, const struct txid *id)
+{
+    const struct txn *t;
+    if (is_in_gap(c, node, id))
         return true;
     TAILQ_FOREACH (t, &c->open, link) {
         const int i = participants_index(&t->participants, node);
@@ -349,13 +404,16 @@ static bool may_be_missing(const struct coordinator *c, node_id node, const stru
 static enum name_fate fate_without_entry(struct coordinator *c, const struct event *e,
                                          const struct manifest_entry *name)
 {
-    if (!is_removed(c, name->node))
+    if (!is_replaced(c, name->node))
         return NAME_OPEN;
     if (c->config.lease_ms == 0)
         return NAME_UNKNOWN;
-    if (!is_fenced(c, name->node) || map_leaves_open(c->maps.map, name->node)) {
+    const uint64_t ms = txid_ms(&name->id);
+    if (!is_fenced(c, name->node, ms) || map_leaves_open(c->maps.map, name->node)) {
         if (e->from.node != 0)
             node_set_add(&c->names.unfenced, name->node);
+        if (e->from.node != 0 && ms <= c->wall_ms)
+            c->names.unfenced_ms = MAX(c->names.unfenced_ms, ms);
         return NAME_OPEN;
     }
     return may_be_missing(c, name->node, &name->id) ? NAME_UNKNOWN : NAME_UNUSED;

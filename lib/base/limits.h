@@ -54,6 +54,7 @@
 #define SQL_CONNECTIONS_SPARE    4u       /* These run no statements, which may all be waiting. */
 #define SQL_PARTS_MAX            4096u    /* transactions under way at one database */
 #define SQL_DIVERGED_MAX         1024u    /* remembered of those that somebody else has finished */
+#define SQL_STANDBYS_MAX         7        /* of one database */
 #define SQL_BRANCHES_MAX         64u      /* of one transaction in one database */
 #define SQL_IDENTIFIER_BYTES_MAX 63u      /* of the journal's schema, and of its table */
 #define SQL_BRANCH_WAIT_MS       1000u    /* A commit request may precede its prepare by this. */

@@ -367,6 +367,21 @@
     X(NAMES_OF_NEWCOMER, "a new coordinator answers for names that are older than it") \
     X(NAMES_NOBODY_INQUIRES, "an old transaction of a removed participant is never recovered") \
     X(NAMES_WAIT_FOR_ALL, "an overdue vote of a database is recovered only if all can be asked") \
+    X(NAMES_BEYOND_FENCE, "a standby's name is called unused although it is not fenced") \
+    X(NAMES_BOUND_STAYS, "a participant's bound also narrows the gaps that arise later") \
+    X(NAMES_BOUND_TOO_LOW, "a participant's bound leaves out the votes of its earlier starts") \
+    X(OWNER_MAY_BE_UNFIT, "a standby that cannot use the database takes over") \
+    X(OWNER_NEVER_GIVES_WAY, "an owner that cannot reach the database stays the owner") \
+    X(OWNER_NOT_CLOSED, "the map that ends a term leaves the owner's transactions open") \
+    X(OWNER_VOTES_ON_FENCED, "an owner that has returned votes for a fenced name") \
+    X(OWNER_VOTES_EARLY, "a new owner does not wait for the commits of its predecessor") \
+    X(OWNER_NEEDS_NO_LEASE, "an owner confirms a point without a lease") \
+    X(OWNER_IGNORES_CEILING, "an owner confirms a point above its lease ceiling") \
+    X(OWNER_LEAVES_SESSIONS, "a new owner does not end the sessions of a silent predecessor") \
+    X(OWNER_FORGETS_WARNINGS, "a new owner does not inherit the warnings of its predecessor") \
+    X(STANDBY_VOTES, "a standby is asked for votes, and gives them") \
+    X(STANDBY_UNVERIFIED, "a standby is fit without having seen the owner's sessions") \
+    X(STANDBY_REPORTS_MIXED, "a former owner reports its successor's commit as a divergence") \
     X(SUCCESSOR_ASKS_ONE, "one coordinator's answer suffices for a rollback") \
     X(SUCCESSOR_SURVEYS_EARLY, "a successor trusts a survey from before it has joined") \
     X(SUCCESSOR_VOTES_EARLY, "a successor votes before it has finished the inherited commits") \

@@ -20,6 +20,7 @@
 #include "lib/cluster/schema.h"
 #include "lib/wire/hash.h"
 #include "lib/base/text.h"
+#include "lib/cluster/standbys.h"
 
 /* What entries may not share. Datacenters and nodes share their names: a read takes either. */
 enum unique_kind {
@@ -555,6 +556,39 @@ static bool build_node(struct build *b, const struct cluster_document_node *from
     return (from->service != NULL ? build_service : build_database)(b, from, node);
 }
 
+/* The nodes are still in the order of the file. */
+static bool build_standby(struct build *b, const struct cluster_document_node *from,
+                          struct cluster_node *node)
+{
+    int i = 0;
+    if (from->standby_of == NULL)
+        return true;
+    while (i < b->c->nodes && strcmp(b->c->node[i].name, from->standby_of) != 0)
+        i++;
+    const struct cluster_node *first = &b->c->node[i];
+    if (i == b->c->nodes || !cluster_has_database(first) || b->doc->node[i].standby_of != NULL)
+        return refuse(b,
+                      "it is a standby of \"%.40s\", but no database has that name: name the "
+                      "database's first participant, or remove the standby too",
+                      from->standby_of);
+    if (node->database.dialect != first->database.dialect)
+        return refuse(b, "a standby needs 'database', with a URL of the database that %s uses",
+                      first->name);
+    if (from->journal != NULL || from->combine != NULL || from->branch_timeout != NULL)
+        return refuse(b,
+                      "a standby takes journal, combine and branch-timeout from %s: set them there",
+                      first->name);
+    if (b->c->lease_ms == 0)
+        return refuse(b, "a standby needs leases: write 'lease: 1200ms' under 'times'");
+    if (cluster_standbys(b->c, first) == SQL_STANDBYS_MAX)
+        return refuse(b, "a database can have at most %d standbys", SQL_STANDBYS_MAX);
+    memcpy(node->database.standby_of, first->name, sizeof first->name);
+    node->database.journal = first->database.journal;
+    node->database.combine = first->database.combine;
+    node->database.branch_timeout_ms = first->database.branch_timeout_ms;
+    return true;
+}
+
 static int node_order(const void *a, const void *b)
 {
     return ((const struct cluster_node *)a)->id - ((const struct cluster_node *)b)->id;
@@ -591,7 +625,8 @@ static bool build_nodes(struct build *b)
     }
     for (unsigned i = 0; i < b->doc->nodes; i++) {
         entry_begin(b, SECTION_NODES, (int)i, "node", b->doc->node[i].name);
-        if (!build_routes(b, &b->doc->node[i], &c->node[i]))
+        if (!build_routes(b, &b->doc->node[i], &c->node[i]) ||
+            !build_standby(b, &b->doc->node[i], &c->node[i]))
             return false;
     }
     qsort(c->node, (size_t)c->nodes, sizeof *c->node, node_order);

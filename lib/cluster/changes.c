@@ -6,6 +6,7 @@
 
 #include "lib/cluster/plan.h"
 #include "lib/cluster/write.h"
+#include "lib/protocol/sql/candidate.h"
 
 #define PREFIXES_NAMED 3
 #define LEFT_OUT_BYTES 32u /* "and 1234567 more changes" */
@@ -114,11 +115,26 @@ static void say_pauses(struct lines *l, const struct cluster *now, const struct 
     }
 }
 
+static void say_owners(struct lines *l, const struct cluster *now, const struct map *before,
+                       const struct map *after)
+{
+    char text[4 * NAME_BYTES_MAX];
+    EACH_CANDIDATE (each, after) {
+        const struct cluster_node *is = cluster_node(now, each->node);
+        if (each->term == 0 || is == NULL || !map_is_standby(before, each->node))
+            continue;
+        snprintf(text, sizeof text, "%s takes over the database %s", is->name,
+                 cluster_database_name(is));
+        line(l, text);
+    }
+}
+
 void cluster_changes(const struct cluster *now, const struct cluster *next,
                      const struct map *before, const struct map *after, struct writer *out)
 {
     struct lines l = {.out = out};
     if (next == NULL) {
+        say_owners(&l, now, before, after);
         say_replicas(&l, now, before, after);
         say_pauses(&l, now, before, after);
     } else {

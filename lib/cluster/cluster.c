@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/cluster/schema.h"
+#include "lib/cluster/standbys.h"
 #include "lib/protocol/map.h"
 #include "lib/system/file.h"
 
@@ -282,6 +283,7 @@ struct map *cluster_map(const struct cluster *c)
               sizeof *m->placement[i].replica, by_node);
         cluster_want_mode(p, &m->placement[i]);
     }
+    standbys_first(c, m);
     return m;
 }
 

@@ -38,6 +38,9 @@ struct cluster_database {
     uint32_t call_timeout_ms; /* of SQL_SERVICE */
     enum combine combine;
     bool has_combine; /* The file has that key. */
+    /* It is empty, or names the participant from which this one has its journal, its branch timeout
+     * and `combine`. */
+    char standby_of[NAME_BYTES_MAX + 1];
 };
 
 struct cluster_node {
@@ -69,6 +72,18 @@ static inline bool cluster_holds_keys(const struct cluster_node *node)
 static inline bool cluster_has_database(const struct cluster_node *node)
 {
     return node->database.dialect != SQL_NONE && node->database.dialect != SQL_SERVICE;
+}
+
+/* Returns whether the file has the node as a standby. The map can make it the owner. */
+static inline bool cluster_is_standby(const struct cluster_node *node)
+{
+    return *node->database.standby_of != '\0';
+}
+
+/* Returns the name by which applications and grants refer to the node's database or service. */
+static inline const char *cluster_database_name(const struct cluster_node *node)
+{
+    return cluster_is_standby(node) ? node->database.standby_of : node->name;
 }
 
 enum grant_right { GRANT_READ = 1, GRANT_WRITE = 2, GRANT_CALL = 4, GRANT_NO_CALL = 8 };

@@ -159,6 +159,8 @@ static void compare_database(struct compare *c, const struct cluster_database *w
     if (strcmp(sql_journal_of(was->dialect, was->journal).text, journal.text) != 0)
         say(c, false, "%s uses %s%s after its next restart", node->name,
             *journal.text == '\0' ? "no journal" : "the journal ", journal.text);
+    if (strcmp(was->standby_of, is->standby_of) != 0)
+        say(c, false, "%s serves the database %s", node->name, cluster_database_name(node));
     if (was->combine != is->combine)
         say(c, false, "%s has combine: %s", node->name, combine_name(is->combine));
     if (was->connections != is->connections || was->branch_timeout_ms != is->branch_timeout_ms ||
@@ -223,8 +225,9 @@ static void compare_nodes(struct compare *c)
     for (int i = 0; i < c->next->nodes; i++) {
         const struct cluster_node *is = &c->next->node[i], *was = same_node(c->now, is);
         if (was == NULL)
-            say(c, false, "adds %s %s in %s", role_name(is->role), is->name,
-                c->next->datacenter[is->datacenter]);
+            say(c, false, "adds %s %s in %s%s%s", role_name(is->role), is->name,
+                c->next->datacenter[is->datacenter],
+                cluster_is_standby(is) ? " as a standby of " : "", is->database.standby_of);
         else
             compare_node(c, was, is);
     }

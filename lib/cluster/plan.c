@@ -8,9 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/cluster/masters.h"
+#include "lib/cluster/standbys.h"
 #include "lib/cluster/write.h"
+#include "lib/protocol/sql/candidate.h"
 
 struct plan {
     const struct cluster *now, *next;
@@ -436,7 +439,7 @@ struct map *cluster_plan(const struct cluster *now, const struct map *map,
         abort(); /* it is the map of another file */
     struct plan p = {now, next, map, map_new(next->placements), why, why_size, false};
     bool good = identity_stays(&p) && nodes_are_themselves(&p) && coordinators_change(&p) &&
-                somebody_is_admin(&p);
+                somebody_is_admin(&p) && standbys_plan(now, map, next, p.made, why, why_size);
     for (int i = 0; i < next->placements && good; i++)
         good = place(&p, i);
     for (int i = 0; i < now->placements && good; i++)
@@ -559,5 +562,9 @@ struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map
     memcpy(m->closed_at, map->closed_at, sizeof map->closed_at);
     for (int i = 0; i < now->nodes; i++)
         m->closed_at[now->node[i].id] = m->number;
+    EACH_CANDIDATE (each, map) /* The lost coordinators may have chosen other owners. */
+        map_add_candidate(m, (struct map_candidate){each->node, each->database,
+                                                    each->term == 0 ? 0 : m->number,
+                                                    MAX(each->fenced_ms, made_ms)});
     return m;
 }

@@ -63,6 +63,7 @@ struct cluster_document_route {
 struct cluster_document_node {
     char *id, *name, *role, *datacenter, *address;
     char *database, *connections, *branch_timeout, *journal, *combine, *service, *call_timeout;
+    char *standby_of;
     struct cluster_strings keys;
     struct cluster_document_route *route;
     unsigned routes;

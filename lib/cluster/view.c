@@ -1,11 +1,29 @@
 #include "lib/cluster/view.h"
 
+#include "lib/protocol/sql/candidate.h"
+
+static const struct cluster_node *last_entry(const struct view *v, node_id node)
+{
+    const struct cluster_node *n = NULL;
+    for (; v != NULL && n == NULL; v = v->before)
+        n = cluster_node(v->cluster, node);
+    return n;
+}
+
 const char *view_node_name(const struct view *v, node_id node)
 {
-    for (; v != NULL; v = v->before) {
-        const struct cluster_node *n = cluster_node(v->cluster, node);
-        if (n != NULL)
-            return n->name;
-    }
-    return NULL;
+    const struct cluster_node *n = last_entry(v, node);
+    return n == NULL ? NULL : n->name;
+}
+
+const char *view_database_name(const struct view *v, node_id node)
+{
+    const struct cluster_node *n = last_entry(v, node);
+    return n == NULL ? NULL : cluster_database_name(n);
+}
+
+const struct cluster_node *view_owner(const struct view *v, const struct cluster_node *node)
+{
+    const struct cluster_node *owner = cluster_node(v->cluster, map_owner(v->map, node->id));
+    return owner != NULL ? owner : node;
 }

@@ -24,5 +24,9 @@ static inline const struct map_placement *view_replicas(const struct view *v,
 
 /* The name of a node, also of one that was there in an earlier view; NULL: never heard of. */
 const char *view_node_name(const struct view *v, node_id node);
+/* The same for the name by which applications know the node's database or service. */
+const char *view_database_name(const struct view *v, node_id node);
+/* Returns the owner of the node's database, or the node itself if it has no standbys. */
+const struct cluster_node *view_owner(const struct view *v, const struct cluster_node *node);
 
 #endif

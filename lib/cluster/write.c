@@ -147,6 +147,10 @@ static void print_database(struct writer *out, const struct cluster_database *da
     print(out, "    %s: \"", service ? "service" : "database");
     writer_raw(out, database->url, strlen(database->url));
     print(out, "\"\n    connections: %u\n", database->connections);
+    if (*database->standby_of != '\0') {
+        print(out, "    standby-of: \"%s\"\n", database->standby_of);
+        return;
+    }
     if (service)
         print(out, "    call-timeout: %s\n", cluster_word_time(database->call_timeout_ms).text);
     else if (database->dialect == SQL_POSTGRESQL ||

@@ -547,8 +547,10 @@ static void on_signal(void *arg, int signum)
         exit_at_once(128 + signum);
     LOG(LOGGER_INFO, "daemon.signal", "stopping on a signal", LOG_NUMBER("signal", signum));
     d->stop_at_us = now_us() + STOP_WAIT_MS * UINT64_C(1000);
-    if (!d->closing)
+    if (!d->closing) {
         driver_stop(&d->driver);
+        driver_step(&d->driver, &(struct event){.kind = EVENT_TICK});
+    }
     uv_timer_start(&d->stopping, on_stop_check, 0, 20);
 }
 

@@ -4,6 +4,7 @@
 
 #include "lib/protocol/failover.h"
 #include "lib/protocol/map_history.h"
+#include "lib/protocol/sql/candidate.h"
 
 /* A list may name as many transactions as one coordinator can hold in memory. */
 #define LISTED_MAX ACCEPTED_MAX
@@ -13,6 +14,8 @@ enum { REPLICA_GOES = 1, REPLICA_FOLLOWS = 2, REPLICA_APART = 4 };
 enum { MAJORITY_WANTED = 1, MAJORITY_ACTIVE = 2, MAJORITY_PAUSED = 4, MAJORITY_FOUNDED = 8 };
 /* This bit in the number of replicas announces the fields of a majority prefix behind them. */
 #define HAS_MAJORITY 0x80u
+/* This bit in the cause announces candidates behind the prefixes. */
+#define HAS_CANDIDATES 0x80u
 
 const char *replica_state_name(enum replica_state state)
 {
@@ -28,6 +31,14 @@ bool node_set_empty(const struct node_set *s)
     for (size_t i = 0; i < sizeof s->bits / sizeof s->bits[0]; i++)
         any |= s->bits[i];
     return any == 0;
+}
+
+int node_set_count(const struct node_set *s)
+{
+    int n = 0;
+    for (size_t i = 0; i < sizeof s->bits / sizeof s->bits[0]; i++)
+        n += __builtin_popcountll(s->bits[i]);
+    return n;
 }
 
 void node_set_join(struct node_set *s, const struct node_set *other)
@@ -46,10 +57,7 @@ bool node_set_covers(const struct node_set *s, const struct node_set *part)
 
 static void node_set_write(struct writer *w, const struct node_set *s)
 {
-    uint16_t n = 0;
-    for (node_id node = 1; node <= NODES_MAX; node++)
-        n += node_set_has(s, node);
-    writer_u16(w, n);
+    writer_u16(w, (uint16_t)node_set_count(s));
     for (node_id node = 1; node <= NODES_MAX; node++)
         if (node_set_has(s, node))
             writer_u16(w, node);
@@ -121,6 +129,10 @@ struct map *map_copy(const struct map *m)
     blob_ref(copy->manifest);
     copy->placement = placement;
     memcpy(placement, m->placement, (size_t)m->placements * sizeof *placement);
+    copy->candidate = NULL;
+    copy->candidates = 0;
+    EACH_CANDIDATE (each, m)
+        map_add_candidate(copy, *each);
     copy->list = xcalloc((size_t)m->listed + 1, sizeof *m->list);
     if (m->listed > 0)
         memcpy(copy->list, m->list, m->listed * sizeof *m->list);
@@ -135,6 +147,7 @@ void map_free(struct map *m)
     blob_unref(m->history);
     blob_unref(m->manifest);
     free(m->placement);
+    free(m->candidate);
     free(m->list);
     free(m);
 }
@@ -196,7 +209,7 @@ void map_write(struct writer *w, const struct map *m, bool list)
     writer_u64(w, m->ceiling);
     writer_u64(w, m->made_ms);
     writer_u16(w, m->driver);
-    writer_u8(w, (uint8_t)m->cause);
+    writer_u8(w, (uint8_t)(m->cause | (m->candidates > 0 ? HAS_CANDIDATES : 0)));
     writer_u32(w, m->described);
     writer_bytes(w, bytes_of_text(m->by.text));
     writer_bytes(w, blob_bytes(m->text));
@@ -218,6 +231,8 @@ void map_write(struct writer *w, const struct map *m, bool list)
         if (majority)
             majority_write(w, &m->placement[i]);
     }
+    if (m->candidates > 0)
+        map_candidates_write(w, m);
     writer_u32(w, m->set.at);
     writer_u64(w, m->set.ms);
     writer_u8(w, m->set.quorum);
@@ -343,7 +358,7 @@ struct map *map_read(struct reader *r)
     hlc_ts ceiling = reader_u64(r);
     uint64_t made_ms = reader_u64(r);
     node_id driver = reader_u16(r);
-    uint8_t cause = reader_u8(r);
+    const uint8_t flagged = reader_u8(r), cause = flagged & (HAS_CANDIDATES - 1);
     struct map head = {.number = number,
                        .ceiling = ceiling,
                        .made_ms = made_ms,
@@ -363,6 +378,8 @@ struct map *map_read(struct reader *r)
     *m = head;
     for (int i = 0; i < placements && !r->bad; i++)
         placement_read(r, &m->placement[i]);
+    if ((flagged & HAS_CANDIDATES) != 0)
+        map_candidates_read(r, m);
     m->set.at = reader_u32(r);
     m->set.ms = reader_u64(r);
     m->set.quorum = reader_u8(r);

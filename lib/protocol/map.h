@@ -92,6 +92,7 @@ static inline bool node_set_has(const struct node_set *s, node_id node)
 }
 
 bool node_set_empty(const struct node_set *s);
+int node_set_count(const struct node_set *s);
 void node_set_join(struct node_set *s, const struct node_set *other);
 bool node_set_covers(const struct node_set *s, const struct node_set *part);
 /* The set as a list of u16 ids, owned by the caller, or NULL if the set is empty. */
@@ -151,6 +152,14 @@ struct map_earlier {
     uint32_t lease_ms_max, retention_ms_min;
 };
 
+/* A participant of a database that has, or once had, standbys (sql/candidate.h). */
+struct map_candidate {
+    node_id node;
+    node_id database;   /* The participant that has the database's name. */
+    uint32_t term;      /* The map that made it the owner, or FIRST_TERM. A standby has 0. */
+    uint64_t fenced_ms; /* It votes for no name up to this Unix time. */
+};
+
 struct map {
     uint32_t number;
     hlc_ts ceiling; /* all that is committed under this map or a later one is above it */
@@ -165,6 +174,8 @@ struct map {
     struct blob *history; /* the last changes, this one included (map_history.h); NULL: not told */
     int placements;
     struct map_placement *placement; /* in the order of the cluster file's prefixes */
+    uint32_t candidates;
+    struct map_candidate *candidate;
     struct map_set set;
     struct map_earlier earlier;
     int borns;

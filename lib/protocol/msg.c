@@ -72,6 +72,8 @@ size_t msg_size(enum msg_type type)
         PART(MARK, members);
         PART(ROLLED_BACK, members);
         PART(READMIT, members);
+        PART(CANDIDATE, members);
+        PART(NAME_BOUND, ping);
         PART(ACCEPT_LOSS, doubt_ask);
         PART(CONTEXT, members);
         PART(ACTIVITY, doubt_ask);
@@ -156,6 +158,7 @@ static void replicas_free(struct msg *m)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CANDIDATE:
     case MSG_CONTEXT:
         blob_unref(m->members.body);
         break;
@@ -321,6 +324,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_ACTIVITY;
     if (type == MSG_NAME_ASK)
         return UNDERSTANDS_NAMES;
+    if (type == MSG_CANDIDATE || type == MSG_NAME_BOUND)
+        return UNDERSTANDS_STANDBYS;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -360,6 +365,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_STATUS_RESULT:
     case MSG_PING:
     case MSG_PONG:
+    case MSG_NAME_BOUND:
     case MSG_WATCH:
     case MSG_WATCH_RESULT:
     case MSG_MAP_ASK:
@@ -406,6 +412,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_ACTIVITY:
     case MSG_NAME_ASK:
     case MSG_READMIT:
+    case MSG_CANDIDATE:
         return false;
     default:
         return true;

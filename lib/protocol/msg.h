@@ -87,7 +87,9 @@
     X(ACCEPT_LOSS, 69, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(CONTEXT,     70, ROLE_CLIENT | ROLE_COORDINATOR, ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(ACTIVITY,    71, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
-    X(NAME_ASK,    72, ROLE_CLIENT | ROLE_PARTICIPANT, ROLE_COORDINATOR)
+    X(NAME_ASK,    72, ROLE_CLIENT | ROLE_PARTICIPANT, ROLE_COORDINATOR)                           \
+    X(CANDIDATE,   73, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
+    X(NAME_BOUND,  74, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)
 /* clang-format on */
 
 enum msg_type {
@@ -144,7 +146,7 @@ struct msg_keep {
 };
 
 /* STANDING, COLLECT, COLLECTED, SECURE and SECURED, between the replicas of a majority prefix.
- * MARK, ROLLED_BACK, READMIT and CONTEXT have the same form. */
+ * MARK, ROLLED_BACK, READMIT, CONTEXT and CANDIDATE have the same form. */
 struct msg_members {
     struct blob *body; /* majority.h */
 };
@@ -570,7 +572,7 @@ struct msg {
         struct msg_detour detour;
         struct msg_keep keep;
         struct msg_members members;
-        struct msg_ping ping; /* PONG too */
+        struct msg_ping ping; /* PONG and NAME_BOUND too */
     };
 };
 

@@ -126,8 +126,9 @@ int store_notes_format(const struct record *record)
         return STORE_FORMAT_NAMES;
     struct map *m = record->kind == RECORD_MAP_CHOSEN ? map_decode(blob_bytes(record->body)) : NULL;
     const bool needs = m != NULL && map_has_majority(m);
+    const bool has_standbys = m != NULL && m->candidates > 0;
     map_free(m);
-    return needs ? STORE_FORMAT_MAJORITY : 0;
+    return has_standbys ? STORE_FORMAT_STANDBYS : needs ? STORE_FORMAT_MAJORITY : 0;
 }
 
 int store_notes_prune(struct sqlite3 *db, enum record_kind kind, hlc_ts before)

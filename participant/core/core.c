@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "participant/core/decide.h"
 #include "participant/core/doubt.h"
@@ -299,6 +300,21 @@ void participant_free(struct participant *p)
 const struct participant_config *participant_config_of(const struct participant *p)
 {
     return &p->config;
+}
+
+bool participant_map_is_durable(const struct participant *p)
+{
+    return p->maps_storing == 0;
+}
+
+bool participant_lacks_room(const struct participant *p)
+{
+    return vitals_lacks_room(p);
+}
+
+uint64_t participant_past_ms(const struct participant *p)
+{
+    return MAX(p->past.memory_ms, hlc_to_ms(p->past.watermark_emitted));
 }
 
 const struct map *participant_map(const struct participant *p)

@@ -98,6 +98,11 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
 const struct participant_config *participant_config_of(const struct participant *p);
 /* The map that it works by. */
 const struct map *participant_map(const struct participant *p);
+bool participant_map_is_durable(const struct participant *p);
+/* Returns whether its disk was recently full. */
+bool participant_lacks_room(const struct participant *p);
+/* Returns a Unix time in milliseconds after every txid whose outcome has left its memory. */
+uint64_t participant_past_ms(const struct participant *p);
 /* The state of its recovery from a restored disk. It is never NULL. */
 const struct rollback *participant_rollback(const struct participant *p);
 /* Returns why the participant must not use this replica, or its database if `own` is NULL. Returns

@@ -12,6 +12,11 @@ uint32_t point_incarnation(const struct participant *p)
     return p->config.incarnation;
 }
 
+bool point_is_leased(const struct participant *p, uint64_t now_us, hlc_ts ts)
+{
+    return lease_held_at(p, now_us) && ts <= lease_ceiling(p);
+}
+
 void point_list_preparing(const struct participant *p, struct writer *txids)
 {
     const struct branch *b;

@@ -8,6 +8,8 @@
 /* Returns a timestamp that is at least that of every commit that the core has heard of. */
 hlc_ts point_clock(const struct participant *p);
 uint32_t point_incarnation(const struct participant *p);
+/* Returns whether the participant has a lease at this time, with a ceiling that covers `ts`. */
+bool point_is_leased(const struct participant *p, uint64_t now_us, hlc_ts ts);
 /* Appends the txids that wait for a guard, or whose PREPARED record is not durable yet. */
 void point_list_preparing(const struct participant *p, struct writer *txids);
 /* Returns false if `ts` is too far ahead. Otherwise the core issues only later timestamps, and

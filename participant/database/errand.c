@@ -59,6 +59,10 @@ static void adopt(struct errand *e)
 
 static void survey(struct errand *e, struct job *job)
 {
+    if (job->sessions.node != 0) {
+        const struct sql_name peer = sql_name_of(e->setup->cluster, job->sessions.node, NULL);
+        e->server->visit_sessions(e->connection, &peer, job);
+    }
     const bool current = mark_check(e->server, e->connection, job);
     e->inspects &= current;
     if (e->inspects)

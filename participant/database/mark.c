@@ -1,6 +1,7 @@
 #include "participant/database/mark.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 /* Everything that the owner had prepared at a point was decided after it. */
 static void discard_prepared(const struct server *server, struct connection *c,
@@ -47,15 +48,32 @@ static void take_step(const struct server *server, struct connection *c, struct 
     }
 }
 
+static void read_marks(const struct server *server, struct connection *c, struct mark_work *work,
+                       struct job *job)
+{
+    uint64_t greatest = server->read_mark(c, &c->setup->participant, job);
+    for (uint32_t i = 0; i < work->others.n && job->status == ASSENT_OK; i++) {
+        const struct sql_name other = sql_name_of(c->setup->cluster, work->others.node[i], NULL);
+        const uint64_t mark = server->read_mark(c, &other, job);
+        greatest = MAX(greatest, mark);
+        if (mark > work->known) {
+            work->known = mark;
+            work->raised_by = work->others.node[i];
+            work->next = MAX(work->next, mark + 1);
+        }
+    }
+    work->behind = greatest < work->known && job->status == ASSENT_OK;
+}
+
 bool mark_check(const struct server *server, struct connection *c, struct job *job)
 {
     struct mark_work *work = job->mark;
     struct job step = {.kind = JOB_ROLLBACK};
     if (work == NULL || job->status != ASSENT_OK)
         return job->status == ASSENT_OK;
-    if (work->known != 0 && *c->setup->journal.text != '\0')
-        work->behind = server->read_mark(c, &c->setup->participant, &step) < work->known &&
-                       step.status == ASSENT_OK;
+    if ((work->known != 0 || (work->others.n > 0 && job->journaled)) &&
+        *c->setup->journal.text != '\0')
+        read_marks(server, c, work, &step);
     if (work->step != 0 && !job->journaled)
         job_fail(&step, ASSENT_SQL_FAILED,
                  "restore points need a journal table that no publication includes");

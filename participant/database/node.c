@@ -162,10 +162,11 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,
                                     .txid_skew_ms = start->cluster->txid_skew_ms,
-                                    .connections = start->self->database.connections};
+                                    .connections = start->self->database.connections,
+                                    .standby = cluster_is_standby(start->self)};
     memcpy(config.cluster, start->cluster->id, sizeof config.cluster);
     node.liaison = liaison_new(&config, &host);
-    node.key = sql_key_for(config.dialect, start->self->name);
+    node.key = sql_key_for(config.dialect, cluster_database_name(start->self));
     node.branch_timeout_ms = start->self->database.branch_timeout_ms;
     participant_node_with_database(arg, (struct participant_database){node.liaison, restore});
     return node.participant.open(arg, start, in_doubt, why, why_size);
@@ -194,6 +195,17 @@ static uint64_t deadline(void *arg)
     return own < core ? own : core;
 }
 
+static void stop(void *arg)
+{
+    node.participant.stop(arg);
+    liaison_stop(node.liaison);
+}
+
+static bool idle(void *arg)
+{
+    return node.participant.idle(arg) && liaison_has_handed_over(node.liaison);
+}
+
 static void status(void *arg, uint64_t now_us, struct writer *text)
 {
     node.participant.status(arg, now_us, text);
@@ -213,6 +225,8 @@ int backend_main(const struct backend *backend, int argc, char **argv)
     role.start = start;
     role.step = step;
     role.deadline = deadline;
+    role.stop = stop;
+    role.idle = idle;
     role.status = status;
     int exit_status = daemon_main(&role, argc, argv);
     liaison_free(node.liaison);

@@ -79,8 +79,10 @@ void pool_submit(struct pool *p, struct job *job)
 {
     job->records = job->kind == JOB_COMMIT && job->branch && p->server->record != NULL &&
                    !p->facts.without_journal;
-    if (job->mark != NULL)
+    if (job->mark != NULL) {
         p->mark = job->mark->known;
+        p->mark_rows = job->mark->others;
+    }
     TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
     ++*count_of(p, job);
 }

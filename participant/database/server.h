@@ -17,6 +17,7 @@
 /* What all connections of a participant have in common. */
 struct setup {
     const char *url;
+    const uint8_t *cluster;      /* It has SQL_CLUSTER_BYTES. */
     struct sql_name participant; /* Its names begin with this. */
     struct sql_journal journal;
     const char *data_dir;
@@ -87,6 +88,9 @@ struct server {
     /* Ends the session that had this slot before, or with `all` any slot, and waits until they are
      * gone: they may still run, or hold something. */
     void (*end_sessions)(struct connection *c, uint32_t slot, bool all, struct job *job);
+    /* Does job->sessions for the participant with this prefix. It does not wait for their end,
+     * because that participant may open new ones. */
+    void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
     /* Gives the session its settings, and marks it as that of this slot. */
     void (*take_slot)(struct connection *c, uint32_t slot, struct job *job);
     /* Creates the journal if it is needed, and calls job_problem() for all that is missing. */

@@ -16,6 +16,7 @@ static const struct cluster_node *own_entry;
 static struct setup setup_of(const struct cluster_node *self, const char *data_dir)
 {
     return (struct setup){.url = self->database.url,
+                          .cluster = backend_cluster()->id,
                           .participant = sql_name_of(backend_cluster()->id, self->id, NULL),
                           .journal = sql_journal_of(driver->dialect, self->database.journal),
                           .data_dir = data_dir};

@@ -101,6 +101,7 @@ void slot_open(struct slot *s)
     s->errand.opening = job_new(JOB_SURVEY, s->pool->setup.participant);
     s->errand.opening->mark = xcalloc(1, sizeof(struct mark_work));
     s->errand.opening->mark->known = s->pool->mark;
+    s->errand.opening->mark->others = s->pool->mark_rows;
     send_away(s, ERRAND_CONNECT, false);
 }
 

@@ -49,7 +49,8 @@ struct pool {
     bool alone;                /* The sessions of the last start are gone. */
     uint64_t refused_until_us; /* Until then, the pool does not ask for additional connections. */
     uint64_t mark; /* Each new connection checks that the server has at least this one. */
-    bool behind;   /* It has not, so only surveys reach it. */
+    struct mark_rows mark_rows;
+    bool behind; /* It has not, so only surveys reach it. */
     struct facts facts;
     int inspect_in; /* The number of surveys until the next inspection. */
 

@@ -174,3 +174,8 @@ replace_lost() {
     wait "$replacer"
     report $? "the cluster replaces $*" "$(cat "$WORK/replace.out")"
 }
+
+# node_says NODE FIELD VALUE: whether the node's status has this.
+node_says() { status_lines | grep "^{\"name\":\"$1\"" | grep -qE "\"$2\":$3"; }
+owns() { node_says "$1" database_owner 1; }
+stands_by() { node_says "$1" standby_ready 1; }

@@ -172,6 +172,7 @@ static const char *majority_difference(const struct msg *a, const struct msg *b)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CANDIDATE:
     case MSG_CONTEXT:
         SAME_BLOB(members.body);
         break;
@@ -408,6 +409,7 @@ static const char *headless_difference(const struct msg *a, const struct msg *b)
         break;
     case MSG_PING:
     case MSG_PONG:
+    case MSG_NAME_BOUND:
         SAME(ping.token);
         SAME(ping.wall_ms);
         break;

@@ -387,6 +387,7 @@ static void fill_reads(struct prng *p, struct msg *m)
         break;
     case MSG_PING:
     case MSG_PONG:
+    case MSG_NAME_BOUND:
         m->ping = (struct msg_ping){number(p), number(p)};
         break;
     default:
@@ -441,6 +442,7 @@ static void fill_rest(struct prng *p, struct msg *m)
     case MSG_MARK:
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
+    case MSG_CANDIDATE:
     case MSG_CONTEXT:
         m->members.body = blob(p);
         break;

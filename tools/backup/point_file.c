@@ -29,7 +29,7 @@ json_t *point_file_new(const char *name, const struct cluster *c, const assent_p
     struct admin_point_member m;
     json_t *databases = json_object();
     for (size_t i = 0; admin_point_member(point, i, &m); i++)
-        json_object_set_new(databases, m.node->name,
+        json_object_set_new(databases, cluster_database_name(m.node),
                             json_pack("{s:i, s:o, s:o}", "node", m.node->id, "mark",
                                       json_sprintf("%" PRIu64, m.mark), "position",
                                       position_of(m.position)));

@@ -22,6 +22,7 @@
     X(database_diverged)                                                                           \
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
+    X(database_owner)                                                                              \
     X(database_points)                                                                             \
     X(database_up)                                                                                 \
     X(database_warnings)                                                                           \

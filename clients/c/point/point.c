@@ -9,6 +9,7 @@ static void point_free(assent_point *point)
         free(point->check[i]);
     free(point->check);
     requester_free(&point->requester);
+    free(point->node);
     free(point);
 }
 
@@ -16,45 +17,24 @@ static assent_point *point_new(assent *db)
 {
     assent_point *point = xcalloc(1, sizeof *point);
     point->db = db;
-    point->cluster = handle_view(db)->cluster;
+    point->view = handle_view(db);
     point->requester.member =
-        xcalloc((size_t)point->cluster->nodes, sizeof *point->requester.member);
-    point->check = xcalloc((size_t)point->cluster->nodes, sizeof *point->check);
+        xcalloc((size_t)point->view->cluster->nodes, sizeof *point->requester.member);
+    point->node = xcalloc((size_t)point->view->cluster->nodes, sizeof(struct cluster_node *));
+    point->check = xcalloc((size_t)point->view->cluster->nodes, sizeof *point->check);
     prng_seed(&point->requester.prng, random_bits());
     return point;
-}
-
-/* The participant has sessions only on the server that it uses. Any user can see their names. */
-static char *check_of(const struct cluster *c, const struct cluster_node *node)
-{
-    const struct sql_name prefix = sql_name_of(c->id, node->id, NULL);
-    struct writer w = {0};
-    if (node->database.dialect == SQL_POSTGRESQL) {
-        writer_format(&w,
-                      "SELECT 1 FROM pg_stat_activity WHERE datname = "
-                      "current_database() AND starts_with(application_name, '%s') LIMIT 1",
-                      prefix.text);
-    } else {
-        writer_format(&w, "SELECT 1 FROM DUAL WHERE COALESCE(");
-        for (uint32_t slot = 0; slot < node->database.connections + SQL_CONNECTIONS_SPARE; slot++)
-            writer_format(&w, "IS_USED_LOCK('%s%u'), ", prefix.text, slot);
-        writer_format(&w, "0) > 0");
-    }
-    writer_u8(&w, 0);
-    return (char *)w.data;
 }
 
 /* Returns false unless the node is a database that the point does not have yet. */
 static bool add(assent_point *point, const struct cluster_node *node, uint64_t token)
 {
     struct requester *r = &point->requester;
-    if (node == NULL || node->database.dialect == SQL_NONE || node->database.dialect == SQL_SERVICE)
+    if (node == NULL || !cluster_has_database(node) ||
+        assent_point_check(point, cluster_database_name(node)) != NULL)
         return false;
-    for (size_t i = 0; i < r->n; i++)
-        if (r->member[i].node == node->id)
-            return false;
-    point->check[r->n] = token == 0 ? check_of(point->cluster, node) : NULL;
-    r->member[r->n++] = (struct requester_member){.node = node->id, .token = token};
+    r->member[r->n].token = token;
+    point_set_member(point, r->n++, node);
     return true;
 }
 
@@ -64,11 +44,11 @@ static assent_status configure(assent_point *point, const assent_point_options *
     if (o.limit_ms > POINT_LIMIT_MS_MAX)
         return error_set(ASSENT_INVALID, "the limit of a point is at most %u ms",
                          POINT_LIMIT_MS_MAX);
-    for (int i = 0; i < point->cluster->nodes && o.databases == 0; i++)
-        add(point, &point->cluster->node[i], 0);
+    for (int i = 0; i < point->view->cluster->nodes && o.databases == 0; i++)
+        add(point, &point->view->cluster->node[i], 0);
     for (size_t i = 0; i < o.databases; i++) {
         const char *name = o.database == NULL || o.database[i] == NULL ? "" : o.database[i];
-        if (!add(point, cluster_node_named(point->cluster, name), 0) &&
+        if (!add(point, cluster_node_named(point->view->cluster, name), 0) &&
             assent_point_check(point, name) == NULL)
             return error_set(ASSENT_INVALID, "the cluster has no database named '%.80s'", name);
     }
@@ -87,10 +67,8 @@ assent_ts assent_point_timestamp(const assent_point *point)
 
 const char *assent_point_check(const assent_point *point, const char *database)
 {
-    const struct cluster_node *node =
-        point == NULL || database == NULL ? NULL : cluster_node_named(point->cluster, database);
-    for (size_t i = 0; node != NULL && i < point->requester.n; i++)
-        if (point->requester.member[i].node == node->id)
+    for (size_t i = 0; point != NULL && database != NULL && i < point->requester.n; i++)
+        if (strcmp(cluster_database_name(point->node[i]), database) == 0)
             return point->check[i];
     return NULL;
 }
@@ -198,8 +176,7 @@ bool admin_point_member(const assent_point *point, size_t i, struct admin_point_
     if (i >= point->requester.n)
         return false;
     const struct requester_member *m = &point->requester.member[i];
-    *out = (struct admin_point_member){cluster_node(point->cluster, m->node), m->mark,
-                                       blob_bytes(m->position)};
+    *out = (struct admin_point_member){point->node[i], m->mark, blob_bytes(m->position)};
     return true;
 }
 
@@ -209,7 +186,9 @@ void admin_point_export(assent_point *point, struct writer *out)
     writer_u64(out, r->ts);
     writer_u16(out, (uint16_t)r->n);
     for (size_t i = 0; i < r->n; i++) {
-        writer_u16(out, r->member[i].node);
+        writer_u16(
+            out,
+            cluster_node_named(point->view->cluster, cluster_database_name(point->node[i]))->id);
         writer_u64(out, r->member[i].token);
     }
     point_free(point);
@@ -225,7 +204,8 @@ assent_point *admin_point_import(assent *db, struct bytes exported, uint32_t tim
     for (uint16_t n = reader_u16(&r); n > 0 && !r.bad; n--) {
         const node_id id = reader_u16(&r);
         const uint64_t token = reader_u64(&r);
-        r.bad = r.bad || id > NODES_MAX || !add(point, cluster_node(point->cluster, id), token);
+        r.bad =
+            r.bad || id > NODES_MAX || !add(point, cluster_node(point->view->cluster, id), token);
     }
     if (reader_done(&r) && point->requester.n > 0 && ts > 0 && ts <= INT64_MAX)
         return point;

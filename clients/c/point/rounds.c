@@ -4,6 +4,7 @@
 
 #include "clients/c/token.h"
 #include "lib/wire/ops_codec.h"
+#include "clients/c/place.h"
 
 struct question {
     struct read_call read;
@@ -13,7 +14,37 @@ struct question {
 
 static const char *name_of(const assent_point *point, size_t member)
 {
-    return cluster_node(point->cluster, point->requester.member[member].node)->name;
+    return cluster_database_name(point->node[member]);
+}
+
+/* The participant has sessions only on the server that it uses. Any user can see their names. */
+static char *check_of(const struct cluster *c, const struct cluster_node *node)
+{
+    const struct sql_name prefix = sql_name_of(c->id, node->id, NULL);
+    struct writer w = {0};
+    if (node->database.dialect == SQL_POSTGRESQL) {
+        writer_format(&w,
+                      "SELECT 1 FROM pg_stat_activity WHERE datname = "
+                      "current_database() AND starts_with(application_name, '%s') LIMIT 1",
+                      prefix.text);
+    } else {
+        writer_format(&w, "SELECT 1 FROM DUAL WHERE COALESCE(");
+        for (uint32_t slot = 0; slot < node->database.connections + SQL_CONNECTIONS_SPARE; slot++)
+            writer_format(&w, "IS_USED_LOCK('%s%u'), ", prefix.text, slot);
+        writer_format(&w, "0) > 0");
+    }
+    writer_u8(&w, 0);
+    return (char *)w.data;
+}
+
+void point_set_member(assent_point *point, size_t member, const struct cluster_node *node)
+{
+    if (point->node[member] == node)
+        return;
+    free(point->check[member]);
+    point->check[member] = check_of(point->view->cluster, node);
+    point->node[member] = node;
+    point->requester.member[member].node = node->id;
 }
 
 static void finish(assent_point *point)
@@ -48,6 +79,10 @@ static void answered(struct call *call)
     struct results results = {0};
     const bool has_value = read->results != NULL &&
                            results_decode(read->results, &results) == ASSENT_OK && results.n == 1;
+    const struct cluster_node *owner =
+        cluster_node(handle_view(point->db)->cluster, read->answered);
+    if (point->requester.step == POINT_HOLD && owner != NULL)
+        point_set_member(point, q->member, owner);
     requester_reply(&point->requester, q->member, call->status,
                     has_value ? results.result->value : bytes_of(NULL, 0),
                     *read->detail != '\0' ? read->detail : call->why);
@@ -76,6 +111,7 @@ static void ask(assent_point *point, size_t member, const struct point_request *
                                        .value = writer_view(&value)},
                           1);
     writer_free(&value);
+    place_again(engine_view(e), &read);
     struct question *q = xcalloc(1, sizeof *q);
     q->point = point;
     q->member = member;

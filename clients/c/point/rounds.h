@@ -10,7 +10,8 @@
 struct assent_point {
     struct call call; /* It finishes when no round is due. */
     assent *db;
-    const struct cluster *cluster; /* It has all members. */
+    const struct view *view;
+    const struct cluster_node **node; /* For each member, the participant that was asked last. */
     struct requester requester;
     char **check; /* Each member has one; see assent_point_check(). */
     struct call pause;
@@ -19,6 +20,8 @@ struct assent_point {
     void *arg;
 };
 
+/* Records which participant owns a member's database. */
+void point_set_member(assent_point *point, size_t member, const struct cluster_node *node);
 /* Call it on the engine's loop, after requester_begin() or requester_end(). */
 void rounds_start(assent_point *point);
 

@@ -5,6 +5,7 @@
 #include "lib/cluster/loss.h"
 #include "lib/protocol/sql/sql.h"
 #include "lib/wire/ops_codec.h"
+#include "clients/c/place.h"
 
 struct question {
     struct read_call read;
@@ -31,7 +32,7 @@ static void ask(struct engine *e, struct pursuit_call *c, int part)
 {
     const struct pursuit_config *commit = &c->pursuit.config;
     const node_id node = commit->participants->id[part];
-    const char *name = view_node_name(engine_view(e), node);
+    const char *name = view_database_name(engine_view(e), node);
     struct read_config read = {.deadline_us = commit->deadline_us,
                                .replicas = 1,
                                .replica = {node},
@@ -42,6 +43,7 @@ static void ask(struct engine *e, struct pursuit_call *c, int part)
                           .key = bytes_of_text(key.text),
                           .value = bytes_of(commit->head.txid.b, TXID_BYTES)};
     read.ops = ops_encode(&op, 1);
+    place_again(engine_view(e), &read);
     struct question *q = xcalloc(1, sizeof *q);
     q->commit = c;
     q->part = UINT64_C(1) << part;

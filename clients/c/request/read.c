@@ -202,7 +202,7 @@ static void read_ask(struct read *r, const struct call_event *e, int i, struct r
     }
     limit_patience(r, e, i);
     read_move(r, READ_ASKED);
-    if (!r->watch.on && !r->config.once && r->config.replicas > 1)
+    if (!r->watch.on && !r->config.once && (r->config.replicas > 1 || r->config.of_owner))
         r->ask_map_us = e->now_us + rtt_us + MAP_PATIENCE_US;
 }
 
@@ -384,6 +384,7 @@ void read_place_anew(struct read *r, const struct read_config *place)
     r->config.not_full = place->not_full;
     r->config.only_followers = place->only_followers;
     r->config.of_primary = place->of_primary;
+    r->config.of_owner = place->of_owner;
     memcpy(r->config.replica, place->replica, sizeof r->config.replica);
     r->current = asked == 0 ? -1 : replica_index(r, asked);
     if (r->current >= 0 && (r->config.not_full >> r->current & 1) != 0)

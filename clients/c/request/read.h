@@ -45,6 +45,7 @@ struct read_config {
     bool once;  /* A search for history: each is asked once, and without an answer there is none. */
     bool merge; /* the keys have several masters: how old they are is unknown */
     bool historic;   /* It reads keys as of a given time, which a former replica may serve. */
+    bool of_owner;   /* It asks the owner of a database that has standbys. */
     bool of_primary; /* It is a strong read of keys that only a primary can serve. */
     /* If not 0, such a read ends with `wants_detour` when the primary is away after this time. */
     uint64_t detour_us;

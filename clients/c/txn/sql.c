@@ -8,12 +8,17 @@
 #include "lib/protocol/sql/sql_text.h"
 #include "lib/wire/random.h"
 
-/* NULL, with a sentence for ASSENT_INVALID: there is none. */
-static const struct cluster_node *database_named(const struct cluster *c, const char *name)
+/* Returns the owner, or NULL with a sentence for ASSENT_INVALID. */
+static const struct cluster_node *database_named(const struct view *v, const char *name)
 {
-    const struct cluster_node *node = name == NULL ? NULL : cluster_node_named(c, name);
+    const struct cluster_node *node = name == NULL ? NULL : cluster_node_named(v->cluster, name);
+    if (node != NULL && cluster_is_standby(node)) {
+        error_set(ASSENT_INVALID, "%s is a standby: name its database, %s", name,
+                  cluster_database_name(node));
+        return NULL;
+    }
     if (node != NULL && cluster_has_database(node))
-        return node;
+        return view_owner(v, node);
     error_set(ASSENT_INVALID,
               "the cluster file has no participant \"%.40s\" with a database; if it was added "
               "recently, get the active file with 'assent map --save FILE'",
@@ -35,18 +40,18 @@ static assent_status add(assent_txn *t, const struct cluster_node *node, enum op
 {
     const struct txn_part *part = part_of(t, node);
     const struct sql_key key =
-        sql_id_attach(sql_key_of(node->name), part == NULL ? t->caller_id : NULL);
+        sql_id_attach(sql_key_of(cluster_database_name(node)), part == NULL ? t->caller_id : NULL);
     if (part != NULL && t->op[part->op[0]].op.kind != kind)
         return error_set(ASSENT_INVALID,
                          "branches in %s must be all that the transaction does in that database: "
                          "run the other statements on a branch's connection",
-                         node->name);
+                         cluster_database_name(node));
     for (uint32_t i = 0; part != NULL && kind == OP_BRANCH && i < part->n; i++)
         if (bytes_equal(t->op[part->op[i]].op.value, value))
             return error_set(ASSENT_INVALID, "the transaction already includes this branch");
     if (part != NULL && kind == OP_BRANCH && part->n == SQL_BRANCHES_MAX)
         return error_set(ASSENT_TOO_LARGE, "a transaction can have at most %u branches in %s",
-                         SQL_BRANCHES_MAX, node->name);
+                         SQL_BRANCHES_MAX, cluster_database_name(node));
     const struct op op = {.kind = kind, .key = bytes_of_text(key.text), .value = value};
     return txn_add_database(t, node->id, &op);
 }
@@ -86,7 +91,7 @@ assent_status assent_sql(assent_txn *t, const char *database, const char *statem
         status = check_sizes(statement, parameter, parameters);
     if (status != ASSENT_OK)
         return status;
-    const struct cluster_node *node = database_named(t->view->cluster, database);
+    const struct cluster_node *node = database_named(t->view, database);
     if (node == NULL)
         return ASSENT_INVALID;
     const struct bytes text = bytes_of_text(statement);
@@ -125,7 +130,7 @@ static void hand_out_rows(assent_txn *t)
             continue;
         int part = participants_index(&t->participants, t->op[i].database);
         struct txn_rows *r = &t->rows[t->statements++];
-        r->rows.database = view_node_name(t->view, t->op[i].database);
+        r->rows.database = view_database_name(t->view, t->op[i].database);
         if (taken[part] == assent_list_size(t->results[part]))
             continue;
         const assent_entry *entry = assent_list_entry(t->results[part], taken[part]++);
@@ -169,10 +174,10 @@ const char *assent_txn_sqlstate(const assent_txn *t)
 
 /* ---- branches ---- */
 
-assent_status sql_name_branch(const struct cluster *c, const struct host_clock *clock,
+assent_status sql_name_branch(const struct view *v, const struct host_clock *clock,
                               const char *database, uint32_t timeout_ms, char *name)
 {
-    const struct cluster_node *node = database_named(c, database);
+    const struct cluster_node *node = database_named(v, database);
     if (node == NULL)
         return ASSENT_INVALID;
     if (name == NULL)
@@ -180,7 +185,7 @@ assent_status sql_name_branch(const struct cluster *c, const struct host_clock *
     if (timeout_ms > SQL_BRANCH_MS_MAX)
         return error_set(ASSENT_INVALID, "the timeout of a branch can be at most one hour");
     const struct txid id = sql_branch_id(clock_cluster_ms(clock), timeout_ms, random_bits());
-    const struct sql_name made = sql_name_of(c->id, node->id, &id);
+    const struct sql_name made = sql_name_of(v->cluster->id, node->id, &id);
     memcpy(name, made.text, strlen(made.text) + 1);
     return ASSENT_OK;
 }
@@ -202,14 +207,6 @@ assent_status assent_branch_add(assent_txn *t, const char *name)
                          "DATABASE' or assent_branch_name()",
                          name == NULL ? "" : name);
     return add(t, node, OP_BRANCH, bytes_of(id.b, TXID_BYTES));
-}
-
-assent_status assent_branch(assent_txn *t, const char *database, char *name)
-{
-    assent_status status = txn_check_open(t);
-    if (status == ASSENT_OK)
-        status = sql_name_branch(t->view->cluster, t->clock, database, 0, name);
-    return status == ASSENT_OK ? assent_branch_add(t, name) : status;
 }
 
 bool sql_has_branch(const assent_txn *t)
@@ -244,7 +241,7 @@ void sql_committed(assent_txn *t, const struct pursuit *s, uint64_t unfinished, 
 
 static const char *first_of(const assent_txn *t, uint64_t parts)
 {
-    return view_node_name(t->view, t->participants.id[__builtin_ctzll(parts)]);
+    return view_database_name(t->view, t->participants.id[__builtin_ctzll(parts)]);
 }
 
 assent_status sql_mixed(const assent_txn *t, assent_status status)

@@ -10,7 +10,7 @@
 /* Keeps what the finished call says of databases, for assent_txn_sqlstate() and _finished(). */
 void sql_committed(assent_txn *t, const struct pursuit *s, uint64_t unfinished, uint64_t undone);
 /* Implements assent_branch_name_within() for this cluster. */
-assent_status sql_name_branch(const struct cluster *c, const struct host_clock *clock,
+assent_status sql_name_branch(const struct view *v, const struct host_clock *clock,
                               const char *database, uint32_t timeout_ms, char *name);
 /* Sets the error message for a transaction that a database has not applied, and returns
  * `status`. */

@@ -17,6 +17,7 @@
 #include "clients/c/txn/ranges.h"
 #include "lib/base/mutant.h"
 #include "lib/base/text.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/wire/random.h"
 
@@ -340,13 +341,27 @@ static assent_status add_checked(assent_txn *t, struct txn_op op)
     return add_placed(t, &op);
 }
 
+/* Returns the participant that now has the operation's database, or 0 if none can take it. */
+static node_id owner_in(const struct view *view, const struct txn_op *op)
+{
+    const char *name = view_database_name(view, op->database);
+    const struct cluster_node *first =
+        name == NULL ? NULL : cluster_node_named(view->cluster, name);
+    const node_id owner = first == NULL ? 0 : view_owner(view, first)->id;
+    struct txid id;
+    if (op->op.kind != OP_BRANCH)
+        return owner;
+    memcpy(id.b, op->op.value.data, TXID_BYTES);
+    return owner == op->database && !map_fences_name(view->map, owner, &id) ? owner : 0;
+}
+
 bool txn_place_anew(assent_txn *t, const struct view *view)
 {
     struct txn_op *op = t->op;
     const uint32_t n = t->n;
     assent_status status = ASSENT_OK;
-    for (uint32_t i = 0; i < n; i++) /* The successor of a database's participant has another id. */
-        if (op[i].database != 0 && cluster_node(view->cluster, op[i].database) == NULL)
+    for (uint32_t i = 0; i < n; i++)
+        if (op[i].database != 0 && owner_in(view, &op[i]) == 0)
             return false;
     for (int i = 0; i < t->parts; i++)
         free(t->part[i].op);
@@ -361,6 +376,8 @@ bool txn_place_anew(assent_txn *t, const struct view *view)
     t->op = NULL;
     t->n = t->cap = 0;
     for (uint32_t i = 0; i < n; i++) {
+        if (op[i].database != 0)
+            op[i].database = owner_in(view, &op[i]);
         if (status == ASSENT_OK)
             status =
                 op_is_for_database(op[i].op.kind) ? add_placed(t, &op[i]) : add_checked(t, op[i]);

@@ -598,6 +598,7 @@ static struct map *build(struct coordinator *c)
     date_members(c, m);
     note_ts(c->maps.map, m);
     majority_date(m);
+    owners_date(c, m);
     note_history(c, m);
     if (m->cause == MAP_FAILOVER) /* its client is in the history; here is the one of the file */
         m->by = c->maps.map->by;

@@ -132,7 +132,8 @@ uint64_t leases_left_us(const struct coordinator *c, const struct node_set *node
     if (MUTANT(LEASE_FORGOTTEN_BY_RESTART))
         until_us = 0;
     for (node_id node = 1; node <= NODES_MAX; node++)
-        if (node_set_has(nodes, node) && s->granted_us[node] > until_us)
+        if (node_set_has(nodes, node) && s->granted_us[node] > until_us &&
+            s->candidacy[node].fitness != CANDIDATE_LEAVING)
             until_us = s->granted_us[node];
     return until_us > c->now_us ? until_us - c->now_us : 0;
 }

@@ -219,6 +219,8 @@ void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands)
     node_set_put(&s->lack_calls, node, (understands & UNDERSTANDS_CALL_RIGHTS) == 0);
     node_set_put(&s->lack_groups, node, (understands & UNDERSTANDS_GROUPS) == 0);
     node_set_put(&s->lack_majority, node, (understands & UNDERSTANDS_MAJORITY) == 0);
+    node_set_put(&s->lack_standbys, node, (understands & UNDERSTANDS_STANDBYS) == 0);
+    s->candidacy[node] = (struct candidacy){0};
     node_set_put(&s->knows_deltas, node, (understands & UNDERSTANDS_DELTAS) != 0);
     if (!TAILQ_EMPTY(&c->maps.kept))
         maps_tell(c, addr_node(node), !c->is_participant[node]);
@@ -597,7 +599,8 @@ void maps_timer(struct coordinator *c)
 bool maps_is_message(enum msg_type type)
 {
     return (type >= MSG_MAP_ASK && type <= MSG_LEASE_ASK) || type == MSG_MAP_ORDER ||
-           type == MSG_FAILOVER || type == MSG_ROLL || type == MSG_ROLLED_BACK;
+           type == MSG_FAILOVER || type == MSG_ROLL || type == MSG_ROLLED_BACK ||
+           type == MSG_CANDIDATE;
 }
 
 void maps_message(struct coordinator *c, const struct event *e)
@@ -613,6 +616,10 @@ void maps_message(struct coordinator *c, const struct event *e)
     switch (m->type) {
     case MSG_LEASE_ASK:
         leases_ask(c, e);
+        names_ask_bound(c, from);
+        break;
+    case MSG_CANDIDATE:
+        owners_report(c, e);
         break;
     case MSG_ROLLED_BACK:
         rollbacks_report(c, e);

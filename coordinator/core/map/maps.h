@@ -5,6 +5,7 @@
  *   map/acceptor.c  promises and acceptances for the next one
  *   wanted.c        what the next one should be
  *   majority.c      the same for majority prefixes
+ *   owners.c        the same for the owners of databases
  *   drive.c         has it decided, with a ballot of its own
  *   carry.c         what a map has left open
  *   order.c         cluster files that somebody wants to be in force
@@ -19,6 +20,7 @@
 #include <bsd/sys/queue.h>
 #include <uthash.h>
 
+#include "coordinator/core/map/owners.h"
 #include "lib/protocol/map.h"
 #include "lib/base/timers.h"
 
@@ -153,6 +155,7 @@ struct maps {
     uint64_t unanswered_us[NODES_MAX + 1]; /* the first message to it since its last; 0: none */
     uint32_t has_map[NODES_MAX + 1];
     struct copies copies[NODES_MAX + 1];
+    struct candidacy candidacy[NODES_MAX + 1];
     struct node_set no_room; /* the participants whose last LEASE_ASK reported a full disk */
     hlc_ts ceiling;          /* emitted: at or above all that was granted or accepted */
     hlc_ts ceiling_durable;
@@ -167,6 +170,7 @@ struct maps {
     struct node_set lack_majority; /* or no majority prefixes */
     struct node_set lack_groups;   /* or no setting `combine` */
     struct node_set lack_calls;    /* or not the rights `call` and `no-call` */
+    struct node_set lack_standbys; /* or no standbys of databases */
     struct node_set knows_deltas;
     /* Nothing changes in this map while all in `calm_with` are heard; 0: none. */
     uint32_t calm_map;

@@ -139,6 +139,15 @@ static bool is_connecting(const struct coordinator *c)
     return !node_set_empty(&unleased) && c->now_us - c->maps.started_us < CONNECTING_US;
 }
 
+/* Returns whether the client has not been shown some settings of the active file. */
+static bool is_hidden_from(const struct coordinator *c, const struct event *e, uint32_t feature)
+{
+    const struct blob *text = c->maps.map->text;
+    return (e->client_lacks & feature) != 0 && text != NULL &&
+           c->config.files->new_setting != NULL &&
+           c->config.files->new_setting(blob_bytes(text), feature) != NULL;
+}
+
 static void take_order(struct coordinator *c, const struct event *e, const struct msg_map_order *m)
 {
     char why[DETAIL_BYTES_MAX];
@@ -152,10 +161,12 @@ static void take_order(struct coordinator *c, const struct event *e, const struc
         order_answer(c, e->from, m->request, ASSENT_CONFIG,
                      "the cluster has majority prefixes, which this version of the assent command "
                      "does not know and would convert back: upgrade it, and apply the file again");
-    } else if ((e->client_lacks & UNDERSTANDS_CALL_RIGHTS) != 0 && map->text != NULL &&
-               c->config.files->new_setting != NULL &&
-               c->config.files->new_setting(blob_bytes(map->text), UNDERSTANDS_CALL_RIGHTS) !=
-                   NULL) {
+    } else if ((e->client_lacks & UNDERSTANDS_STANDBYS) != 0 && map->candidates > 0 &&
+               !map_text_is_loss(blob_bytes(m->text))) {
+        order_answer(c, e->from, m->request, ASSENT_CONFIG,
+                     "this version of the assent command does not know the standbys of databases, "
+                     "and would remove them: upgrade it");
+    } else if (is_hidden_from(c, e, UNDERSTANDS_CALL_RIGHTS)) {
         order_answer(c, e->from, m->request, ASSENT_CONFIG,
                      "this version of the assent command would remove the rights call and no-call: "
                      "upgrade it");
@@ -185,6 +196,9 @@ void order_message(struct coordinator *c, const struct event *e)
 {
     const struct coordinator_files *files = c->config.files;
     struct msg_map_order m = e->msg->map_order;
+    if ((e->client_lacks & UNDERSTANDS_STANDBYS) != 0 &&
+        m.described == map_roles_changed_at(c->maps.map)) /* See lib/cluster/older.c. */
+        m.described = c->maps.map->described;
     if (m.text == NULL || (e->client_lacks & UNDERSTANDS_TARGETS) == 0 || files == NULL ||
         files->adapt == NULL || !files->admin(files->arg, e->client)) {
         take_order(c, e, &m);
@@ -217,7 +231,8 @@ static bool outdates(const struct coordinator *c, const struct map *m, struct by
     } needs[] = {{UNDERSTANDS_MAJORITY, &c->maps.lack_majority},
                  {UNDERSTANDS_HEALTH, &c->health.outdated},
                  {UNDERSTANDS_CALL_RIGHTS, &c->maps.lack_calls},
-                 {UNDERSTANDS_GROUPS, &c->maps.lack_groups}};
+                 {UNDERSTANDS_GROUPS, &c->maps.lack_groups},
+                 {UNDERSTANDS_STANDBYS, &c->maps.lack_standbys}};
     for (size_t i = 0; i < sizeof needs / sizeof needs[0] && files->new_setting != NULL; i++) {
         const char *setting = say_names(c, needs[i].lacking, names, sizeof names)
                                   ? files->new_setting(text, needs[i].feature)

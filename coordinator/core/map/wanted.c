@@ -383,6 +383,7 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     *evicts = false;
     *close = (struct node_set){0};
     struct map *m = calm ? NULL : change_of(c, true, close);
+    owners_plan(c, true, &m, close);
     if (m == NULL)
         m = rollbacks_plan_coordinators(c, close);
     if (m != NULL)
@@ -392,6 +393,8 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
         m = replicas_evict(c, close);
     if (m == NULL && !calm)
         m = replace_stuck_primaries(c, close);
+    if (m == NULL)
+        owners_plan(c, false, &m, close);
     *evicts = m != NULL;
     if (m != NULL)
         return m;
@@ -409,6 +412,7 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
     *close = (struct node_set){0};
     if (m->cause == MAP_AGAIN) /* It only records a restore. */
         return m;
+    owners_close_removed(c->maps.map, m, close);
     /* Nobody counts votes of coordinators that are not all there any more. */
     bool others = m->set.at == m->described;
     for (int i = 0; i < m->borns; i++)

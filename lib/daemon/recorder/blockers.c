@@ -109,7 +109,7 @@ bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const
     const struct cluster_node *self = cluster_node(cluster, r->self);
     if (self == NULL)
         return false;
-    const struct sql_key database = sql_key_of(self->name);
+    const struct sql_key database = sql_key_of(cluster_database_name(self));
     return cluster_granted(cluster, client, bytes_of_text(database.text), GRANT_WRITE);
 }
 

@@ -101,7 +101,7 @@ assent_status store_file_survey(const struct disk *disk, const struct store_path
 
 assent_status store_file_format(const char *where, uint32_t format, char *why, size_t why_size)
 {
-    if (format >= STORE_FORMAT && format <= STORE_FORMAT_NAMES)
+    if (format >= STORE_FORMAT && format <= STORE_FORMAT_STANDBYS)
         return ASSENT_OK;
     if (format < STORE_FORMAT)
         return store_file_refuse(
@@ -113,7 +113,7 @@ assent_status store_file_format(const char *where, uint32_t format, char *why, s
         ASSENT_FOREIGN, why, why_size,
         "the database in %s has format %lu, and this program reads up to %d: use the newer program "
         "that wrote it",
-        where, (unsigned long)format, STORE_FORMAT_NAMES);
+        where, (unsigned long)format, STORE_FORMAT_STANDBYS);
 }
 
 int store_file_format_get(struct sqlite3 *db, int *format)

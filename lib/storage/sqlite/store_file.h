@@ -21,6 +21,8 @@
 #define STORE_FORMAT_ROLLBACK 6
 /* The coordinator has stored the manifest of a vote, or a gap among those. */
 #define STORE_FORMAT_NAMES 7
+/* The node has stored a map in which a database has standbys. */
+#define STORE_FORMAT_STANDBYS 8
 
 struct store_paths {
     char dir[STORE_PATH_BYTES];

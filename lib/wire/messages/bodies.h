@@ -98,6 +98,8 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(ROLLED_BACK, members)                                                                        \
     X(READMIT, members)                                                                            \
     X(ACCEPT_LOSS, doubt_ask)                                                                      \
+    X(CANDIDATE, members)                                                                          \
+    X(NAME_BOUND, ping)                                                                            \
     X(CONTEXT, members)                                                                            \
     X(ACTIVITY, doubt_ask)                                                                         \
     X(NAME_ASK, doubt_ask)

@@ -78,6 +78,7 @@ static void begin(struct liaison *l, struct part *p)
 static void status(const struct liaison *l, struct writer *text)
 {
     int warnings = 0;
+    fitness_status(l, text);
     hold_status(l, text);
     fence_status(l, text, &warnings);
     witnesses_status(l, text, &warnings);

@@ -23,7 +23,8 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     for (int i = 0; i < d->participants.n; i++) {
         const char *name = l->host.node_name(l->host.arg, d->participants.id[i]);
         const char *joint = others.len == 0 ? " for " : ", ";
-        if (name == NULL || d->participants.id[i] == l->config.self)
+        if (name == NULL || map_owner(liaison_map(l), d->participants.id[i]) ==
+                                map_owner(liaison_map(l), l->config.self))
             continue;
         writer_raw(&others, joint, strlen(joint));
         writer_raw(&others, name, strlen(name));
@@ -42,18 +43,35 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     return s;
 }
 
+void diverged_write(const struct liaison *l, struct writer *w)
+{
+    writer_u32(w, l->divergences);
+    for (uint32_t i = 0; i < l->divergences; i++) {
+        const struct diverged *d = &l->diverged[i];
+        writer_raw(w, d->txid.b, TXID_BYTES);
+        writer_u8(w, (uint8_t)(d->outcome | (d->partial ? PARTIAL_BIT : 0)));
+        writer_u8(w, (uint8_t)d->fate);
+        participants_write(w, &d->participants);
+    }
+}
+
+static bool read_one(struct reader *r, struct diverged *d)
+{
+    reader_raw(r, d->txid.b, TXID_BYTES);
+    const uint8_t outcome = reader_u8(r);
+    d->outcome = outcome & ~PARTIAL_BIT;
+    d->partial = (outcome & PARTIAL_BIT) != 0;
+    d->fate = reader_u8(r);
+    participants_read(r, &d->participants);
+    r->bad |= d->fate > FATE_ROLLED_BACK;
+    return !r->bad;
+}
+
 static struct effect *note(struct liaison *l)
 {
     const struct txid id = record_id(NOTE_DIVERGED);
     struct writer w = {0};
-    writer_u32(&w, l->divergences);
-    for (uint32_t i = 0; i < l->divergences; i++) {
-        const struct diverged *d = &l->diverged[i];
-        writer_raw(&w, d->txid.b, TXID_BYTES);
-        writer_u8(&w, (uint8_t)(d->outcome | (d->partial ? PARTIAL_BIT : 0)));
-        writer_u8(&w, (uint8_t)d->fate);
-        participants_write(&w, &d->participants);
-    }
+    diverged_write(l, &w);
     return effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
 }
 
@@ -74,18 +92,29 @@ static void keep(struct liaison *l, const struct diverged *d)
 bool diverged_restore(struct liaison *l, struct bytes body)
 {
     struct reader r = reader_of(body);
-    for (uint32_t n = reader_u32(&r); n > 0 && !r.bad; n--) {
-        struct diverged d;
-        reader_raw(&r, d.txid.b, TXID_BYTES);
-        const uint8_t outcome = reader_u8(&r);
-        d.outcome = outcome & ~PARTIAL_BIT;
-        d.partial = (outcome & PARTIAL_BIT) != 0;
-        d.fate = reader_u8(&r);
-        participants_read(&r, &d.participants);
-        r.bad |= d.fate > FATE_ROLLED_BACK;
+    struct diverged d;
+    for (uint32_t n = reader_u32(&r); n > 0 && read_one(&r, &d); n--)
         keep(l, &d);
-    }
     return reader_done(&r);
+}
+
+/* Only the log of its first finder shows which members of a group are unharmed. */
+void diverged_merge(struct liaison *l, struct reader *r)
+{
+    struct diverged d;
+    bool changed = false;
+    for (uint32_t n = reader_u32(r); n > 0 && read_one(r, &d); n--) {
+        struct diverged *own = diverged_find(l, &d.txid);
+        changed |= is_owner(l) == (own == NULL);
+        d.fate = d.partial ? FATE_UNKNOWN : d.fate;
+        d.partial = false;
+        if (is_owner(l) && own == NULL)
+            keep(l, &d);
+        else if (!is_owner(l) && own != NULL)
+            drop(l, own);
+    }
+    if (changed)
+        note(l);
 }
 
 struct diverged *diverged_find(struct liaison *l, const struct txid *txid)

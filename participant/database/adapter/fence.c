@@ -1,7 +1,8 @@
 /* Restore points (docs/internals/points.md). One row of the journal has a number, the mark, which
  * only grows. A restore point's log position lies between two changes of it. A server with a lower
  * mark than it has confirmed has therefore been restored, and the participant does not write to it
- * until an operator says how to continue. All work on the mark is part of a survey. */
+ * until an operator says how to continue. All work on the mark is part of a survey. Each
+ * candidate writes a row of its own, and the greatest number among those is the mark. */
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -74,10 +75,10 @@ bool fence_discarded(const struct liaison *l, hlc_ts ts)
 /* ---- requests ---- */
 
 /* This is durable before the server changes, so that an interrupted RESUME can be repeated. */
-static void discard_history(struct liaison *l, hlc_ts from)
+void fence_discard(struct liaison *l, hlc_ts from, hlc_ts to)
 {
     l->fence.discarded_from = from;
-    l->fence.discarded_to = point_clock(l->host.core(l->host.arg)) + 1;
+    l->fence.discarded_to = to;
     diverged_forget(l);
     witnesses_forget(l);
     ids_blind(l, l->wall_ms);
@@ -99,7 +100,7 @@ void fence_asked(struct liaison *l, const struct point_request *request, struct 
         return;
     }
     if (request->step == POINT_RESUME)
-        discard_history(l, request->ts);
+        fence_discard(l, request->ts, point_clock(l->host.core(l->host.arg)) + 1);
     f->marker = request->token;
     f->request = *request;
     f->gtids.len = 0;
@@ -112,7 +113,7 @@ void fence_asked(struct liaison *l, const struct point_request *request, struct 
 bool fence_mended(struct liaison *l, const struct txid *txid, struct asker asker)
 {
     const struct txid id = id_of_warning(&l->fence);
-    if (!l->fence.up || !txid_equal(txid, &id))
+    if (!l->fence.up || !is_owner(l) || !txid_equal(txid, &id))
         return false;
     l->fence.inspected = 0;
     fence_asked(l, &(struct point_request){.step = POINT_PASS}, asker);
@@ -124,7 +125,7 @@ bool fence_mended(struct liaison *l, const struct txid *txid, struct asker asker
 void fence_ask(struct liaison *l, struct job *survey)
 {
     const struct fence *f = &l->fence;
-    if (f->mark == 0 && f->request.step == 0)
+    if (f->mark == 0 && f->request.step == 0 && l->ownership.peers == 0)
         return;
     survey->mark = xmalloc(sizeof *survey->mark);
     *survey->mark =
@@ -134,6 +135,11 @@ void fence_ask(struct liaison *l, struct job *survey)
                            .next = MAX(MAX(f->mark, f->request.mark) + 1, hlc_from_ms(l->wall_ms)),
                            .owner = sql_name_of(f->request.cluster, f->request.node, NULL),
                            .wanted = f->request.mark};
+    struct mark_rows *others = &survey->mark->others;
+    EACH_PEER (peer, l)
+        others->node[others->n++] = peer->report.node;
+    if (l->ownership.marker != 0 && ownership_peer(l, l->ownership.marker) == NULL)
+        others->node[others->n++] = l->ownership.marker;
     if (f->request.step == POINT_INSPECT)
         writer_raw(&survey->mark->position, f->gtids.data, f->gtids.len);
 }
@@ -181,9 +187,15 @@ void fence_surveyed(struct liaison *l, const struct job *survey)
 {
     const struct mark_work *work = survey->mark;
     if (work != NULL && survey->status == ASSENT_OK) {
-        if (work->behind && !l->fence.up)
+        if (work->behind && !l->fence.up && is_owner(l))
             l->host.warn(l->host.arg, "database.restored", sentence_of(l).text);
         l->fence.up = work->behind;
+    }
+    if (work != NULL && work->raised_by != 0 && work->known > l->fence.mark) {
+        l->ownership.marker = work->raised_by;
+        l->fence.mark = work->known;
+        ownership_note(l);
+        note(l);
     }
     if (work != NULL && work->step != 0)
         answer(l, survey);
@@ -192,6 +204,6 @@ void fence_surveyed(struct liaison *l, const struct job *survey)
 
 void fence_status(const struct liaison *l, struct writer *text, int *warnings)
 {
-    if (l->fence.up)
+    if (l->fence.up && is_owner(l))
         liaison_warning(text, warnings, "%s", sentence_of(l).text);
 }

@@ -213,7 +213,7 @@ static void linger(struct liaison *l, struct part *p)
 }
 
 /* D4 */
-static bool agrees(const struct piece *piece, enum fate fate)
+static bool agrees(const struct liaison *l, const struct piece *piece, enum fate fate)
 {
     const struct part *p = piece->part;
     const bool committed = p->outcome.kind == OUTCOME_COMMITTED;
@@ -225,7 +225,8 @@ static bool agrees(const struct piece *piece, enum fate fate)
         return false;
     if (p->held == NULL) /* It has not voted, and may never have been prepared. */
         return true;
-    return *piece->proof.text == '\0' && (!committed || p->restored || p->failures > 0);
+    return *piece->proof.text == '\0' &&
+           (!committed || p->restored || p->failures > 0 || ownership_has_passed(l, p));
 }
 
 void finish_piece(struct liaison *l, struct piece *piece)
@@ -233,9 +234,9 @@ void finish_piece(struct liaison *l, struct piece *piece)
     const struct job *job = piece->job;
     const enum fate fate = job == NULL || job->status != ASSENT_OK ? FATE_UNKNOWN : job->fate;
     const bool committed = fate == FATE_COMMITTED && job->kind != JOB_ROLLBACK;
-    const bool undone = !agrees(piece, fate) && !part_is_discarded(l, piece->part);
+    const bool undone = !agrees(l, piece, fate) && !part_is_discarded(l, piece->part);
     piece->prepared = false;
-    if (committed)
+    if (committed && is_owner(l))
         witnesses_add(l, piece);
     if (undone)
         diverged_add(l, piece, fate);
@@ -323,6 +324,23 @@ static bool may_be_lost(const struct liaison *l, const struct txid *txid)
             txid_ms(txid) + PREPARE_MS_MAX >= hlc_to_ms(f->discarded_from));
 }
 
+/* Another owner may have voted for it, and only the journal can show that its part is there. */
+static void confirm_inherited(struct liaison *l, const struct txid *txid, struct asker asker)
+{
+    if (l->successor.waits || survey_doubt(l) != NULL || *asker.id.hash == '\0' ||
+        l->surveyed == NULL || !l->surveyed->journaled)
+        liaison_answer(l, asker, ASSENT_PENDING, "another participant had this transaction");
+    else
+        ids_asked(l, txid, asker);
+}
+
+static bool may_be_inherited(const struct liaison *l, const struct txid *txid)
+{
+    return !ownership_covers(l, 0) ||
+           (l->ownership.term > FIRST_TERM &&
+            (l->successor.waits || txid_ms(txid) <= l->ownership.inherited_ms));
+}
+
 /* Clients ask only about transactions that have committed here, so one that is no part has
  * ended. */
 void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker)
@@ -337,6 +355,8 @@ void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker
     else if (diverged != NULL &&
              !(diverged->partial && has_id && (p == NULL || is_unharmed(p, &asker.id))))
         liaison_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);
+    else if (p == NULL && may_be_inherited(l, txid) && !may_be_lost(l, txid))
+        confirm_inherited(l, txid, asker);
     else if (p != NULL ? !part_is_discarded(l, p) : diverged == NULL && !may_be_lost(l, txid))
         liaison_answer(l, asker, ASSENT_OK, NULL);
     else if (has_id)

@@ -160,6 +160,8 @@ static const char *defect(const struct liaison *l)
         return BREAKER_SILENT;
     if (l->surveyed != NULL && l->surveyed->status != ASSENT_OK)
         return l->surveyed->detail;
+    if (!ownership_covers(l, 0))
+        return "the participant has no lease, so a standby may have taken over";
     const char *doubt = survey_doubt(l);
     if (MUTANT(SUCCESSOR_GRANTS_POINT))
         doubt = NULL;
@@ -225,6 +227,8 @@ static void admit(struct liaison *l, const struct point_request *request, struct
 static bool confirm(struct liaison *l, hlc_ts ts, struct asker asker)
 {
     const char *why = defect(l);
+    if (why == NULL && !ownership_covers(l, ts))
+        why = "the timestamp of the point is ahead of this participant's lease";
     if (why == NULL && !point_advance(core_of(l), ts, asker.from,
                                       hold_reply(asker, &(struct point_report){0}), &l->asked))
         why = "the timestamp of the point is too far ahead of this participant's clock";

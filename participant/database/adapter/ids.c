@@ -26,6 +26,7 @@ struct recall {
     struct asker asker;
     struct txid txid; /* The commit about which the client has asked, or zeros. */
     struct job *job;
+    bool incomplete; /* A predecessor's commit may have been prepared when it began. */
     struct timer timer;
     uint32_t awaited; /* It has a bit for each key that is being read from the log. */
 };
@@ -199,7 +200,8 @@ static void answer(struct liaison *l, const struct recall *r)
     else if (txid_valid(&r->txid))
         liaison_answer(l, r->asker, r->job->journaled && !absent ? ASSENT_OK : ASSENT_UNKNOWN,
                        NULL);
-    else if (absent && r->job->journaled && witnesses_are_due(l))
+    else if (absent && (r->incomplete || !ownership_covers(l, 0) ||
+                        (r->job->journaled && witnesses_are_due(l))))
         answer_evidence(l, r->asker, (struct sql_evidence){.state = SQL_ID_PENDING});
     else
         answer_evidence(l, r->asker, evidence);
@@ -237,6 +239,8 @@ static void recall_begin(struct liaison *l, struct recall how, bool journaled, u
 {
     struct recall *r = xmalloc(sizeof *r);
     *r = how;
+    r->incomplete = r->part == NULL && l->ownership.term > FIRST_TERM &&
+                    (l->successor.waits || survey_doubt(l) != NULL);
     r->timer = (struct timer){.kind = TIMER_RECALL, .owner = r};
     r->job = job_new(JOB_ADOPT, (struct sql_name){""});
     r->job->id = r->id;

@@ -55,9 +55,24 @@ struct id_page {
     uint32_t seen, expired;
 };
 
+/* What a SURVEY does with the sessions of another candidate (fitness.c). */
+struct session_work {
+    node_id node; /* With 0, it does nothing. */
+    bool ends;    /* It ends them. Otherwise it looks for one. */
+    bool found;   /* One is connected to the same database, as the same user. */
+};
+
+/* The other participants whose rows of the journal can have the mark. */
+struct mark_rows {
+    uint32_t n;
+    node_id node[SQL_STANDBYS_MAX + 1];
+};
+
 /* What a SURVEY does with the mark in the journal (fence.c). */
 struct mark_work {
-    uint64_t known;        /* The server has confirmed this mark, or it is 0. */
+    uint64_t known; /* The server has confirmed this mark, or it is 0. */
+    struct mark_rows others;
+    node_id raised_by;     /* The row of this one has raised `known`, or it is 0. */
     enum point_step step;  /* It is 0, or one of those from POINT_MARK on. */
     bool overrides;        /* The step may run although the server is behind. */
     uint64_t next;         /* MARK, PASS and RESUME write it. */
@@ -111,6 +126,7 @@ struct job {
     uint32_t witnesses; /* SURVEY */
     struct witness *witness;
     struct id_page page;
+    struct session_work sessions;
     struct mark_work *mark; /* SURVEY; it is NULL before the first restore point. */
     bool restamped;         /* RUN: its proof no longer follows from the timestamp of its record. */
     bool samples; /* SURVEY: it only lists lock waits, for participant/database/sampler.h. */

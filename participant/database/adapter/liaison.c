@@ -23,6 +23,8 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     effects_init(&l->breaker.deferred);
     l->successor.timer.kind = TIMER_SUCCESSOR;
     effects_init(&l->successor.deferred);
+    l->ownership.timer.kind = TIMER_REPORT;
+    l->ownership.term = config->standby ? 0 : FIRST_TERM;
     effects_init(&l->asked);
     effects_init(&l->lingering);
     timers_init(&l->timers);
@@ -51,6 +53,7 @@ void liaison_free(struct liaison *l)
     free(l->witnesses.witness);
     effects_free(&l->lingering);
     blob_unref(l->noted);
+    blob_unref(l->ownership.notes);
     free(l->diverged);
     free(l->intent);
     free(l);
@@ -70,6 +73,8 @@ bool liaison_restore(struct liaison *l, const struct record *record)
         return witnesses_restore(l, blob_bytes(record->body));
     if (record_id_number(&record->txid) == NOTE_FENCE)
         return fence_restore(l, blob_bytes(record->body));
+    if (record_id_number(&record->txid) == NOTE_OWNERSHIP)
+        return ownership_restore(l, blob_bytes(record->body));
     if (record_id_number(&record->txid) == NOTE_BLIND) {
         struct reader r = reader_of(blob_bytes(record->body));
         l->ids.blind_noted_ms = reader_u64(&r);
@@ -145,15 +150,17 @@ static bool on_read(struct liaison *l, const struct event *e)
 {
     struct ops ops;
     char why[DETAIL_BYTES_MAX];
+    const struct asker asker = {.from = e->from, .request = e->msg->read.request};
     const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
                      ops.n == 1 && is_own_read(l, ops.op);
     if (own && !l->confirmed)
         liaison_answer(
-            l, (struct asker){.from = e->from, .request = e->msg->read.request}, ASSENT_PENDING,
+            l, asker, ASSENT_PENDING,
             "this participant has not reached a majority of the coordinators since it started");
+    else if (own && !is_owner(l) && ops.op->kind != OP_MENDED)
+        liaison_answer(l, asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
     else if (own)
-        answer_read(l, ops.op, e->client->text,
-                    (struct asker){.from = e->from, .request = e->msg->read.request});
+        answer_read(l, ops.op, e->client->text, asker);
     ops_free(&ops);
     return own;
 }
@@ -167,11 +174,15 @@ static bool on_message(struct liaison *l, const struct event *e)
         else
             l->early_abort[l->early_aborts++ % EARLY_ABORTS] = e->msg->head.txid;
     }
-    if (e->msg->type == MSG_DOUBTS) {
+    if (e->msg->type == MSG_DOUBTS)
         successor_hears(l, e);
-        return true;
-    }
-    return e->msg->type == MSG_READ && on_read(l, e);
+    else if (e->msg->type == MSG_NAME_BOUND)
+        successor_bound(l, e);
+    else if (e->msg->type == MSG_CANDIDATE)
+        fitness_hears(l, e->msg);
+    else
+        return e->msg->type == MSG_READ && on_read(l, e);
+    return true;
 }
 
 static bool on_stored(struct liaison *l, const struct event *e)
@@ -270,6 +281,8 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         hold_expire(l, l->now_us);
     else if (timer->kind == TIMER_SUCCESSOR)
         successor_review(l);
+    else if (timer->kind == TIMER_REPORT)
+        fitness_report(l);
     else if (p->state == PART_QUEUED)
         turns_timer(l, p);
     else if (p->state == PART_AWAITING)
@@ -324,6 +337,8 @@ static void on_effect(struct liaison *l, struct effect *effect)
         finish_decided(l, p, effect);
     else
         TAILQ_INSERT_TAIL(l->effects, effect, link);
+    if (kind == RECORD_MAP_CHOSEN)
+        ownership_follow(l);
 }
 
 static void take_effects(struct liaison *l)
@@ -351,6 +366,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     l->effects = effects;
     TAILQ_CONCAT(&l->asked, effects, link);
     ids_start(l);
+    ownership_follow(l);
     take_effects(l);
     finish_restored(l);
     if (l->kind->start != NULL)

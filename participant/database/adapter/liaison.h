@@ -42,6 +42,7 @@ struct liaison_config {
     hlc_ts floor; /* the durable one */
     uint32_t txid_skew_ms;
     uint32_t connections; /* The number of transactions whose statements can run at a time. */
+    bool standby;         /* The cluster file has it as one. */
 };
 
 struct liaison *liaison_new(const struct liaison_config *config, const struct liaison_host *host);
@@ -54,6 +55,10 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
                    struct effects *effects);
 /* In place of the core's step. Jobs that are done are fetched with EVENT_TICK. */
 void liaison_step(struct liaison *l, const struct event *event, struct effects *effects);
+/* Offers the database to a standby, from the next EVENT_TICK on. The participant must then stop. */
+void liaison_stop(struct liaison *l);
+/* After liaison_stop(), returns whether a standby has taken over, or none is going to. */
+bool liaison_has_handed_over(const struct liaison *l);
 /* When it wants EVENT_TICK for itself, in microseconds. */
 uint64_t liaison_deadline(const struct liaison *l);
 /* The key in the journal of what was prepared at this timestamp: they sort as these do. */

@@ -56,8 +56,10 @@ struct piece *piece_named(struct liaison *l, const struct sql_name *name)
 static void part_add(struct liaison *l, struct part *p)
 {
     HASH_ADD(hh, l->parts, head.txid, sizeof p->head.txid, p);
-    for (struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++)
+    for (struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++) {
         HASH_ADD(hh, l->pieces, name.text[0], (unsigned)strlen(piece->name.text), piece);
+        l->named_ms = MAX(l->named_ms, txid_ms(&piece->id));
+    }
     if (p->job == NULL || p->job->status == ASSENT_OK)
         ids_hold(l, p);
     l->newest = p->prepare_ts > l->newest ? p->prepare_ts : l->newest;
@@ -217,6 +219,8 @@ static bool admit(struct liaison *l, struct part *p)
     if (txid_route(&p->head.txid) != 0 || p->held->record.kind != RECORD_PREPARED)
         return job_fail(job, ASSENT_MALFORMED,
                         "a database participant supports only two-phase commit");
+    if (!ownership_admits(l, p))
+        return false;
     if (l->fence.up || l->fence.request.step == POINT_RESUME)
         return job_fail(job, ASSENT_UNREACHABLE, JOB_FENCED);
     if (!successor_admits(l, job))

@@ -1,5 +1,5 @@
-/* Finishes what a removed participant has left prepared in this database (rule D10 in part.h). Its
- * log is gone, so the coordinators say which names have committed (coordinator/core/names.c).
+/* Finishes what a removed participant or a former owner has left prepared in this database (rule D10
+ * in part.h). The coordinators say which names have committed (coordinator/core/names.c).
  *
  *   one coordinator says COMMITTED   it is committed, unless the name has been used again
  *   a quorum says UNUSED             it is rolled back
@@ -44,6 +44,21 @@ void successor_inform(struct liaison *l, struct msg *vote)
     vote->manifest = blob_ref(p->manifest);
 }
 
+/* The log has every committed name above its watermark, unless the disk was restored. */
+void successor_bound(struct liaison *l, const struct event *e)
+{
+    uint64_t past_ms = participant_past_ms(l->host.core(l->host.arg));
+    if (!l->confirmed)
+        return;
+    if (MUTANT(NAMES_BOUND_TOO_LOW))
+        past_ms = 0;
+    struct msg *m = msg_new(MSG_NAME_BOUND, NULL);
+    m->ping.token = e->msg->ping.token;
+    m->ping.wall_ms =
+        MAX(MAX(l->named_ms, past_ms), l->rollback.to_ms + UINT64_C(2) * l->config.txid_skew_ms);
+    effect_send(l->effects, e->from, m);
+}
+
 /* ---- new transactions ---- */
 
 static void release(struct liaison *l)
@@ -52,12 +67,19 @@ static void release(struct liaison *l)
     TAILQ_CONCAT(&l->asked, &l->successor.deferred, link);
 }
 
-/* A participant that has a witness has committed before, and so has been through this. */
+/* A first owner that has a witness has committed before, and so has been through this. */
 void successor_start(struct liaison *l)
 {
-    l->successor.waits = l->witnesses.n == 0;
+    l->successor.waits = l->witnesses.n == 0 || l->ownership.term > FIRST_TERM;
     if (MUTANT(SUCCESSOR_VOTES_EARLY))
         l->successor.waits = false;
+}
+
+void successor_begin(struct liaison *l)
+{
+    l->successor.waits = true;
+    l->successor.late = l->successor.sent_late = false;
+    survey_hasten(l);
 }
 
 /* The coordinators confirm a new participant only when they no longer hear the old one. */
@@ -97,8 +119,8 @@ bool successor_defers(struct liaison *l, struct effect *prepare)
 {
     struct successor *s = &l->successor;
     const bool failed = l->surveyed != NULL && l->surveyed->status != ASSENT_OK;
-    if (!s->waits || l->fence.up || breaker_is_open(l) || (failed && l->surveyed_us == l->now_us) ||
-        l->now_us >= prepare->deadline_us)
+    if (!s->waits || !is_owner(l) || l->fence.up || breaker_is_open(l) ||
+        (failed && l->surveyed_us == l->now_us) || l->now_us >= prepare->deadline_us)
         return false;
     if (failed)
         survey_hasten(l);
@@ -127,6 +149,7 @@ bool successor_admits(const struct liaison *l, struct job *job)
 static void list(struct liaison *l, struct stray *s)
 {
     char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    const bool is_peer = ownership_peer(l, s->node) != NULL;
     if (txid_valid(&s->txid)) {
         snprintf(why, sizeof why,
                  "the coordinators have no outcome for its transaction %s: see 'assent indoubt'",
@@ -135,8 +158,11 @@ static void list(struct liaison *l, struct stray *s)
         stray_stays(l, s, why);
     } else {
         stray_list(l, s,
-                   "it belongs to a participant that is no longer in the cluster, and the "
-                   "coordinators cannot tell whether it has committed");
+                   is_peer
+                       ? "it belongs to a former owner, and the coordinators cannot tell whether "
+                         "it has committed. That participant finishes it if it returns"
+                       : "it belongs to a participant that is no longer in the cluster, and the "
+                         "coordinators cannot tell whether it has committed");
     }
 }
 
@@ -199,14 +225,6 @@ static void take_commit(struct liaison *l, struct stray *s, const struct manifes
     judge(l, s, sql_is_branch(&s->id) ? JOB_ADOPT : JOB_COMMIT);
 }
 
-static int count(const struct node_set *set)
-{
-    int n = 0;
-    for (size_t i = 0; i < sizeof set->bits / sizeof set->bits[0]; i++)
-        n += __builtin_popcountll(set->bits[i]);
-    return n;
-}
-
 void successor_hears(struct liaison *l, const struct event *e)
 {
     struct name_answer a;
@@ -226,7 +244,7 @@ void successor_hears(struct liaison *l, const struct event *e)
         a.quorum = 1;
     if (a.fate == NAME_COMMITTED)
         take_commit(l, s, &a.entry);
-    else if (a.fate == NAME_UNUSED && count(&s->unused_at) >= a.quorum)
+    else if (a.fate == NAME_UNUSED && node_set_count(&s->unused_at) >= a.quorum)
         judge(l, s, JOB_ROLLBACK);
 }
 

@@ -10,14 +10,18 @@
  *
  * A branch that is named for another participant is listed after its timeout. That participant may
  * share the server, so only the operator can know that nobody will finish it. If it has been
- * removed, successor.c takes over. */
+ * removed, or is a former owner of this database, successor.c takes over. A standby leaves all
+ * orphans to the owner, except those of its own that it can roll back. */
 #include "participant/database/adapter/part.h"
 
 #include <stdio.h>
 #include <sys/param.h>
 
-#define SURVEY_US  1000000u
-#define JOURNAL_MS 60000u /* rows that nobody needs stay so long, for people who look */
+#define SURVEY_US 1000000u
+/* Blocks that were open during a takeover go on preparing for a while. */
+#define TAKEOVER_US        2000000u
+#define TAKEOVER_SURVEY_US 100000u
+#define JOURNAL_MS         60000u /* rows that nobody needs stay so long, for people who look */
 
 struct stray *stray_find(struct liaison *l, const struct sql_name *name)
 {
@@ -95,7 +99,10 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
     bool forgotten = outcome == NULL && txid_ms(&s->id) < hlc_to_ms(l->floor);
     if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
         forgotten = false;
-    if (!committed && rollback_may_have_lost(&l->rollback, &s->id, l->config.txid_skew_ms)) {
+    const bool lost = rollback_may_have_lost(&l->rollback, &s->id, l->config.txid_skew_ms);
+    if ((committed || forgotten || lost) && !ownership_covers(l, 0)) {
+        s->state = STRAY_WAITING;
+    } else if (!committed && lost) {
         stray_list(l, s, "the participant's disk was restored, so it may have lost its vote");
     } else if (forgotten) {
         stray_list(l, s, "it is older than the retention time, so its outcome is not known");
@@ -116,7 +123,7 @@ static void report_finished(struct liaison *l, const struct stray *s)
     char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", s->name.text,
              s->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
-             : s->inherited ? "committed: a removed participant had voted for it in transaction "
+             : s->inherited ? "committed: a predecessor had voted for it in transaction "
                             : "committed again: the server has been restored to an earlier state",
              s->verdict == JOB_COMMIT && s->inherited ? txid_text(&s->txid, txid) : "");
     l->host.warn(l->host.arg, "database.stray_finished", sentence);
@@ -161,14 +168,17 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
 {
     const struct sql_name name = sql_name_of(l->config.cluster, node, id);
     const bool own = node == l->config.self;
-    const char *owner = l->host.node_name(l->host.arg, node);
+    const char *owner =
+        ownership_peer(l, node) != NULL ? NULL : l->host.node_name(l->host.arg, node);
     struct piece *piece = own ? piece_named(l, &name) : NULL;
     if (piece != NULL)
         piece->missed = 0;
-    if (own ? piece != NULL : !here || (owner != NULL && !sql_is_branch(id)))
+    if (own ? piece != NULL : !here || !is_owner(l) || (owner != NULL && !sql_is_branch(id)))
         return;
     const uint64_t wait_us =
-        sql_is_branch(id) ? sql_branch_timeout_ms(id, l->branch_timeout_ms) * UINT64_C(1000) : 0;
+        sql_is_branch(id) && !(own && map_fences_name(liaison_map(l), node, id))
+            ? sql_branch_timeout_ms(id, l->branch_timeout_ms) * UINT64_C(1000)
+            : 0;
     struct stray *s = stray_find(l, &name);
     if (s == NULL) {
         s = xmalloc(sizeof *s);
@@ -219,9 +229,11 @@ void survey_timer(struct liaison *l)
     }
     l->survey = job_new(JOB_SURVEY, sql_name_of(l->config.cluster, l->config.self, NULL));
     hlc_ts from = journal_needed_from(l);
-    if (from > l->swept)
+    if (from > l->swept && is_owner(l))
         l->survey->proof = liaison_journal_key(l, l->swept = from);
-    l->survey->page = ids_next_page(l);
+    if (is_owner(l))
+        l->survey->page = ids_next_page(l);
+    fitness_ask(l, l->survey);
     witnesses_ask(l, l->survey);
     fence_ask(l, l->survey);
     breaker_surveys(l);
@@ -268,7 +280,10 @@ static void take_survey(struct liaison *l)
     l->survey = NULL;
     l->surveyed_us = l->now_us;
     l->successor.late = l->successor.sent_late;
-    timer_set(&l->timers, &l->survey_timer, l->now_us + SURVEY_US);
+    const bool hurries =
+        l->ownership.began_us != 0 && l->now_us - l->ownership.began_us < TAKEOVER_US;
+    timer_set(&l->timers, &l->survey_timer, l->now_us + (hurries ? TAKEOVER_SURVEY_US : SURVEY_US));
+    fitness_surveyed(l, l->surveyed);
     fence_surveyed(l, l->surveyed);
     if (l->surveyed->status == ASSENT_OK && !l->fence.up)
         witnesses_checked(l, l->surveyed);
@@ -277,9 +292,11 @@ static void take_survey(struct liaison *l)
     if (l->surveyed->status != ASSENT_OK || l->fence.up)
         return;
     l->surveys++;
-    ids_swept(l, &l->surveyed->page);
+    if (l->surveyed->page.limit > 0)
+        ids_swept(l, &l->surveyed->page);
     for (struct piece *piece = l->pieces; piece != NULL; piece = piece->hh.next)
-        piece->missed += piece->part->state == PART_PREPARED;
+        piece->missed +=
+            piece->part->state == PART_PREPARED && !ownership_has_passed(l, piece->part);
     for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {
         node_id node;
         struct txid id;

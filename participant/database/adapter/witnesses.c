@@ -7,6 +7,7 @@
 #include "lib/system/utc.h"
 #include "participant/database/adapter/part.h"
 
+#define REPORTED    4u  /* So many of the latest witnesses go to the standbys. */
 #define CHECK_EVERY 10u /* So many surveys lie between two checks that only drop witnesses. */
 
 struct sentence {
@@ -92,6 +93,21 @@ static struct txid read_txid(struct reader *r)
     return txid_parse(text, &txid) ? txid : (struct txid){0};
 }
 
+static void write_from(const struct witnesses *all, uint64_t first, struct writer *w)
+{
+    writer_u64(w, all->lost_from_ms);
+    writer_u64(w, all->lost_to_ms);
+    write_txid(w, &all->lost);
+    for (const struct witness *one = all->witness; one != NULL && one < all->witness + all->n;
+         one++) {
+        if (one->confirmed < first)
+            continue;
+        writer_raw(w, one->proof.text, sizeof one->proof.text - 1);
+        write_txid(w, &one->txid);
+        writer_u64(w, one->key_ms);
+    }
+}
+
 bool witnesses_note(struct liaison *l)
 {
     struct witnesses *all = &l->witnesses;
@@ -99,14 +115,7 @@ bool witnesses_note(struct liaison *l)
     struct writer w = {0};
     if (!all->changed || all->storing)
         return false;
-    writer_u64(&w, all->lost_from_ms);
-    writer_u64(&w, all->lost_to_ms);
-    write_txid(&w, &all->lost);
-    for (uint32_t i = 0; i < all->n; i++) {
-        writer_raw(&w, all->witness[i].proof.text, sizeof all->witness[i].proof.text - 1);
-        write_txid(&w, &all->witness[i].txid);
-        writer_u64(&w, all->witness[i].key_ms);
-    }
+    write_from(all, 0, &w);
     effect_persist(&l->lingering, RECORD_DATABASE, &id, 0, writer_blob(&w));
     all->changed = false;
     all->storing = true;
@@ -120,23 +129,80 @@ void witnesses_noted(struct liaison *l)
     l->witnesses.stored_ms = l->witnesses.storing_ms;
 }
 
+static void read_loss(struct reader *r, struct witnesses *all)
+{
+    all->lost_from_ms = reader_u64(r);
+    all->lost_to_ms = reader_u64(r);
+    all->lost = read_txid(r);
+}
+
+static void read_witnesses(struct reader *r, struct witnesses *all)
+{
+    while (r->rest.len > 0 && !r->bad) {
+        struct witness w = {.confirmed = ++all->confirmations};
+        reader_raw(r, w.proof.text, sizeof w.proof.text - 1);
+        w.txid = read_txid(r);
+        w.key_ms = reader_u64(r);
+        r->bad |= strpbrk(w.proof.text, "'\\") != NULL; /* It becomes part of a statement. */
+        if (!r->bad && !MUTANT(SQL_WITNESS_FORGOTTEN))
+            append(all, &w);
+    }
+}
+
 bool witnesses_restore(struct liaison *l, struct bytes body)
 {
     struct witnesses *all = &l->witnesses;
     struct reader r = reader_of(body);
-    all->lost_from_ms = reader_u64(&r);
-    all->lost_to_ms = reader_u64(&r);
-    all->lost = read_txid(&r);
-    while (r.rest.len > 0 && !r.bad) {
-        struct witness w = {.confirmed = ++all->confirmations};
-        reader_raw(&r, w.proof.text, sizeof w.proof.text - 1);
-        w.txid = read_txid(&r);
-        w.key_ms = reader_u64(&r);
-        if (!MUTANT(SQL_WITNESS_FORGOTTEN))
-            append(all, &w);
-    }
+    read_loss(&r, all);
+    read_witnesses(&r, all);
     all->stored_ms = all->storing_ms = oldest_ms(all);
     return reader_done(&r);
+}
+
+/* ---- other candidates ---- */
+
+void witnesses_write_latest(const struct liaison *l, struct writer *w)
+{
+    const struct witnesses *all = &l->witnesses;
+    write_from(all, all->n <= REPORTED ? 0 : all->confirmations + 1 - REPORTED, w);
+}
+
+static bool loss_covers(const struct witnesses *a, const struct witnesses *b)
+{
+    return b->lost_to_ms == 0 ||
+           (a->lost_to_ms >= b->lost_to_ms && a->lost_from_ms <= b->lost_from_ms);
+}
+
+static void widen_loss(struct witnesses *all, uint64_t from_ms, uint64_t to_ms, struct txid lost)
+{
+    all->lost_from_ms = all->lost_to_ms == 0 ? from_ms : MIN(from_ms, all->lost_from_ms);
+    all->lost_to_ms = MAX(all->lost_to_ms, to_ms);
+    all->lost = lost;
+    all->changed = true;
+}
+
+void witnesses_merge(struct liaison *l, struct reader *r)
+{
+    struct witnesses *all = &l->witnesses, theirs = {0};
+    read_loss(r, &theirs);
+    if (r->bad)
+        return;
+    if (!is_owner(l)) {
+        all->changed |= all->lost_to_ms != 0;
+        all->lost_to_ms = loss_covers(&theirs, all) ? 0 : all->lost_to_ms;
+        return;
+    }
+    if (!loss_covers(all, &theirs))
+        widen_loss(all, theirs.lost_from_ms, theirs.lost_to_ms, theirs.lost);
+    if (r->rest.len > 0)
+        all->checked = all->checking = 0;
+    read_witnesses(r, all);
+}
+
+void witnesses_pass_on(struct liaison *l)
+{
+    l->witnesses.n = 0;
+    l->witnesses.changed = true;
 }
 
 /* ---- checks ---- */
@@ -164,12 +230,16 @@ static void add_loss(struct liaison *l, const struct witness *w, size_t prefix_l
     char digits[13] = "";
     if (strlen(w->survivor.text) > prefix_len)
         snprintf(digits, sizeof digits, "%.12s", w->survivor.text + prefix_len);
-    const uint64_t from_ms = strtoull(digits, NULL, 16);
-    all->lost_from_ms = all->lost_to_ms == 0 ? from_ms : MIN(from_ms, all->lost_from_ms);
-    all->lost_to_ms = l->wall_ms;
-    all->lost = w->txid;
+    widen_loss(all, strtoull(digits, NULL, 16), l->wall_ms, w->txid);
     if (!MUTANT(SQL_LOST_ID_IS_ABSENT))
         ids_blind(l, l->wall_ms);
+}
+
+/* A predecessor may have deleted the row since its last report, but then also all earlier ones. */
+static bool may_be_swept(const struct witness *w, const struct sql_name *own)
+{
+    return proof_is_in_journal(&w->proof) && *w->survivor.text == '\0' &&
+           strncmp(w->proof.text, own->text, strlen(own->text)) != 0;
 }
 
 void witnesses_checked(struct liaison *l, const struct job *survey)
@@ -183,7 +253,7 @@ void witnesses_checked(struct liaison *l, const struct job *survey)
             implied = MAX(implied, survey->witness[i].sent);
     for (uint32_t i = 0; i < survey->witnesses; i++) {
         const struct witness *w = &survey->witness[i];
-        if (w->fate == FATE_ROLLED_BACK) {
+        if (w->fate == FATE_ROLLED_BACK && !may_be_swept(w, &survey->name)) {
             add_loss(l, w, strlen(survey->name.text));
             lost = true;
         }

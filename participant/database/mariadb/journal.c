@@ -45,8 +45,8 @@ void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *
 {
     struct writer condition = {0};
     struct job aside = {0};
-    writer_format(&condition, "entry > '%s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
-                  survey->name.text, w->proof.text);
+    writer_format(&condition, "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
+                  (int)strlen(survey->name.text), w->proof.text, w->proof.text);
     MYSQL_RES *rows = read_committed(m, &aside, "entry", &condition);
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     if (rows != NULL)

@@ -15,6 +15,7 @@ int main(int argc, char **argv)
         .connect = maria_connect,
         .identify = maria_identify,
         .end_sessions = maria_end_sessions,
+        .visit_sessions = maria_visit_sessions,
         .take_slot = maria_take_slot,
         .inspect = maria_inspect,
         .mark = maria_mark,

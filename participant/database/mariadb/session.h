@@ -78,6 +78,7 @@ struct connection *maria_connect(const struct setup *setup, struct job *job);
 void maria_close(struct connection *c);
 void maria_identify(struct connection *c, struct job *job, struct identity *out);
 void maria_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job);
+void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job);
 void maria_take_slot(struct connection *c, uint32_t slot, struct job *job);
 void maria_inspect(struct connection *c, struct job *job, struct facts *out);
 bool maria_mark(struct connection *c, const char *token);

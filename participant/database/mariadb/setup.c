@@ -152,14 +152,44 @@ bool maria_mark(struct connection *c, const char *token)
 
 /* ---- slots ---- */
 
-/* A session is marked by a named lock: its number may be another's after the server's restart. */
+/* A session is marked by a named lock: its number may be another's after the server's restart.
+ * Returns a string with an expression and a comma for each slot, which the caller frees. */
+static struct writer sessions_of(const struct sql_name *participant, uint32_t first, uint32_t end)
+{
+    struct writer locks = {0};
+    for (uint32_t i = first; i < end; i++)
+        writer_format(&locks, "IS_USED_LOCK('%s%u'), ", participant->text, i);
+    writer_u8(&locks, 0);
+    return locks;
+}
+
+void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
+{
+    struct mariadb *m = maria_of(c);
+    struct writer locks = sessions_of(peer, 0, SERVER_SLOTS_MAX);
+    MYSQL_RES *rows = maria_query(m, job, "SELECT CONCAT_WS(',', %s0)", (const char *)locks.data);
+    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    char *ids = row == NULL ? NULL : row[0];
+    if (ids != NULL && !job->sessions.ends)
+        job->sessions.found =
+            maria_number(
+                maria_query(m, job,
+                            "SELECT count(*) FROM information_schema.PROCESSLIST WHERE ID IN (%s, "
+                            "CONNECTION_ID()) "
+                            "GROUP BY HEX(USER), HEX(DB) HAVING SUM(ID = CONNECTION_ID()) = 1",
+                            ids)) > 1;
+    else if (ids != NULL)
+        for (unsigned long long id; (id = strtoull(ids + (*ids == ','), &ids, 10)) != 0;)
+            maria_command(m, "KILL CONNECTION %llu", id);
+    mysql_free_result(rows);
+    writer_free(&locks);
+}
+
 void maria_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job)
 {
     struct mariadb *m = maria_of(c);
-    struct writer locks = {0};
-    for (uint32_t i = all ? 0 : slot; i < (all ? SERVER_SLOTS_MAX : slot + 1); i++)
-        writer_format(&locks, "IS_USED_LOCK('%s%u'), ", c->setup->participant.text, i);
-    writer_u8(&locks, 0);
+    struct writer locks =
+        sessions_of(&c->setup->participant, all ? 0 : slot, all ? SERVER_SLOTS_MAX : slot + 1);
     while (job->status == ASSENT_OK) {
         const unsigned long long id =
             maria_number(maria_query(m, job, "SELECT COALESCE(%s0)", (const char *)locks.data));

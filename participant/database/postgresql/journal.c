@@ -120,8 +120,8 @@ void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness 
         "THEN '' ELSE $1 END FROM CAST(split_part($1, '/', 1) AS xid8) x";
     char by_journal[QUERY_BYTES];
     snprintf(by_journal, sizeof by_journal,
-             "SELECT max(entry) FROM %s WHERE entry > '%s' AND entry <= $1",
-             pg->c.setup->journal.text, survey->name.text);
+             "SELECT max(entry) FROM %s WHERE entry > '%.*s' AND entry <= $1",
+             pg->c.setup->journal.text, (int)strlen(survey->name.text), w->proof.text);
     PGresult *found = pg_query_journal(
         pg, survey, proof_is_in_journal(&w->proof) ? by_journal : by_number, w->proof.text);
     if (found != NULL)

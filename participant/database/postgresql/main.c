@@ -15,6 +15,7 @@ int main(int argc, char **argv)
         .connect = pg_connect,
         .identify = pg_identify,
         .end_sessions = pg_end_sessions,
+        .visit_sessions = pg_visit_sessions,
         .take_slot = pg_take_slot,
         .inspect = pg_inspect,
         .mark = pg_mark,

@@ -25,6 +25,9 @@ static assent_status status_of(const PGresult *result, bool in_statement)
         if (strncmp(state, known[i].state, strlen(known[i].state)) == 0 &&
             (!raised || known[i].status == ASSENT_CONFLICT))
             return known[i].status;
+    if (strcmp(state, "55000") == 0 &&
+        strcmp(pg_field(result, PG_DIAG_SOURCE_FUNCTION), "LockGXact") == 0)
+        return ASSENT_CONFLICT; /* Another session is finishing the same prepared transaction. */
     const bool read_only = !in_statement && !raised && strcmp(state, "25006") == 0;
     return read_only || strcmp(pg_field(result, PG_DIAG_SEVERITY_NONLOCALIZED), "ERROR") != 0
                ? ASSENT_UNREACHABLE

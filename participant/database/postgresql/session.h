@@ -67,6 +67,7 @@ struct connection *pg_connect(const struct setup *setup, struct job *job);
 void pg_close(struct connection *c);
 void pg_identify(struct connection *c, struct job *job, struct identity *out);
 void pg_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job);
+void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job);
 void pg_take_slot(struct connection *c, uint32_t slot, struct job *job);
 void pg_inspect(struct connection *c, struct job *job, struct facts *out);
 bool pg_mark(struct connection *c, const char *token);

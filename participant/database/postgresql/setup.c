@@ -186,6 +186,11 @@ bool pg_mark(struct connection *c, const char *token)
 
 /* ---- slots ---- */
 
+#define SESSIONS                                                                                   \
+    "FROM pg_stat_activity WHERE starts_with(application_name, $1) AND usename = session_user "    \
+    "AND pid <> pg_backend_pid()"
+#define END_SESSIONS "SELECT pg_terminate_backend(pid) " SESSIONS
+
 static void name_slot(const struct connection *c, uint32_t slot, char out[ASSENT_BRANCH_TEXT])
 {
     snprintf(out, ASSENT_BRANCH_TEXT, "%.40s%04u", c->setup->participant.text, slot);
@@ -195,12 +200,19 @@ void pg_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *
 {
     char name[ASSENT_BRANCH_TEXT];
     name_slot(c, slot, name);
-    while (pg_rows(pg_of(c), job,
-                   "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-                   "WHERE starts_with(application_name, $1) AND usename = session_user "
-                   "AND pid <> pg_backend_pid()",
-                   all ? c->setup->participant.text : name) > 0)
+    while (pg_rows(pg_of(c), job, END_SESSIONS, all ? c->setup->participant.text : name) > 0)
         usleep(10000);
+}
+
+void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
+{
+    struct job aside = {0}; /* A server that forbids the function must not stop the survey. */
+    if (job->sessions.ends)
+        pg_rows(pg_of(c), &aside, END_SESSIONS, peer->text);
+    else
+        job->sessions.found =
+            pg_rows(pg_of(c), job, "SELECT " SESSIONS " AND datname = current_database()",
+                    peer->text) > 0;
 }
 
 void pg_take_slot(struct connection *c, uint32_t slot, struct job *job)

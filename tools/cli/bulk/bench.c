@@ -168,8 +168,8 @@ static const struct cluster_node *nth_of_dc(const struct cluster *cluster, int d
 {
     for (int i = 0; i < cluster->nodes; i++) {
         const struct cluster_node *node = &cluster->node[i];
-        bool fits =
-            database ? cluster_has_database(node) : own_placement(cluster, node->id) != NULL;
+        bool fits = database ? cluster_has_database(node) && !cluster_is_standby(node)
+                             : own_placement(cluster, node->id) != NULL;
         if (fits && node->datacenter == dc && round-- == 0)
             return node;
     }

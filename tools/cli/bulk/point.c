@@ -223,7 +223,7 @@ static int ask_all(assent *db, json_t *point, enum point_step step)
 static void name_others(const struct cluster *c, const json_t *point)
 {
     for (const struct cluster_node *node = c->node; node < c->node + c->nodes; node++)
-        if (node->database.dialect != SQL_NONE &&
+        if (node->database.dialect != SQL_NONE && !cluster_is_standby(node) &&
             json_object_get(json_object_get(point, "databases"), node->name) == NULL)
             command_fail(0, "point restore: %s is not part of the point, and keeps its later work",
                          node->name);

@@ -31,6 +31,7 @@ enum {
     OPTION_STATE_DIR,
     OPTION_DATABASE,
     OPTION_SERVICE,
+    OPTION_STANDBYS,
 };
 
 #define CLIENT_NAME  "app"
@@ -42,6 +43,7 @@ struct init_call {
     int64_t coordinators; /* 0: the default */
     int64_t participants_per_dc;
     int64_t base_port;
+    int64_t standbys;
     int databases;
     const char *database[PARTICIPANTS_MAX]; /* "[NAME=]URL" */
     bool is_service[PARTICIPANTS_MAX];
@@ -74,6 +76,9 @@ static const struct argp_option options[] = {
      "repeated, the participants are assigned to the datacenters in turn (default names: db1, db2, "
      "...)",
      0},
+    {"standbys", OPTION_STANDBYS, "N", 0,
+     "Give each database N standbys, NAME-2 and so on, in the following datacenters (default: 0)",
+     0},
     {"service", OPTION_SERVICE, "NAME=URL", 0,
      "Add a participant that calls the service at http://... or https://... It can be repeated", 0},
     {0},
@@ -93,6 +98,8 @@ static int option(struct command_call *call, int key, char *arg)
                               &own->participants_per_dc);
     case OPTION_BASE_PORT:
         return command_number("--base-port", arg, 1, 65535, &own->base_port);
+    case OPTION_STANDBYS:
+        return command_number("--standbys", arg, 0, SQL_STANDBYS_MAX, &own->standbys);
     case OPTION_STATE_DIR:
         own->state_dir = arg;
         return *arg != '\0'
@@ -168,6 +175,19 @@ static void plan_node(struct init_call *own, enum role role, int dc, int number,
     plan->nodes++;
 }
 
+static void plan_standbys(struct init_call *own, const struct cluster_node *first)
+{
+    for (int i = 1; i <= own->standbys && cluster_has_database(first); i++) {
+        struct cluster_node *node = &own->plan.node[own->plan.nodes];
+        char name[sizeof first->name];
+        memcpy(name, first->name, sizeof name);
+        plan_node(own, ROLE_PARTICIPANT, (first->datacenter + i) % own->plan.datacenters, 0, false);
+        NAME_COPY(node->name, "%.*s-%c", NAME_BYTES_MAX - 2, name, '1' + i);
+        node->database = first->database;
+        memcpy(node->database.standby_of, name, sizeof name);
+    }
+}
+
 static int plan_databases(struct init_call *own)
 {
     for (int i = 0; i < own->databases; i++) {
@@ -196,6 +216,7 @@ static int plan_databases(struct init_call *own)
                                       .connections = SQL_CONNECTIONS_DEFAULT,
                                       .branch_timeout_ms = SQL_BRANCH_MS_DEFAULT,
                                       .call_timeout_ms = SERVICE_CALL_MS_DEFAULT};
+        plan_standbys(own, node);
     }
     return 0;
 }
@@ -210,6 +231,8 @@ static int plan_nodes(struct init_call *own)
         return command_fail(EX_USAGE, "--coordinators: %d is even: give 1, or an odd number",
                             coordinators);
     int nodes = coordinators + dcs * per_dc + own->databases;
+    for (int i = 0; i < own->databases; i++)
+        nodes += own->is_service[i] ? 0 : (int)own->standbys;
     if (nodes > NODES_MAX)
         return command_fail(EX_USAGE, "init: %d nodes are too many: a cluster has at most %d",
                             nodes, NODES_MAX);
@@ -241,7 +264,7 @@ static struct placement *plan_placement(struct init_call *own, const char *prefi
 static void plan_placements(struct init_call *own)
 {
     struct cluster *plan = &own->plan;
-    int participants = plan->nodes - plan->coordinators - own->databases;
+    int participants = plan->datacenters * (int)own->participants_per_dc;
     int per_dc = (int)own->participants_per_dc;
     char prefix[NAME_BYTES_MAX + 16];
     plan->placement = xcalloc((size_t)participants + 1, sizeof *plan->placement);

@@ -5,6 +5,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/cluster/loss.h"
+#include "lib/protocol/sql/candidate.h"
 
 #define OUTCOME_ASK_MS 500u
 
@@ -22,7 +23,8 @@ int interference_report(assent *db, const assent_txid *id, assent_status status,
         command_fail(0,
                      "outcome: it was forced the other way somewhere: see 'assent indoubt TXID'");
     for (int i = 0; doubts.n == 1 && i < doubts.cluster->nodes; i++)
-        if (cluster_has_database(&doubts.cluster->node[i]) && doubts.node[i].why[0] != '\0')
+        if (cluster_has_database(&doubts.cluster->node[i]) && doubts.node[i].why[0] != '\0' &&
+            !map_is_standby(admin_view(db)->map, doubts.cluster->node[i].id))
             silent = true;
     for (int i = 0; doubts.n == 1 && i < doubts.txn->parts; i++) {
         const struct cluster_node *node = cluster_node(doubts.cluster, doubts.txn->part[i].node);
@@ -36,7 +38,7 @@ int interference_report(assent *db, const assent_txid *id, assent_status status,
             silent = true;
         if (applied == ASSENT_SQL_FAILED || applied == ASSENT_UNKNOWN)
             command_fail(0, "outcome: %s may not have this outcome: see 'assent status'",
-                         node->name);
+                         cluster_database_name(node));
     }
     admin_doubts_free(&doubts);
     if (status == ASSENT_OK && admin_view(db)->map->number > 1)

@@ -9,12 +9,13 @@ enum {
     OPTION_PREFIX,
     OPTION_DATABASE,
     OPTION_SERVICE,
+    OPTION_STANDBY_OF,
     OPTION_COORDINATOR
 };
 
 struct add_call {
     struct growth growth; /* It comes first, so that a plan can find the rest. */
-    const char *datacenters;
+    const char *datacenters, *standby_of;
     bool coordinator;
     struct cluster_database database;
 };
@@ -27,6 +28,10 @@ static const struct argp_option node_options[] = {
      "Make the participant a replica of this prefix; may be repeated", 0},
     {"database", OPTION_DATABASE, "URL", 0,
      "The participant commits in the database at postgresql://..., mariadb://... or mysql://...",
+     0},
+    {"standby-of", OPTION_STANDBY_OF, "DATABASE", 0,
+     "The participant takes over this database if its owner fails. It uses the same URL, unless "
+     "you give --database",
      0},
     {"service", OPTION_SERVICE, "URL", 0,
      "The participant calls the service at http://... or https://...", 0},
@@ -63,6 +68,9 @@ static int option(struct command_call *call, int key, char *arg)
     case OPTION_DATACENTER:
         own->datacenters = arg;
         return 0;
+    case OPTION_STANDBY_OF:
+        own->standby_of = arg;
+        return 0;
     case OPTION_ROLE:
         own->coordinator = strcmp(arg, "coordinator") == 0;
         return own->coordinator || strcmp(arg, "participant") == 0
@@ -83,7 +91,8 @@ static bool is_as_requested(const struct add_call *own, const struct cluster_nod
 {
     const struct cluster *c = own->growth.change.before;
     bool same = (node->role == ROLE_COORDINATOR) == own->coordinator &&
-                node->database.dialect == own->database.dialect &&
+                (own->standby_of != NULL ? strcmp(node->database.standby_of, own->standby_of) == 0
+                                         : node->database.dialect == own->database.dialect) &&
                 strcmp(c->datacenter[node->datacenter], datacenter) == 0;
     for (int i = 0; same && i < own->growth.prefixes; i++) {
         const struct placement *p = cluster_place(c, own->growth.prefix[i]);
@@ -148,11 +157,29 @@ static int datacenter_of(const struct change *c, const char *list, int index,
     return 0;
 }
 
+static int database_of(const struct add_call *own, struct cluster_database *out)
+{
+    const struct change *c = &own->growth.change;
+    *out = own->database;
+    if (own->standby_of == NULL)
+        return 0;
+    const struct cluster_node *first = cluster_node_named(c->before, own->standby_of);
+    if (first == NULL || !cluster_has_database(first) || cluster_is_standby(first))
+        return task_fail(c, EX_USAGE, "--standby-of: the cluster has no database named '%.80s'",
+                         own->standby_of);
+    if (out->url == NULL)
+        *out = (struct cluster_database){.dialect = first->database.dialect,
+                                         .url = first->database.url};
+    memcpy(out->standby_of, first->name, sizeof first->name);
+    return 0;
+}
+
 static int plan_nodes(const struct planning *p, struct growth *g)
 {
     struct add_call *own = (struct add_call *)g;
     const struct command_call *call = p->change->call;
-    int rc = 0;
+    struct cluster_database database;
+    int rc = database_of(own, &database);
     for (int i = 0; rc == 0 && i < call->words; i++) {
         char datacenter[NAME_BYTES_MAX + 2];
         struct target t;
@@ -163,7 +190,7 @@ static int plan_nodes(const struct planning *p, struct growth *g)
             continue;
         intake_add_machine(p->intake, t.name);
         rc = newcomers_add(p, &t, t.name, own->coordinator ? ROLE_COORDINATOR : ROLE_PARTICIPANT,
-                           datacenter, &own->database);
+                           datacenter, &database);
     }
     return rc == 0 ? check_odd(p) : rc;
 }
@@ -204,7 +231,8 @@ static int plan_datacenters(const struct planning *p, struct growth *g)
 static int run_node(struct command_call *call)
 {
     struct add_call *own = call->own;
-    const int kinds = own->coordinator + (own->growth.prefixes > 0) + (own->database.url != NULL);
+    const int kinds = own->coordinator + (own->growth.prefixes > 0) +
+                      (own->database.url != NULL || own->standby_of != NULL);
     if (own->datacenters != NULL && kinds <= 1)
         return growth_run(&own->growth, call, plan_nodes);
     growth_free(&own->growth);

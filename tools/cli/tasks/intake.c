@@ -75,22 +75,23 @@ static json_t *newcomer_json(const struct newcomer *n)
     char key[2 * NOISE_KEY_BYTES + 1], old_key[sizeof key];
     bytes_hex(bytes_of(n->old_key, sizeof n->old_key), old_key);
     bytes_hex(bytes_of(n->node.key[0], (size_t)n->node.keys * NOISE_KEY_BYTES), key);
-    return json_pack("{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s}", "id", n->node.id,
-                     "name", n->node.name, "coordinator", n->node.role == ROLE_COORDINATOR,
-                     "datacenter", n->datacenter, "host", n->node.host, "port", n->node.port,
-                     "replaces", n->replaces, "key", key, "dialect", (int)n->node.database.dialect,
-                     "url", n->node.database.url == NULL ? "" : n->node.database.url, "old_key",
-                     old_key);
+    return json_pack("{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s, s:s}", "id",
+                     n->node.id, "name", n->node.name, "coordinator",
+                     n->node.role == ROLE_COORDINATOR, "datacenter", n->datacenter, "host",
+                     n->node.host, "port", n->node.port, "replaces", n->replaces, "key", key,
+                     "dialect", (int)n->node.database.dialect, "url",
+                     n->node.database.url == NULL ? "" : n->node.database.url, "old_key", old_key,
+                     "standby_of", n->node.database.standby_of);
 }
 
 static bool read_newcomer(json_t *json, struct newcomer *n)
 {
-    const char *name, *datacenter, *host, *key, *url, *old_key;
+    const char *name, *datacenter, *host, *key, *url, *old_key, *standby_of = "";
     int id, coordinator, port, replaces, dialect;
-    if (json_unpack(json, "{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s}", "id", &id,
+    if (json_unpack(json, "{s:i, s:s, s:b, s:s, s:s, s:i, s:i, s:s, s:i, s:s, s:s, s?s}", "id", &id,
                     "name", &name, "coordinator", &coordinator, "datacenter", &datacenter, "host",
                     &host, "port", &port, "replaces", &replaces, "key", &key, "dialect", &dialect,
-                    "url", &url, "old_key", &old_key) != 0 ||
+                    "url", &url, "old_key", &old_key, "standby_of", &standby_of) != 0 ||
         !bytes_from_hex(old_key, n->old_key, sizeof n->old_key))
         return false;
     n->node = (struct cluster_node){.id = (node_id)id,
@@ -100,6 +101,7 @@ static bool read_newcomer(json_t *json, struct newcomer *n)
                                     .database = {.dialect = (enum sql_dialect)dialect, .url = url}};
     n->replaces = (node_id)replaces;
     snprintf(n->node.name, sizeof n->node.name, "%s", name);
+    snprintf(n->node.database.standby_of, sizeof n->node.database.standby_of, "%s", standby_of);
     snprintf(n->node.host, sizeof n->node.host, "%s", host);
     snprintf(n->datacenter, sizeof n->datacenter, "%s", datacenter);
     return *key == '\0' || bytes_from_hex(key, n->node.key[0], NOISE_KEY_BYTES);

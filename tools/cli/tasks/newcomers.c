@@ -2,6 +2,7 @@
 
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/service_url.h"
+#include "lib/protocol/sql/candidate.h"
 #include "tools/cli/cluster/history.h"
 
 int target_parse(const struct change *c, const char *word, bool needs_address, struct target *out)
@@ -227,6 +228,11 @@ static int check_replaceable(const struct planning *p, const struct cluster_node
             return task_fail(p->change, EX_USAGE, "%s is named twice", node->name);
     if (node->database.dialect == SQL_NONE || !change_heard(p->change, node->name))
         return 0;
+    if (map_candidate(p->map, node->id) != NULL)
+        return task_fail(p->change, EX_USAGE,
+                         "%s is running: stop it, so that it hands its database over if it is the "
+                         "owner, and run this command again",
+                         node->name);
     return task_fail(
         p->change, EX_USAGE,
         "%s is running, and would go on preparing transactions in its database or service. Stop "
@@ -336,7 +342,9 @@ static int add_entry(const struct change *c, struct cluster *draft, const struct
     if (old == NULL) {
         entry.added = entry.role == ROLE_COORDINATOR && c->before->nodes > 0;
         if (entry.database.connections == 0) {
-            entry.database.connections = SQL_CONNECTIONS_DEFAULT;
+            const struct cluster_node *first = draft_node(draft, entry.database.standby_of);
+            entry.database.connections =
+                first != NULL ? first->database.connections : SQL_CONNECTIONS_DEFAULT;
             entry.database.branch_timeout_ms = SQL_BRANCH_MS_DEFAULT;
             entry.database.call_timeout_ms = SERVICE_CALL_MS_DEFAULT;
         }
@@ -376,7 +384,8 @@ void newcomers_note(struct change *c, const struct intake *in)
                         "the new %s does not finish transactions that the old one left prepared: "
                         "check 'assent status' afterward",
                         n->node.name);
-        else if (!cluster_holds_keys(cluster_node(c->before, n->replaces)))
+        else if (!cluster_holds_keys(cluster_node(c->before, n->replaces)) &&
+                 (c->db == NULL || !map_is_standby(admin_view(c->db)->map, n->replaces)))
             change_note(c, false,
                         "the new %s finishes the transactions that the old one left prepared",
                         n->node.name);

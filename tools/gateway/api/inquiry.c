@@ -74,8 +74,9 @@ static bool plan_includes(const struct inquiry *q, const struct cluster_node *no
         const char *name = s->kind == STEP_CALL ? s->service : s->statement.database;
         node_id at;
         struct txid id;
-        if (branch_of(q, s, &at, &id) ? at == node->id
-                                      : name != NULL && strcmp(name, node->name) == 0)
+        if (branch_of(q, s, &at, &id))
+            name = view_database_name(admin_view(q->gateway->db), at);
+        if (name != NULL && strcmp(name, node->name) == 0)
             return true;
     }
     return false;
@@ -262,7 +263,8 @@ static void ask_participants(struct inquiry *q)
 {
     const struct cluster *c = cluster_of(q);
     for (const struct cluster_node *node = c->node; node < c->node + c->nodes; node++) {
-        if (node->database.dialect == SQL_NONE || (q->plan->steps > 0 && !plan_includes(q, node)))
+        if (node->database.dialect == SQL_NONE || cluster_is_standby(node) ||
+            (q->plan->steps > 0 && !plan_includes(q, node)))
             continue;
         struct question *asked = xmalloc(sizeof *asked);
         *asked = (struct question){q, node->id};

@@ -1,6 +1,7 @@
 #include "tools/gateway/api/liveness.h"
 
 #include "clients/c/admin.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/system/clock.h"
 #include "tools/status/cluster_state.h"
 
@@ -10,22 +11,24 @@
 #define VALID_US 5000000u
 /* A restart takes less than this. Until then, the refusal is a 503, which clients repeat. */
 #define RESTART_US 3000000u
-/* A participant that has failed gets less time, so that requests do not pile up. */
+/* A participant that has failed gets less time, so that requests do not pile up. So does one that
+ * a standby would replace after so long a silence. */
 #define ASK_MS       5000u
 #define ASK_AGAIN_MS 500u
+#define ASK_OWNER_MS (CANDIDATE_SILENT_US / 1000)
 
 struct probe {
     struct liveness *all;
     node_id node;
     bool asking, works, failed;
     uint64_t worked_us;
-    struct writer waiting; /* It has pointers to the requests that wait for the answer. */
+    struct refusal *refusal; /* It is set while the map is being asked for after a failure. */
+    struct writer waiting;   /* It has pointers to the requests that wait for the answer. */
 };
 
 struct liveness {
     struct gateway *gateway;
     void (*proceed)(struct request *r);
-    bool learning; /* It is asking for the map. */
     struct probe probe[NODES_MAX + 1];
 };
 
@@ -43,62 +46,80 @@ void liveness_free(struct liveness *all)
     free(all);
 }
 
+/* Returns the participant that has this one's database by now. */
+static node_id successor_of(const struct probe *p)
+{
+    const struct view *v = p->all->gateway->db == NULL ? NULL : admin_view(p->all->gateway->db);
+    const char *name = view_database_name(v, p->node);
+    const struct cluster_node *first = name == NULL ? NULL : cluster_node_named(v->cluster, name);
+    return first == NULL ? p->node : view_owner(v, first)->id;
+}
+
+static void answer_waiting(struct probe *p)
+{
+    struct writer waiting = p->waiting;
+    const node_id successor = successor_of(p);
+    struct refusal *no = p->refusal;
+    p->waiting = (struct writer){0};
+    p->refusal = NULL;
+    p->asking = false;
+    for (size_t at = 0; at < waiting.len; at += sizeof(struct request *)) {
+        struct request *r = *(struct request **)(waiting.data + at);
+        if (successor != p->node)
+            liveness_require(r, successor, p->all->proceed);
+        else if (p->works)
+            p->all->proceed(r);
+        else
+            request_refuse(r, no);
+    }
+    writer_free(&waiting);
+    free(no);
+}
+
 static void on_map(struct node_answers answers, void *arg)
 {
-    ((struct liveness *)arg)->learning = false;
     admin_answers_free(&answers);
+    answer_waiting(arg);
 }
 
-/* The participant may have been replaced. */
-static void learn_map(struct liveness *all)
-{
-    if (all->learning)
-        return;
-    all->learning = true;
-    admin_map_uv(all->gateway->db, ASK_AGAIN_MS, on_map, all);
-}
-
-static void judge(struct probe *p, struct node_answers *answers, struct refusal *no)
+static void judge(struct probe *p, struct node_answers *answers)
 {
     struct cluster_state *state =
         cluster_state_read(admin_view(p->all->gateway->db), answers->node, answers->n);
     const struct node_state *node = cluster_state_node(state, p->node);
+    const bool stands_by = node->has.database_owner && node->database_owner == 0;
     const uint64_t now_us = clock_now_us();
     answers->node = NULL;
-    p->works = node->answered && node->database_up != 0;
+    p->works = node->answered && node->database_up != 0 && !stands_by;
     p->failed = !p->works;
     p->worked_us = p->works ? now_us : p->worked_us;
-    if (p->failed) {
-        refuse(no, now_us - p->worked_us < RESTART_US ? 503 : 424, "UNREACHABLE",
+    if (p->failed)
+        refuse(p->refusal, stands_by || now_us - p->worked_us < RESTART_US ? 503 : 424,
+               "UNREACHABLE",
                "the participant %s is not working, so no branch can be prepared in its database "
                "(%s); try again later, and see 'assent status'",
                node->id == 0 ? "for this name" : node->name,
-               node->answered ? "it cannot use the database" : node->why);
-        learn_map(p->all);
-    }
+               stands_by        ? "the owner is changing"
+               : node->answered ? "it cannot use the database"
+                                : node->why);
     cluster_state_free(state);
 }
 
 static void on_answer(struct node_answers answers, void *arg)
 {
     struct probe *p = arg;
-    struct writer waiting = p->waiting;
-    struct refusal no;
-    p->waiting = (struct writer){0};
-    p->asking = p->works = false;
-    if (p->all->gateway->db != NULL)
-        judge(p, &answers, &no);
+    assent *db = p->all->gateway->db;
+    p->works = false;
+    p->refusal = xmalloc(sizeof *p->refusal);
+    if (db != NULL)
+        judge(p, &answers);
     else
-        refuse_stopping(&no);
+        refuse_stopping(p->refusal);
     admin_answers_free(&answers);
-    for (size_t at = 0; at < waiting.len; at += sizeof(struct request *)) {
-        struct request *r = *(struct request **)(waiting.data + at);
-        if (p->works)
-            p->all->proceed(r);
-        else
-            request_refuse(r, &no);
-    }
-    writer_free(&waiting);
+    if (db != NULL && !p->works) /* Another participant may have taken its place. */
+        admin_map_uv(db, ASK_AGAIN_MS, on_map, p);
+    else
+        answer_waiting(p);
 }
 
 void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r))
@@ -111,8 +132,12 @@ void liveness_require(struct request *r, node_id participant, void (*proceed)(st
     p->all->proceed = proceed;
     if (!p->asking && (!known || age_us >= RENEW_US)) {
         p->asking = true;
+        const bool has_standbys = map_candidate(admin_view(db)->map, participant) != NULL;
         admin_ask_uv(db, &(struct nodes_question){.type = MSG_STATUS, .only = participant},
-                     p->failed ? ASK_AGAIN_MS : ASK_MS, on_answer, p);
+                     p->failed      ? ASK_AGAIN_MS
+                     : has_standbys ? ASK_OWNER_MS
+                                    : ASK_MS,
+                     on_answer, p);
     }
     if (known)
         proceed(r);

@@ -145,7 +145,7 @@ static void refuse_receipts(struct once *o, assent_status status, const char *wh
 
 static const char *database_name(const struct once *o, node_id id)
 {
-    const char *name = view_node_name(admin_view(o->db), id);
+    const char *name = view_database_name(admin_view(o->db), id);
     return name == NULL ? "a database" : name;
 }
 
@@ -250,9 +250,8 @@ static void on_database_answered(assent_status status, assent_list *list, const 
 static void ask_databases(struct once *o)
 {
     for (; o->asked < o->receipt.databases.n; o->asked++) {
-        const struct cluster_node *node =
-            cluster_node(admin_view(o->db)->cluster, o->receipt.databases.id[o->asked]);
-        if (node != NULL && admin_finished_uv(o->db, node->name, &o->version.txid, &o->inquiry.id,
+        const char *name = view_database_name(admin_view(o->db), o->receipt.databases.id[o->asked]);
+        if (name != NULL && admin_finished_uv(o->db, name, &o->version.txid, &o->inquiry.id,
                                               ask_ms(o), on_database_answered, o) == ASSENT_OK)
             return;
     }
@@ -339,7 +338,7 @@ static bool is_verdict(const struct once *o)
     case ASSENT_CONFLICT: /* that abort rolls a branch back */
         return o->plan.has_branch;
     case ASSENT_MAP_CHANGED:
-        return plan_is_outdated(&o->plan, admin_view(o->db)->cluster);
+        return plan_is_outdated(&o->plan, admin_view(o->db), true);
     case ASSENT_TIMED_OUT:
         return strstr(o->failed.why, SQL_TOO_SLOW) != NULL || o->failed.sqlstate[0] != '\0';
     case ASSENT_CHECK_FAILED:
@@ -385,6 +384,29 @@ static void retry_or_give_up(struct once *o, assent_status status, const char *w
         give_up(o, status, why);
 }
 
+static void on_rolled_back(assent_txn *t, assent_status status, const assent_commit_info *info,
+                           const char *why, void *arg)
+{
+    (void)status;
+    (void)info;
+    (void)why;
+    (void)arg;
+    assent_txn_free(t);
+}
+
+/* The other databases have not heard of a plan that is outdated, and would keep its locks until the
+ * branches time out. A transaction that cannot commit rolls them back at once. */
+static void roll_back_other_branches(struct once *o)
+{
+    assent_txn *t = assent_txn_new(o->db);
+    if (t == NULL || !plan_add_other_branches(&o->plan, admin_view(o->db), t) ||
+        assent_txn_combine(t, false) != ASSENT_OK ||
+        assent_check_exists(t, o->key.data, o->key.len) != ASSENT_OK ||
+        assent_check_absent(t, o->key.data, o->key.len) != ASSENT_OK ||
+        assent_commit_uv(t, 0, on_rolled_back, NULL) != ASSENT_OK)
+        assent_txn_free(t);
+}
+
 static void go_on(struct once *o)
 {
     const assent_status status = o->failed.status;
@@ -394,6 +416,8 @@ static void go_on(struct once *o)
         attempt(o);
     } else if (is_verdict(o) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
+        if (status == ASSENT_MAP_CHANGED)
+            roll_back_other_branches(o);
         if (memcmp(&o->failed.txid, &(assent_txid){0}, sizeof o->failed.txid) != 0)
             assent_txid_text(&o->failed.txid, o->receipt.txid);
         if (o->failed.sqlstate[0] != '\0')
@@ -497,7 +521,7 @@ static void attempt(struct once *o)
 {
     struct refusal no;
     assent_status status;
-    if (receipt_committed(&o->receipt) && plan_is_outdated(&o->plan, admin_view(o->db)->cluster)) {
+    if (receipt_committed(&o->receipt) && plan_is_outdated(&o->plan, admin_view(o->db), false)) {
         /* A refusal would not stop an earlier request with this id, but a stored abort does. */
         o->failed.status = ASSENT_MAP_CHANGED;
         snprintf(o->failed.why, sizeof o->failed.why,

@@ -3,6 +3,7 @@
 #include <assent/service.h>
 
 #include "clients/c/admin.h"
+#include "lib/protocol/sql/candidate.h"
 #include "tools/gateway/http/json_text.h"
 #include "tools/gateway/http/member.h"
 #include "tools/gateway/api/payloads.h"
@@ -278,15 +279,31 @@ bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no)
     return true;
 }
 
-bool plan_is_outdated(const struct plan *p, const struct cluster *c)
+static bool is_outdated(const struct step *s, const struct view *v, bool current)
 {
     node_id node;
     struct txid id;
+    return s->kind == STEP_BRANCH &&
+           sql_name_read(v->cluster->id, bytes_of_text(s->branch), &node, &id) &&
+           (cluster_node(v->cluster, node) == NULL || map_fences_name(v->map, node, &id) ||
+            (current && map_is_standby(v->map, node)));
+}
+
+bool plan_is_outdated(const struct plan *p, const struct view *v, bool current)
+{
     for (const struct step *s = p->step; s < p->step + p->steps; s++)
-        if (s->kind == STEP_BRANCH && sql_name_read(c->id, bytes_of_text(s->branch), &node, &id) &&
-            cluster_node(c, node) == NULL)
+        if (is_outdated(s, v, current))
             return true;
     return false;
+}
+
+bool plan_add_other_branches(const struct plan *p, const struct view *v, assent_txn *t)
+{
+    bool any = false;
+    for (const struct step *s = p->step; s < p->step + p->steps; s++)
+        if (s->kind == STEP_BRANCH && !is_outdated(s, v, true))
+            any |= assent_branch_add(t, s->branch) == ASSENT_OK;
+    return any;
 }
 
 bool step_writes(const struct step *s)

@@ -6,6 +6,7 @@
 #include "tools/common/receipt.h"
 #include "tools/gateway/api/span.h"
 #include "tools/gateway/api/statement.h"
+#include "lib/cluster/view.h"
 
 #define PLAN_STEPS_MAX 16384u
 
@@ -58,8 +59,11 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
 void plan_free(struct plan *p);
 /* Adds one operation for each step, in their order. */
 bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no);
-/* Returns whether a branch was named for a participant that this cluster no longer has. */
-bool plan_is_outdated(const struct plan *p, const struct cluster *c);
+/* Returns whether a branch was named for a participant that no longer has its database. `current`
+ * says that the view is no older than the plan's names. */
+bool plan_is_outdated(const struct plan *p, const struct view *v, bool current);
+/* Adds only the branches that are not outdated, and returns whether there were any. */
+bool plan_add_other_branches(const struct plan *p, const struct view *v, assent_txn *t);
 
 bool step_writes(const struct step *s);
 bool step_has_result(const struct step *s);

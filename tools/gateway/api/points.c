@@ -30,10 +30,10 @@ static void begun(assent_status status, assent_point *point, const char *why, vo
     }
     json_t *databases = json_object(), *timestamp = render_timestamp(assent_point_timestamp(point));
     for (size_t i = 0; admin_point_member(point, i, &m); i++)
-        json_object_set_new(databases, m.node->name,
+        json_object_set_new(databases, cluster_database_name(m.node),
                             json_pack("{s:o, s:s}", "begin",
                                       statements_of(m.node->database.dialect), "check",
-                                      assent_point_check(point, m.node->name)));
+                                      assent_point_check(point, cluster_database_name(m.node))));
     admin_point_export(point, &exported);
     char *handle = xmalloc(2 * exported.len + 1);
     bytes_hex(writer_view(&exported), handle);

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# Standbys take over from owners that die after their votes, stop, or stand still with open transactions.
+# shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/../gateway.sh"
+
+with_mysql
+servers_make
+leases=1 databases_cluster c --datacenters 1 --standbys 1
+for at in "${databases[@]}"; do "$at" 'CREATE TABLE item (id int PRIMARY KEY)'; done
+for node in "${nodes[@]}"; do
+    if [[ $node = *-* ]]; then start "$node"; else start "$node" ASSENT_CRASH_AT=before-database:COMMIT; fi
+done
+gateway_start
+for at in "${databases[@]}"; do ok "the standby of $at becomes ready" eventually stands_by "$at-2" || finish; done
+name_from_gateway() { curl -sf -X POST "$gateway_url/v1/branches/$1?within=5m" | jq -er .branch; }
+put() { curl -s -X PUT "$gateway_url/v1/txn/$1?timeout=${DEADLINE}s" --json "$(printf '%s\n' "${@:2}" | jq -Rn '{ops: [inputs | {op: "branch", name: .}]}')"; }
+
+committed=()
+for at in "${databases[@]}"; do
+    branch_prepare 'INSERT INTO item VALUES (1)' "$at" --within 5m
+    committed+=("$branch")
+    branch_prepare 'INSERT INTO item VALUES (2)' "$at" --within 5m
+done
+abandoned=$branch
+late=$(name_from_gateway ledger)
+like 'a transaction commits although its owners die' "$(put first "${committed[@]}")" '"status": ?"committed"'
+ok 'the standbys finish all that is prepared' eventually nothing_prepared
+for at in "${databases[@]}"; do
+    ok "the owner of $at has died" eventually dead "$at"
+    reap "$at"
+    is "$at has only the committed row" "$("$at" 'SELECT id FROM item')" 1
+    ok "$at commits statements again" "$ASSENT" txn --timeout "${DEADLINE}s" sql "$at" 'INSERT INTO item VALUES (2)'
+    branch_prepare 'INSERT INTO item VALUES (3)' "$at"
+    ok '... and branches' "$ASSENT" txn --timeout "${DEADLINE}s" branch "$branch"
+done
+like 'a repeated request gets the first answer' "$(put first "${committed[@]}")" '"status": ?"committed"'
+like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can'
+
+ledger "BEGIN; INSERT INTO item VALUES (4); PREPARE TRANSACTION '$late'"
+branch_prepare 'INSERT INTO item VALUES (4)' shop --within 5m
+like 'a block that was open during the takeover aborts' "$(put late "$late" "$branch")" '"aborted".*MAP_CHANGED'
+ok '... and frees both databases' eventually nothing_prepared
+like 'a point names the databases, not their owners' "$(curl -s -X POST "$gateway_url/v1/points?timeout=${DEADLINE}s" | jq -c '.databases | keys')" '"ledger","shop"]'
+fails 'the owner cannot be removed' 64 'ledger-2 owns the database ledger' "$ASSENT" node remove ledger-2 --yes
+
+for at in "${databases[@]}"; do start "$at"; done
+for at in "${databases[@]}"; do
+    ok "$at returns as a standby" eventually stands_by "$at"
+    ok '... which acknowledges its last commit' eventually node_says "$at" database_parts 0
+    ok '... without reporting a divergence' node_says "$at" database_diverged 0
+    ok 'its owner stops' stop "$at-2"
+    ok '... and hands the database back' eventually owns "$at"
+    start "$at-2"
+done
+
+# Each owner stands still inside a transaction that has written a row.
+declare -A sleep=([ledger]=pg_sleep [shop]=sleep [depot]=sleep)
+sleeps() {
+    if [ "$1" = ledger ]; then ledger 'SELECT query FROM pg_stat_activity'; else "$1" 'SHOW FULL PROCESSLIST'; fi | grep -q 'sleep(999)'
+}
+for at in "${databases[@]}"; do
+    eventually stands_by "$at-2"
+    "$ASSENT" txn --timeout 5m sql "$at" 'INSERT INTO item VALUES (5)' , sql "$at" "SELECT ${sleep[$at]}(999)" >/dev/null 2>&1 &
+    client=$! && children+=($!)
+    eventually sleeps "$at"
+    kill -STOP "${pid[$at]}"
+    kill -9 "$client" && wait "$client" 2>/dev/null
+done
+for at in "${databases[@]}"; do
+    ok "the standby frees the rows of a paused owner of $at" eventually "$ASSENT" txn sql "$at" 'INSERT INTO item VALUES (5)'
+    kill -CONT "${pid[$at]}"
+done
+for at in "${databases[@]}"; do ok "$at wakes up as a standby" eventually stands_by "$at"; done
+
+ledger_root 'CREATE DATABASE other OWNER app' postgres
+address=127.0.0.1:$(free_ports 1)
+"$ASSENT" node add "wrong=$address" --standby-of ledger --database "${LEDGER/bank/other}" --datacenter dc1 --yes \
+    --token-dir "$WORK/tokens" >"$WORK/add.out" 2>&1 &
+children+=($!)
+eventually test -s "$WORK/tokens/wrong.token"
+"$ASSENT" join "$address" "$(cat "$WORK/tokens/wrong.token")" "$WORK/wrong" >"$WORK/wrong.log" 2>&1 &
+children+=($!)
+ok 'a standby in another database cannot take over' eventually node_says wrong standby_obstacle '.*another server, database or user'
+finish
