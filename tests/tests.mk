@@ -94,7 +94,7 @@ $(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*
 
 REPLACEMENT_SIM := $(BUILD)/tests/sim/replacement/sim
 $(REPLACEMENT_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/replacement/*.c participant/database/adapter/*.c) \
-                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c)) \
+                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c)) \
                     $(call archives,$(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 

@@ -404,12 +404,15 @@ static bool may_be_missing(const struct coordinator *c, node_id node, const stru
 static enum name_fate fate_without_entry(struct coordinator *c, const struct event *e,
                                          const struct manifest_entry *name)
 {
-    if (!is_replaced(c, name->node))
+    /* A participant asks about a name of its own only when it will never vote for it, and has no
+     * vote outstanding. An accepted map may have the commit. */
+    const bool own = e->from.node == name->node;
+    if (own ? c->maps.accepted != NULL : !is_replaced(c, name->node))
         return NAME_OPEN;
     if (c->config.lease_ms == 0)
         return NAME_UNKNOWN;
     const uint64_t ms = txid_ms(&name->id);
-    if (!is_fenced(c, name->node, ms) || map_leaves_open(c->maps.map, name->node)) {
+    if (!own && (!is_fenced(c, name->node, ms) || map_leaves_open(c->maps.map, name->node))) {
         if (e->from.node != 0)
             node_set_add(&c->names.unfenced, name->node);
         if (e->from.node != 0 && ms <= c->wall_ms)

@@ -92,8 +92,10 @@ ASSENT_API const char *assent_txn_sqlstate(const assent_txn *t);
  * statements that the guide gives; the commit then decides the branch. A branch that no commit
  * includes within the node's branch-timeout is rolled back. */
 ASSENT_API assent_status assent_branch(assent_txn *t, const char *database, char *name);
-/* The same in two steps, which different processes may perform. assent_branch_name generates a name
- * without contacting any node, and assent_branch_add adds the branch with that name. */
+/* The same in two steps, which different processes may perform. assent_branch_name generates a
+ * name, and assent_branch_add adds the branch with it. A name needs no node, but belongs to the
+ * database's current owner. For its first name, a handle from assent_open() therefore waits up to a
+ * second for the cluster map. After a takeover, the commit fails with ASSENT_MAP_CHANGED. */
 ASSENT_API assent_status assent_branch_name(assent *db, const char *database, char *name);
 ASSENT_API assent_status assent_branch_add(assent_txn *t, const char *name);
 /* Like assent_branch_name, but the branch is rolled back if no commit includes it within timeout_ms

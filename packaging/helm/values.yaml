@@ -59,6 +59,9 @@ nodes:
 #     datacenter: dc1
 #     database: postgresql://app@postgres/bank
 #     existingSecret: ledger  # It is optional, and has the key `password`.
+#   ledger-2:
+#     datacenter: dc2
+#     standbyOf: ledger       # By default, it has the `database` and `existingSecret` of that participant.
 #   seats:
 #     datacenter: dc2
 #     service: https://seats/assent

@@ -222,12 +222,28 @@ groups:
           description: "The gateway's live page shows the slowest commits and the time spent in each phase."
 
       - alert: AssentDatabaseDown
-        expr: max by (job, node) (assent_database_up) == 0
+        expr: max by (job, node) (assent_database_up) == 0 unless on (job, node) assent_standby_ready
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} cannot use its database"
           description: "Run 'assent status' to see why."
+
+      - alert: AssentStandbyNotReady
+        expr: max by (job, database, node) (assent_standby_ready) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} could not take over the database {{ $labels.database }}"
+          description: "Run 'assent status' to see why."
+
+      - alert: AssentDatabaseOwnerDown
+        expr: max by (job, database, node) (assent_database_owner) and on (job, node) max by (job, node) (assent_node_up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} owns the database {{ $labels.database }}, is down, and no standby has taken over"
+          description: "Its prepared transactions keep their locks. Start it, or run 'assent node replace'."
 
       - alert: AssentDatabaseDiverged
         expr: max by (job, node) (assent_database_diverged_transactions) > 0

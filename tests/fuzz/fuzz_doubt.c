@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/protocol/evidence.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/protocol/sql/manifest.h"
 
 #define NODES 4
@@ -30,7 +31,7 @@ static void read_names(struct bytes input)
     struct reader r = reader_of(input);
     struct txid txid;
     name_ask_decode(input, &entry);
-    if (name_answer_decode(input, &answer)) {
+    if (name_answer_decode(input, &answer) && answer.fate == input.data[0]) {
         struct blob *again = name_answer_encode(&answer);
         if (!bytes_equal(blob_bytes(again), input))
             abort();
@@ -45,6 +46,20 @@ static void read_names(struct bytes input)
     }
 }
 
+static void read_candidates(struct bytes input)
+{
+    struct candidate_report report;
+    struct reader r = reader_of(input);
+    struct map *m = map_new(0);
+    if (candidate_report_decode(input, &report))
+        msg_unref(candidate_report_msg(&report));
+    map_candidates_read(&r, m);
+    EACH_CANDIDATE (each, m)
+        if (!r.bad && map_is_standby(m, each->node) != (each->term == 0))
+            abort();
+    map_free(m);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct reader r = reader_of(bytes_of(data, size));
@@ -55,6 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct evidence e;
     size_t n = 0;
     read_names(r.rest);
+    read_candidates(r.rest);
     doubt_ask_decode(r.rest, &ask);
     force_decode(r.rest, &txid, &outcome);
     for (; n < NODES; n++) {

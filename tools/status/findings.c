@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/base/version.h"
+#include "tools/status/databases.h"
 
 /* Older kernel headers lack these numbers. */
 #ifndef FUSE_SUPER_MAGIC
@@ -255,6 +256,23 @@ static void look_at_layout(json_t *all, const struct cluster *c)
                 c->datacenter[node->datacenter]);
 }
 
+static void look_at_standbys(const struct patient *p)
+{
+    struct database_state d;
+    if (!database_state_of(p->state, p->node->id, &d))
+        return;
+    if (d.standbys == 0 && p->cluster->lease_ms != 0)
+        findings_add(
+            p->all, false, "databases",
+            "if the participant %s fails, its prepared transactions keep their locks: add a "
+            "standby with 'assent node add NAME=ADDRESS --datacenter DC --standby-of %s'",
+            d.name, d.name);
+    for (int i = 0; i < d.standbys; i++)
+        if (d.standby[i].obstacle != NULL)
+            findings_add(p->all, true, "databases", "%s cannot take over the database %s: %s",
+                         d.standby[i].node->name, d.name, d.standby[i].obstacle);
+}
+
 void findings_of_nodes(json_t *all, const struct cluster_state *state,
                        const struct impairments *reported)
 {
@@ -263,6 +281,7 @@ void findings_of_nodes(json_t *all, const struct cluster_state *state,
     for (int i = 0; i < cluster->nodes; i++) {
         const struct patient p = {all,      cluster,           state,
                                   reported, &cluster->node[i], &state->node[i]};
+        look_at_standbys(&p);
         if (!p.own->answered || !look_at_version(&p))
             continue;
         look_at_disk(&p);

@@ -80,6 +80,7 @@
     X(service_parts)                                                                               \
     X(service_unconfirmed)                                                                         \
     X(storage_queued)                                                                              \
+    X(standby_ready)                                                                               \
     X(storage_stalled_ms)                                                                          \
     X(stored_rows)                                                                                 \
     X(syncs)                                                                                       \
@@ -101,6 +102,7 @@
     X(coordinator_addresses)                                                                       \
     X(first_placement)                                                                             \
     X(in_doubt_oldest)                                                                             \
+    X(standby_obstacle)                                                                            \
     X(version)
 
 /* Lines of the form "NAME.KEY NUMBER... TEXT", with the kind of key and the count of numbers. */

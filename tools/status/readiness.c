@@ -2,8 +2,10 @@
 
 #include "lib/cluster/write.h"
 #include "tools/status/change_state.h"
+#include "tools/status/databases.h"
 #include "tools/status/majority.h"
 #include "tools/status/status_masters.h"
+#include "lib/cluster/standbys.h"
 
 #define OBSTACLE(all, ...) json_array_append_new(all, json_sprintf(__VA_ARGS__))
 
@@ -71,6 +73,8 @@ static const char *fault_of(const struct cluster_state *state, const struct node
         return "has no lease";
     if (node->has.database_up && node->database_up == 0)
         return "cannot use its database";
+    if (node->has.standby_ready && node->standby_ready == 0)
+        return "cannot take over its database";
     return NULL;
 }
 
@@ -175,6 +179,18 @@ static void check_prefix(json_t *all, const struct cluster_state *state, int pla
                  needed, needed == 1 ? "" : "s", left);
 }
 
+static void check_database(json_t *all, const struct database_state *d,
+                           const struct node_set *stopping, const struct node_set *usable)
+{
+    bool affected = node_set_has(stopping, d->owner->id), left = node_set_has(usable, d->owner->id);
+    for (int i = 0; i < d->standbys; i++) {
+        affected |= node_set_has(stopping, d->standby[i].node->id);
+        left |= node_set_has(usable, d->standby[i].node->id);
+    }
+    if (affected && !left)
+        OBSTACLE(all, "no participant would be ready for the database %s", d->name);
+}
+
 json_t *readiness_to_stop(const struct cluster_state *state, const struct node_set *nodes)
 {
     const struct cluster *cluster = state->view->cluster;
@@ -183,7 +199,8 @@ json_t *readiness_to_stop(const struct cluster_state *state, const struct node_s
     int coordinators = 0;
     EACH_NODE (node, state) {
         const bool stops = node_set_has(nodes, node->id);
-        if (stops && cluster_node(cluster, node->id)->database.dialect != SQL_NONE)
+        const struct cluster_node *entry = cluster_node(cluster, node->id);
+        if (stops && entry->database.dialect != SQL_NONE && cluster_standbys(cluster, entry) == 0)
             OBSTACLE(all, "%s is the only participant for its database or service", node->name);
         if (stops || fault_of(state, node, nodes) != NULL)
             continue;
@@ -195,5 +212,9 @@ json_t *readiness_to_stop(const struct cluster_state *state, const struct node_s
                  cluster->coordinators / 2 + 1, coordinators);
     for (int p = 0; p < state->view->map->placements; p++)
         check_prefix(all, state, p, nodes, &usable);
+    struct database_state d;
+    EACH_NODE (node, state)
+        if (database_state_of(state, node->id, &d) && d.standbys > 0)
+            check_database(all, &d, nodes, &usable);
     return all;
 }

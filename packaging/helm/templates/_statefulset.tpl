@@ -1,5 +1,6 @@
 {{/* The StatefulSet of the datacenters or of one participant, with its external Service if it has an address. It takes
-     a dictionary of `root`, `name`, `component`, `values`, `address`, `ports`, and `places`, which has a name for each pod. */}}
+     a dictionary of `root`, `name`, `component`, `values`, `address`, `ports`, and `places`, which has a name for each pod.
+     A standby also has `apart`, the selector of the pods that should run elsewhere. */}}
 {{- define "assent.statefulSet" -}}
 {{- $root := .root }}
 {{- $own := list $root .component }}
@@ -36,6 +37,11 @@ spec:
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" $root.Values.zones.required }}
           labelSelector:
             matchLabels: {{- include "assent.selector" $own | nindent 14 }}
+      {{- else if .apart }}
+      topologySpreadConstraints:
+        {{- range list "kubernetes.io/hostname" $root.Values.zones.topologyKey | uniq }}
+        - {topologyKey: {{ quote . }}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ toJson $.apart }}}
+        {{- end }}
       {{- end }}
       containers:
         - name: assent

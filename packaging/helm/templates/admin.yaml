@@ -10,13 +10,21 @@
   {{- end }}
 {{- end }}
 {{- $participants := list }}
+{{- $standbys := list }}
 {{- range $participant, $_ := .Values.participants }}
   {{- if has $local (list "" .datacenter) }}
-    {{- $participants = append $participants (printf "%s=%s:7100 --datacenter %s --%s %s" $participant
+    {{- $first := get $.Values.participants (.standbyOf | default "") | default dict }}
+    {{- $line := printf "%s=%s:7100 --datacenter %s --%s %s" $participant
         (.address | default (printf "%s-%s-0.%s" $name $participant $domain)) .datacenter
-        (ternary "database" "service" (empty .service)) (.service | default .database | replace "$" "$$")) }}
+        (ternary "database" "service" (empty .service)) (coalesce .service .database $first.database | toString | replace "$" "$$") }}
+    {{- if .standbyOf }}
+      {{- $standbys = append $standbys (print $line " --standby-of " .standbyOf) }}
+    {{- else }}
+      {{- $participants = append $participants $line }}
+    {{- end }}
   {{- end }}
-{{- end -}}
+{{- end }}
+{{- $participants = concat $participants $standbys -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -26,6 +26,10 @@
   {{- if ne (empty .address) (empty $local) }}
     {{- fail (printf "participant %s must have an address if, and only if, localDatacenter is set" $name) }}
   {{- end }}
+  {{- $first := get $.Values.participants (.standbyOf | default "") | default dict }}
+  {{- if and .standbyOf (or (not $first.database) $first.standbyOf) }}
+    {{- fail (printf "participant %s is a standby of %s, which is not the first participant of a database" $name .standbyOf) }}
+  {{- end }}
   {{- if regexMatch "^[a-z]+://[^/@]*:[^/]*@|[?&]password=" (.database | default "") }}
     {{- fail (printf "the URL of participant %s contains a password: put it in existingSecret" $name) }}
   {{- end }}

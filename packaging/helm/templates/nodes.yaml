@@ -38,8 +38,30 @@ spec:
     "address" $address "ports" (list 7100 7101) "places" $places) }}
 {{- range $participant, $_ := .Values.participants }}
 {{- if has $local (list "" .datacenter) }}
+{{- $database := .standbyOf | default $participant }}
+{{- $first := get $.Values.participants $database | default dict }}
+{{- $peers := list }}
+{{- range $other, $_ := $.Values.participants }}
+  {{- if and (eq $database (.standbyOf | default $other)) (has $local (list "" .datacenter)) }}
+    {{- $peers = append $peers (print "participant-" $other) }}
+  {{- end }}
+{{- end }}
+{{- $together := dict "matchLabels" (dict "app.kubernetes.io/instance" $.Release.Name)
+    "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" $peers)) }}
+{{- if and (gt (len $peers) 1) (eq (first $peers) (print "participant-" $participant)) }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-{{ $database }}
+  labels: {{- include "assent.labels" (list $ (print "participant-" $database)) | nindent 4 }}
+spec:
+  minAvailable: 1
+  selector: {{ toJson $together }}
+{{- end }}
 ---
 {{ include "assent.statefulSet" (dict "root" $ "name" (print $name "-" $participant) "component" (print "participant-" $participant)
-    "values" (mergeOverwrite (deepCopy $.Values.nodes) .) "address" .address "ports" (list 7100) "places" (list $participant)) }}
+    "values" (mergeOverwrite (deepCopy $.Values.nodes) (pick $first "database" "existingSecret") .)
+    "apart" (and .standbyOf $together) "address" .address "ports" (list 7100) "places" (list $participant)) }}
 {{- end }}
 {{- end }}

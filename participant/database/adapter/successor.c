@@ -177,9 +177,18 @@ static bool quorum_has_answered(const struct liaison *l, const struct stray *s)
     return n > config->coordinators / 2;
 }
 
-void successor_seen(struct liaison *l, struct stray *s)
+void successor_ask(struct liaison *l, const struct stray *s)
 {
     const struct participant_config *config = participant_config_of(l->host.core(l->host.arg));
+    for (int i = 0; i < config->coordinators; i++) {
+        struct msg *m = msg_new(MSG_NAME_ASK, NULL);
+        m->doubt_ask.body = name_ask_encode(s->node, &s->id);
+        effect_send(l->effects, addr_node(config->coordinator[i]), m);
+    }
+}
+
+void successor_seen(struct liaison *l, struct stray *s)
+{
     if (!s->inherited) { /* It may have been listed while its participant was down. */
         free(s->why);
         s->why = NULL;
@@ -195,11 +204,7 @@ void successor_seen(struct liaison *l, struct stray *s)
         timer_set(&l->timers, &l->survey_timer, l->now_us + RECHECK_US);
     else if (s->verdict != JOB_RUN || l->surveys % LISTED_ASK_EVERY != 0)
         return;
-    for (int i = 0; i < config->coordinators; i++) {
-        struct msg *m = msg_new(MSG_NAME_ASK, NULL);
-        m->doubt_ask.body = name_ask_encode(s->node, &s->id);
-        effect_send(l->effects, addr_node(config->coordinator[i]), m);
-    }
+    successor_ask(l, s);
 }
 
 static void judge(struct liaison *l, struct stray *s, enum job_kind verdict)
@@ -225,10 +230,11 @@ static void take_commit(struct liaison *l, struct stray *s, const struct manifes
     judge(l, s, sql_is_branch(&s->id) ? JOB_ADOPT : JOB_COMMIT);
 }
 
+/* Without a lease, the name may be that of a later owner, which would miss its part. */
 void successor_hears(struct liaison *l, const struct event *e)
 {
     struct name_answer a;
-    if (e->msg->doubts.status != ASSENT_OK ||
+    if (e->msg->doubts.status != ASSENT_OK || !ownership_covers(l, 0) ||
         !name_answer_decode(blob_bytes(e->msg->doubts.body), &a))
         return;
     const struct sql_name name = sql_name_of(l->config.cluster, a.entry.node, &a.entry.id);

@@ -6,7 +6,7 @@
  *   the log has                 statements                   a program's branch
  *   a commit                    committed: it has come back  listed: the name may be used again
  *   an abort, or nothing        rolled back                  rolled back, after branch-timeout
- *   nothing, below the floor    listed                       listed
+ *   nothing, below the floor    listed, until the coordinators can tell (successor.c)
  *
  * A branch that is named for another participant is listed after its timeout. That participant may
  * share the server, so only the operator can know that nobody will finish it. If it has been
@@ -106,6 +106,8 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
         stray_list(l, s, "the participant's disk was restored, so it may have lost its vote");
     } else if (forgotten) {
         stray_list(l, s, "it is older than the retention time, so its outcome is not known");
+        s->inherited = true;
+        successor_ask(l, s);
     } else if (committed && sql_is_branch(&s->id)) {
         stray_list(l, s,
                    "a branch with this name was already committed, so either the server was "
@@ -123,7 +125,7 @@ static void report_finished(struct liaison *l, const struct stray *s)
     char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", s->name.text,
              s->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
-             : s->inherited ? "committed: a predecessor had voted for it in transaction "
+             : s->inherited             ? "committed: it belongs to transaction "
                             : "committed again: the server has been restored to an earlier state",
              s->verdict == JOB_COMMIT && s->inherited ? txid_text(&s->txid, txid) : "");
     l->host.warn(l->host.arg, "database.stray_finished", sentence);
@@ -198,7 +200,7 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
         s->state = STRAY_LOOKING;
         effect_lookup(l->effects, id);
     }
-    if (!own && owner == NULL && s->state != STRAY_JUDGED)
+    if ((own ? s->inherited : owner == NULL) && s->state != STRAY_JUDGED)
         successor_seen(l, s);
     s->survey = l->surveys;
 }

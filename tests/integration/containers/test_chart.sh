@@ -17,6 +17,9 @@ ok 'also for one of several datacenters' helm lint --strict packaging/helm "${se
 ok 'it accepts the values that a parent chart passes down' render --set enabled=true,global.team=bank
 all=$(render "${everything[@]}")
 like 'it has the optional objects' "$all" '^kind: '{CronJob,ServiceMonitor,PrometheusRule}'$' 'name: assent-'{ledger,seats}'$'
+like 'a standby is added after its database, and runs elsewhere' "$all" 'ledger=.*seats=.*ledger-2=.*/bank --standby-of ledger' \
+    'minAvailable: 1' 'hostname.*"participant-ledger","participant-ledger-2"'
+is "... with the database's password" "$(grep -c 'name: PGPASSWORD' <<<"$all")" 2
 is 'with all alerts' "$(grep -c -- '- alert:' <<<"$all")" "$(grep -c -- '- alert:' packaging/monitoring/alerts.yml)"
 like 'only the first datacenter creates the cluster' "$(render "${separate[@]}")" 'CREATE, value: ""' 'PLACES, value: "fra"'
 like "a MariaDB participant gets its client's variable" \
@@ -36,6 +39,7 @@ participants.ledger.datacenter=dc9 datacenters does not list
 participants.ledger.service=http://a /participants/ledger
 participants.ledger.database=postgresql://app:secret@db/bank contains a password
 participants.dc1-p.datacenter=dc1,participants.dc1-p.database=mysql://db/bank name of a datacenter
+participants.ledger-2.standbyOf=seats not the first participant of a database
 admin.mountBackups=true needs backup.existingClaim
 END
 finish

@@ -175,6 +175,23 @@ tests:
           - {labels: '{alertname="AssentDatabaseDiverged", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDatabaseWarning", node="bad"}', value: 1}
 
+  - name: standbys
+    interval: 1m
+    input_series:
+      - {series: 'assent_standby_ready{database="a", node="good"}', values: 1x17 0x2}
+      - {series: 'assent_standby_ready{database="a", node="bad"}', values: 0x20}
+      - {series: 'assent_database_up{node="bad"}', values: 0x20}
+      - {series: 'assent_database_owner{database="a", node="a"}', values: 1x20}
+      - {series: 'assent_database_owner{database="b", node="b"}', values: 1x20}
+      - {series: 'assent_node_up{node="a"}', values: 1x20}
+      - {series: 'assent_node_up{node="b"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, job, node) (ALERTS{alertstate="firing", alertname=~"Assent(Database|Standby).*"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentStandbyNotReady", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentDatabaseOwnerDown", node="b"}', value: 1}
+
   - name: services
     interval: 1m
     input_series:

@@ -11,8 +11,35 @@ static struct node_set databases_of(const struct file *file)
 {
     struct node_set databases = {0};
     node_set_add(&databases, SHOP);
-    node_set_add(&databases, file->owner);
+    for (int i = 0; i < SEATS && file->seat[i] != 0; i++)
+        node_set_add(&databases, file->seat[i]);
     return databases;
+}
+
+static int participants_of(const struct file *file)
+{
+    return 2 + (file->seat[1] != 0) + (file->seat[2] != 0);
+}
+
+struct cluster coordinator_file(const struct file *file, struct cluster_node entries[SEATS])
+{
+    struct cluster c = {.node = entries};
+    for (node_id id = FIRST_OWNER; id < NODES; id++) {
+        const uint8_t *seat = memchr(file->seat, id, SEATS);
+        if (seat == NULL)
+            continue;
+        entries[c.nodes++] =
+            (struct cluster_node){.id = id,
+                                  .name = {(char)('a' + (seat - file->seat))},
+                                  .database = {.dialect = SQL_POSTGRESQL,
+                                               .standby_of = {seat == file->seat ? '\0' : 'a'}}};
+    }
+    return c;
+}
+
+node_id coordinator_owner(const struct node *n)
+{
+    return map_owner(coordinator_map(n->coordinator), n->file.seat[0]);
 }
 
 static struct map *plan(void *arg, const struct client_name *by, const struct map *now,
@@ -22,12 +49,16 @@ static struct map *plan(void *arg, const struct client_name *by, const struct ma
     struct map *m = map_copy(now);
     struct file next;
     (void)by;
-    (void)why_size;
     *status = ASSENT_OK;
     *why = '\0';
     memcpy(&next, text.data, sizeof next);
     blob_unref(m->text);
     m->text = NULL;
+    struct cluster_node entries[2][SEATS];
+    const struct cluster before = coordinator_file(&n->file, entries[0]),
+                         after = coordinator_file(&next, entries[1]);
+    m->candidates = 0;
+    require(n->w, standbys_plan(&before, now, &after, m, why, why_size), "a file is refused");
     for (node_id id = 1; id <= COORDINATORS; id++)
         if (next.generation[id] != n->file.generation[id])
             map_bear(m, id, now->number + 1, 0);
@@ -42,16 +73,17 @@ static bool describe(void *arg, struct coordinator *c, const struct map *map, ch
     *why = '\0';
     memcpy(&n->file, map->text->data, sizeof n->file);
     coordinator_members(
-        c, &(struct coordinator_members){.self = n->file.generation[n->id] == n->generation,
-                                         .coordinators = COORDINATORS,
-                                         .coordinator = coordinators,
-                                         .participants = 2,
-                                         .participant = (node_id[]){SHOP, n->file.owner},
-                                         .databases = databases_of(&n->file),
-                                         .txid_skew_ms = SKEW_MS,
-                                         .clock_ahead_ms = 5000,
-                                         .retention_ms = RETENTION_MS,
-                                         .lease_ms = LEASE_MS});
+        c, &(struct coordinator_members){
+               .self = n->file.generation[n->id] == n->generation,
+               .coordinators = COORDINATORS,
+               .coordinator = coordinators,
+               .participants = participants_of(&n->file),
+               .participant = (node_id[]){SHOP, n->file.seat[0], n->file.seat[1], n->file.seat[2]},
+               .databases = databases_of(&n->file),
+               .txid_skew_ms = SKEW_MS,
+               .clock_ahead_ms = 5000,
+               .retention_ms = RETENTION_MS,
+               .lease_ms = LEASE_MS});
     return true;
 }
 
@@ -99,22 +131,22 @@ void coordinator_open(struct node *n, struct effects *effects)
                                                       .name = name,
                                                       .history = history,
                                                       .admin = admin};
-    n->coordinator = coordinator_new(
-        &(struct coordinator_config){.self = n->id,
-                                     .incarnation = n->incarnation,
-                                     .epoch = 1,
-                                     .coordinators = COORDINATORS,
-                                     .coordinator = {1, 2, 3},
-                                     .participants = 2,
-                                     .participant = (node_id[]){SHOP, n->file.owner},
-                                     .databases = databases_of(&n->file),
-                                     .retention_ms = RETENTION_MS,
-                                     .txid_skew_ms = SKEW_MS,
-                                     .clock_ahead_ms = 5000,
-                                     .lease_ms = LEASE_MS,
-                                     .joins = n->generation > 0,
-                                     .files = &n->coordinator_files,
-                                     .seed = prng_u64(&w->prng)});
+    n->coordinator = coordinator_new(&(struct coordinator_config){
+        .self = n->id,
+        .incarnation = n->incarnation,
+        .epoch = 1,
+        .coordinators = COORDINATORS,
+        .coordinator = {1, 2, 3},
+        .participants = participants_of(&n->file),
+        .participant = (node_id[]){SHOP, n->file.seat[0], n->file.seat[1], n->file.seat[2]},
+        .databases = databases_of(&n->file),
+        .retention_ms = RETENTION_MS,
+        .txid_skew_ms = SKEW_MS,
+        .clock_ahead_ms = 5000,
+        .lease_ms = LEASE_MS,
+        .joins = n->generation > 0,
+        .files = &n->coordinator_files,
+        .seed = prng_u64(&w->prng)});
     for (const struct record *r = n->log; r != NULL && r < n->log + n->records; r++) {
         if (r->kind >= RECORD_ACCEPT && r->kind <= RECORD_FINISHED)
             newest_ms = MAX(newest_ms, txid_ms(&r->txid));

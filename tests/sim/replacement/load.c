@@ -1,11 +1,9 @@
 /* The applications. They learn the owner from any coordinator, so their knowledge can be old. */
 #include <stdio.h>
+#include <sys/param.h>
 
-#include "lib/protocol/sql/point.h"
 #include "lib/wire/ops_codec.h"
 #include "tests/sim/replacement/world.h"
-
-#define PROBE_US 20000u
 
 static const uint8_t cluster[SQL_CLUSTER_BYTES];
 
@@ -30,7 +28,7 @@ static struct blob *statements(bool guarded)
 static struct blob *branch(const struct transfer *t)
 {
     struct sql_id id = {.body = "b0d1", .keep_ms = 100000};
-    snprintf(id.hash, sizeof id.hash, "%032x", (unsigned)t->ledger.number);
+    snprintf(id.hash, sizeof id.hash, "%032x", (unsigned)t->id);
     const struct sql_key key = sql_key_mark(sql_id_attach(sql_key_of("db"), &id),
                                             t->grouped && t->attempts == 1 ? SQL_MARK_GROUP : "");
     return ops_encode(&(struct op){.kind = OP_BRANCH,
@@ -55,7 +53,7 @@ static void submit(struct world *w, const struct action *a)
     t->txid[t->attempts] = txid;
     t->shop[t->attempts++] = share_of(w, SHOP, txid);
     if (!t->is_branch)
-        t->ledger = share_of(w, home->file.owner, txid);
+        t->ledger = share_of(w, coordinator_owner(home), txid);
     struct msg *m =
         msg_new(MSG_COMMIT, &(struct tx_head){.txid = txid,
                                               .home = {home->id, home->incarnation},
@@ -72,7 +70,10 @@ static void prepare(struct world *w, const struct action *a)
 {
     a->transfer->ledger.state = PREPARED;
     if (!fault(w, 6)) /* Otherwise the application dies. */
-        sim_after(w, sim_latency_us(w), (struct action){.run = submit, .transfer = a->transfer});
+        sim_after(w,
+                  w->standbys && fault(w, w->bounces ? 2 : 4) ? below(w, 3 * SECOND_US)
+                                                              : sim_latency_us(w),
+                  (struct action){.run = submit, .transfer = a->transfer});
 }
 
 void load_begin(struct world *w, const struct action *a)
@@ -85,46 +86,24 @@ void load_begin(struct world *w, const struct action *a)
     t->is_branch = below(w, 2) == 0;
     t->grouped = t->is_branch && below(w, 3) == 0;
     t->guarded = !t->is_branch && below(w, 2) == 0;
-    t->ledger = share_of(w, any_coordinator(w)->file.owner,
+    const struct node *informant = any_coordinator(w);
+    const struct transfer *earlier = &w->transfer[MAX(0, w->transfers - 2 - (int)below(w, 8))];
+    t->id = w->standbys && !w->released && fault(w, 6) ? earlier->id : w->transfers;
+    t->ledger = share_of(w,
+                         informant->running && !(w->standbys && fault(w, w->bounces ? 2 : 12))
+                             ? coordinator_owner(informant)
+                             : informant->file.seat[0],
                          sql_branch_id(wall_ms(w), 0, prng_u64(&w->prng)));
+    t->ledger.proofless = w->standbys && t->is_branch && fault(w, 4);
     sim_after(w, t->is_branch ? pause_us : 0,
               (struct action){.run = t->is_branch ? prepare : submit, .transfer = t});
-}
-
-/* Asks a new owner for a point, as often as a.number says. */
-void load_probe(struct world *w, const struct action *a)
-{
-    struct writer value = {0};
-    struct msg *m = msg_new(MSG_READ, NULL);
-    struct action again = *a;
-    point_request_write(&value, &(struct point_request){.step = POINT_PROBE, .limit_ms = 500});
-    m->read.ops = ops_encode(&(struct op){.kind = OP_POINT,
-                                          .key = bytes_of_text("database:db/"),
-                                          .value = writer_view(&value)},
-                             1);
-    writer_free(&value);
-    net_request(&w->node[a->from], m);
-    if (--again.number > 0)
-        sim_after(w, PROBE_US, again);
-}
-
-static bool would_hold(const struct msg_read_result *m)
-{
-    struct results results = {0};
-    struct point_report report;
-    const bool holds = m->status == ASSENT_OK &&
-                       results_decode(m->results, &results) == ASSENT_OK &&
-                       point_report_read(results.result->value, &report) && report.wait_us == 0;
-    results_free(&results);
-    return holds;
 }
 
 void load_hears(struct node *from, const struct msg *m)
 {
     struct world *w = from->w;
     if (m->type == MSG_READ_RESULT)
-        require(w, !would_hold(&m->read_result) || !server_owes(from, false),
-                "a point is granted while a committed part is prepared");
+        points_hear(from, &m->read_result);
     if (m->type != MSG_RESULT ||
         !(m->result.status != ASSENT_OK && !assent_maybe_committed(m->result.status)))
         return;

@@ -34,11 +34,18 @@ void net_send(struct node *from, struct addr to, struct msg *m)
         load_hears(from, m);
     else if (m->type == MSG_VOTE && fault(w, 25))
         net_cut(w, from->id, to.node, below(w, 3000000));
-    if (!link->up) {
+    for (struct transfer *t = w->transfer; m->type == MSG_DECIDE && t < w->transfer + w->transfers;
+         t++)
+        if (txid_equal(&t->txid[0], &m->head.txid) || txid_equal(&t->txid[1], &m->head.txid))
+            t->commit_ts |= m->decide.outcome.commit_ts;
+    /* Without standbys, the manifests are lost as if a released coordinator had passed them on. */
+    const bool released = w->released && from->id == FIRST_OWNER && w->upgraded_ms == 0;
+    if (!link->up || (released && w->standbys && m->type == MSG_NAME_BOUND) ||
+        (to.node == w->gone && w->node[to.node].paused)) {
         msg_unref(m);
         return;
     }
-    if (w->released && from->id == FIRST_OWNER) {
+    if (released) {
         blob_unref(m->manifest);
         m->manifest = NULL;
     }
@@ -82,7 +89,7 @@ void net_cut(struct world *w, node_id a, node_id b, uint64_t for_us)
 static bool admits(const struct node *n, const struct node *peer)
 {
     return is_coordinator(peer->id) ? n->file.generation[peer->id] == peer->generation
-                                    : peer->id == SHOP || peer->id == n->file.owner;
+                                    : file_has(&n->file, peer->id);
 }
 
 static void greet(struct node *n, const struct node *peer, enum event_kind kind)

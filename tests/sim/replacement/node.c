@@ -101,6 +101,7 @@ void node_start(struct node *n)
         return;
     effects_init(&effects);
     effects_init(&n->storage);
+    sim_trace(n, "starts");
     n->incarnation++;
     n->running = true;
     n->file = n->first_file;
@@ -115,6 +116,7 @@ void node_stop(struct node *n)
 {
     if (!n->running)
         return;
+    sim_trace(n, "stops");
     for (node_id peer = 1; peer < NODES; peer++)
         net_cut(n->w, n->id, peer, 0);
     n->running = n->paused = n->confirmed = false;

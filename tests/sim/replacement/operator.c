@@ -1,8 +1,7 @@
 /* The faults of a run, and an operator who replaces what is lost. */
 #include "tests/sim/replacement/world.h"
 
-#define SECOND_US UINT64_C(1000000)
-#define ORDER_US  400000u
+#define ORDER_US 400000u
 
 static void start(struct world *w, const struct action *a)
 {
@@ -11,7 +10,7 @@ static void start(struct world *w, const struct action *a)
         node_start(n);
 }
 
-static void restart(struct world *w, struct node *n, uint64_t after_us)
+void operator_restart(struct world *w, struct node *n, uint64_t after_us)
 {
     if (!n->running || n->paused)
         return;
@@ -20,13 +19,13 @@ static void restart(struct world *w, struct node *n, uint64_t after_us)
     sim_after(w, after_us, (struct action){.run = start, .from = n->id, .number = n->incarnation});
 }
 
-static void disturb(struct world *w, const struct action *a)
+void operator_disturb(struct world *w, const struct action *a)
 {
     (void)a;
     if (below(w, 2) == 0)
-        restart(w, &w->node[1 + below(w, NODES - 1)], below(w, 2 * SECOND_US));
+        operator_restart(w, &w->node[1 + below(w, FIRST_OWNER + 2)], below(w, 2 * SECOND_US));
     else
-        net_cut(w, (node_id)(1 + below(w, COORDINATORS)), (node_id)(1 + below(w, NODES - 1)),
+        net_cut(w, (node_id)(1 + below(w, COORDINATORS)), (node_id)(1 + below(w, FIRST_OWNER + 2)),
                 below(w, 3 * SECOND_US));
 }
 
@@ -34,10 +33,10 @@ static void restart_coordinators(struct world *w, const struct action *a)
 {
     (void)a;
     for (node_id id = 1; id <= COORDINATORS; id++)
-        restart(w, &w->node[id], below(w, SECOND_US));
+        operator_restart(w, &w->node[id], below(w, SECOND_US));
 }
 
-static void destroy(struct node *n)
+void operator_destroy(struct node *n)
 {
     node_erase(n);
     n->incarnation += 100;
@@ -46,24 +45,24 @@ static void destroy(struct node *n)
 /* The owner is paused, or dies with its disk. Coordinator a.from, if any, is lost too. */
 static void lose(struct world *w, const struct action *a)
 {
-    struct node *owner = &w->node[w->wanted.owner];
+    struct node *owner = &w->node[w->wanted.seat[0]];
     if (owner->running && (w->owner_returns || below(w, 6) == 0))
         owner->paused = true;
     else if (owner->running)
         node_erase(owner);
     else
-        destroy(owner);
+        operator_destroy(owner);
     if (a->from != 0)
-        destroy(&w->node[a->from]);
+        operator_destroy(&w->node[a->from]);
 }
 
-static void resume(struct world *w, const struct action *a)
+void operator_resume(struct world *w, const struct action *a)
 {
     w->node[a->from].paused = false;
 }
 
 /* A failover of the ledger brings commits back as prepared, and an application reuses a name. */
-static void meddle(struct world *w, node_id lost)
+void operator_meddle(struct world *w, node_id lost)
 {
     const bool fails_over = below(w, 4) == 0;
     for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++) {
@@ -71,13 +70,13 @@ static void meddle(struct world *w, node_id lost)
         if (s->node != lost || s->state != COMMITTED || w->node[lost].running)
             continue;
         s->returned = fails_over && below(w, 3) == 0;
-        s->reused = !s->returned && t->is_branch && below(w, 40) == 0;
+        s->reused = !s->returned && t->is_branch && !w->standbys && below(w, 40) == 0;
         s->number = s->reused ? ++w->numbers : s->number;
         s->state = s->returned || s->reused ? PREPARED : COMMITTED;
     }
 }
 
-static void order(struct world *w, const struct action *a)
+void operator_order(struct world *w, const struct action *a)
 {
     struct node *n = &w->node[1 + below(w, COORDINATORS)];
     int lacking = 0;
@@ -95,7 +94,7 @@ static void order(struct world *w, const struct action *a)
         sim_after(w, ORDER_US, *a);
 }
 
-static void join(struct world *w, struct node *n)
+void operator_join(struct world *w, struct node *n)
 {
     n->first_file = w->wanted;
     n->generation = is_coordinator(n->id) ? w->wanted.generation[n->id] : 0;
@@ -105,29 +104,29 @@ static void join(struct world *w, struct node *n)
 static void replace_coordinator(struct world *w, const struct action *a)
 {
     w->wanted.generation[a->from]++;
-    join(w, &w->node[a->from]);
-    sim_after(w, 0, (struct action){.run = order});
+    operator_join(w, &w->node[a->from]);
+    sim_after(w, 0, (struct action){.run = operator_order});
 }
 
 static void replace_owner(struct world *w, const struct action *a)
 {
-    const node_id lost = w->wanted.owner++;
+    const node_id lost = w->wanted.seat[0]++;
     (void)a;
-    meddle(w, lost);
-    join(w, &w->node[w->wanted.owner]);
+    operator_meddle(w, lost);
+    operator_join(w, &w->node[w->wanted.seat[0]]);
     /* The old owner may commit again between the successor's start and its own removal. */
     const bool returns = w->node[lost].paused && w->owner_returns;
     const uint64_t order_us = returns ? 6 * SECOND_US + below(w, SECOND_US) : 0;
-    sim_after(w, order_us, (struct action){.run = order});
+    sim_after(w, order_us, (struct action){.run = operator_order});
     sim_after(w, returns ? 0 : below(w, 4 * SECOND_US),
-              (struct action){.run = resume, .from = lost});
+              (struct action){.run = operator_resume, .from = lost});
     for (int i = 0; returns && i < 4; i++)
         sim_after(w, order_us - below(w, 8000), (struct action){.run = load_begin});
     sim_after(w, order_us,
-              (struct action){.run = load_probe, .from = w->wanted.owner, .number = 100});
+              (struct action){.run = points_probe, .from = w->wanted.seat[0], .number = 100});
 }
 
-static void burst(struct world *w, uint64_t from_us, uint64_t for_us, int transfers)
+void operator_burst(struct world *w, uint64_t from_us, uint64_t for_us, int transfers)
 {
     for (int i = 0; i < transfers; i++)
         sim_after(w, from_us + below(w, for_us), (struct action){.run = load_begin});
@@ -140,8 +139,8 @@ static uint64_t plan_loss(struct world *w, uint64_t at_us, bool first)
     const bool slow = below(w, 4) == 0;
     const uint64_t gap_us =
         slow ? RETENTION_MS * UINT64_C(1600) : SECOND_US + below(w, 2 * SECOND_US);
-    burst(w, at_us - SECOND_US, SECOND_US, 6);
-    burst(w, at_us - 15000, 15000, 6);
+    operator_burst(w, at_us - SECOND_US, SECOND_US, 6);
+    operator_burst(w, at_us - 15000, 15000, 6);
     sim_after(w, at_us, (struct action){.run = lose, .from = coordinator});
     if (coordinator != 0 && below(w, 3) != 0)
         sim_after(w, at_us + (below(w, 2) == 0 ? gap_us : below(w, gap_us)),
@@ -154,7 +153,7 @@ static uint64_t plan_loss(struct world *w, uint64_t at_us, bool first)
                   (struct action){.run = restart_coordinators});
     w->outlasted |= slow;
     sim_after(w, at_us + gap_us, (struct action){.run = replace_owner});
-    burst(w, at_us + gap_us, SECOND_US, 6);
+    operator_burst(w, at_us + gap_us, SECOND_US, 6);
     return at_us + gap_us;
 }
 
@@ -166,6 +165,7 @@ uint64_t operator_plan(struct world *w)
         at_us = plan_loss(w, at_us + SECOND_US / 4 + below(w, 2 * SECOND_US), false);
     at_us += 2 * SECOND_US;
     for (uint64_t i = below(w, 8); i > 0; i--)
-        sim_after(w, SECOND_US + below(w, at_us - SECOND_US), (struct action){.run = disturb});
+        sim_after(w, SECOND_US + below(w, at_us - SECOND_US),
+                  (struct action){.run = operator_disturb});
     return at_us;
 }

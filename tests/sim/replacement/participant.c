@@ -32,12 +32,13 @@ static bool granted_key(void *arg, const char *client, struct bytes key, bool wr
 
 static const char *name_of(void *arg, node_id node)
 {
-    return node == SHOP || node == ((struct node *)arg)->file.owner ? "db" : NULL;
+    return file_has(&((struct node *)arg)->file, node) ? "db" : NULL;
 }
 
 static void warn(void *arg, const char *event, const char *sentence)
 {
     struct world *w = ((struct node *)arg)->w;
+    sim_trace(arg, sentence);
     for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
         t->ledger.listed |= strcmp(event, "database.left_prepared") == 0 &&
                             strstr(sentence, t->ledger.name.text) != NULL &&
@@ -92,6 +93,9 @@ void participant_open(struct node *n, struct effects *effects)
     const struct resource resource = kv_resource_ops(n->resource);
     struct map *first = map_new(0);
     first->number = 1;
+    struct cluster_node entries[SEATS];
+    const struct cluster file = coordinator_file(&n->first_file, entries);
+    standbys_first(&file, first);
     n->core =
         participant_new(&(struct participant_config){.self = n->id,
                                                      .incarnation = n->incarnation,
@@ -111,8 +115,11 @@ void participant_open(struct node *n, struct effects *effects)
                         &resource);
     map_free(first);
     n->liaison = liaison_new(
-        &(struct liaison_config){
-            .self = n->id, .dialect = SQL_POSTGRESQL, .floor = floor, .txid_skew_ms = SKEW_MS},
+        &(struct liaison_config){.self = n->id,
+                                 .dialect = SQL_POSTGRESQL,
+                                 .floor = floor,
+                                 .txid_skew_ms = SKEW_MS,
+                                 .standby = n->id != SHOP && n->id != n->first_file.seat[0]},
         &(struct liaison_host){.arg = n,
                                .step = core_step,
                                .submit = server_submit,

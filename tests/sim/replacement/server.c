@@ -31,7 +31,8 @@ bool server_owes(const struct node *n, bool guarded)
 {
     for (const struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++) {
         const struct share *s = &t->ledger;
-        if (s->node < n->id && s->state == PREPARED && has_committed(t) && !s->reused &&
+        if ((n->w->standbys ? s->node != n->id && !s->returned : s->node < n->id) &&
+            s->state == PREPARED && has_committed(t) && !s->reused &&
             (!guarded || (t->guarded && !s->listed)))
             return true;
     }
@@ -40,6 +41,11 @@ bool server_owes(const struct node *n, bool guarded)
 
 static void survey(const struct node *n, struct job *job)
 {
+    struct node *peer = &n->w->node[job->sessions.node];
+    if (n->id == n->w->astray)
+        return;
+    job->sessions.found = peer->has_sessions && peer->id != n->w->astray;
+    peer->has_sessions &= !job->sessions.ends;
     for (uint32_t i = 0; i < job->witnesses; i++)
         witness_found(&job->witness[i], job->witness[i].proof.text);
     for (struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++)
@@ -48,36 +54,61 @@ static void survey(const struct node *n, struct job *job)
                 job_found(job, bytes_of_text(share_at(t, i)->name.text), true);
 }
 
-static void finish(struct share *s, struct job *job)
+static bool has_id_row(const struct world *w, int id)
 {
+    for (const struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
+        if (t->id == id && t->ledger.has_id_row)
+            return true;
+    return false;
+}
+
+static void finish(struct world *w, struct share *s, struct job *job)
+{
+    const bool commits = s->node != SHOP && s->state == PREPARED && job->kind == JOB_COMMIT;
+    if (commits && w->sabotages && w->sabotaged == NULL && w->now_us > 3 * SECOND_US &&
+        w->now_us < w->faults_from_us) {
+        s->state = ROLLED_BACK;
+        w->sabotaged = s;
+    } else if (commits && s->committed_as == 0) {
+        s->committed_as = ++w->ledger_commits;
+    }
+    const bool provable = s->state == PREPARED || (s->state != ABSENT && !s->proofless);
     if (s->state == PREPARED)
         s->state = job->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
     s->has_id_row |= job->kind == JOB_COMMIT && *job->row.entry != '\0';
-    if (s->state != ABSENT)
+    if (provable)
         job->fate = s->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
 static void execute(struct node *n, struct job *job)
 {
     struct transfer *t;
+    if (n->w->now_us < n->serverless_until_us) {
+        server_cut(n, job);
+        return;
+    }
+    n->has_sessions = true;
     if (job->kind == JOB_SURVEY) {
         survey(n, job);
         return;
     }
-    if (*job->name.text == '\0') /* Every id is new. */
+    if (*job->name.text == '\0') /* Only branches have ids. */
         return;
     struct share *s = share_named(n->w, &job->name, &t);
+    require(n->w, n->id != n->w->astray, "a transaction goes to a copy of the ledger");
     if (job->kind == JOB_RUN) {
-        require(n->w, s != &t->ledger || !t->guarded || !server_owes(n, true),
-                "statements run before an earlier commit with the same guard");
+        t->early |= s == &t->ledger && t->guarded && server_owes(n, true);
         s->state = PREPARED;
         job->prepared = true;
     } else if (job->kind == JOB_ADOPT) {
-        snprintf(job->proof.text, sizeof job->proof.text, "%d/1", s->number);
+        if (has_id_row(n->w, t->id))
+            job->evidence.state = SQL_ID_COMMITTED;
+        if (!s->proofless)
+            snprintf(job->proof.text, sizeof job->proof.text, "%d/1", s->number);
         job->prepared = s->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
     } else {
-        finish(s, job);
+        finish(n->w, s, job);
     }
 }
 
@@ -118,9 +149,15 @@ void server_submit(void *node, struct job *job)
     copy->row = job->row;
     job->journaled = true;
     job->connection = 1;
+    struct transfer *t;
+    struct share *s = job->kind == JOB_ROLLBACK ? share_named(n->w, &job->name, &t) : NULL;
+    const bool inherited = s != NULL && s->node != n->id;
+    if (inherited)
+        s->condemned = true;
     sim_after(n->w,
-              job->kind == JOB_COMMIT && fault(n->w, 4) ? below(n->w, 400000)
-                                                        : sim_latency_us(n->w),
+              inherited && fault(n->w, 2)                 ? below(n->w, 6 * SECOND_US)
+              : job->kind == JOB_COMMIT && fault(n->w, 4) ? below(n->w, 400000)
+                                                          : sim_latency_us(n->w),
               (struct action){
                   .run = work, .node = n, .number = n->incarnation, .job = job, .copy = copy});
 }

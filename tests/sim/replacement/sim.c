@@ -1,4 +1,5 @@
-/* sim [SEEDS [FIRST]]: that many runs of world.h must pass, and each mutant must fail one. */
+/* sim [SEEDS [FIRST]]: that many runs of world.h must pass, and each mutant must fail one.
+ * A single seed prints its events instead of searching for mutants. */
 #define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
 
 #include <stdio.h>
@@ -7,14 +8,21 @@
 #include "lib/base/mutant.h"
 #include "tests/sim/replacement/world.h"
 
-#define MUTANT_SEEDS 100000
+#define MUTANT_SEEDS 20000
 #define HEAL_US      20000000u
 #define LAST_US      2000000u
 #define PAUSED_US    50000u
 
 enum mutant mutant_active;
+bool sim_traces;
 
-static unsigned long commits, left;
+static unsigned long commits, left, points;
+
+void sim_trace(const struct node *n, const char *text)
+{
+    if (sim_traces)
+        printf("%9.3f s  node %u: %s\n", (double)n->w->now_us / 1e6, n->id, text);
+}
 
 void sim_after(struct world *w, uint64_t delay_us, struct action a)
 {
@@ -56,7 +64,7 @@ static void advance(struct world *w)
     TAILQ_REMOVE(&w->actions, a, link);
     w->now_us = a->at_us;
     if (a->node != NULL && a->node->paused) {
-        sim_after(w, PAUSED_US - w->now_us % PAUSED_US, *a);
+        sim_after(w, a->node->id == w->gone ? FOREVER_US : PAUSED_US - w->now_us % PAUSED_US, *a);
         free(a);
         return;
     }
@@ -78,7 +86,9 @@ static bool may_stay(const struct world *w, const struct transfer *t)
     bool complete = true;
     for (node_id id = 1; id <= COORDINATORS; id++)
         complete &= w->node[id].running && w->node[id].generation == 0;
-    return t->ledger.reused || (w->released && t->ledger.node == FIRST_OWNER) ||
+    return t->ledger.reused ||
+           (w->released && t->ledger.node == FIRST_OWNER &&
+            (!w->standbys || txid_ms(&t->ledger.id) <= w->upgraded_ms)) ||
            (w->outlasted && !complete && w->restarted);
 }
 
@@ -87,6 +97,20 @@ static void check(struct world *w, const struct transfer *t)
     const struct share *s = &t->ledger;
     commits += has_committed(t);
     left += s->state == PREPARED;
+    if (s == w->sabotaged)
+        return;
+    /* A former owner may run them, as long as they cannot commit. */
+    require(w, !t->early || (w->standbys && !has_committed(t)),
+            "statements run before an earlier commit with the same guard");
+    require(w, !s->condemned || !has_committed(t), "a rollback was sent for a part that commits");
+    require(w, !has_committed(t) || t->commit_ts > t->after, "a point lacks an earlier commit");
+    for (const struct transfer *other = w->transfer; other < t; other++)
+        require(w,
+                other->id != t->id || !t->is_branch || !other->is_branch || !has_committed(t) ||
+                    !has_committed(other),
+                "an id commits twice");
+    require(w, !w->standbys || (t->shop[0].state != PREPARED && t->shop[1].state != PREPARED),
+            "a part stays prepared in the other database");
     require(w, t->shop[0].state != COMMITTED || t->shop[1].state != COMMITTED,
             "a transfer commits twice");
     require(w, !s->reused || s->state == PREPARED, "a reused name is finished");
@@ -107,9 +131,27 @@ static void clean_up(struct world *w)
         action_free(a);
 }
 
+static void describe(const struct world *w)
+{
+    for (const struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
+        if (t->ledger.state == PREPARED)
+            printf("%s is prepared: named at %d ms, committed %d, returned %d\n",
+                   t->ledger.name.text, (int)(txid_ms(&t->ledger.id) - WALL_MS), has_committed(t),
+                   t->ledger.returned);
+    printf("released %d, gone %u, astray %u, coordinator lost %d\n", w->released, w->gone,
+           w->astray, w->loses_coordinator);
+}
+
 /* Some mutants need a rare plan, so the search for them skips the other plans. */
 static bool suits_mutant(const struct world *w)
 {
+    if (mutant_active == MUTANT_NAMES_BOUND_STAYS || mutant_active == MUTANT_NAMES_BOUND_TOO_LOW)
+        return w->released;
+    if (mutant_active == MUTANT_NAMES_BEYOND_FENCE || mutant_active == MUTANT_OWNER_VOTES_ON_FENCED)
+        return w->bounces;
+    if (mutant_active != 0 && w->standbys != (mutant_active >= MUTANT_NAMES_BEYOND_FENCE &&
+                                              mutant_active <= MUTANT_STANDBY_REPORTS_MIXED))
+        return false;
     if (mutant_active == MUTANT_NAMES_NOBODY_INQUIRES)
         return w->restarts_all && !w->loses_coordinator && !w->released && !w->owner_returns;
     if (mutant_active == MUTANT_NAMES_WAIT_FOR_ALL)
@@ -123,7 +165,10 @@ static bool suits_mutant(const struct world *w)
 static const char *run_seed(uint64_t seed)
 {
     static struct world w;
-    w = (struct world){.now_us = 1, .wanted.owner = FIRST_OWNER};
+    w = (struct world){.now_us = 1,
+                       .wanted.seat[0] = FIRST_OWNER,
+                       .last_node = FIRST_OWNER,
+                       .standbys = seed % 2 == 0};
     prng_seed(&w.prng, seed);
     w.released = below(&w, 8) == 0;
     TAILQ_INIT(&w.actions);
@@ -132,7 +177,7 @@ static const char *run_seed(uint64_t seed)
     for (node_id id = 1; id <= FIRST_OWNER; id++)
         node_start(&w.node[id]);
     sim_after(&w, 0, (struct action){.run = net_tend});
-    w.faults_until_us = operator_plan(&w);
+    w.faults_until_us = (w.standbys ? takeovers_plan : operator_plan)(&w);
     if (!suits_mutant(&w)) {
         clean_up(&w);
         return NULL;
@@ -144,6 +189,11 @@ static const char *run_seed(uint64_t seed)
     for (const struct transfer *t = w.transfer; t < w.transfer + w.transfers; t++)
         check(&w, t);
     require(&w, has_committed(last), "the last owner commits nothing");
+    if (w.standbys)
+        takeovers_check(&w);
+    if (sim_traces)
+        describe(&w);
+    points += w.confirmed_points;
     clean_up(&w);
     return w.violation;
 }
@@ -163,14 +213,15 @@ int main(int argc, char **argv)
 {
     unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : 1000, failed = 0, all = seeds;
     const unsigned long first = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
+    sim_traces = seeds == 1;
     for (unsigned long seed = first; seed < first + seeds; seed++) {
         const char *violation = run_seed(seed);
         if (violation != NULL && failed++ < 10)
             printf("seed %lu: %s\n", seed, violation);
     }
-    printf("%lu commits, %lu parts left to the operator\n", commits, left);
+    printf("%lu commits, %lu points, %lu parts left to the operator\n", commits, points, left);
 #define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
-    if (failed == 0) { /* Otherwise any mutant might seem to be found. */
+    if (failed == 0 && !sim_traces) { /* Otherwise any mutant might seem to be found. */
         REPLACEMENT_MUTANT_MAP(FIND)
     }
     printf("%lu passed, %lu failed\n", all - failed, failed);

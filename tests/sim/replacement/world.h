@@ -1,18 +1,26 @@
-/* A simulation of the loss and replacement of a database participant. Three real coordinators and
- * the real participants of two databases run between models of the logs, the servers, the network,
- * the applications and an operator. One seed is one run. */
+/* A simulation of the loss of a database participant. Three real coordinators and the real
+ * participants of two databases run between models of the logs, the servers, the network, the
+ * applications and an operator. One seed is one run. With an odd seed, the operator replaces the
+ * participant, and with an even one, standbys take over. */
 #ifndef TESTS_SIM_REPLACEMENT_WORLD_H
 #define TESTS_SIM_REPLACEMENT_WORLD_H
 
 #include "coordinator/core/core.h"
 #include "lib/base/prng.h"
+#include "lib/cluster/standbys.h"
+#include "lib/protocol/sql/candidate.h"
 #include "participant/core/core.h"
 #include "participant/database/adapter/liaison.h"
 
 #define COORDINATORS 3 /* They have the ids from 1 on. */
 #define SHOP         4 /* This participant keeps its disk. */
 #define FIRST_OWNER  5 /* The participants of the ledger follow each other from this id on. */
-#define NODES        8
+#define SEATS        3 /* The ledger has at most so many participants at a time. */
+#define STRIKES      4
+#define NODES        (FIRST_OWNER + SEATS + STRIKES)
+#define POINTS       (1 + 40 * STRIKES)
+#define SECOND_US    UINT64_C(1000000)
+#define FOREVER_US   (1000 * SECOND_US)
 #define TRANSFERS    48
 #define ATTEMPTS     2
 #define SKEW_MS      1000u
@@ -31,29 +39,48 @@ struct share {
     int number; /* The server's own number for it. */
     struct proof row;
     bool has_id_row, listed;
-    bool returned; /* A failover of the server has undone its commit. */
-    bool reused;   /* After its commit, the application has prepared other work under its name. */
+    int committed_as; /* The value of world.ledger_commits after its first commit, or 0. */
+    bool proofless;   /* The server cannot tell how it has ended. */
+    bool condemned;   /* Another participant has sent a rollback, which may arrive at any time. */
+    bool returned;    /* A failover of the server has undone its commit. */
+    bool reused; /* After its commit, the application has prepared other work under its name. */
 };
 
 /* Its part in the ledger is statements or a branch. The branch of a group can have two attempts. */
 struct transfer {
     bool is_branch, grouped, guarded;
+    bool early; /* Its statements ran before another owner's commit with the same guard. */
     int attempts;
+    int id;                  /* The caller's id, which a later transfer can repeat. */
+    hlc_ts commit_ts, after; /* A point at the second timestamp lacks it. */
     struct txid txid[ATTEMPTS];
     struct share ledger, shop[ATTEMPTS];
 };
 
 /* These bytes are the cluster file. */
 struct file {
-    uint8_t owner;
+    uint8_t seat[SEATS]; /* The ledger's first participant, and then standbys or zeros. */
     uint8_t generation[COORDINATORS + 1]; /* How often each coordinator has been replaced. */
+};
+
+static inline bool file_has(const struct file *file, node_id participant)
+{
+    return participant == SHOP || memchr(file->seat, participant, SEATS) != NULL;
+}
+
+struct point {
+    struct point_request release;
+    int commits, commits_at_release; /* These are values of world.ledger_commits. */
+    bool torn;
 };
 
 struct node {
     struct world *w;
     node_id id;
     bool running, paused;
-    bool confirmed; /* It has been connected to most coordinators since it started. */
+    bool has_sessions;
+    uint64_t serverless_until_us; /* It cannot reach its server until then. */
+    bool confirmed;               /* It has been connected to most coordinators since it started. */
     uint32_t incarnation;
     uint8_t generation;
     struct file first_file, file;
@@ -94,7 +121,7 @@ struct action {
 struct world {
     struct prng prng;
     uint64_t now_us;
-    uint64_t faults_until_us;
+    uint64_t faults_from_us, faults_until_us;
     const char *violation; /* The first one. */
     TAILQ_HEAD(action_list, action) actions;
     struct node node[NODES];
@@ -107,6 +134,19 @@ struct world {
     bool loses_coordinator, restarts_all, owner_returns;
     int numbers, transfers;
     struct transfer transfer[TRANSFERS];
+
+    /* The remaining fields are for runs with standbys. */
+    bool standbys;
+    bool bounces; /* The owners hand over back and forth, and many applications are slow. */
+    node_id last_node;
+    node_id astray;       /* The URL of this standby leads to a copy of the ledger. */
+    node_id gone;         /* This participant does not recover from its fault. */
+    uint64_t upgraded_ms; /* When a released first owner was upgraded, or 0. */
+    bool sabotages;       /* Before the faults, somebody rolls back a committed part by hand. */
+    const struct share *sabotaged;
+    int ledger_commits;
+    uint32_t points, confirmed_points;
+    struct point point[POINTS];
 };
 
 static inline void require(struct world *w, bool holds, const char *what)
@@ -123,7 +163,7 @@ static inline uint64_t below(struct world *w, uint64_t n)
 /* Returns true once in n calls while faults are allowed. */
 static inline bool fault(struct world *w, uint64_t n)
 {
-    return w->now_us < w->faults_until_us && below(w, n) == 0;
+    return w->now_us >= w->faults_from_us && w->now_us < w->faults_until_us && below(w, n) == 0;
 }
 
 static inline uint64_t wall_ms(const struct world *w)
@@ -143,6 +183,8 @@ static inline bool has_committed(const struct transfer *t)
 }
 
 /* sim.c */
+extern bool sim_traces;
+void sim_trace(const struct node *n, const char *text);
 void sim_after(struct world *w, uint64_t delay_us, struct action a);
 uint64_t sim_latency_us(struct world *w);
 
@@ -166,6 +208,10 @@ const struct record *node_record(const struct node *n, enum record_kind kind,
 /* coordinator.c and participant.c: `*_look_up` returns a record whose body the caller owns. */
 void coordinator_open(struct node *n, struct effects *effects);
 struct record coordinator_look_up(const struct node *n, const struct txid *txid);
+/* Returns a cluster file with only the ledger's participants, which it keeps in `entries`. */
+struct cluster coordinator_file(const struct file *file, struct cluster_node entries[SEATS]);
+/* Returns the owner of the ledger in the map of a running coordinator. */
+node_id coordinator_owner(const struct node *n);
 void participant_open(struct node *n, struct effects *effects);
 struct record participant_look_up(const struct node *n, const struct txid *txid);
 
@@ -173,15 +219,32 @@ struct record participant_look_up(const struct node *n, const struct txid *txid)
 void server_submit(void *node, struct job *job);
 struct job *server_done(void *node);
 void server_cut(void *node, struct job *job);
-/* Returns whether the ledger has yet to commit a transfer for which an earlier owner has voted. */
+/* Returns whether the ledger has yet to commit a transfer for which another owner has voted. */
 bool server_owes(const struct node *n, bool guarded);
 
 /* load.c */
 void load_begin(struct world *w, const struct action *a);
-void load_probe(struct world *w, const struct action *a);
 void load_hears(struct node *from, const struct msg *m);
 
 /* operator.c: schedules the faults and the replacements. Returns when the last one is over. */
 uint64_t operator_plan(struct world *w);
+void operator_restart(struct world *w, struct node *n, uint64_t after_us);
+void operator_destroy(struct node *n);
+void operator_join(struct world *w, struct node *n);
+void operator_meddle(struct world *w, node_id lost);
+void operator_burst(struct world *w, uint64_t from_us, uint64_t for_us, int transfers);
+void operator_disturb(struct world *w, const struct action *a);
+void operator_resume(struct world *w, const struct action *a);
+void operator_order(struct world *w, const struct action *a);
+
+/* takeovers.c: the first is like operator_plan(). */
+uint64_t takeovers_plan(struct world *w);
+void takeovers_check(struct world *w);
+
+/* points.c. Both actions ask participant a.from, as often as a.number says. The second asks any if
+ * that is 0. */
+void points_probe(struct world *w, const struct action *a);
+void points_take(struct world *w, const struct action *a);
+void points_hear(struct node *from, const struct msg_read_result *m);
 
 #endif

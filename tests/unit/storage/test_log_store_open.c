@@ -471,8 +471,8 @@ static void another_format_is_refused(void **state)
     struct fixture *f = *state;
     create_and_open(f);
     crash_copy(f);
-    edit_sql(f->copy, "PRAGMA user_version=8");
-    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 8");
+    edit_sql(f->copy, "PRAGMA user_version=9");
+    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 9");
     assert_int_equal(open_in(f, f->dir), ASSENT_OK);
     crash_copy(f);
     edit_sql(f->copy, "PRAGMA user_version=1");
@@ -480,8 +480,8 @@ static void another_format_is_refused(void **state)
     /* Whatever that format does about checksums. */
     assert_int_equal(open_in(f, f->dir), ASSENT_OK);
     crash_copy(f);
-    foreign_sql(f->copy, "PRAGMA user_version=8");
-    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 8");
+    foreign_sql(f->copy, "PRAGMA user_version=9");
+    assert_refused(f, f->copy, ASSENT_FOREIGN, "format 9");
 }
 
 static void another_identity_is_refused(void **state)

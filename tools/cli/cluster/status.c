@@ -16,6 +16,7 @@
 #include "tools/common/show.h"
 #include "tools/common/unanswered.h"
 #include "tools/status/change_state.h"
+#include "tools/status/databases.h"
 #include "tools/status/failovers.h"
 #include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"
@@ -88,12 +89,13 @@ static void print_json(const struct cluster_state *state)
     struct wait *waits = waits_find(state);
     struct impairments impairments = impairments_find(state);
     struct failover_review *reviews = failover_reviews_find(state);
-    command_json_print(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
-        status_away_json(state), "followers", status_followers_json(state), "kept",
-        status_kept_json(state), "waits", waits_json(waits), "impairments",
-        impairments_json(state->view, &impairments), "majority", status_majority_json(state),
-        "failovers", failover_reviews_json(reviews), "change", change_state_json(state)));
+    command_json_print(
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
+                  status_away_json(state), "followers", status_followers_json(state), "kept",
+                  status_kept_json(state), "waits", waits_json(waits), "impairments",
+                  impairments_json(state->view, &impairments), "majority",
+                  status_majority_json(state), "failovers", failover_reviews_json(reviews),
+                  "change", change_state_json(state), "databases", databases_json(state)));
     free(reviews);
     impairments_free(&impairments);
     free(waits);

@@ -4,7 +4,7 @@
 
 #include "tools/status/cluster_state.h"
 
-/* A line for each "database_warning.N SENTENCE" of the nodes. */
+/* Prints the owners and standbys, and then the warnings of the nodes. */
 void status_databases_print(const struct cluster_state *state);
 
 #endif

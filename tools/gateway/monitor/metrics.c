@@ -5,6 +5,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
 #include "tools/gateway/monitor/majority_metrics.h"
+#include "tools/status/databases.h"
 #include "tools/status/failovers.h"
 
 #define MS 1e-3
@@ -288,6 +289,23 @@ static void write_replicas(struct exposition *x, const struct cluster_state *c)
     free(of);
 }
 
+static void write_databases(struct exposition *x, const struct cluster_state *c)
+{
+    struct database_state d;
+    exposition_family(x, "database_owner", "1 for the participant that owns the database.");
+    EACH_NODE (n, c)
+        if (database_state_of(c, n->id, &d))
+            exposition_sample(x, LABELS("database", d.name, "node", n->name), 1);
+    exposition_family(x, "standby_ready", "1 if the standby could take over the database.");
+    EACH_NODE (n, c) {
+        if (!database_state_of(c, n->id, &d))
+            continue;
+        for (int i = 0; i < d.standbys; i++)
+            exposition_sample(x, LABELS("database", d.name, "node", d.standby[i].node->name),
+                              d.standby[i].obstacle == NULL);
+    }
+}
+
 static void write_failovers(struct exposition *x, const struct cluster_state *c)
 {
     double in_state[REVIEW_STATES] = {0};
@@ -311,6 +329,7 @@ void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct write
     write_masters(&x, c, wall_ms);
     write_replicas(&x, c);
     write_failovers(&x, c);
+    write_databases(&x, c);
     majority_metrics_write(&x, c);
     impairment_metrics_write(&x, c);
 }

@@ -9,6 +9,7 @@
 #include "tools/status/waits.h"
 #include "lib/protocol/figures.h"
 #include "tools/gateway/http/json_text.h"
+#include "tools/status/databases.h"
 
 /* As the cluster file writes prefixes: no byte is invisible, or turns others round. */
 static json_t *key_json(struct bytes key)
@@ -64,7 +65,8 @@ static json_t *node_json(const struct cluster_state *c, int index)
         NODE_FIELD_disk_free_bytes,    NODE_FIELD_storage_stalled_ms,
         NODE_FIELD_follows_behind_ms,  NODE_FIELD_database_up,
         NODE_FIELD_database_diverged,  NODE_FIELD_service_unconfirmed,
-        NODE_FIELD_service_abandoned,  NODE_FIELD_service_failing};
+        NODE_FIELD_service_abandoned,  NODE_FIELD_service_failing,
+        NODE_FIELD_standby_ready};
     const struct node_state *node = &c->node[index];
     int64_t value;
     json_t *json = json_pack("{s:s, s:s, s:s, s:b, s:o*, s:s, s:o*}", "name", node->name, "role",
@@ -210,6 +212,7 @@ void overview_write(const struct cluster_state *c, const struct doubts *doubts, 
     struct impairments impairments = impairments_find(c);
     json_object_set_new(json, "impairments", impairments_json(c->view, &impairments));
     impairments_free(&impairments);
+    json_object_set_new(json, "databases", databases_json(c));
     json_t *list = add_array(json, "nodes");
     for (int i = 0; i < cluster->nodes; i++)
         json_array_append_new(list, node_json(c, i));

@@ -48,7 +48,12 @@ const FAULTS = [
   {
     word: 'database down', level: 'critical', title: 'A database is unavailable',
     text: "Transactions that use the database abort. Run 'assent status' to see the cause.",
-    has: (n) => n.database_up === 0,
+    has: (n) => n.database_up === 0 && n.standby_ready === undefined,
+  },
+  {
+    word: 'not ready', level: 'warning', title: 'A standby cannot take over its database',
+    text: 'The table of databases shows the cause.',
+    has: (n) => n.standby_ready === 0,
   },
   {
     word: 'diverged', level: 'critical', title: 'A database has diverged from a decided outcome',

@@ -71,9 +71,10 @@ function showOverview(next) {
   if (quorumOf(next).up >= quorumOf(next).needed) confirmed = heard;
   byId('figures').hidden = false;
   byId('doubts-section').hidden = next.doubts.length === 0;
+  byId('databases-section').hidden = next.databases.length === 0;
   show('cluster', next.cluster);
   show('tiles', ...sections.tiles(next, rates));
-  for (const id of /** @type {const} */ (['doubts', 'datacenters', 'changes', 'slow'])) show(id, ...sections[id](next));
+  for (const id of /** @type {const} */ (['doubts', 'databases', 'datacenters', 'changes', 'slow'])) show(id, ...sections[id](next));
   showAlarms(alarmsOf(next), next.advice);
   showListings();
   showTime();

@@ -18,6 +18,7 @@ interface Overview {
   advice: { text: string }[];
   impairments: Impairment[];
   slow: SlowCommit[];
+  databases: { database: string; owner: string; standbys: { node: string; ready: boolean; obstacle?: string }[] }[];
   doubts: Doubt[];
   more_doubts: boolean;
 }
@@ -53,6 +54,7 @@ interface ClusterNode {
   storage_stalled_ms?: number;
   follows_behind_ms?: number;
   database_up?: number;
+  standby_ready?: number;
   database_diverged?: number;
   service_failing?: number;
   service_unconfirmed?: number;

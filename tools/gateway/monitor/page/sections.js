@@ -91,6 +91,17 @@ export const tiles = (o, rates) => {
 };
 
 /** @param {Overview} o */
+export const databases = (o) => [
+  table('Databases', ['Database', 'Owner', 'Standbys'], o.databases.map(({ database, owner, standbys }) => [
+    database,
+    o.nodes.some((node) => node.name === owner && node.database_up === 1) ?
+      badge('good', owner) : badge('critical', `${owner}: not working`),
+    standbys.length === 0 ? 'None' : wraps(...standbys.map(({ node, ready, obstacle }) => el('div', {},
+      badge(ready ? 'good' : 'warning', node), ready ? 'can take over' : `cannot take over: ${obstacle}`))),
+  ])),
+];
+
+/** @param {Overview} o */
 export const doubts = (o) => [
   ...o.doubts.map((doubt) => el('div', {},
     el('h3', {}, el('code', {}, doubt.txid)),
