@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "clients/c/admin.h"
 
@@ -18,6 +19,7 @@
 #define ASK_ONLY_US      5000000 /* after so long a client does nothing else until it knows */
 #define BACK_OFF_US      5000
 #define BACK_OFF_DOUBLES 7 /* to 640 ms */
+#define THINK_STEP_US    100000u
 #define TRIES_MAX        12
 #define DEAD_US_MAX      1000000
 #define KILL_EVERY_US    1000000 /* some client or other */
@@ -67,8 +69,9 @@ void load_back_off(struct load_client *c)
 static void think(struct load_client *c)
 {
     uint64_t us = (uint64_t)c->load->config->think_ms * 1000;
-    if (us > 0)
-        chaos_sleep_us(us / 2 + load_below(c, us));
+    uint64_t left_us = us == 0 ? 0 : us / 2 + load_below(c, us);
+    for (; left_us > 0 && !stopping(c); left_us -= MIN(left_us, THINK_STEP_US))
+        chaos_sleep_us(MIN(left_us, THINK_STEP_US));
 }
 
 /* ---- outcomes ---- */
@@ -119,7 +122,7 @@ static bool is_lost_with_participant(const struct load_client *c, const struct l
 static bool ask(struct load_client *c, struct load_unknown *u)
 {
     assent_ts ts = 0;
-    assent_status status = assent_outcome(to_ask(c, u), &u->txid, ASK_MS, &ts);
+    assent_status status = admin_decision(to_ask(c, u), &u->txid, ASK_MS, &ts);
     if (status == ASSENT_EXPIRED)
         return true;
     if (status == ASSENT_OK || !assent_maybe_committed(status)) {

@@ -44,12 +44,6 @@ static assent_status tell_adapter(assent *db, const char *participant, enum op_k
     return status;
 }
 
-assent_status admin_finished(assent *db, const char *participant, const assent_txid *txid,
-                             uint32_t timeout_ms)
-{
-    return tell_adapter(db, participant, OP_FINISHED, txid, timeout_ms);
-}
-
 assent_status admin_mended(assent *db, const char *participant, const assent_txid *txid)
 {
     return tell_adapter(db, participant, OP_MENDED, txid, 0);

@@ -211,9 +211,8 @@ assent_status admin_finished_uv(assent *db, const char *participant, const assen
                                            void *arg),
                                 void *arg);
 
-/* Asks the first of these two questions, and blocks. */
-assent_status admin_finished(assent *db, const char *participant, const assent_txid *txid,
-                             uint32_t timeout_ms);
+/* Like assent_outcome(), but returns only the decision, whatever has happened to the writes since. */
+assent_status admin_decision(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts);
 
 /* Returns the greatest timestamp that the session has seen. */
 assent_ts admin_session_ts(const assent_session *session);

@@ -65,13 +65,15 @@ assent_status assent_commit(assent_txn *t, assent_commit_info *info)
     return assent_commit_within(t, 0, info);
 }
 
-assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts)
+static assent_status ask_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms,
+                                 assent_ts *ts, bool judged)
 {
     struct pursuit_config config;
     assent_status status = worker_enter(db);
     if (status != ASSENT_OK)
         return status;
     status = commit_ask_outcome(db, id, timeout_ms, &config);
+    config.judged = judged;
     if (status == ASSENT_OK) {
         struct pursuit_call *c = xcalloc(1, sizeof *c);
         status = ASSENT_CLOSED;
@@ -88,6 +90,16 @@ assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout
     }
     worker_leave(db);
     return status;
+}
+
+assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts)
+{
+    return ask_outcome(db, id, timeout_ms, ts, true);
+}
+
+assent_status admin_decision(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts)
+{
+    return ask_outcome(db, id, timeout_ms, ts, false);
 }
 
 assent_status blocking_read(assent *db, const assent_read_options *options, const struct op *op,

@@ -128,6 +128,7 @@ assent_status commit_ask_outcome(const assent *db, const assent_txid *id, uint32
 {
     *config = (struct pursuit_config){
         .question = true,
+        .judged = true,
         .deadline_us = handle_deadline_us(db, timeout_ms),
     };
     if (id != NULL)

@@ -331,8 +331,10 @@ static bool is_fenced(const struct coordinator *c, node_id node, uint64_t name_m
     const struct map *m = c->maps.map;
     if (MUTANT(NAMES_UNFENCED))
         return true;
+    if (MUTANT(NAMES_BEYOND_FENCE))
+        name_ms = 0;
     if (!is_removed(c, node))
-        return name_ms <= map_candidate(m, node)->fenced_ms || MUTANT(NAMES_BEYOND_FENCE);
+        return name_ms <= map_candidate(m, node)->fenced_ms;
     return m->closed_at[node] != 0 && m->closed_at[node] >= m->described;
 }
 

@@ -269,7 +269,10 @@ ASSENT_API assent_status assent_rollback(assent_txn *t);
  * sets *ts. ASSENT_PENDING, ASSENT_EXPIRED and ASSENT_UNKNOWN mean that the outcome is not known.
  * ASSENT_INVALID, ASSENT_CLOSED and ASSENT_NO_MEMORY can mean that the query itself failed, so they
  * say nothing about the outcome. An abort is returned as its reason. If no coordinator knows the
- * transaction, this query aborts it permanently. */
+ * transaction, this query aborts it permanently.
+ *
+ * The participants are asked too, for up to a second. ASSENT_MIXED means that one of them has the
+ * opposite outcome. A commit that a restore or a failover may have discarded is ASSENT_EXPIRED. */
 ASSENT_API assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms,
                                         assent_ts *ts);
 

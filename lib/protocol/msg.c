@@ -5,6 +5,9 @@
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \
         return offsetof(struct msg, field) + sizeof(((struct msg *)NULL)->field)
+#define PARTS(name, other, field)                                                                  \
+    case MSG_##other:                                                                              \
+        PART(name, field)
 #define EMPTY(name, other)                                                                         \
     case MSG_##name:                                                                               \
     case MSG_##other:                                                                              \
@@ -34,8 +37,7 @@ size_t msg_size(enum msg_type type)
         PART(READ_RESULT, read_result);
         PART(STATUS, status);
         PART(STATUS_RESULT, status_result);
-        PART(PING, ping);
-        PART(PONG, ping);
+        PARTS(PING, PONG, ping);
         PART(WATCH, watch);
         PART(FEED, watch);
         PART(FEED_OLD, watch);
@@ -65,10 +67,8 @@ size_t msg_size(enum msg_type type)
         EMPTY(VOTE_ASK, RECEIPT);
         PART(KEEP, keep);
         PART(STANDING, members);
-        PART(COLLECT, members);
-        PART(COLLECTED, members);
-        PART(SECURE, members);
-        PART(SECURED, members);
+        PARTS(COLLECT, COLLECTED, members);
+        PARTS(SECURE, SECURED, members);
         PART(MARK, members);
         PART(ROLLED_BACK, members);
         PART(READMIT, members);

@@ -95,12 +95,27 @@ static bool add_reads(const struct op *op)
     return op->returns_value || (op->number == 0 && (op->has_lower || op->has_upper));
 }
 
+/* With a limit of 0, that read deletes the divergent writes of all prefixes. */
+static assent_status ask_to_forget(struct asking *a)
+{
+    const struct kv_policy *policy = &a->resource->policy;
+    if (policy->granted(policy->arg, a->client, bytes_of_text(""), true))
+        return ASSENT_OK;
+    kv_say(&a->say,
+           "client %s may not forget divergent writes, because it may not write all keys: use an "
+           "admin client",
+           a->client);
+    return ASSENT_DENIED;
+}
+
 static assent_status ask_grant(struct asking *a, const struct op *op)
 {
     bool write = op_is_write(op->kind);
     assent_status status = ASSENT_OK;
     if (!write || (op->kind == OP_ADD && add_reads(op)))
         status = ask_right(a, op, false);
+    if (status == ASSENT_OK && op->kind == OP_READ_LEFT && op->limit == 0)
+        return ask_to_forget(a);
     return status == ASSENT_OK && write ? ask_right(a, op, true) : status;
 }
 

@@ -205,6 +205,8 @@ const char *command_outcome_word(assent_status status)
         return "committed";
     case ASSENT_PENDING:
         return "pending";
+    case ASSENT_MIXED:
+        return "mixed";
     case ASSENT_EXPIRED:
         return "expired";
     case ASSENT_UNKNOWN:
@@ -214,7 +216,13 @@ const char *command_outcome_word(assent_status status)
     }
 }
 
-json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen, assent_ts ts)
+const char *command_outcome_text(assent_status status, const char *why)
+{
+    return status == ASSENT_EXPIRED || status == ASSENT_MIXED ? why : assent_status_text(status);
+}
+
+json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen, assent_ts ts,
+                             const char *why)
 {
     char text[COMMAND_TIME_TEXT];
     json_t *json = json_pack("{s:s, s:s}", "txid", txid, "status", command_outcome_word(status));
@@ -223,6 +231,8 @@ json_t *command_json_outcome(const char *txid, assent_status status, bool never_
         json_object_set_new(json, "time", json_string(command_time_text(ts, text)));
     } else {
         json_object_set_new(json, "reason", json_string(assent_status_name(status)));
+        if (command_outcome_text(status, why) == why)
+            json_object_set_new(json, "message", json_string(why));
         if (never_seen)
             json_object_set_new(json, "seen", json_false());
     }

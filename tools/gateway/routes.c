@@ -31,29 +31,29 @@ static void version_get(struct request *r)
 }
 
 static const struct route routes[] = {
-    {"PUT", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY},
-    {"POST", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY},
-    {"GET", "/v1/txn/{id}", "timeout", once_outcome, 0},
-    {"DELETE", "/v1/txn/{id}", "timeout", once_cancel, 0},
-    {"POST", "/v1/txn", "timeout", once_choose, ROUTE_BODY},
-    {"GET", "/v1/keys/{key}", "raw " KEYS_LEVEL_PARAMETERS, keys_get_path, 0},
+    {"PUT", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY, SCOPE_WRITE},
+    {"POST", "/v1/txn/{id}", "timeout", once_commit, ROUTE_BODY, SCOPE_WRITE},
+    {"GET", "/v1/txn/{id}", "timeout", once_outcome, 0, SCOPE_READ},
+    {"DELETE", "/v1/txn/{id}", "timeout", once_cancel, 0, SCOPE_WRITE},
+    {"POST", "/v1/txn", "timeout", once_choose, ROUTE_BODY, SCOPE_WRITE},
+    {"GET", "/v1/keys/{key}", "raw " KEYS_LEVEL_PARAMETERS, keys_get_path, 0, SCOPE_READ},
     {"GET", "/v1/keys", "key prefix start end limit descending raw " KEYS_LEVEL_PARAMETERS,
-     keys_get, 0},
-    {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP},
-    {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0},
-    {"POST", "/v1/points", "databases limit timeout", points_begin, 0},
-    {"DELETE", "/v1/points/{point}", "timeout", points_end, 0},
-    {"GET", "/v1/losses", "key timeout", losses_get, 0},
-    {"GET", "/v1/openapi.json", "", openapi_get, 0},
-    {"GET", "/v1/version", "", version_get, 0},
-    {"GET", "/metrics", "", monitor_metrics_get, ROUTE_WHEN_FULL},
-    {"GET", "/livez", "", health_live_get, ROUTE_PROBE},
-    {"GET", "/readyz", "", health_ready_get, ROUTE_PROBE},
-    {"GET", "/", "", page_get, ROUTE_STATIC},
-    {"GET", "/overview.json", "", monitor_overview_get, 0},
-    {"GET", "/top.json", "", activity_top_get, 0},
-    {"GET", "/explain/{txid}", "", activity_explain_get, 0},
-    {"GET", "/page/{file}", "", page_get, ROUTE_STATIC},
+     keys_get, 0, SCOPE_READ},
+    {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP, SCOPE_READ},
+    {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0, SCOPE_WRITE},
+    {"POST", "/v1/points", "databases limit timeout", points_begin, 0, SCOPE_WRITE},
+    {"DELETE", "/v1/points/{point}", "timeout", points_end, 0, SCOPE_WRITE},
+    {"GET", "/v1/losses", "key timeout", losses_get, 0, SCOPE_READ},
+    {"GET", "/v1/openapi.json", "", openapi_get, 0, SCOPE_MONITOR},
+    {"GET", "/v1/version", "", version_get, 0, SCOPE_MONITOR},
+    {"GET", "/metrics", "", monitor_metrics_get, ROUTE_WHEN_FULL, SCOPE_MONITOR},
+    {"GET", "/livez", "", health_live_get, ROUTE_PROBE, SCOPE_MONITOR},
+    {"GET", "/readyz", "", health_ready_get, ROUTE_PROBE, SCOPE_MONITOR},
+    {"GET", "/", "", page_get, ROUTE_STATIC, SCOPE_MONITOR},
+    {"GET", "/overview.json", "", monitor_overview_get, 0, SCOPE_MONITOR},
+    {"GET", "/top.json", "", activity_top_get, 0, SCOPE_MONITOR},
+    {"GET", "/explain/{txid}", "", activity_explain_get, 0, SCOPE_MONITOR},
+    {"GET", "/page/{file}", "", page_get, ROUTE_STATIC, SCOPE_MONITOR},
 };
 
 static bool matches(const struct route *route, struct bytes path, struct bytes *rest)
@@ -79,7 +79,8 @@ static void options_answer(struct request *r)
 
 const struct route *routes_find(struct request *r, struct refusal *no)
 {
-    static const struct route options = {"OPTIONS", "*", "", options_answer, ROUTE_PROBE};
+    static const struct route options = {"OPTIONS",      "*",         "",
+                                         options_answer, ROUTE_PROBE, SCOPE_MONITOR};
     const char *method = head_is_read(&r->head) ? "GET" : r->head.method;
     const bool whole_server = bytes_equal(r->target.path, bytes_of_text("*"));
     char allowed[64] = "";

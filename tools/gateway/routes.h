@@ -3,7 +3,7 @@
 #ifndef TOOLS_GATEWAY_ROUTES_H
 #define TOOLS_GATEWAY_ROUTES_H
 
-#include "tools/gateway/http/request.h"
+#include "tools/gateway/http/access.h"
 
 enum route_trait {
     ROUTE_BODY = 1,        /* takes a body */
@@ -20,6 +20,7 @@ struct route {
     const char *parameters; /* separated by spaces; others are refused */
     void (*handler)(struct request *r);
     unsigned traits;
+    enum scope scope; /* A token needs it, unless the route is open. */
 };
 
 /* Sets r->rest. NULL: there is none, or it does not take these parameters. */

@@ -10,6 +10,7 @@
 #include "clients/c/place.h"
 #include "clients/c/request/explain.h"
 #include "clients/c/request/finishing.h"
+#include "clients/c/request/outcome.h"
 #include "clients/c/request/views.h"
 #include "clients/c/txn/context.h"
 #include "lib/cluster/keys.h"
@@ -822,9 +823,9 @@ static void engine_turn(uv_idle_t *turn)
             call->kind == CALL_PURSUIT && !e->closing ? (struct pursuit_call *)call : NULL;
         if (c != NULL && call->status == ASSENT_OK && c->unfinished != 0)
             finishing_start(e, c);
-        else if (c != NULL && call->status == ASSENT_RECOVERED && c->pursuit.config.question &&
-                 cluster_of(e)->lease_ms != 0)
-            finishing_check_abort(e, c);
+        else if (c != NULL && c->pursuit.config.judged &&
+                 (call->status == ASSENT_OK || !assent_maybe_committed(call->status)))
+            outcome_judge(e, c);
         else
             call->finished(call);
     }

@@ -29,6 +29,7 @@ enum pursuit_state { PURSUIT_START, PURSUIT_SENT, PURSUIT_ASKING, PURSUIT_DONE }
 struct pursuit_config {
     struct tx_head head; /* the home is the pursuit's to set; of a question: unknown, node 0 */
     bool question;
+    bool judged; /* The answer to the question is a verdict, and not only the decision. */
     uint64_t deadline_us;
     uint64_t seed; /* of the back-off */
     /* of a commit */

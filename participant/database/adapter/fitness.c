@@ -1,8 +1,8 @@
 /* Finds out whether this participant can do an owner's work, and exchanges reports about that with
  * the database's other candidates, through the coordinators.
  *
- *   O8  A standby is fit only after it has seen the owner's sessions, in its own database and of its
- *       own user. No copy of the database passes that test.
+ *   O8  A standby is fit only after it has seen the owner's sessions, in its own database and of
+ *       its own user. No copy of the database passes that test.
  *   O9  An owner ends the sessions of a former owner that has failed, because their open
  *       transactions hold locks. Safety does not depend on that. */
 #include "participant/core/point.h"

@@ -4,7 +4,7 @@
  *       never meets a name that can commit.
  *   O5  Each term begins as a successor does (D10), with a survey that starts in that term.
  *   O6  An owner confirms a point only under its lease, and up to its lease ceiling.
- *   O7  Warnings move to the owner. A standby keeps its own until it sees them in the owner's notes.
+ *   O7  Warnings move to the owner. A standby keeps its own until the owner's notes have them.
  *
  * A standby still finishes the parts for which it has voted, and rolls back its own orphans. */
 #include "participant/core/point.h"

@@ -1,5 +1,5 @@
-/* Finishes what a removed participant or a former owner has left prepared in this database (rule D10
- * in part.h). The coordinators say which names have committed (coordinator/core/names.c).
+/* Finishes what a removed participant or a former owner has left prepared in this database (rule
+ * D10 in part.h). The coordinators say which names have committed (coordinator/core/names.c).
  *
  *   one coordinator says COMMITTED   it is committed, unless the name has been used again
  *   a quorum says UNUSED             it is rolled back

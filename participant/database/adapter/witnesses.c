@@ -144,7 +144,9 @@ static void read_witnesses(struct reader *r, struct witnesses *all)
         w.txid = read_txid(r);
         w.key_ms = reader_u64(r);
         r->bad |= strpbrk(w.proof.text, "'\\") != NULL; /* It becomes part of a statement. */
-        if (!r->bad && !MUTANT(SQL_WITNESS_FORGOTTEN))
+        if (MUTANT(SQL_WITNESS_FORGOTTEN))
+            continue;
+        if (!r->bad)
             append(all, &w);
     }
 }

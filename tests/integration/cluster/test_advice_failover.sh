@@ -60,6 +60,8 @@ warned leftovers 'dc1-p holds [1-9] writes? that a failover discarded'
 ok 'it resumes its role' eventually follows
 stop dc1-p
 start dc1-p
+ok 'a client that only reads is added' assent client add reports --read '' --yes
+told '  it cannot delete the writes' 'may not|denied|right' 'assent failover leftovers --forget --cluster reports.credentials'
 told 'the warning survives its restart' '^PROBLEM  failovers: dc1-p holds [1-9] write' 'assent doctor'
 follow 'assent failover leftovers --forget'
 like '  that lists the lost half' "$(cat "$WORK/ok.out")" 'dc1/alice = 70$'

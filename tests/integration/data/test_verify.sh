@@ -99,6 +99,14 @@ gateway_start --verify-every 200ms
 metric 'the gateway finds them in the background' verify_differing_keys 'x == 2'
 ok 'and logs the keys' grep -q 'replicas_differ.*followed/1x' "$gateway_log"
 ok 'doctor reports them' eventually doctor_says '^PROBLEM .*of 2 keys differed'
+gateway_stop
+add_limited_client() (cd "$WORK" && "$ASSENT" client add shop --read _txn/ --write _txn/ --yes)
+ok 'a client that cannot read these keys is added' add_limited_client
+gateway_start --verify-every 200ms --cluster "$WORK/shop.credentials"
+metric 'its gateway finishes a pass' verify_unverified_participants 'x > 0'
+ok 'which do not erase the finding' eventually doctor_says '^PROBLEM .*of 2 keys differed'
+gateway_stop
+gateway_start --verify-every 200ms
 ok 'they are repaired' eventually verify --repair
 ok 'and are equal afterwards' eventually in_sync
 metric 'the metric returns to zero' verify_differing_keys 'x == 0'

@@ -77,6 +77,9 @@ wait $!
 is 'a part is rolled back by hand' "$(cat "$WORK/undone")" 'mixed MIXED'
 ends_with() { "${@:2}"; [ $? = "$1" ]; }
 ok 'assent outcome says so' eventually ends_with 4 "$ASSENT" outcome "$(jq -r .txid "$WORK/answer")"
+mixed_in() { "$@" <<<"outcome $(jq -r .txid "$WORK/answer")" 2>&1 | grep MIXED; }
+ok '  so does its JSON' eventually mixed_in "$ASSENT" outcome -o json "$(jq -r .txid "$WORK/answer")"
+ok '  and the shell' eventually mixed_in "$ASSENT" shell
 stop ledger && start ledger
 receipts_fail_over
 is 'the first request after it is not applied again' "$(request PUT "$keys" "$(add dc1/a)")" 'unknown FORGOTTEN'

@@ -85,10 +85,12 @@ ok 'it stops cleanly' stop_all
 leases=1 databases_cluster recorded --datacenters 1
 ok 'a cluster with leases starts' start_all || finish
 ok 'its keys are backed up' eventually "$ASSENT" backup "$WORK/keys"
-txid=$(eventually commits -o json put later 1 , 2>/dev/null | jq -rs '.[-1].txid')
+with_key=$(eventually commits -o json put later 1 , 2>/dev/null | jq -rs '.[-1].txid')
+txid=$(eventually commits -o json 2>/dev/null | jq -rs '.[-1].txid')
 ok 'and restored' eventually "$ASSENT" restore --replace "$WORK/keys"
 is_committed() { [ "$(outcome_of "$txid")" = committed ]; }
 ok 'the databases confirm the commit' eventually is_committed
+txid=$with_key ok 'but not one whose key was discarded' eventually has_expired
 kill9 ledger && kill9 shop
 ok 'without them, its outcome is unknown' eventually has_expired
 shell_agrees() { "$ASSENT" shell <<<"outcome $txid" | grep EXPIRED; }

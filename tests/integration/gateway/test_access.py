@@ -57,6 +57,22 @@ class Access(Case):
         self.assertEqual([curl(url, "--oauth2-bearer", t) for t in (old, new)], ["401", "200"])
         self.assertEqual(watch.other_than_position()["event"], "refused")
 
+    def test_a_token_can_be_limited_to_reading_or_to_monitoring(self) -> None:
+        file, key = WORK / fresh(), fresh()
+        tokens = {scope: fresh() for scope in ("monitor", "read", "write", "")}
+        file.write_text("".join(f"{token}\t{scope} \r\n" for scope, token in tokens.items()))
+        gateway = self.gateway(f"--tokens={file}")
+        for path, options, codes in [
+            ("/metrics", [], "200 200 200 200"),
+            (f"/v1/keys/{key}", [], "403 404 404 404"),
+            ("/v1/txn", ["--json", json.dumps({"ops": [put(key, "")]})], "403 403 200 200"),
+        ]:
+            got = [curl(gateway.url + path, "--oauth2-bearer", t, *options) for t in tokens.values()]
+            self.assertEqual(" ".join(got), codes, path)
+        other = WORK / fresh()
+        other.write_text(f"{fresh()} raed\n")
+        self.does_not_start(78, "only write, read or monitor may follow", f"--tokens={other}")
+
     def test_a_deleted_token_file_is_reported(self) -> None:
         file = WORK / fresh()
         file.write_text(fresh())

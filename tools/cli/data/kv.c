@@ -7,7 +7,6 @@
 
 #include "clients/c/admin.h"
 #include "lib/base/text.h"
-#include "tools/cli/data/interference.h"
 #include "tools/cli/data/level.h"
 #include "tools/cli/data/name.h"
 #include "tools/cli/data/value.h"
@@ -255,7 +254,7 @@ static void show_outcome(const struct command_call *call, const char *txid, asse
     char text[COMMAND_TIME_TEXT];
     const bool never_seen = status != ASSENT_OK && admin_error_cause() == ADMIN_CAUSE_NEVER_SEEN;
     if (call->output == OUTPUT_JSON) {
-        command_json_print(command_json_outcome(txid, status, never_seen, ts));
+        command_json_print(command_json_outcome(txid, status, never_seen, ts, assent_error()));
         return;
     }
     if (never_seen)
@@ -266,15 +265,7 @@ static void show_outcome(const struct command_call *call, const char *txid, asse
         printf("committed at %s (%llu)\n", command_time_text(ts, text), (unsigned long long)ts);
     else
         printf("%s: %s: %s\n", command_outcome_word(status), assent_status_name(status),
-               status == ASSENT_EXPIRED ? assent_error() : assent_status_text(status));
-}
-
-static void show_undone(const struct command_call *call, const char *txid)
-{
-    if (call->output == OUTPUT_JSON)
-        command_json_print(command_json_outcome(txid, ASSENT_EXPIRED, false, 0));
-    else
-        puts("unknown: EXPIRED: the transaction had committed, but a restore may have undone it");
+               command_outcome_text(status, assent_error()));
 }
 
 static int tell_outcome(struct command_call *call, assent *db, const char *txid)
@@ -289,16 +280,10 @@ static int tell_outcome(struct command_call *call, assent *db, const char *txid)
         rc = command_fail_status(call, status, assent_error());
     else
         rc = status == ASSENT_OK              ? EXIT_SUCCESS
-             : assent_maybe_committed(status) ? EXIT_MAYBE
+             : assent_maybe_committed(status) ? command_exit_of(status)
                                               : EXIT_ABORTED;
-    if (status == ASSENT_OK)
-        rc = interference_report(db, &id, status, ts);
-    if (status == ASSENT_OK && rc == EXIT_MAYBE)
-        show_undone(call, txid);
-    else if (!failed)
+    if (!failed)
         show_outcome(call, txid, status, ts);
-    if (!failed && rc == EXIT_ABORTED && interference_report(db, &id, status, ts) == EXIT_MIXED)
-        rc = EXIT_MIXED;
     return rc;
 }
 
@@ -326,7 +311,7 @@ static int tell_of_name(struct command_call *call, assent *db)
     int rc = name_find(call, db, call->word[0], &found);
     if (rc == 0 && found.is_branch && found.fate == NAME_UNDECIDED) {
         memcpy(id.bytes, found.txid.b, TXID_BYTES);
-        if (!assent_maybe_committed(assent_outcome(db, &id, call->timeout_ms, &(assent_ts){0})))
+        if (!assent_maybe_committed(admin_decision(db, &id, call->timeout_ms, &(assent_ts){0})))
             rc = name_find(call, db, call->word[0], &found);
     }
     if (rc != 0)
@@ -432,7 +417,7 @@ const struct command command_outcome = {
         "If no coordinator knows the transaction, this query aborts it permanently, and the answer "
         "begins with \"never seen\" (with -o json: \"seen\":false). After the retention time, the "
         "outcome is no longer stored, and the answer is \"expired\" (exit status 2). The same "
-        "holds for a transaction from before a restore that the cluster does not know. If a "
+        "holds for a transaction that a restore or a failover may have discarded. If a "
         "participant or a database has the opposite outcome, the exit status is 4.\n\n"
         "NAME is that of a prepared transaction, as pg_prepared_xacts or XA RECOVER shows it.",
     .connects = true,

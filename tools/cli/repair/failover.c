@@ -83,6 +83,24 @@ static int choose_nodes(const struct command_call *call)
 }
 
 /* Those that were named; none: all that are lost. */
+static const struct placement *placement_of(const struct cluster *c, struct bytes prefix)
+{
+    const struct placement *p = cluster_place(c, prefix);
+    return p != NULL && bytes_equal(p->prefix, prefix) ? p : NULL;
+}
+
+/* The word has the prefix's own bytes, or the escapes of the cluster file. */
+static const struct placement *placement_named(const struct cluster *c, const char *word)
+{
+    const struct placement *p = placement_of(c, bytes_of_text(word));
+    char *copy = xstrdup(word);
+    struct bytes prefix;
+    if (p == NULL && cluster_prefix_parse(copy, &prefix) == NULL)
+        p = placement_of(c, prefix);
+    free(copy);
+    return p;
+}
+
 static int choose_prefixes(const struct command_call *call)
 {
     struct failover_call *own = call->own;
@@ -90,9 +108,8 @@ static int choose_prefixes(const struct command_call *call)
     struct writer w = {0};
     int rc = 0;
     for (int i = 1; i < call->words && rc == 0; i++) {
-        const struct bytes name = bytes_of_text(call->word[i]);
-        const struct placement *p = cluster_place(c, name);
-        if (p == NULL || !bytes_equal(p->prefix, name))
+        const struct placement *p = placement_named(c, call->word[i]);
+        if (p == NULL)
             rc = command_fail(EX_USAGE,
                               "failover: \"%s\" is no prefix listed under 'placement': run 'assent "
                               "map' to see the prefixes",

@@ -27,7 +27,7 @@ static int pursue(const struct command_call *call, assent *db, struct doubts_que
             clock_now_us() >= end_us)
             return rc;
         admin_doubts_free(d);
-        assent_outcome(db, &id, ASK_MS, NULL); /* what came of it, the nodes tell next */
+        admin_decision(db, &id, ASK_MS, NULL); /* what came of it, the nodes tell next */
         uv_sleep(TURN_MS);
     }
 }

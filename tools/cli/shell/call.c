@@ -15,7 +15,6 @@
 #include <bsd/sys/queue.h>
 
 #include "clients/c/admin.h"
-#include "tools/cli/data/interference.h"
 #include "tools/common/commit.h"
 #include "tools/common/show.h"
 #include "tools/common/waiting.h"
@@ -120,18 +119,6 @@ static assent_status build(assent_txn *t, void *arg)
     return status;
 }
 
-static assent_status outcome_of(struct shell_call *c)
-{
-    const assent_status status = assent_outcome(c->db, &c->txid, c->call->timeout_ms, &c->ts);
-    const bool decided =
-        status == ASSENT_OK ||
-        (!assent_maybe_committed(status) && status != ASSENT_INVALID && status != ASSENT_NOT_SENT &&
-         admin_error_cause() != ADMIN_CAUSE_NEVER_SEEN);
-    const bool undone =
-        decided && interference_report(c->db, &c->txid, status, c->ts) == EXIT_MAYBE;
-    return undone && status == ASSENT_OK ? ASSENT_EXPIRED : status;
-}
-
 static assent_status run_call(struct left *l)
 {
     struct shell_call *c = &l->call;
@@ -149,7 +136,7 @@ static assent_status run_call(struct left *l)
         return c->txn != NULL ? assent_commit(c->txn, &c->info)
                               : command_commit(c->call, c->db, build, l, false, &c->txn, &c->info);
     case SHELL_CALL_OUTCOME:
-        return outcome_of(c);
+        return assent_outcome(c->db, &c->txid, c->call->timeout_ms, &c->ts);
     }
     return ASSENT_INVALID;
 }
@@ -246,8 +233,8 @@ static void tell(struct shell_calls *calls, struct left *l)
     if (is_set(&l->sent)) {
         assent_txid_text(&l->sent, text);
         if (l->call.call->output == OUTPUT_JSON)
-            command_json_print(
-                command_json_outcome(text, l->call.status, false, l->call.info.commit_ts));
+            command_json_print(command_json_outcome(text, l->call.status, false,
+                                                    l->call.info.commit_ts, l->call.why));
         else if (l->call.status == ASSENT_OK)
             printf("%s has committed\n", text);
         else if (assent_maybe_committed(l->call.status))

@@ -397,17 +397,19 @@ static int run_outcome(struct shell *s, const struct shell_line *line)
     if (call == NULL)
         return rc;
     status = call->status;
-    bool failed = status == ASSENT_INVALID || status == ASSENT_NOT_SENT || status == ASSENT_UNKNOWN;
+    bool failed = status == ASSENT_INVALID || status == ASSENT_NOT_SENT ||
+                  status == ASSENT_UNKNOWN || status == ASSENT_MIXED;
     if (failed)
         rc = fail_status(s, "outcome", status, call->why);
     else if (s->json != NULL)
-        shell_json_add(s, command_json_outcome(line->name, status, call->never_seen, call->ts));
+        shell_json_add(
+            s, command_json_outcome(line->name, status, call->never_seen, call->ts, call->why));
     else if (status == ASSENT_OK)
         printf("committed\n");
     else
         printf("%s%s: %s: %s\n", call->never_seen ? "never seen, and so " : "",
                command_outcome_word(status), assent_status_name(status),
-               assent_status_text(status));
+               command_outcome_text(status, call->why));
     shell_call_free(call);
     return rc;
 }

@@ -22,6 +22,7 @@
 #include <sys/param.h>
 
 #include "clients/c/admin.h"
+#include "clients/c/request/verdict.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/inquiry.h"
 #include "tools/gateway/api/losses.h"
@@ -149,18 +150,30 @@ static const char *database_name(const struct once *o, node_id id)
     return name == NULL ? "a database" : name;
 }
 
-/* Returns why the commit is not whole, or NULL. */
-static json_t *mixed_message(const struct once *o)
+/* inquiry_discarded() has chosen the loss by the request's keys, if it has a body. */
+static enum verdict_kind verdict_of_commit(struct once *o)
 {
+    struct outcome_facts facts = {.commit_ts = o->version.ts,
+                                  .undone = o->undone,
+                                  .unsure = o->unsure,
+                                  .losses = &(struct losses_recorded){o->loss.to_ms != 0, &o->loss},
+                                  .keys = o->plan.steps > 0 ? KEYS_AFFECTED : KEYS_UNKNOWN};
+    memcpy(facts.txid.b, o->version.txid.bytes, TXID_BYTES);
+    return verdict_of(&facts).kind;
+}
+
+/* Returns why the commit is not whole, or NULL. */
+static json_t *mixed_message(struct once *o)
+{
+    if (verdict_of_commit(o) != VERDICT_MIXED)
+        return NULL;
     if (o->undone != 0)
         return json_sprintf("the transaction has committed, but its part in %s was ended by "
                             "somebody else or was lost; do not repeat it, and see 'assent status'",
                             database_name(o, o->undone));
-    if (o->loss.to_ms != 0 && o->plan.steps > 0)
-        return json_sprintf("the transaction has committed, but %s; do not repeat it, and check "
-                            "its keys",
-                            loss_describe(&o->loss).text);
-    return NULL;
+    return json_sprintf("the transaction has committed, but %s; do not repeat it, and check "
+                        "its keys",
+                        loss_describe(&o->loss).text);
 }
 
 /* Released clients treat status 500 as an unknown outcome, so they neither report success nor
@@ -206,7 +219,7 @@ static void tell(struct once *o)
                json_pack("{s:s, s:s, s:o, s:s*, s:s*}", "status", "aborted", "reason", r->reason,
                          "message", refusal_sentence(r->sentence), "txid", unless_none(r->txid),
                          "sqlstate", unless_none(r->sqlstate)));
-    } else if (o->unsure != 0 && o->undone == 0) {
+    } else if (verdict_of_commit(o) == VERDICT_PART_MAY_BE_LOST) {
         refuse(&no, 504, "FORGOTTEN",
                "the transaction has committed, but %s has failed over or was restored, and cannot "
                "show its part; do not repeat it, compare the tables, and see 'assent status'",

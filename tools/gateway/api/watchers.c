@@ -367,7 +367,7 @@ struct watchers *watchers_start(struct gateway *g)
 static void check_token(struct watcher *w)
 {
     struct refusal no;
-    if (!access_check_token(w->request, &no))
+    if (!access_check_token(w->request, SCOPE_READ, &no))
         fail(w, &no);
 }
 

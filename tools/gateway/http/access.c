@@ -15,7 +15,22 @@
 struct access {
     int tokens;
     struct hash token[TOKENS_MAX];
+    enum scope scope[TOKENS_MAX];
 };
+
+static const char *const scope_names[] = {"write", "read", "monitor"};
+
+/* Reads what follows a token on its line. Returns SCOPE_NONE if that is no scope. */
+static enum scope read_scope(const char *rest)
+{
+    rest += strspn(rest, " \t\r");
+    const struct bytes word = bytes_of(rest, strcspn(rest, " \t\r"));
+    enum scope scope = SCOPE_WRITE;
+    while (word.len > 0 && scope < SCOPE_NONE &&
+           !bytes_equal(word, bytes_of_text(scope_names[scope])))
+        scope++;
+    return rest[word.len + strspn(rest + word.len, " \t\r")] == '\0' ? scope : SCOPE_NONE;
+}
 
 /* NULL, or what is wrong with the line. */
 static const char *add_line(struct access *a, const char *line)
@@ -24,14 +39,16 @@ static const char *add_line(struct access *a, const char *line)
     if (*line == '\0' || *line == '#')
         return NULL;
     const struct bytes token = bytes_of(line, strspn(line, TOKEN_CHARACTERS));
-    const char *rest = line + token.len;
-    if (rest[strspn(rest, " \t\r")] != '\0')
-        return "a token may contain only letters, digits and - . _ ~ + / =";
+    const enum scope scope = read_scope(line + token.len);
+    if (scope == SCOPE_NONE)
+        return "a token may contain only letters, digits and - . _ ~ + / =, and only write, read "
+               "or monitor may follow it";
     if (token.len < TOKEN_BYTES_LEAST)
         return "a token has at least 16 characters, but this one is shorter; generate one with: "
                "openssl rand -hex 16";
     if (a->tokens == TOKENS_MAX)
         return "the file has more than 256 tokens";
+    a->scope[a->tokens] = scope;
     a->token[a->tokens++] = hash_of(&token, 1);
     return NULL;
 }
@@ -63,13 +80,14 @@ int access_token_count(const struct access *a)
     return a->tokens;
 }
 
-static bool is_token(const struct access *a, struct bytes token)
+/* The first line with this token counts. */
+static enum scope scope_of(const struct access *a, struct bytes token)
 {
     const struct hash hash = hash_of(&token, 1);
     for (int i = 0; i < a->tokens; i++)
         if (memcmp(&hash, &a->token[i], sizeof hash) == 0)
-            return true;
-    return false;
+            return a->scope[i];
+    return SCOPE_NONE;
 }
 
 /* Returns what follows the scheme's name, or NULL for another scheme (RFC 9110, section 11.4). */
@@ -82,20 +100,21 @@ static const char *credentials_of(const char *authorization, const char *scheme)
 }
 
 /* Basic credentials are USER:PASSWORD in base64 (RFC 7617). */
-static bool password_is_token(const struct access *a, const char *base64)
+static enum scope scope_of_password(const struct access *a, const char *base64)
 {
     gnutls_datum_t encoded = {(uint8_t *)xstrdup(base64), (unsigned)strlen(base64)}, text;
     const int rc = gnutls_base64_decode2(&encoded, &text);
     free(encoded.data);
     if (rc != GNUTLS_E_SUCCESS)
-        return false;
+        return SCOPE_NONE;
     const uint8_t *colon = memchr(text.data, ':', text.size), *end = text.data + text.size;
-    const bool known = colon != NULL && is_token(a, bytes_of(colon + 1, (size_t)(end - colon - 1)));
+    const enum scope scope =
+        colon == NULL ? SCOPE_NONE : scope_of(a, bytes_of(colon + 1, (size_t)(end - colon - 1)));
     gnutls_free(text.data);
-    return known;
+    return scope;
 }
 
-bool access_check_token(struct request *r, struct refusal *no)
+bool access_check_token(struct request *r, enum scope needed, struct refusal *no)
 {
     const struct access *a = r->gateway->access;
     if (a == NULL)
@@ -103,9 +122,15 @@ bool access_check_token(struct request *r, struct refusal *no)
     const char *given = request_header(r, "Authorization");
     const char *bearer = given == NULL ? NULL : credentials_of(given, "Bearer");
     const char *basic = given == NULL ? NULL : credentials_of(given, "Basic");
-    if ((bearer != NULL && is_token(a, bytes_of_text(bearer))) ||
-        (basic != NULL && password_is_token(a, basic)))
-        return true;
+    const enum scope scope = bearer != NULL  ? scope_of(a, bytes_of_text(bearer))
+                             : basic != NULL ? scope_of_password(a, basic)
+                                             : SCOPE_NONE;
+    if (scope != SCOPE_NONE)
+        return scope <= needed ||
+               refuse(
+                   no, 403, "SCOPE",
+                   "this request needs a token with the scope %s, but the token has the scope %s",
+                   scope_names[needed], scope_names[scope]);
     request_set_header(r, "WWW-Authenticate", "Bearer realm=\"assent\"");
     request_set_header(r, "WWW-Authenticate", "Basic realm=\"assent\"");
     return refuse(no, 401, "TOKEN",

@@ -85,7 +85,7 @@ void admit_request(struct exchange *x)
         return;
     x->tokens_loaded = r->gateway->tokens_loaded;
     if (!has(x, ROUTE_OPEN))
-        access_check_token(r, no);
+        access_check_token(r, x->route->scope, no);
 }
 
 void admit_again(struct exchange *x)
@@ -94,5 +94,5 @@ void admit_again(struct exchange *x)
     if (x->refusal.code == 0 && g->stopping && has(x, ROUTE_UNTIL_STOP))
         refuse_stopping(&x->refusal);
     if (x->refusal.code == 0 && x->tokens_loaded != g->tokens_loaded && !has(x, ROUTE_OPEN))
-        access_check_token(&x->request, &x->refusal);
+        access_check_token(&x->request, x->route->scope, &x->refusal);
 }

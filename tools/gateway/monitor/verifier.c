@@ -1,6 +1,7 @@
 #include "tools/gateway/monitor/verifier.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -10,6 +11,7 @@
 #include "lib/system/log.h"
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/status/verify.h"
+#include "clients/c/admin.h"
 
 #define RATE 1000u
 /* The delay before the first pass, and after a pass that failed or found differences. */
@@ -49,19 +51,42 @@ static bool proceed(struct verify *pass)
     return !v->stopping;
 }
 
+/* A client that may not read all keys cannot refute a difference that another client has found. */
+static bool may_replace_result(const struct verifier *v, assent_txn *t, const char *client)
+{
+    assent_list *list = NULL;
+    if (v->pass.counts.unverified == 0)
+        return true;
+    const assent_status status =
+        assent_txn_get(t, VERIFY_RESULT_KEY, strlen(VERIFY_RESULT_KEY), &list);
+    const assent_entry *entry = status == ASSENT_OK ? assent_list_entry(list, 0) : NULL;
+    json_t *stored = entry == NULL ? NULL : json_loadb(entry->value, entry->value_len, 0, NULL);
+    const char *finder = json_string_value(json_object_get(stored, "client"));
+    const bool may = entry == NULL
+                         ? status == ASSENT_NOT_FOUND
+                         : json_integer_value(json_object_get(stored, "differing")) == 0 ||
+                               (finder != NULL && strcmp(finder, client) == 0);
+    json_decref(stored);
+    assent_list_free(list);
+    return may;
+}
+
 /* The result is overdue once two more passes should have finished. */
 static void store_result(const struct verifier *v, uint64_t took_ms)
 {
     const struct verify_counts *c = &v->pass.counts;
+    const char *client = admin_opened(v->pass.db).client;
     struct writer json = {0};
-    writer_format(
-        &json, "{\"differing\":%" PRIu64 ",\"unverified\":%" PRIu64 ",\"overdue_ms\":%" PRIu64 "}",
-        c->differing, c->unverified,
-        clock_wall_ms() + 2 * (v->options->verify_every_ms + took_ms) + SOON_MS);
+    writer_format(&json,
+                  "{\"differing\":%" PRIu64 ",\"unverified\":%" PRIu64 ",\"overdue_ms\":%" PRIu64
+                  ",\"client\":\"%s\"}",
+                  c->differing, c->unverified,
+                  clock_wall_ms() + 2 * (v->options->verify_every_ms + took_ms) + SOON_MS, client);
     assent_txn *t = assent_txn_new(v->pass.db);
-    if (assent_put(t, VERIFY_RESULT_KEY, strlen(VERIFY_RESULT_KEY), json.data, json.len) !=
-            ASSENT_OK ||
-        assent_commit(t, NULL) != ASSENT_OK)
+    if (may_replace_result(v, t, client) &&
+        (assent_put(t, VERIFY_RESULT_KEY, strlen(VERIFY_RESULT_KEY), json.data, json.len) !=
+             ASSENT_OK ||
+         assent_commit(t, NULL) != ASSENT_OK))
         LOG(LOGGER_WARN, "gateway.verification_not_stored", assent_error());
     assent_txn_free(t);
     writer_free(&json);
