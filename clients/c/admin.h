@@ -211,7 +211,7 @@ assent_status admin_finished_uv(assent *db, const char *participant, const assen
                                            void *arg),
                                 void *arg);
 
-/* Like assent_outcome(), but returns only the decision, whatever has happened to the writes since. */
+/* Like assent_outcome(), but returns only the decision, whatever became of the writes. */
 assent_status admin_decision(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts);
 
 /* Returns the greatest timestamp that the session has seen. */

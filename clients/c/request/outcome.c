@@ -6,7 +6,7 @@
 
 #include "clients/c/request/doubts.h"
 #include "clients/c/request/finishing.h"
-#include "clients/c/request/verdict.h"
+#include "lib/cluster/verdict.h"
 #include "lib/protocol/sql/candidate.h"
 
 /* Outcomes are asked for when nodes have failed, so no single node gets more time than this. */

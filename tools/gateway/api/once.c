@@ -22,7 +22,7 @@
 #include <sys/param.h>
 
 #include "clients/c/admin.h"
-#include "clients/c/request/verdict.h"
+#include "lib/cluster/verdict.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/inquiry.h"
 #include "tools/gateway/api/losses.h"

@@ -1,4 +1,4 @@
-#include "clients/c/request/verdict.h"
+#include "lib/cluster/verdict.h"
 
 /* After any other loss than a restore, a participant that had a part may be gone. */
 static bool may_discard(const struct outcome_facts *f, const struct loss *loss)

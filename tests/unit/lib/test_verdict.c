@@ -1,4 +1,4 @@
-/* clients/c/request/verdict: one row for each rule. */
+/* lib/cluster/verdict: one row for each rule. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "clients/c/request/verdict.h"
+#include "lib/cluster/verdict.h"
 
 #define AT_MS 5000u
 #define LOSS(cause_, exact_, from, to)                                                             \

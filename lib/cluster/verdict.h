@@ -1,7 +1,7 @@
 /* Judges what became of a transaction. The library, the CLI, the shell and the gateway only
  * translate the verdict (docs/guides/retries.md). */
-#ifndef CLIENTS_C_REQUEST_VERDICT_H
-#define CLIENTS_C_REQUEST_VERDICT_H
+#ifndef LIB_CLUSTER_VERDICT_H
+#define LIB_CLUSTER_VERDICT_H
 
 #include "lib/cluster/loss.h"
 
