@@ -40,6 +40,13 @@ bool targets_read(struct targets *all, enum sql_dialect dialect, const struct jo
     return known;
 }
 
+static void refuse(struct connection *c, uint32_t index, const char *why)
+{
+    c->targets.passed = 0;
+    job_fail(c->job, ASSENT_OVERLOADED, "statement %u: %s", c->targets.target[index].statement + 1,
+             why);
+}
+
 void targets_inspect(const struct server *server, struct connection *c)
 {
     struct targets *all = &c->targets;
@@ -52,7 +59,7 @@ void targets_inspect(const struct server *server, struct connection *c)
         if (has_passed(all, t))
             continue;
         if (t->name.hash == 0 || !server->is_independent(c, t)) {
-            targets_refuse(c, i);
+            refuse(c, i, SQL_TARGET_OBSERVES);
             return;
         }
         all->passed += t->place == all->passed;
@@ -60,9 +67,13 @@ void targets_inspect(const struct server *server, struct connection *c)
     }
 }
 
-void targets_refuse(struct connection *c, uint32_t index)
+void targets_confirm(struct targets *all)
 {
-    c->targets.passed = 0;
-    job_fail(c->job, ASSENT_OVERLOADED, "statement %u: " SQL_TARGET_OBSERVES,
-             c->targets.target[index].statement + 1);
+    for (const struct target *t = all->target; t < all->target + all->n; t++)
+        all->inspection[t->place].until_us = all->now_us + PASSED_US;
+}
+
+void targets_changed(struct connection *c, uint32_t index)
+{
+    refuse(c, index, "the definition of its table has changed");
 }

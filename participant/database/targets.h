@@ -37,7 +37,10 @@ bool targets_read(struct targets *all, enum sql_dialect dialect, const struct jo
                   uint64_t now_us);
 /* Blocks, and fails c->job unless all of its targets are safe. */
 void targets_inspect(const struct server *server, struct connection *c);
-/* Fails c->job because of the target with this index. */
-void targets_refuse(struct connection *c, uint32_t index);
+/* Counts the check after the statements as an inspection. That check must notice every change. */
+void targets_confirm(struct targets *all);
+/* Fails c->job because the target with this index has changed since its inspection. The change may
+ * be harmless, so the client is not told to stop combining the table. */
+void targets_changed(struct connection *c, uint32_t index);
 
 #endif

@@ -32,7 +32,7 @@ static bool is_digit(uint8_t c)
 
 static bool is_letter(uint8_t c)
 {
-    return (lower(c) >= 'a' && lower(c) <= 'z') || is_digit(c) || c == '_' || c >= 0x80;
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || is_digit(c) || c == '_' || c >= 0x80;
 }
 
 /* PostgreSQL's comments nest. */
@@ -57,14 +57,15 @@ static bool hidden_comes(const struct sql_lexer *x)
 
 static void skip_space(struct sql_lexer *x)
 {
-    while (more(x)) {
-        if (x->mariadb ? comes(x, "#") || (comes(x, "--") && peek(x, 2) <= ' ') : comes(x, "--")) {
+    while (more(x) && !is_letter(peek(x, 0))) {
+        if (peek(x, 0) <= ' ') {
+            x->at++;
+        } else if (x->mariadb ? comes(x, "#") || (comes(x, "--") && peek(x, 2) <= ' ')
+                              : comes(x, "--")) {
             while (more(x) && peek(x, 0) != '\n' && (x->mariadb || peek(x, 0) != '\r'))
                 x->at++;
         } else if (comes(x, "/*") && !hidden_comes(x)) {
             skip_comment(x);
-        } else if (peek(x, 0) <= ' ') {
-            x->at++;
         } else {
             return;
         }
@@ -98,6 +99,16 @@ static bool skip_dollars(struct sql_lexer *x)
     return true;
 }
 
+static struct sql_token read_word(struct sql_lexer *x)
+{
+    const size_t from = x->at;
+    size_t to = from + 1;
+    while (to < x->text.len && (is_letter(x->text.data[to]) || x->text.data[to] == '$'))
+        to++;
+    x->at = to;
+    return (struct sql_token){TOKEN_WORD, bytes_of(x->text.data + from, to - from)};
+}
+
 struct sql_token sql_lexer_next(struct sql_lexer *x)
 {
     skip_space(x);
@@ -105,23 +116,21 @@ struct sql_token sql_lexer_next(struct sql_lexer *x)
     const size_t from = x->at;
     if (!more(x))
         return (struct sql_token){.kind = TOKEN_END};
+    if (is_letter(c) && (x->mariadb || lower(c) != 'e' || peek(x, 1) != '\''))
+        return read_word(x);
     if (c == (x->mariadb ? '`' : '"'))
         return quoted(x, TOKEN_NAME, false);
     if (c == '\'' || c == '"')
         return quoted(x, TOKEN_STRING, x->mariadb);
-    if (!x->mariadb && lower(c) == 'e' && peek(x, 1) == '\'') {
+    if (lower(c) == 'e') {
         x->at++;
         return quoted(x, TOKEN_STRING, true);
     }
     if (skip_dollars(x))
         return (struct sql_token){.kind = TOKEN_STRING};
-    enum sql_token_kind kind = is_letter(c)      ? TOKEN_WORD
-                               : hidden_comes(x) ? TOKEN_HIDDEN
-                                                 : TOKEN_MARK;
-    do
-        x->at++;
-    while (kind == TOKEN_WORD && (is_letter(peek(x, 0)) || peek(x, 0) == '$'));
-    return (struct sql_token){kind, bytes_of(x->text.data + from, x->at - from)};
+    const enum sql_token_kind kind = hidden_comes(x) ? TOKEN_HIDDEN : TOKEN_MARK;
+    x->at++;
+    return (struct sql_token){kind, bytes_of(x->text.data + from, 1)};
 }
 
 bool sql_token_spells(struct sql_token token, struct bytes word)
@@ -135,7 +144,9 @@ bool sql_token_spells(struct sql_token token, struct bytes word)
 
 bool sql_token_is(struct sql_token token, enum sql_token_kind kind, const char *text)
 {
-    return token.kind == kind && sql_token_spells(token, bytes_of_text(text));
+    return token.kind == kind && token.text.len > 0 &&
+           lower(*token.text.data) == lower((uint8_t)*text) &&
+           sql_token_spells(token, bytes_of_text(text));
 }
 
 struct sql_token sql_lexer_first_word(struct sql_lexer *x)

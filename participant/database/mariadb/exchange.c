@@ -278,6 +278,8 @@ static void take_answer(struct mariadb *m, bool good)
         job_statement_done(run, run->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
     /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
     run->prepared = step == STEP_PREPARE;
+    if (run->prepared && m->is_mysql) /* MariaDB's probe can miss a trigger; see observers.c. */
+        targets_confirm(&m->c.targets);
     step_ends(m);
 }
 

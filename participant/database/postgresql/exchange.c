@@ -136,7 +136,7 @@ static bool send_step(struct postgresql *pg, enum step step)
     if (step == STEP_PREPARE)
         return send_named(pg, "PREPARE", "TRANSACTION", run);
     if (step == STEP_TARGET)
-        return pg_send_observers(pg, &pg->c.targets.target[pg->targets_sent++].name);
+        return pg_send_observers(pg, &pg->c.targets.target[pg->targets_sent++]);
     if (step == STEP_STATEMENT)
         return pg_send_statement(pg, &run->statement[pg->statements_sent++]);
     const char *const value[] = {step == STEP_SETTINGS ? pg->name : run->proof.text,
@@ -203,7 +203,7 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
                                pg->rows > 0 ? pg->rows : strtoull(PQcmdTuples(result), NULL, 10));
     } else if (step == STEP_TARGET) {
         if (PQntuples(result) > 0)
-            targets_refuse(&pg->c, pg->targets_received);
+            targets_changed(&pg->c, pg->targets_received);
         pg->targets_received++;
     } else if (step == STEP_NUMBER) {
         snprintf(run->proof.text, sizeof run->proof.text, "%s", PQgetvalue(result, 0, 0));
@@ -264,6 +264,8 @@ static void run_ends(struct postgresql *pg, struct job *run)
     if (pg->unreplicated)
         job_fail(run, ASSENT_UNREACHABLE,
                  "the server's wait for its synchronous standby was cancelled");
+    if (run->status == ASSENT_OK)
+        targets_confirm(&pg->c.targets);
     run->unsettled = !pg->c.broken && PQtransactionStatus(pg->conn) != PQTRANS_IDLE;
     run->prepared |= pg->c.broken;
 }

@@ -1,13 +1,11 @@
 /* Finds what could tell that the members of a group share one transaction. */
 #include "participant/database/postgresql/session.h"
 
-#define NAME "observers"
-
 /* $1 is the table's name, $2 an enum sql_change, and $3 whether the statement uses defaults.
  * A write reaches partitions, child tables, and the tables of foreign key actions. Before version
  * 15, a partition's copy of a trigger counts as internal, but its function is not built in. An
  * expression is harmless if its functions are immutable, or give each call a value of its own. */
-static const char query[] =
+static const char full_query[] =
     "WITH RECURSIVE reached(id, change, fills) AS ("
     "SELECT to_regclass($1)::oid, $2::int, $3::bool "
     "UNION SELECT next.id, change, next.fills FROM reached r, LATERAL ("
@@ -35,32 +33,57 @@ static const char query[] =
     "FROM pg_proc WHERE oid = split_part(call, ' ', 1)::oid))) LIMIT 1";
 _Static_assert(SQL_UPDATES == 1 && SQL_DELETES == 2, "as in the query");
 
-bool pg_send_observers(struct postgresql *pg, const struct sql_target *target)
+/* Returns a row unless the table has nothing that the full query would examine, apart from
+ * defaults. The server needs
+ * as long for the full query as for seven updates, even if it finds nothing to examine. */
+static const char short_query[] =
+    "SELECT WHERE NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass($1) AND "
+    "relkind = 'r' AND relchecks = 0 AND "
+    "NOT (relhasrules OR relrowsecurity OR relhastriggers OR relhassubclass))";
+
+static const struct {
+    const char *name, *text;
+    int parameters;
+} queries[TABLE_CHECKS] = {[TABLE_CHECK_SHORT] = {"features", short_query, 1},
+                           [TABLE_CHECK_FULL] = {"observers", full_query, 3}};
+
+bool pg_send_observers(struct postgresql *pg, const struct target *target)
 {
-    char *name =
-        memcpy(xcalloc(target->written.len + 1, 1), target->written.data, target->written.len);
-    const char change[] = {(char)('0' + target->change), '\0'};
-    const char *const value[] = {name, change, target->uses_defaults ? "t" : "f"};
-    const int queued = PQsendQueryPrepared(pg->conn, NAME, 3, value, NULL, NULL, 0);
+    const struct bytes written = target->name.written;
+    char *name = memcpy(xcalloc(written.len + 1, 1), written.data, written.len);
+    const char change[] = {(char)('0' + target->name.change), '\0'};
+    const char *const value[] = {name, change, target->name.uses_defaults ? "t" : "f"};
+    const enum table_check check = pg->table_check[target->place];
+    const int queued = PQsendQueryPrepared(pg->conn, queries[check].name, queries[check].parameters,
+                                           value, NULL, NULL, 0);
     free(name);
     return queued != 0;
 }
 
 /* The role may be unable to read the catalogs. The answer is then no. */
+static bool passes(struct postgresql *pg, const struct target *target, enum table_check check)
+{
+    bool passed = false;
+    pg->table_check[target->place] = check;
+    if (!pg->table_check_parsed[check]) {
+        PGresult *result = PQprepare(pg->conn, queries[check].name, queries[check].text, 0, NULL);
+        pg->table_check_parsed[check] = pg_is_good(result);
+        PQclear(result);
+    }
+    if (pg->table_check_parsed[check] && pg_send_observers(pg, target))
+        for (PGresult *result; (result = PQgetResult(pg->conn)) != NULL; PQclear(result)) {
+            passed = pg_is_good(result) && PQntuples(result) == 0;
+            pg->c.broken |= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") == 0;
+        }
+    return passed;
+}
+
 bool pg_is_independent(struct connection *c, const struct target *target)
 {
     struct postgresql *pg = pg_of(c);
-    bool independent = false;
-    if (!pg->observers_parsed) {
-        PGresult *result = PQprepare(pg->conn, NAME, query, 0, NULL);
-        pg->observers_parsed = pg_is_good(result);
-        PQclear(result);
-    }
-    if (pg->observers_parsed && pg_send_observers(pg, &target->name))
-        for (PGresult *result; (result = PQgetResult(pg->conn)) != NULL; PQclear(result)) {
-            independent = pg_is_good(result) && PQntuples(result) == 0;
-            c->broken |= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") == 0;
-        }
+    const bool independent =
+        (!target->name.uses_defaults && passes(pg, target, TABLE_CHECK_SHORT)) ||
+        passes(pg, target, TABLE_CHECK_FULL);
     if (c->broken || PQstatus(pg->conn) != CONNECTION_OK)
         return pg_fail(pg, c->job, NULL, false);
     return independent;

@@ -23,13 +23,16 @@
 /* Transactions' numbers are given again on another timeline: after a restore or a failover. */
 #define PG_TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
+enum table_check { TABLE_CHECK_FULL, TABLE_CHECK_SHORT, TABLE_CHECKS };
+
 struct postgresql {
     struct connection c;
     PGconn *conn;
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed, recall_parsed, record_parsed, observers_parsed;
+    bool adoption_parsed, recall_parsed, record_parsed, table_check_parsed[TABLE_CHECKS];
+    enum table_check table_check[TARGETS_MAX]; /* The one that each inspected table has passed. */
     struct kept kept;
     bool parsed[KEPT_SLOTS];
     bool stale;    /* a kept statement would give other columns than it did */
@@ -90,9 +93,9 @@ void pg_settle(struct connection *c, struct job *job);
 
 /* observers.c */
 bool pg_is_independent(struct connection *c, const struct target *target);
-/* Queues a query that returns a row if the table can observe a group. It must follow a call of
- * pg_is_independent() on this session. Returns false if libpq could not queue it. */
-bool pg_send_observers(struct postgresql *pg, const struct sql_target *target);
+/* Queues the query that the table has passed in pg_is_independent(). It returns a row if the table
+ * no longer passes. Returns false if libpq could not queue it. */
+bool pg_send_observers(struct postgresql *pg, const struct target *target);
 
 /* recovery.c */
 /* Finishes a branch that its application has prepared after SET ROLE. */

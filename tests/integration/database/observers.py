@@ -32,7 +32,7 @@ POSTGRESQL = [
      [INSERT, DELETE], []),
     (f"{TABLE}); {trigger('@')}", [], [INSERT]),
     (f"{TABLE}); CREATE RULE @ AS ON DELETE TO @ DO ALSO DELETE FROM entry WHERE false", [], [DELETE]),
-    (f"{TABLE}); CREATE VIEW @_view AS TABLE @", [], ["INSERT INTO @_view VALUES (?)"]),
+    (f"{TABLE}); CREATE VIEW @_view AS TABLE @", [], ["DELETE FROM @_view WHERE id = ?"]),
     (f"{TABLE}); ALTER TABLE @ ENABLE ROW LEVEL SECURITY", [], [INSERT]),
     (f"{TABLE}, at timestamptz DEFAULT now())", [UPDATE], [INSERT, "UPDATE @ SET at = DEFAULT WHERE id = ?"]),
     (f"{TABLE}, at timestamptz DEFAULT CURRENT_TIMESTAMP)", [], [INSERT]),
@@ -134,10 +134,20 @@ def a_trigger_that_was_waiting_during_the_inspection_never_sees_a_group(database
 
 def a_harmless_change_does_not_end_combining(database):
     name = create(database, f"{TABLE})")
-    insert = INSERT.replace("@", name)
-    require(database, insert, True)
-    column(database, f"ALTER TABLE {name} ADD n int")
-    require(database, insert, True)
+    update = UPDATE.replace("@", name)
+    require(database, update, True)
+    column(database, f"ALTER TABLE {name} ADD n int CHECK (n > 0)")
+    require(database, update, True)
+
+
+def a_table_without_features_is_checked_after_each_group():
+    for change in (trigger("@"), "ALTER TABLE @ ADD CHECK (txid_current() > 0)",
+                   "ALTER TABLE @ ENABLE ROW LEVEL SECURITY",
+                   f"CREATE TABLE @_heir () INHERITS (@); {trigger('@_heir')}"):
+        name = create("ledger", f"{TABLE})")
+        require("ledger", DELETE.replace("@", name), True)
+        column("ledger", change.replace("@", name))
+        require("ledger", DELETE.replace("@", name), False)
 
 
 def no_member_satisfies_the_deferred_constraint_of_another():
@@ -172,6 +182,7 @@ def main():
         a_harmless_change_does_not_end_combining(database)
         if database != "ledger":
             a_trigger_that_was_waiting_during_the_inspection_never_sees_a_group(database)
+    a_table_without_features_is_checked_after_each_group()
     no_member_satisfies_the_deferred_constraint_of_another()
     a_parameter_for_the_current_time_runs_alone()
 
