@@ -1,10 +1,12 @@
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.TransactionRequiredException;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
+import org.hibernate.StatelessSession;
 import org.hibernate.Transaction;
 import org.springframework.data.jpa.provider.PersistenceProvider;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -34,7 +36,29 @@ final class SpringEntityManagers {
                 persist(entities, id);
             }, "stored absent", "stored absent", "stored absent"),
             new Program("persists without a transaction",
-                    SpringEntityManagers::persist, "absent absent", "refused absent", "stored absent"));
+                    SpringEntityManagers::persist, "absent absent", "stored absent", "stored absent"),
+            new Program("runs an update without a transaction", (entities, id) ->
+                    entities.createNativeQuery("INSERT INTO note VALUES (?)").setParameter(1, id).executeUpdate(),
+                    "fails fails", "stored absent", "stored absent"),
+            new Program("merges without a transaction", (entities, id) -> entities.merge(SpringApp.Note.of(id)),
+                    "absent absent", "refused absent", "stored absent"));
+    /** Without Assent, each of these stores its note even if the enclosing transaction rolls back. */
+    private static final Map<String, BiConsumer<SessionFactory, String>> SESSIONS = Map.of(
+            "withOptions()", (factory, id) -> {
+                try (Session session = factory.withOptions().autoClear(false).openSession()) {
+                    inOwnTransaction(SpringEntityManagers::persist).accept(session, id);
+                }
+            },
+            "openStatelessSession()", (factory, id) -> {
+                try (StatelessSession session = factory.openStatelessSession()) {
+                    Transaction own = session.beginTransaction();
+                    session.insert(SpringApp.Note.of(id));
+                    own.commit();
+                }
+            },
+            "inTransaction()", (factory, id) -> factory.inTransaction(session -> persist(session, id)),
+            "fromStatelessSession()",
+            (factory, id) -> factory.fromStatelessSession(session -> session.insert(SpringApp.Note.of(id))));
 
     private SpringEntityManagers() {
     }
@@ -79,6 +103,18 @@ final class SpringEntityManagers {
                     }
                 }));
             });
+            SESSIONS.forEach((name, body) -> SpringApp.check("a session of " + name + " writes only outside a transaction",
+                    id -> {
+                String kept = Bank.newId();
+                new TransactionTemplate(local).executeWithoutResult(status -> {
+                    body.accept(plain.getObject().unwrap(SessionFactory.class), kept);
+                    status.setRollbackOnly();
+                });
+                SpringApp.expect(kept, "ledger");
+                SessionFactory factory = onePhase.factory("unit").unwrap(SessionFactory.class);
+                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> onePhase.commit(() -> body.accept(factory, id)));
+                body.accept(factory, id);
+            }, "ledger"));
             SpringApp.check("the shared entity manager that Spring 7 offers has the transaction's entities",
                     id -> onePhase.undo(() -> {
                 SpringApp.Note note = SpringApp.Note.of(id);
@@ -116,6 +152,8 @@ final class SpringEntityManagers {
                     status.setRollbackOnly();
                 }
             });
+        } catch (TransactionRequiredException e) {
+            return "fails";
         } catch (RuntimeException e) {
             Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> {
                 throw e;

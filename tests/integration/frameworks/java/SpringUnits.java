@@ -14,6 +14,7 @@ import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.transaction.PlatformTransactionManager;
 
 /** Tests that each persistence unit and data source takes part, keeps working, or stops the start. */
 final class SpringUnits {
@@ -181,10 +182,30 @@ final class SpringUnits {
     private static void formerDefaults() {
         SpringApp jdbc = new SpringApp().excluded("other", () -> SpringApp.pool("ledger"));
         jdbc.beans.registerBean("own", JdbcTransactionManager.class, () -> new JdbcTransactionManager(jdbc.source("other")));
-        refuses("an excluded data source whose manager was the default", "defaultCandidate = false", jdbc);
+        formerDefault("data source", jdbc);
         SpringApp jpa = new SpringApp().excluded("other", () -> SpringApp.pool("ledger")).unit("unit", "other", Map::of);
         jpa.beans.registerBean("own", JpaTransactionManager.class, () -> new JpaTransactionManager(jpa.factory("unit")));
-        refuses("an excluded unit whose manager was the default", "defaultCandidate = false", jpa);
+        formerDefault("unit", jpa);
+    }
+
+    private static void formerDefault(String kind, SpringApp app) {
+        try (SpringApp started = app.start()) {
+            PlatformTransactionManager own = started.beans.getBean("own", PlatformTransactionManager.class);
+            SpringApp.check("an excluded " + kind + " works with the only other manager", id -> app.commit(() -> {
+                String count = "SELECT count(*) FROM note WHERE id = '" + id + "'";
+                Checks.equal(app.jdbc("other").queryForObject(count, Integer.class), 0);
+                SpringApp.in(own, PROPAGATION_REQUIRED, false, () -> {
+                    app.write("other", id);
+                    app.commit(() -> Checks.equal(app.jdbc("other").queryForObject(count, Integer.class), 1));
+                });
+                app.write("shop", id);
+            }), "ledger", "shop");
+            SpringApp.check("a transaction that does not name the manager of that " + kind + " cannot write there", id -> {
+                Checks.fails(RuntimeException.class, "name own", () -> app.commit(() -> app.write("other", id)));
+                Checks.fails(RuntimeException.class, "name own", () -> SpringApp.in(own, PROPAGATION_REQUIRED, false,
+                        () -> app.commit(() -> app.jdbc("other").execute("INSERT INTO note VALUES ('" + id + "')"))));
+            });
+        }
     }
 
     private static void refusals() {

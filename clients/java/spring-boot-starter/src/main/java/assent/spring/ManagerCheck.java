@@ -20,10 +20,9 @@ import org.springframework.transaction.annotation.TransactionManagementConfigure
 import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.transaction.support.ResourceTransactionManager;
 
-/** Requires that Assent's manager is the default one, and that it covers the database that the former default did. */
+/** Requires that Assent's manager is the default one, and that no write loses the manager that it had. */
 final class ManagerCheck implements SmartInitializingSingleton {
-    static final String OWN_MANAGER =
-            "give it a manager of its own with @Bean(defaultCandidate = false), and name that in @Transactional";
+    static final String OWN_MANAGER = "give it a manager of its own, and name that in @Transactional";
     private static final String BEAN = "transactionManager";
     /** These would have created a manager for the primary data source. */
     private static final List<String> CONFIGURATIONS = List.of(
@@ -46,7 +45,7 @@ final class ManagerCheck implements SmartInitializingSingleton {
                 throw new IllegalStateException("another transaction manager is primary, like Assent's, so @Transactional"
                         + " would have no default; remove its @Primary, and name it wherever a transaction needs it");
             }
-            requireNoFormerDefault();
+            guardFormerDefault();
         }
         if (hasOtherManagers(beans) || CONFIGURATIONS.stream().noneMatch(beans::containsBean)) {
             return;
@@ -60,27 +59,22 @@ final class ManagerCheck implements SmartInitializingSingleton {
     }
 
     /** Without Assent, an application's only manager runs every transaction that names none. */
-    private void requireNoFormerDefault() {
+    private void guardFormerDefault() {
         List<String> others = Stream.of(beans.getBeanNamesForType(PlatformTransactionManager.class))
                 .filter(name -> !name.equals(BEAN) && isDefaultCandidate(name)).toList();
-        if (others.size() == 1 && beans.getBean(others.get(0)) instanceof ResourceTransactionManager local
-                && isOutside(local.getResourceFactory())) {
-            throw new IllegalStateException("Assent's transaction manager replaces " + others.get(0) + " as the default,"
-                    + " but does not cover its database, so a rollback would not undo writes there; name the data"
-                    + " source in assent.data-sources and remove " + others.get(0) + ", or declare that bean with"
-                    + " @Bean(defaultCandidate = false) and name it wherever a transaction needs it");
+        if (others.size() != 1 || !(beans.getBean(others.get(0)) instanceof ResourceTransactionManager local)) {
+            return;
+        }
+        DataSource source = local.getResourceFactory() instanceof DataSource own ? own
+                : AssentAutoConfiguration.persistence(beans).dataSourceOf(local.getResourceFactory());
+        if (source != null && !isCovered(source)) {
+            beans.getBean(BEAN, SpringTransactionManager.class).atBegin(FormerDefault.guard(others.get(0), source));
         }
     }
 
     private boolean isDefaultCandidate(String name) {
         return !(beans.containsBeanDefinition(name) && beans.getBeanDefinition(name) instanceof AbstractBeanDefinition bean)
                 || bean.isAutowireCandidate() && bean.isDefaultCandidate();
-    }
-
-    /** A persistence unit that takes part cannot have a local manager. */
-    private boolean isOutside(Object resource) {
-        return resource instanceof DataSource source ? !isCovered(source)
-                : AssentAutoConfiguration.persistence(beans).isUnit(resource);
     }
 
     private boolean hasUniqueDefault() {

@@ -4,6 +4,7 @@ import assent.jta.AssentTransactionManager;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.EntityTransaction;
+import jakarta.persistence.Query;
 import jakarta.persistence.SynchronizationType;
 import jakarta.transaction.Status;
 import java.io.Serializable;
@@ -12,12 +13,14 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.Set;
-import java.util.regex.Pattern;
-import org.hibernate.Session;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.hibernate.SessionBuilder;
 import org.hibernate.SessionEventListener;
 import org.hibernate.SessionFactory;
+import org.hibernate.StatelessSessionBuilder;
+import org.hibernate.engine.spi.SharedSessionContractImplementor;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.InfrastructureProxy;
 import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
@@ -27,16 +30,21 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Watches an entity manager that the application has created. Without JTA, it would be independent of Spring's
+ * Watches a session or an entity manager of the application's own. Without JTA, it would be independent of Spring's
  * transaction until it calls joinTransaction(). With JTA, Hibernate always joins it, and ignores its own begin() and
  * commit(). It may therefore read in Spring's transaction, but may write only where both would store the same.
  */
 @SuppressWarnings("serial")
 final class OwnEntityManager implements SessionEventListener {
-    private static final Pattern QUERY = Pattern.compile("(?is)(?:[\\s(]|/\\*.*?\\*/)*+"
-            + "(?:SELECT\\b|WITH\\b(?!.*\\b(?:INSERT|DELETE|MERGE|(?<!FOR )UPDATE)\\b))");
-    private static final Set<String> TAKES_SQL = Set.of("prepareStatement", "prepareCall", "createStatement");
-    private static final Set<String> OPENS = Set.of("createEntityManager", "openSession");
+    private static final String REFUSAL = "an entity manager or a session that the application has created cannot commit"
+            + " separately inside a transaction; use the injected one in a method with the propagation REQUIRES_NEW, or"
+            + " call joinTransaction() instead of getTransaction() to commit together";
+    private static final Set<String> OPENS = Set.of("createEntityManager", "openSession", "openStatelessSession", "open");
+    /** Outside a transaction, these calls fail or store nothing, so their caller relies on Spring's. */
+    private static final Set<String> NEEDS_TRANSACTION =
+            Set.of("joinTransaction", "persist", "remove", "flush", "executeUpdate");
+    /** JPA specifies that these methods use an existing transaction of JTA. */
+    private static final Set<String> JOINS_UNDER_JTA = Set.of("runInTransaction", "callInTransaction");
     /** The entity manager for which Hibernate is obtaining a connection. */
     private static final ThreadLocal<OwnEntityManager> CONNECTING = new ThreadLocal<>();
 
@@ -55,33 +63,65 @@ final class OwnEntityManager implements SessionEventListener {
             if (method.getDeclaringClass() == InfrastructureProxy.class) {
                 return target;
             }
-            Object result = forward(self, target, method, arguments);
-            if (manager != null && result instanceof EntityManager entities && OPENS.contains(method.getName())
-                    && (arguments == null || !(arguments[0] instanceof SynchronizationType))) {
-                return new OwnEntityManager(manager, target, entities).proxy;
-            }
+            Object result = manager == null ? forward(self, target, method, arguments) : call(self, target, method, arguments);
             // Spring Data unwraps to EntityManagerFactory until it has no proxy, so that call must make progress.
             return result == target && arguments != null && arguments[0] == SessionFactory.class ? self : result;
+        }
+
+        /** Calls the factory or one of its builders, and watches the session that this opens. */
+        @SuppressWarnings("unchecked")
+        private Object call(Object self, Object callee, Method method, Object[] arguments) throws Throwable {
+            Class<?> takes = callee == target && method.getParameterCount() == 1 ? method.getParameterTypes()[0] : null;
+            if (takes == Function.class) {
+                Function<Object, Object> work = (Function<Object, Object>) arguments[0];
+                arguments[0] = (Function<Object, Object>) session -> lend(session, method, work);
+            } else if (takes == Consumer.class) {
+                Consumer<Object> work = (Consumer<Object>) arguments[0];
+                arguments[0] = (Consumer<Object>) session -> lend(session, method, watched -> {
+                    work.accept(watched);
+                    return null;
+                });
+            }
+            Object result = forward(self, callee, method, arguments);
+            if (result instanceof SessionBuilder || result instanceof StatelessSessionBuilder) {
+                return wrap((builder, next, given) -> call(builder, result, next, given), ClassUtils.getAllInterfaces(result));
+            }
+            return OPENS.contains(method.getName()) && (arguments == null || !(arguments[0] instanceof SynchronizationType))
+                    ? new OwnEntityManager(manager, target, result).proxy : result;
+        }
+
+        /** Runs the callback of a method such as inSession() or inTransaction(). */
+        private Object lend(Object session, Method method, Function<Object, Object> work) {
+            OwnEntityManager own = new OwnEntityManager(manager, target, session);
+            if (method.getName().endsWith("Transaction")
+                    && (manager.isOnePhase() || !JOINS_UNDER_JTA.contains(method.getName()))) {
+                own.enclosing = own.springTransaction();
+            }
+            Object result = work.apply(own.proxy);
+            own.beforeOwnCommit();
+            return result;
         }
     }
 
     private final AssentTransactionManager manager;
     private final EntityManagerFactory factory;
-    private final EntityManager target;
+    /** An entity manager or a stateless session. */
+    private final Object target;
     private final Object proxy;
     /** Whether Spring has bound it to a thread, and so manages its transactions. */
     private boolean wasBound;
-    /** The transaction of Spring's in which it has called joinTransaction(), or null. */
+    /** The transaction of Spring's that it has asked for, or null. */
     private Object joined;
     /** The transaction of Spring's in which its own is open, or null. */
     private Object enclosing;
 
-    private OwnEntityManager(AssentTransactionManager manager, EntityManagerFactory factory, EntityManager target) {
+    private OwnEntityManager(AssentTransactionManager manager, EntityManagerFactory factory, Object target) {
         this.manager = manager;
         this.factory = factory;
         this.target = target;
-        this.proxy = wrap(this::onEntityManager, ClassUtils.getAllInterfaces(target));
-        target.unwrap(Session.class).addEventListeners(this);
+        this.proxy = watchCalls(target);
+        Object session = target instanceof EntityManager entities ? entities.getDelegate() : target;
+        ((SharedSessionContractImplementor) session).getEventListenerManager().addListener(this);
     }
 
     /**
@@ -106,15 +146,7 @@ final class OwnEntityManager implements SessionEventListener {
     /** Returns the connection that Hibernate gets in place of this one. */
     static Connection guard(Connection connection) {
         OwnEntityManager user = CONNECTING.get();
-        return user == null || user.mayWrite() ? connection : (Connection) wrap((self, method, arguments) -> {
-            if (TAKES_SQL.contains(method.getName()) && !user.mayWrite()
-                    && !(arguments != null && arguments[0] instanceof String sql && QUERY.matcher(sql).lookingAt())) {
-                throw new SQLException("an entity manager that the application has created cannot commit separately"
-                        + " inside a transaction; use the injected one in a method with the propagation REQUIRES_NEW,"
-                        + " or call joinTransaction() instead of getTransaction() to commit together", "25000");
-            }
-            return forward(self, connection, method, arguments);
-        }, Connection.class);
+        return user == null || user.mayWrite() ? connection : new WriteGuard(user::mayWrite, REFUSAL).around(connection);
     }
 
     private static Object wrap(InvocationHandler calls, Class<?>... types) {
@@ -143,27 +175,40 @@ final class OwnEntityManager implements SessionEventListener {
         return current == null || current != enclosing && (current == joined || !manager.isOnePhase());
     }
 
-    private Object onEntityManager(Object self, Method method, Object[] arguments) throws Throwable {
-        Object result = forward(self, target, method, arguments);
-        if (isSprings()) {
-            return result;
-        }
-        switch (method.getName()) {
-            case "joinTransaction" -> joined = springTransaction();
-            case "beginTransaction" -> enclosing = springTransaction();
-            default -> { }
-        }
-        return result instanceof EntityTransaction own ? watch(own) : result;
+    /** The callee is the session or one of its queries. */
+    private Object watchCalls(Object callee) {
+        return wrap((self, method, arguments) -> {
+            if (isSprings()) {
+                return forward(self, callee, method, arguments);
+            } else if (NEEDS_TRANSACTION.contains(method.getName()) && enclosing != springTransaction()) {
+                joined = springTransaction();
+            }
+            Object result = forward(self, callee, method, arguments);
+            if (method.getName().equals("beginTransaction")) {
+                enclosing = springTransaction();
+            } else if (result instanceof Query && method.getReturnType().isInterface() && !mayWrite()) {
+                return result == callee ? self : watchCalls(result);
+            }
+            return result instanceof EntityTransaction own ? watch(own) : result;
+        }, ClassUtils.getAllInterfaces(callee));
     }
 
     /** The flush brings the refusal forward, because the enclosing transaction may roll back without one. */
+    private void beforeOwnCommit() {
+        if (enclosing != null && enclosing == springTransaction()) {
+            if (target instanceof EntityManager entities) {
+                entities.flush();
+            }
+            enclosing = null;
+        }
+    }
+
     private Object watch(EntityTransaction own) {
         return wrap((self, method, arguments) -> {
             if (method.getName().equals("begin")) {
                 enclosing = springTransaction();
-            } else if (method.getName().equals("commit") && enclosing != null && enclosing == springTransaction()) {
-                target.flush();
-                enclosing = null;
+            } else if (method.getName().equals("commit")) {
+                beforeOwnCommit();
             }
             return forward(self, own, method, arguments);
         }, ClassUtils.getAllInterfaces(own));

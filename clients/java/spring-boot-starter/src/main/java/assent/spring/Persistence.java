@@ -3,11 +3,13 @@ package assent.spring;
 import assent.client.Snapshot;
 import java.util.List;
 import java.util.function.Consumer;
+import javax.sql.DataSource;
 
 /** The JPA side of a transaction. The default methods are those for an application without JPA. */
 interface Persistence extends Snapshot.Listener {
-    default boolean isUnit(Object resource) {
-        return false;
+    /** Returns null unless the resource is a persistence unit with a known data source. */
+    default DataSource dataSourceOf(Object resource) {
+        return null;
     }
 
     default boolean hasEnlistedUnits() {

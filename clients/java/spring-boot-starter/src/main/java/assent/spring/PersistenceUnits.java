@@ -132,8 +132,8 @@ final class PersistenceUnits implements Persistence, BeanPostProcessor, SmartIni
     }
 
     @Override
-    public boolean isUnit(Object resource) {
-        return resource instanceof EntityManagerFactory;
+    public DataSource dataSourceOf(Object resource) {
+        return resource instanceof EntityManagerFactory factory ? dataSource(factory) : null;
     }
 
     @Override

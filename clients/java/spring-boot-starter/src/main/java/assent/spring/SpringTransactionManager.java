@@ -29,6 +29,7 @@ class SpringTransactionManager extends JtaTransactionManager {
     private final transient AssentTransactionManager manager;
     private final transient Map<DataSource, DataSource> sources;
     private final transient Persistence persistence;
+    private transient volatile Runnable atBegin = () -> { };
 
     SpringTransactionManager(AssentTransactionManager manager, Map<DataSource, DataSource> sources,
             Persistence persistence) {
@@ -39,6 +40,11 @@ class SpringTransactionManager extends JtaTransactionManager {
         if (manager.isOnePhase()) {
             manager.setTimeoutException(TransactionTimedOutException::new);
         }
+    }
+
+    /** Sets an action for each new transaction. It can register synchronizations. */
+    void atBegin(Runnable action) {
+        atBegin = action;
     }
 
     @Override
@@ -110,6 +116,7 @@ class SpringTransactionManager extends JtaTransactionManager {
                 if (!definition.isReadOnly()) {
                     persistence.watchForLostChanges(error -> transaction.refusal = error);
                 }
+                atBegin.run();
             } catch (RuntimeException | Error e) {
                 // Spring resumes a suspended transaction by itself, so its own rollback cannot be used here.
                 TransactionSynchronizationManager.clear();
