@@ -140,7 +140,7 @@ export async function atomic(client, shared, sources, block, options) {
     for (const driver of drivers) {
       connections[driver.database] = (await begin(unit, driver, drivers.length > 1, isolationLevel)).handle;
     }
-    const result = await unlessAborted(signal, () =>
+    const result = await unlessAborted(signal, async () =>
       runIn({ scope: { unit, inside: [] } }, () => withCls(connections, () => block(connections, unit.txn))),
     );
     await unit.commit(signal);

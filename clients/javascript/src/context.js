@@ -1,11 +1,14 @@
 // Tracks the transaction and the snapshots that the running code is inside. The context follows calls and promises,
 // and a library can restore it with an AsyncResource. An AsyncLocalStorage would also pass it to sockets and timers,
 // and from those to the callbacks of unrelated requests.
+//
+// The hook makes every promise more expensive, so the code for a one-phase commit avoids those that it does not need.
 
 /**
  * @typedef {object} Scope
  * @property {import("./unit.js").Unit} unit
  * @property {object[]} inside The ORM instances whose transaction() callbacks enclose the code.
+ * @property {Scope} [outer] The scope in which an inner transaction was called.
  */
 /** @typedef {{guard: import("./guard.js").Guard, databases: Map<object, string>}} Reading The name of each source. */
 /** @typedef {{scope?: Scope, snapshots?: Reading[]}} Context */
@@ -13,6 +16,7 @@
 const CONTEXT = Symbol("assent context");
 /** @type {any} The module async_hooks, once the hook is enabled. */ let hooks;
 /** @type {Promise<void> | undefined} */ let tracking;
+let isTracking = false;
 
 /**
  * Loads a module of Node.js late, because the package also runs in browsers.
@@ -64,16 +68,17 @@ async function track() {
   };
   hooks.createHook({ init }).enable();
   const probe = {};
-  if ((await enter(probe, () => Promise.resolve().then(current))) === probe) return;
+  isTracking = (await enter(probe, () => Promise.resolve().then(current))) === probe;
+  if (isTracking) return;
   throw new TypeError("this runtime has no working async_hooks; use Node.js, or a client with the option strict: true");
 }
 
 /**
  * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
- * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {Promise<T>}
+ * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {T | Promise<T>}
  */
-export async function runIn({ scope, snapshots }, work) {
+export function runIn({ scope, snapshots }, work) {
   if (scope?.unit.shared.strict) scope = undefined;
-  if (scope || snapshots?.length) await (tracking ??= track());
-  return enter({ scope, snapshots }, work);
+  const run = () => enter({ scope, snapshots }, work);
+  return !isTracking && (scope || snapshots?.length) ? (tracking ??= track()).then(run) : run();
 }

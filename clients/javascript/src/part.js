@@ -83,16 +83,18 @@ export class Part {
   }
 
   /** The server is asked once, because that ends a transaction that has failed. */
-  async #verify() {
+  #verify() {
     if (!this.#local) return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
     if (this.#connectionError) throw this.#connectionError;
     if (this.#state === "begun" && this.session.isIdle?.()) throw branchEnded();
+    return undefined;
   }
 
   /** @template T @param {string} verb @param {() => Promise<T>} step */
   async #attempt(verb, step) {
     try {
-      await this.#verify();
+      const verified = this.#verify();
+      if (verified) await verified;
       return await step();
     } catch (/** @type {any} */ cause) {
       if (cause instanceof AssentError) throw cause;
@@ -150,8 +152,11 @@ export class Part {
   /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
     if (this.#state === "idle") return;
-    const ended = await this.#verify().catch((error) => error);
-    if (ended instanceof Mixed) this.mixed = ended;
+    try {
+      await this.#verify();
+    } catch (error) {
+      if (error instanceof Mixed) this.mixed = error;
+    }
     await this.dialect
       .rollBack(
         this.session.query,

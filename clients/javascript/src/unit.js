@@ -35,6 +35,7 @@ export class Unit {
   /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members = new Map();
   /** @type {{source: object, handle: unknown} | undefined} The adopted transaction that began it. */ owner;
   /** @type {{error: unknown} | undefined} */ failure;
+  /** @type {(() => void)[]} These are called when the outcome is known. */ atClose = [];
   /** Whether the parts are being committed or rolled back, or have been. */
   ending = false;
   /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
@@ -143,12 +144,12 @@ export class Unit {
     if (this.#innerRunning > 0) throw this.guard.forbidLate();
     for (const member of this.members.values()) await member.reachCommit();
     this.ending = true;
-    if (this.shared.onePhase) await this.#findReaders();
+    if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();
     const writers = this.#writers;
     if (this.needsAssent || writers.length > 1) await this.#commitInTwoPhases(writers, check);
     else {
       this.#id = undefined;
-      await writers[0].end();
+      if (writers[0].dialect.end) await writers[0].end();
       check();
       await writers[0].commit();
     }
@@ -197,6 +198,7 @@ export class Unit {
     this.guard.unwatch();
     for (const part of this.parts) part.close(this.failure);
     for (const member of this.members.values()) member.close();
+    for (const call of this.atClose.splice(0)) call();
   }
 
   /** Waits for the members. Throws the failure as a member's ORM reports it, or the error of a hook after the commit. */

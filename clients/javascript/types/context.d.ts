@@ -9,15 +9,19 @@ export function interruptedScope(): Scope | undefined;
 export function currentSnapshots(): Reading[] | undefined;
 /**
  * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
- * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {Promise<T>}
+ * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {T | Promise<T>}
  */
-export function runIn<T>({ scope, snapshots }: Context, work: () => T | Promise<T>): Promise<T>;
+export function runIn<T>({ scope, snapshots }: Context, work: () => T | Promise<T>): T | Promise<T>;
 export type Scope = {
     unit: import("./unit.js").Unit;
     /**
      * The ORM instances whose transaction() callbacks enclose the code.
      */
     inside: object[];
+    /**
+     * The scope in which an inner transaction was called.
+     */
+    outer?: Scope | undefined;
 };
 /**
  * The name of each source.

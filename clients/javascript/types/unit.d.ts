@@ -23,6 +23,7 @@ export class Unit {
     /** @type {{error: unknown} | undefined} */ failure: {
         error: unknown;
     } | undefined;
+    /** @type {(() => void)[]} These are called when the outcome is known. */ atClose: (() => void)[];
     /** Whether the parts are being committed or rolled back, or have been. */
     ending: boolean;
     /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */

@@ -9,6 +9,7 @@ import { typeorm } from "./typeorm.js";
 
 /** @typedef {(handle: any) => unknown} Callback */
 /** @typedef {{isolationLevel?: string, deferrable?: unknown}} Options */
+/** @typedef {(unit: Unit, join: () => Promise<unknown>) => Promise<unknown>} AroundJoin Runs an implicit join. */
 /**
  * @typedef {object} OrmTransaction
  * @property {any} handle An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -23,14 +24,13 @@ import { typeorm } from "./typeorm.js";
  * @property {(link: Link, options: Options) => OrmTransaction} create
  * @property {(handle: unknown, work: () => unknown) => unknown} supply Makes the handle the ORM's current one, if it
  *   has such a concept.
- * @property {() => boolean} [hidesIntent] Whether a library takes the end of each transaction() call for its commit.
  * @property {{shared: import("../unit.js").Shared, database: string}} [adoption]
  */
 /**
  * @typedef {object} Hooks
  * @property {(handle: unknown) => Link | undefined} newLink Is called when the ORM begins a transaction of its own.
- * @property {(options: Options, callback: Callback, native: (body: Callback) => unknown) => unknown} managed
- *   Is called in place of transaction() with a callback.
+ * @property {(options: Options, callback: Callback, native: (body: Callback) => unknown, around?: AroundJoin) =>
+ *   unknown} managed Is called in place of transaction() with a callback.
  */
 /** @typedef {(source: any, hooks: Hooks) => Orm} Adapter */
 
@@ -54,17 +54,12 @@ export function ormOf(source) {
       const unit = Object.assign(new Unit(orm.adoption.shared), { owner: { source, handle } });
       return new Link(unit, orm.adoption.database, orm.dialect);
     },
-    managed(options, callback, native) {
+    managed(options, callback, native, around = (_, run) => run()) {
       const scope = orm.adoption?.shared.strict ? undefined : (currentScope() ?? interruptedScope());
       // In both ORMs, a transaction() call inside another one of the same instance is independent of it.
       const joins = scope && !scope.inside.includes(source) && (orm.adoption || scope.unit.members.has(source));
-      if (joins && orm.hidesIntent?.()) {
-        const message =
-          "a transaction of typeorm-transactional cannot join another implicitly, because Assent sees neither its " +
-          "propagation nor its hooks; give the client the option strict: true, and use join() to commit together";
-        return Promise.reject(scope.unit.guard.refuse(message));
-      }
-      return joins ? join(scope, source, orm, options, callback) : own(source, orm, callback, native);
+      if (!joins) return own(source, orm, callback, native);
+      return around(scope.unit, () => join(scope, source, orm, options, callback));
     },
   };
   /** @type {Orm} */ const orm = adapter(source, hooks);
@@ -77,15 +72,17 @@ async function own(source, { adoption }, callback, native) {
   const snapshots = currentSnapshots();
   /** @type {Link | undefined} */ let link;
   try {
-    return await native((handle) => {
+    return await native(async (handle) => {
       const owner = (link = links.get(handle));
       if (!owner && adoption) throw hookFailed(adoption.database);
       if (!owner) return callback(handle);
       owner.requireBegun();
       owner.inCallback = true;
-      return runIn({ scope: { unit: owner.unit, inside: [source] }, snapshots }, () => callback(handle)).finally(
-        () => (owner.inCallback = false),
-      );
+      try {
+        return await runIn({ scope: { unit: owner.unit, inside: [source] }, snapshots }, () => callback(handle));
+      } finally {
+        owner.inCallback = false;
+      }
     });
   } catch (error) {
     // Both ORMs ignore the errors of a rollback.
@@ -93,7 +90,7 @@ async function own(source, { adoption }, callback, native) {
   } finally {
     // Sequelize closes the connection, and sends nothing more, after the link has refused its COMMIT or ROLLBACK.
     if (link && !link.unit.ending) await link.end("ROLLBACK").catch(() => {});
-    await link?.unit.closed();
+    if (link?.unit.members.size) await link.unit.closed();
   }
 }
 
@@ -103,7 +100,8 @@ async function own(source, { adoption }, callback, native) {
  */
 async function join({ unit, inside }, source, orm, options, callback) {
   if (!unit.guard.open) throw unit.guard.forbidLate();
-  const context = { scope: { unit, inside: [...inside, source] }, snapshots: currentSnapshots() };
+  const scope = { unit, inside: [...inside, source], outer: currentScope() };
+  const context = { scope, snapshots: currentSnapshots() };
   const run = (/** @type {unknown} */ handle) => runIn(context, () => orm.supply(handle, () => callback(handle)));
   const owner = unit.owner?.source === source ? unit.owner : undefined;
   let member = unit.members.get(source);
@@ -120,7 +118,7 @@ async function join({ unit, inside }, source, orm, options, callback) {
   } else if (options.deferrable && !member.options.deferrable) {
     throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
-  return member.run(run, inside.includes(source));
+  return member.run(run, scope, inside.includes(source));
 }
 
 /**

@@ -94,14 +94,21 @@ export class Link {
     return NO_ROWS;
   }
 
+  /** @param {string} command */
+  async #finish(command) {
+    try {
+      if (command !== "COMMIT") throw invalid("it was rolled back");
+      await this.unit.commit();
+    } catch (error) {
+      await this.unit.fail(error);
+    }
+    this.#close();
+  }
+
   /** @param {string} command COMMIT or ROLLBACK. @returns {Promise<unknown>} */
   async end(command) {
     const { unit } = this;
-    const finish = () =>
-      command === "COMMIT"
-        ? unit.commit().catch((error) => unit.fail(error))
-        : unit.fail(invalid("it was rolled back"));
-    await (this.#ended ??= finish().then(() => this.#close()));
+    await (this.#ended ??= this.#finish(command));
     if (unit.failure && (command === "COMMIT" || this.isMixed)) throw unit.failure.error;
     return NO_ROWS;
   }

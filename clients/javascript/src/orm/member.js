@@ -28,14 +28,15 @@ export class Member extends Link {
 
   /**
    * Runs the callback of a transaction() call.
-   * @param {(handle: any) => unknown} callback @param {boolean} isNested Whether it is inside another of its calls.
+   * @param {(handle: any) => unknown} callback @param {import("../context.js").Scope} scope That of the callback.
+   * @param {boolean} isNested Whether it is inside another of its calls.
    */
-  run(callback, isNested) {
+  run(callback, scope, isNested) {
     return this.unit.runInner(this.database, async () => {
       await this.begun;
       this.requireBegun();
       const call = () => callback(this.transaction.handle);
-      return isNested || !this.#settings ? call() : this.#settings.during(call);
+      return isNested || !this.#settings ? call() : this.#settings.during(scope, call);
     });
   }
 

@@ -1,6 +1,10 @@
 // Ends PostgreSQL's local settings with the inner transaction that has made them. Without Assent, each inner call is
 // a transaction of its own. The earlier values return only before the database is used again, so that hooks and
 // deferred triggers still see the settings of the last call.
+//
+// Concurrent calls share the connection, so one of them may run a statement only while it has made the same settings
+// as the connection has.
+import { currentScope } from "../context.js";
 import { codeOf } from "../control.js";
 
 const CHANGE = new RegExp(
@@ -10,6 +14,11 @@ const CHANGE = new RegExp(
 );
 const NAME = /^[\p{L}\w.$]+$/u;
 const CONSTANT = /^\s*(?:'([^']*)'|\$(\d+)|(true|false))\s*(?:::\s*\w+\s*)?$/;
+const SET_CONSTANT = String.raw`(?:pg_catalog\.)?set_config\s*\((?:[\s,?$\d]|::\s*text|true)*\)\s*`;
+/** Such statements do nothing but make local settings, and give them the same values each time. */
+const ONLY_SETS = new RegExp(
+  String.raw`^(?:\s*(?:set\s+local\s[^;]*|select\s+${SET_CONSTANT}(?:,\s*${SET_CONSTANT})*)(?:;|$))+\s*$`,
+);
 const SYNONYMS = new Map([
   ["time zone", "timezone"],
   ["session authorization", "session_authorization"],
@@ -64,11 +73,24 @@ function changesIn(sql, values) {
   });
 }
 
+/**
+ * Returns a text that is equal for statements with the same effect, if they only make settings.
+ * @param {string} sql @param {unknown} values
+ */
+function signatureOf(sql, values) {
+  const parameters = Array.isArray(values) ? values : [];
+  const code = codeOf(sql.toLowerCase(), (mark) => (mark === "--" || mark === "/*" ? " " : mark === '"' ? "_" : "?"));
+  if (!ONLY_SETS.test(code) || parameters.some((value) => typeof value === "object")) return undefined;
+  return JSON.stringify([sql, ...parameters.map(String)]);
+}
+
+/** @typedef {Map<string, string | symbol>} Made The signature of the statement that has last made each setting. */
+
 export class LocalSettings {
   /** @type {Map<string, {value?: string | null}>} A value is missing until it has been read. */ #earlier = new Map();
-  /** The number of inner calls that are running, without those inside another. */
-  #running = 0;
-  /** Whether the call that has made the settings has returned. */
+  /** @type {Map<object, Made>} The running inner calls by scope, without those inside another. */ #running = new Map();
+  /** @type {Made} The settings of all calls since the last moment at which none was running. */ #made = new Map();
+  /** Whether the calls that have made the settings have returned. */
   #isOver = false;
   /** @type {Promise<unknown> | undefined} Later statements wait for it, so that they keep their order. */ #pending;
 
@@ -79,16 +101,35 @@ export class LocalSettings {
     this.session = session;
   }
 
-  /** @template T @param {() => T | Promise<T>} call An inner call that is not inside another. @returns {Promise<T>} */
-  async during(call) {
-    if (this.#earlier.size > 0 && !this.#isOver) throw this.#refuseOverlap();
-    this.#running++;
+  /**
+   * Runs an inner call that is not inside another.
+   * @template T @param {object} scope @param {() => T | Promise<T>} call @returns {Promise<T>}
+   */
+  async during(scope, call) {
+    this.#running.set(scope, new Map());
     try {
       return await call();
     } finally {
-      this.#running--;
-      this.#isOver = true;
+      this.#running.delete(scope);
+      if (this.#running.size === 0) {
+        this.#made.clear();
+        this.#isOver = true;
+      }
     }
+  }
+
+  /** Returns the settings of the call that sends the current statement. */
+  #caller() {
+    if (this.#running.size === 1) return [...this.#running.values()][0];
+    for (let scope = currentScope(); scope; scope = scope.outer) {
+      const made = this.#running.get(scope);
+      if (made) return made;
+    }
+    throw this.#refuseOverlap();
+  }
+
+  #requireOwnSettings() {
+    for (const [name, signature] of this.#made) if (this.#caller().get(name) !== signature) throw this.#refuseOverlap();
   }
 
   #refuseOverlap() {
@@ -107,7 +148,10 @@ export class LocalSettings {
       if (this.#isOver && this.#earlier.size > 0 && this.unit.guard.open && !/^(RELEASE|ROLLBACK)/.test(sql)) {
         steps.push(...this.#restore());
       }
-      if ((this.#earlier.size > 0 ? /set/i : /local|set_config/i).test(sql)) steps.push(...this.#note(sql, values));
+      const maySet = (this.#earlier.size > 0 ? /set/i : /local|set_config/i).test(sql);
+      const signature = maySet ? signatureOf(sql, values) : undefined;
+      if (signature === undefined && this.unit.guard.open) this.#requireOwnSettings();
+      if (maySet) steps.push(...this.#note(sql, values, signature ?? Symbol()));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -127,18 +171,19 @@ export class LocalSettings {
     if (this.unit.ending) throw this.unit.guard.forbidLate();
   }
 
-  /** @param {string} sql @param {unknown} values */
-  *#note(sql, values) {
+  /** @param {string} sql @param {unknown} values @param {string | symbol} signature */
+  *#note(sql, values, signature) {
     const lasting = new Set(); // The same string has changed these for the session.
     for (const { name, isLocal } of changesIn(sql.toLowerCase(), values)) {
       if (name.startsWith("assent.")) continue;
+      if (this.#running.size > 0 && (isLocal || this.#made.size > 0)) {
+        for (const made of [this.#made, this.#caller()]) made.set(name, signature);
+      }
       if (!isLocal && (name !== UNKNOWN || this.#earlier.size === 0)) {
         lasting.add(name);
         const reset = name === "all" ? [...this.#earlier.keys()] : [name];
         for (const each of reset) if (each === name || ![UNKNOWN, "role"].includes(each)) this.#earlier.delete(each);
-      } else if (this.#running > 1) {
-        throw this.#refuseOverlap();
-      } else if (this.#running === 1) {
+      } else if (this.#running.size > 0) {
         const key = lasting.has(name) ? UNKNOWN : name;
         const note = this.#earlier.get(key) ?? {};
         this.#earlier.set(key, note);

@@ -3,12 +3,11 @@ import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
 import { checkRead } from "../reads.js";
 import { links } from "./link.js";
+import { Transactional } from "./transactional.js";
 
 /** With this query, dropSchema lists the tables to drop. The participant's journal is removed from the result. */
 const TABLES_TO_DROP = /^SELECT (?:(?:concat\()?'DROP TABLE IF EXISTS |quote_ident\(schemaname\).* FROM "pg_tables")/;
 const JOURNAL = /\.["`]?assent_journal\b/;
-/** typeorm-transactional gives this property to the data sources that it manages. */
-const TRANSACTIONAL = "@transactional/data-source";
 
 /** @type {import("./index.js").Adapter} */
 export function typeorm(source, { newLink, managed }) {
@@ -50,27 +49,26 @@ export function typeorm(source, { newLink, managed }) {
       if (!link?.isSnapshot) checkRead(source, sql);
       return stream.call(runner, sql, ...rest);
     };
-    runner.release = async () => {
-      try {
-        if (link && !link.unit.ending) await link.end("ROLLBACK");
-      } finally {
-        await release.call(runner);
-      }
-    };
+    runner.release = () =>
+      link && !link.unit.ending
+        ? link.end("ROLLBACK").finally(() => release.call(runner)).then(() => {})
+        : release.call(runner);
     return runner;
   }
 
   source.createQueryRunner = (/** @type {unknown} */ mode) => linked(createQueryRunner(mode), newLink);
   const transaction = source.manager.transaction.bind(source.manager);
+  const transactional = new Transactional(source);
   source.manager.transaction = (/** @type {any[]} */ ...args) => {
     const [isolationLevel, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;
     if (!callback) return transaction(...args);
-    return managed({ isolationLevel }, callback, (body) => transaction(isolationLevel, body));
+    return transactional.intercept((aroundJoin) =>
+      managed({ isolationLevel }, callback, (body) => transaction(isolationLevel, body), aroundJoin),
+    );
   };
 
   return {
     dialect: type === "postgres" ? postgresql : mysql,
-    hidesIntent: () => TRANSACTIONAL in source,
     supply: (_, work) => work(),
     create(link, { isolationLevel }) {
       const unused = [link]; // A hook after the commit may begin another transaction with the same runner.

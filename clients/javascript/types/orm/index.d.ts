@@ -23,6 +23,10 @@ export type Options = {
     isolationLevel?: string;
     deferrable?: unknown;
 };
+/**
+ * Runs an implicit join.
+ */
+export type AroundJoin = (unit: Unit, join: () => Promise<unknown>) => Promise<unknown>;
 export type OrmTransaction = {
     /**
      * An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -41,10 +45,6 @@ export type Orm = {
      * has such a concept.
      */
     supply: (handle: unknown, work: () => unknown) => unknown;
-    /**
-     * Whether a library takes the end of each transaction() call for its commit.
-     */
-    hidesIntent?: (() => boolean) | undefined;
     adoption?: {
         shared: import("../unit.js").Shared;
         database: string;
@@ -56,9 +56,10 @@ export type Hooks = {
      */
     newLink: (handle: unknown) => Link | undefined;
     /**
-     *   Is called in place of transaction() with a callback.
+     * Is called in place of transaction() with a callback.
      */
-    managed: (options: Options, callback: Callback, native: (body: Callback) => unknown) => unknown;
+    managed: (options: Options, callback: Callback, native: (body: Callback) => unknown, around?: AroundJoin) => unknown;
 };
 export type Adapter = (source: any, hooks: Hooks) => Orm;
+import { Unit } from "../unit.js";
 import { Link } from "./link.js";

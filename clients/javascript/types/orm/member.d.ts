@@ -12,9 +12,10 @@ export class Member extends Link {
     begun: Promise<void>;
     /**
      * Runs the callback of a transaction() call.
-     * @param {(handle: any) => unknown} callback @param {boolean} isNested Whether it is inside another of its calls.
+     * @param {(handle: any) => unknown} callback @param {import("../context.js").Scope} scope That of the callback.
+     * @param {boolean} isNested Whether it is inside another of its calls.
      */
-    run(callback: (handle: any) => unknown, isNested: boolean): Promise<unknown>;
+    run(callback: (handle: any) => unknown, scope: import("../context.js").Scope, isNested: boolean): Promise<unknown>;
     /** Resolves when the ORM has run its hooks and sends COMMIT. */
     reachCommit(): Promise<any>;
     /** @param {string} command */

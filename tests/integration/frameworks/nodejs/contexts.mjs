@@ -242,7 +242,22 @@ testWith(ORMS, "a local setting that would reach another inner transaction is re
   assert.deepEqual(await placesOf(id), ["ledger"]);
 });
 
-testWith(["typeorm"], "a data source of typeorm-transactional joins only explicitly", async ({ ledger, shop }, id, db) => {
+testWith(ORMS, "concurrent inner transactions can make the same local settings", async ({ ledger, shop }) => {
+  const tenantOf = async (handle) => (await sql(handle, SETTINGS))[0].tenant;
+  const inner = (value) =>
+    ledger.transaction(async (handle) => {
+      await sql(handle, "SET LOCAL lock_timeout = '9s'");
+      await sql(handle, `SELECT set_config('my.tenant', ${value}, true)`);
+      return tenantOf(handle);
+    });
+  const run = (...values) =>
+    shop.transaction(async () => [...(await Promise.all(values.map(inner))), await ledger.transaction(tenantOf)]);
+  assert.deepEqual(await run("'a'", "'a'"), ["a", "a", ""]);
+  await assert.rejects(run("'a'", "'A'"), /one after/);
+  await assert.rejects(run("random()::text", "random()::text"), /one after/);
+});
+
+testWith(["typeorm"], "an unknown copy of typeorm-transactional joins only explicitly", async ({ ledger, shop }, id, db) => {
   shop["@transactional/data-source"] = "shop"; // The library's addTransactionalDataSource() leaves this mark.
   const work = (name) => shop.transaction((inner) => save(inner, name));
   await assert.rejects(ledger.transaction(() => work(id).catch(() => {})), /typeorm-transactional/);
@@ -274,4 +289,30 @@ testWith(ORMS, "a transaction is refused if the adapter's hook has no effect", a
   await assert.rejects(inner(), /could not take over/);
   if (!createQueryRunner) await assert.rejects(db.atomic({ ledger, shop }, inner), /could not take over/);
   assert.deepEqual(await placesOf(id), []);
+});
+
+// This test comes last, because the library patches TypeORM's prototypes.
+testWith(["typeorm03"], "typeorm-transactional joins with REQUIRED, and its hooks wait", async ({ ledger, shop }, id) => {
+  const { default: library } = await import("typeorm-transactional");
+  library.initializeTransactionalContext({ storageDriver: library.StorageDriver.ASYNC_LOCAL_STORAGE });
+  library.addTransactionalDataSource(shop);
+  const events = [];
+  let completed;
+  const inner = async () => {
+    library.runOnTransactionCommit(() => events.push("commit"));
+    library.runOnTransactionRollback(() => events.push("rollback"));
+    completed = new Promise(library.runOnTransactionComplete);
+    await save(shop.manager, id);
+  };
+  const transfer = (propagation, end) =>
+    ledger.transaction(async (outer) => {
+      await library.runInTransaction(inner, { propagation });
+      await save(outer, id);
+      await shop.transaction(() => events.push("end")).then(end);
+    });
+  await assert.rejects(transfer("REQUIRES_NEW"), /propagation is REQUIRES_NEW/);
+  await assert.rejects(transfer("REQUIRED", () => Promise.reject(failure)), failure);
+  assert.deepEqual([Boolean(await completed), events.splice(0), await placesOf(id)], [true, ["end", "rollback"], []]);
+  await transfer();
+  assert.deepEqual([await completed, events, await placesOf(id)], [undefined, ["end", "commit"], ["ledger", "shop"]]);
 });
