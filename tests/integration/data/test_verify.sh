@@ -102,7 +102,7 @@ ok 'doctor reports them' eventually doctor_says '^PROBLEM .*of 2 keys differed'
 gateway_stop
 add_limited_client() (cd "$WORK" && "$ASSENT" client add shop --read _txn/ --write _txn/ --yes)
 ok 'a client that cannot read these keys is added' add_limited_client
-gateway_start --verify-every 200ms --cluster "$WORK/shop.credentials"
+gateway_start --verify-every 200ms --cluster "$WORK/shop.credentials" --client shop
 metric 'its gateway finishes a pass' verify_unverified_participants 'x > 0'
 ok 'which do not erase the finding' eventually doctor_says '^PROBLEM .*of 2 keys differed'
 gateway_stop

@@ -65,7 +65,7 @@ class Access(Case):
         for path, options, codes in [
             ("/metrics", [], "200 200 200 200"),
             (f"/v1/keys/{key}", [], "403 404 404 404"),
-            ("/v1/txn", ["--json", json.dumps({"ops": [put(key, "")]})], "403 403 200 200"),
+            ("/v1/txn", ["-L", "--json", json.dumps({"ops": [put(key, "")]})], "403 403 200 200"),
         ]:
             got = [curl(gateway.url + path, "--oauth2-bearer", t, *options) for t in tokens.values()]
             self.assertEqual(" ".join(got), codes, path)

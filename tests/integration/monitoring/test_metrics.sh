@@ -71,7 +71,7 @@ for node in "${nodes[@]}"; do kill9 "$node"; done
 # ---- Prometheus, and a cluster with one of everything ----
 
 leases=1 cluster_make everything --database "ledger=postgresql://app@/bank?host=$WORK/no-server" \
-    --service "seats=http://127.0.0.1:$(free_ports 1)/"
+    --service "seats=http://127.0.0.1:$(free_ports 1)/" --standbys 1
 cat >>"$cluster/cluster.yaml" <<'END'
   - {prefix: 'followed/', participants: [dc1-p], followers: [dc2-p]}
   - {prefix: 'merged/', participants: [dc1-p, dc2-p], merge: last-write}
@@ -121,9 +121,9 @@ metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 10'
 kill9 dc3-p
 metric 'a lost replica is out' 'replicas.node="dc3-p",state="out"' 'x == 1'
 metric 'and the keys that only it has are unavailable' prefixes_unavailable 'x == 1'
-metric 'the others have leases' lease_held 'x == 4'
+metric 'the others have leases' lease_held 'x == 5'
 kill9 dc2-c
 kill9 dc3-c
-metric 'which end with the majority' lease_held 'x == 0 && NR == 4'
+metric 'which end with the majority' lease_held 'x == 0 && NR == 5'
 gateway_stop
 finish
