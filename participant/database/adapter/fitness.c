@@ -12,6 +12,7 @@
 #define VERIFY_EVERY    10u /* surveys */
 #define UNSEEN_MAX      5u  /* The owner may just be reconnecting. */
 #define HAND_OVER_US    2000000u
+#define NO_ANSWER       "it gets no answer from the database"
 
 static bool reports(const struct liaison *l, const struct peer_candidate *peer,
                     enum fitness fitness)
@@ -43,7 +44,7 @@ static const char *standby_obstacle(const struct liaison *l)
     if (owner == NULL)
         return "the active cluster file does not have it as a standby: run 'assent apply'";
     if (l->now_us - l->surveyed_us > SURVEY_VALID_US)
-        return "the database has stopped answering";
+        return NO_ANSWER;
     if (MUTANT(STANDBY_UNVERIFIED))
         return NULL;
     if (!l->ownership.verified)
@@ -68,7 +69,7 @@ static const char *obstacle(const struct liaison *l)
     if (l->surveyed->status != ASSENT_OK)
         return l->surveyed->detail;
     if (breaker_is_open(l))
-        return BREAKER_SILENT;
+        return NO_ANSWER;
     if (participant_lacks_room(core))
         return "its disk is full";
     return distrust != NULL || is_owner(l) ? distrust : standby_obstacle(l);

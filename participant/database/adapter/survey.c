@@ -333,7 +333,7 @@ const char *survey_doubt(const struct liaison *l)
 void survey_status(const struct liaison *l, struct writer *text, int *warnings)
 {
     char problem[DETAIL_BYTES_MAX + 1], txid[TXID_TEXT_BYTES];
-    if (breaker_is_open(l))
+    if (breaker_is_open(l) && is_owner(l)) /* A standby reports this as its obstacle. */
         liaison_warning(text, warnings, BREAKER_SILENT);
     if (l->surveyed == NULL)
         return;
