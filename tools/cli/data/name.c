@@ -75,8 +75,7 @@ const char *name_without_txid(const struct name_finding *finding)
     if (finding->fate == NAME_UNUSED)
         return "no transaction has committed this branch, and none can";
     if (finding->fate == NAME_UNKNOWN)
-        return "its participant has been removed, and the coordinators cannot tell whether a "
-               "transaction has committed this branch";
+        return "the coordinators cannot tell whether a transaction has committed this branch";
     return "the coordinators that have answered know of no transaction that has recently committed "
            "this branch or is deciding it, but its application may still submit it";
 }
