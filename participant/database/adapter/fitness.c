@@ -2,15 +2,14 @@
  * the database's other candidates, through the coordinators.
  *
  *   O8  A standby is fit only after it has seen the owner's sessions, in its own database and of
- *       its own user. No copy of the database passes that test.
+ *       its own user. No copy of the database passes that test, and each survey repeats it.
  *   O9  An owner ends the sessions of a former owner that has failed, because their open
  *       transactions hold locks. Safety does not depend on that. */
 #include "participant/core/point.h"
 #include "participant/database/adapter/part.h"
 
 #define SURVEY_VALID_US 3000000u
-#define VERIFY_EVERY    10u /* surveys */
-#define UNSEEN_MAX      5u  /* The owner may just be reconnecting. */
+#define UNSEEN_MAX      5u /* The owner may just be reconnecting. */
 #define HAND_OVER_US    2000000u
 #define NO_ANSWER       "it gets no answer from the database"
 
@@ -38,6 +37,13 @@ static uint32_t problems_of(const struct job *survey)
     return lines;
 }
 
+/* A dead owner has no sessions either, so a miss counts only if the owner has outlived it. */
+static bool misses_working_owner(const struct liaison *l, const struct peer_candidate *owner)
+{
+    return l->ownership.unseen > 0 && reports(l, owner, CANDIDATE_FIT) &&
+           owner->heard_us > l->ownership.unseen_us;
+}
+
 static const char *standby_obstacle(const struct liaison *l)
 {
     const struct peer_candidate *owner = owner_of(l);
@@ -47,13 +53,12 @@ static const char *standby_obstacle(const struct liaison *l)
         return NO_ANSWER;
     if (MUTANT(STANDBY_UNVERIFIED))
         return NULL;
-    if (!l->ownership.verified)
+    if (!l->ownership.verified || misses_working_owner(l, owner))
         return l->ownership.unseen > 0
                    ? "it does not see the owner's sessions, so its URL leads to another server, "
                      "database or user"
                    : "it has not seen a working owner yet, so it cannot verify its database; if "
-                     "the "
-                     "owner is lost, use 'assent node replace'";
+                     "the owner is lost, use 'assent node replace'";
     if (problems_of(l->surveyed) > owner->problems)
         return "it lacks a privilege or a setting that the owner has: see its warnings";
     return NULL;
@@ -114,6 +119,14 @@ static bool is_newer(const struct liaison *l, const struct candidate_report *rep
            l->now_us - peer->heard_us >= CANDIDATE_SILENT_US; /* Its disk may have been restored. */
 }
 
+static void set_verified(struct liaison *l, bool verified)
+{
+    if (verified == l->ownership.verified)
+        return;
+    l->ownership.verified = verified;
+    ownership_note(l);
+}
+
 void fitness_hears(struct liaison *l, const struct msg *m)
 {
     struct candidate_report report;
@@ -122,14 +135,16 @@ void fitness_hears(struct liaison *l, const struct msg *m)
                                       : NULL;
     if (peer == NULL || !is_newer(l, &report, peer))
         return;
+    const bool was_fit = reports(l, peer, CANDIDATE_FIT);
+    if (peer == owner_of(l) && report.fitness == CANDIDATE_LEAVING && misses_working_owner(l, peer))
+        set_verified(l, false);
     ownership_take_notes(l, &report);
     peer->report = report;
     peer->report.notes = bytes_of(NULL, 0);
     peer->heard_us = l->now_us;
     if (report.fitness == CANDIDATE_FIT)
         peer->problems = report.problems;
-    if (peer == owner_of(l) && report.fitness == CANDIDATE_FIT && !l->ownership.verified &&
-        l->ownership.unseen == 0)
+    if (peer == owner_of(l) && report.fitness == CANDIDATE_FIT && !was_fit)
         survey_hasten(l);
 }
 
@@ -143,10 +158,8 @@ static bool has_failed(const struct liaison *l, const struct peer_candidate *pee
 
 void fitness_ask(struct liaison *l, struct job *survey)
 {
-    const struct ownership *o = &l->ownership;
     const struct peer_candidate *owner = owner_of(l);
-    if (owner != NULL && reports(l, owner, CANDIDATE_FIT) &&
-        (!o->verified || o->unseen > 0 || l->surveys % VERIFY_EVERY == 0))
+    if (owner != NULL && reports(l, owner, CANDIDATE_FIT))
         survey->sessions = (struct session_work){.node = owner->report.node};
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
@@ -166,13 +179,14 @@ void fitness_surveyed(struct liaison *l, const struct job *survey)
     if (peer != NULL && work->ends) {
         peer->may_hold_locks = false;
     } else if (peer != NULL) {
+        if (o->unseen == 0)
+            o->unseen_us = l->now_us;
         o->unseen = work->found ? 0 : o->unseen + 1;
         verified = work->found || (verified && o->unseen < UNSEEN_MAX);
+    } else if (verified) {
+        o->unseen = 0;
     }
-    if (verified != o->verified) {
-        o->verified = verified;
-        ownership_note(l);
-    }
+    set_verified(l, verified);
 }
 
 /* ---- a planned stop ---- */

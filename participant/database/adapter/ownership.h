@@ -20,6 +20,7 @@ struct peer_candidate {
 struct ownership {
     /* These five are in the record. */
     uint32_t term;         /* It is 0 for a standby. */
+    uint64_t unseen_us;    /* When the surveys began to miss the owner's sessions. */
     bool verified;         /* This participant is known to use the same database as the owner. */
     uint64_t inherited_ms; /* Other participants have voted for the database up to this time. */
     node_id marker;        /* The participant whose row of the journal has the restore mark. */
