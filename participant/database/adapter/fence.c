@@ -179,8 +179,22 @@ static void answer(struct liaison *l, const struct job *survey)
         effect_send(l->effects, f->asker.from, hold_reply(f->asker, &report));
     } else {
         f->mark = work->next;
+        if (l->ownership.marker != 0) {
+            l->ownership.marker = 0; /* Its own row has the mark now. */
+            ownership_note(l);
+        }
         effect_then_send(note(l), f->asker.from, hold_reply(f->asker, &report));
     }
+}
+
+void fence_raise(struct liaison *l, uint64_t mark, node_id marker)
+{
+    if (marker == 0 || mark <= l->fence.mark)
+        return;
+    l->ownership.marker = marker;
+    l->fence.mark = mark;
+    ownership_note(l);
+    note(l);
 }
 
 void fence_surveyed(struct liaison *l, const struct job *survey)
@@ -191,12 +205,8 @@ void fence_surveyed(struct liaison *l, const struct job *survey)
             l->host.warn(l->host.arg, "database.restored", sentence_of(l).text);
         l->fence.up = work->behind;
     }
-    if (work != NULL && work->raised_by != 0 && work->known > l->fence.mark) {
-        l->ownership.marker = work->raised_by;
-        l->fence.mark = work->known;
-        ownership_note(l);
-        note(l);
-    }
+    if (work != NULL)
+        fence_raise(l, work->known, work->raised_by);
     if (work != NULL && work->step != 0)
         answer(l, survey);
     proceed(l);

@@ -47,6 +47,8 @@ void ownership_write_notes(const struct liaison *l, struct writer *w)
 {
     writer_u64(w, l->fence.discarded_from);
     writer_u64(w, l->fence.discarded_to);
+    writer_u64(w, l->fence.mark);
+    writer_u16(w, l->ownership.marker != 0 ? l->ownership.marker : l->config.self);
     diverged_write(l, w);
     witnesses_write_latest(l, w);
 }
@@ -55,6 +57,10 @@ static void merge_notes(struct liaison *l, struct bytes notes)
 {
     struct reader r = reader_of(notes);
     const hlc_ts from = reader_u64(&r), to = reader_u64(&r);
+    const uint64_t mark = reader_u64(&r);
+    const node_id marker = reader_u16(&r);
+    if (!r.bad && marker <= NODES_MAX) /* The marker may have left before this node joined. */
+        fence_raise(l, mark, marker);
     if (r.bad || to < l->fence.discarded_to) /* A restore has made these notes void. */
         return;
     if (to > l->fence.discarded_to)
