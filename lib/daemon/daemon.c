@@ -372,6 +372,7 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
                  (unsigned long long)net.refused, usage.ru_maxrss, storage_disk_full(d->storage));
     writer_raw(&text, line, (size_t)n);
     writer_format(&text, "database_bytes %llu\n", (unsigned long long)d->disk.database_bytes);
+    writer_format(&text, "features %u\n", understands());
     say_clock(d, &text);
     driver_status(&d->driver, now_us(), &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)

@@ -32,6 +32,7 @@
     X(disk_free_bytes)                                                                             \
     X(disk_full)                                                                                   \
     X(divergent_writes)                                                                            \
+    X(features)                                                                                    \
     X(feed_lag_ms)                                                                                 \
     X(file_of_map)                                                                                 \
     X(file_system)                                                                                 \

@@ -157,6 +157,23 @@ static int datacenter_of(const struct change *c, const char *list, int index,
     return 0;
 }
 
+/* The coordinators refuse a standby only after its machine has joined, and a released one does not
+ * say which nodes to upgrade. */
+static int check_upgraded(const struct change *c)
+{
+    struct writer names = {0};
+    int rc = 0;
+    EACH_NODE (node, c->state)
+        if (node->answered && (node->features & UNDERSTANDS_STANDBYS) == 0)
+            writer_format(&names, "%s%s", names.len == 0 ? "" : ", ", node->name);
+    if (names.len > 0)
+        rc = task_fail(c, EX_CONFIG,
+                       "upgrade %.*s first: that version of Assent does not support standbys",
+                       (int)names.len, (const char *)names.data);
+    writer_free(&names);
+    return rc;
+}
+
 static int database_of(const struct add_call *own, struct cluster_database *out)
 {
     const struct change *c = &own->growth.change;
@@ -171,7 +188,7 @@ static int database_of(const struct add_call *own, struct cluster_database *out)
         *out = (struct cluster_database){.dialect = first->database.dialect,
                                          .url = first->database.url};
     memcpy(out->standby_of, first->name, sizeof first->name);
-    return 0;
+    return check_upgraded(c);
 }
 
 static int plan_nodes(const struct planning *p, struct growth *g)
