@@ -390,6 +390,11 @@ static void take_message_3(struct channel *c, struct bytes message)
     writer_free(&payload);
 }
 
+void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1])
+{
+    memcpy(c->self.name, name, sizeof c->self.name);
+}
+
 void channel_admit(struct channel *c, const char *refusal)
 {
     channel_require(c->state == CHANNEL_CHECK, "channel_admit outside CHANNEL_CHECK");

@@ -83,6 +83,8 @@ uint64_t channel_records(const struct channel *c);
 /* The peer, as it authenticated itself: from CHANNEL_CHECK (responder) or CHANNEL_OPEN on. */
 const struct hello *channel_peer(const struct channel *c);
 const uint8_t *channel_peer_key(const struct channel *c);
+/* Responder, before channel_admit: changes the name in its own hello. */
+void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1]);
 /* Responder's verdict on channel_peer(): NULL admits; a sentence refuses, is sent, and the state is
  * CHANNEL_FAILED after it. */
 void channel_admit(struct channel *c, const char *refusal);

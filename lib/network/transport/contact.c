@@ -194,6 +194,11 @@ const char *contact_verdict(struct conn *c)
                                    channel_peer_key(c->channel), s->refusal, sizeof s->refusal) ||
                   (peer->node != 0 ? contact_is_outdated(s, peer) : clients_are_full(s));
     }
+    /* A released client knows the owner of a database by the database's name (older.c). */
+    const struct cluster_node *self = cluster_node(config->cluster, config->self.node);
+    if (self != NULL && cluster_is_standby(self) && peer->role == ROLE_CLIENT &&
+        (peer->understands & UNDERSTANDS_STANDBYS) == 0)
+        channel_rename(c->channel, self->database.standby_of);
     if (refused)
         t->refused++;
     return refused ? s->refusal : NULL;
