@@ -18,6 +18,9 @@
 #define REFUSED_US 5000000u
 #define GREET_US   20000000u
 #define EVENTS     128
+/* A database's candidates keep so many open. Opening one takes up to 15 round trips, during which
+ * a new owner's work would wait behind its surveys. */
+#define WARM_CONNECTIONS 4u
 
 #define ADOPT_PATIENCE_US 20000u
 /* More groups at a time would only slow each other down, until all of them run out of time. */
@@ -201,11 +204,26 @@ static void hand_out_adoptions(struct pool *p, struct slot *s)
     slot_adopt(s);
 }
 
+static uint32_t warm_connections(const struct pool *p)
+{
+    return p->mark_rows.n > 0 ? WARM_CONNECTIONS : 0;
+}
+
+/* Surveys use the warm connections in turn, which keeps them open and tested. */
+static struct slot *next_idle(const struct pool *p)
+{
+    struct slot *s = TAILQ_FIRST(&p->idle);
+    const uint32_t turn = MIN(warm_connections(p), p->in_state[SLOT_IDLE]);
+    for (uint32_t i = 1; s != NULL && i < turn && !TAILQ_EMPTY(&p->surveys); i++)
+        s = TAILQ_NEXT(s, link);
+    return s;
+}
+
 /* The next statements travel behind a decision, in the same message. They do not follow that of a
  * branch, which may need a further question before it counts. */
 static void hand_out(struct pool *p)
 {
-    for (struct slot *s; (s = TAILQ_FIRST(&p->idle)) != NULL;) {
+    for (struct slot *s; (s = next_idle(p)) != NULL;) {
         struct job *job = take(p, TAILQ_FIRST(&p->surveys));
         if (job == NULL && adoptions_may_begin(p)) {
             hand_out_adoptions(p, s);
@@ -230,6 +248,9 @@ static void hand_out(struct pool *p)
 static void open_more(struct pool *p)
 {
     uint32_t wanted = p->waiting_others + adoptions_may_begin(p) + room_for_statements(p);
+    const uint32_t open = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY];
+    if (open > 0 && open < warm_connections(p))
+        wanted = MAX(wanted, warm_connections(p) - open);
     if (!p->alone || p->now_us < p->refused_until_us)
         wanted = p->in_state[SLOT_CLOSED] == p->slots ? MIN(wanted, 1) : 0;
     for (struct slot *s = p->slot; p->in_state[SLOT_OPENING] < wanted && s < p->slot + p->slots;
