@@ -43,10 +43,10 @@ server_start() {
     local name=$1 dir=$WORK/$1
     shift
     if [[ $name = ledger* ]]; then
-        rm -f "$dir/data/postmaster.pid" "$dir/.s.PGSQL.5432.lock" # of one that was killed
+        rm -f "$dir/data/postmaster.pid" "$dir/.s.PGSQL.${PGPORT:-5432}.lock" # of one that was killed
         "${as_server[@]}" "$PG_BIN/postgres" -D "$dir/data" -k "$dir" -h '' -c shared_buffers=16MB \
             -c dynamic_shared_memory_type=mmap -c max_prepared_transactions=200 "$@" </dev/null >>"$dir.log" 2>&1 &
-    elif [ "$name" = depot ]; then
+    elif [[ $name = depot* ]]; then
         rm -f "$dir/socket.lock"
         "${as_server[@]}" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$dir/data" --socket="$dir/socket" --pid-file="$dir/pid" \
             --tmpdir="$dir" --skip-networking --loose-mysqlx=0 --performance-schema=0 --innodb-buffer-pool-size=16M \

@@ -22,6 +22,7 @@ receipts_fail_over() {
 
 ledger_standby_root() { "$PG_BIN/psql" -XqAt -h "$WORK/ledger_standby" -U root bank <<<"$1"; }
 shop_standby_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop_standby/socket" -u root -B <<<"$1"; }
+depot_standby_root() { mariadb --no-defaults --skip-ssl -S "$WORK/depot_standby/socket" -u root -B <<<"$1"; }
 prints() { "${@:2}" | grep -q "$1"; }
 
 # Gives PostgreSQL a synchronous standby, and MariaDB a semisynchronous replica.
@@ -42,6 +43,20 @@ standbys_make() {
     eventually prints '1$' shop_root "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'"
 }
 
+# Gives MySQL a semisynchronous replica.
+depot_standby_make() {
+    local port gtids=(--gtid-mode=ON --enforce-gtid-consistency)
+    port=$(free_ports 1)
+    server_copy depot depot_standby
+    rm "$WORK/depot_standby/data/auto.cnf"
+    server_start depot "${gtids[@]}" --skip-networking=0 --bind-address=127.0.0.1 --port="$port" \
+        --plugin-load=semisync_source.so --rpl-semi-sync-source-enabled --rpl-semi-sync-source-timeout=3600000
+    server_start depot_standby "${gtids[@]}" --server-id=2 --read-only --plugin-load=semisync_replica.so --rpl-semi-sync-replica-enabled
+    depot_standby_root "CHANGE REPLICATION SOURCE TO source_host = '127.0.0.1', source_port = $port, source_user = 'root',
+        source_ssl = 0, source_auto_position = 1; START REPLICA"
+    eventually prints '1$' depot_root "SHOW STATUS LIKE 'Rpl_semi_sync_source_clients'"
+}
+
 # server_copy SERVER NAME: kills the server, and copies its files.
 server_copy() {
     server_kill "$1"
@@ -49,18 +64,18 @@ server_copy() {
 }
 
 replica_has_applied() {
-    shop_standby_root 'SHOW SLAVE STATUS\G' | awk '/Slave_IO_Running: Yes/ { receives = 1 }
-        /Read_Master_Log_Pos/ { read = $2 } /Exec_Master_Log_Pos/ { applied = $2 } END { exit receives || read != applied }'
+    "$1_standby_root" 'SHOW REPLICA STATUS\G' | awk '/_IO_Running: Yes/ { receives = 1 }
+        /Read_.*_Log_Pos/ { read = $2 } /Exec_.*_Log_Pos/ { applied = $2 } END { exit receives || read != applied }'
 }
 
-# standby_promote ledger|shop: the primary is killed, and its address then leads to the standby.
+# standby_promote ledger|shop|depot: the primary is killed, and its address then leads to the standby.
 standby_promote() {
     server_kill "$1"
     if [ "$1" = ledger ]; then
         ledger_standby_root 'SELECT pg_promote()' >/dev/null
     else
-        eventually replica_has_applied
-        shop_standby_root 'STOP SLAVE; SET GLOBAL read_only = 0'
+        eventually replica_has_applied "$1"
+        "$1_standby_root" 'STOP REPLICA; SET GLOBAL read_only = 0'
     fi
     rm -r "${WORK:?}/$1"
     ln -s "$1_standby" "$WORK/$1"

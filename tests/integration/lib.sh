@@ -30,7 +30,7 @@ export XDG_STATE_HOME=$WORK/state
 unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA "${!OTEL_@}"
 children=()
 mounts=() # what cleanup() unmounts
-declare -A pid=() starts=() role=()
+declare -A pid=() starts=() role=() has_joined=()
 nodes=()
 passed=0
 failed=0
@@ -310,10 +310,11 @@ cluster_nodes() {
     done < <(sed -nE 's/^    name: "(.*)"/\1/p; s/^    role: (.*)/\1/p' "$cluster/cluster.yaml" | paste - -)
 }
 
-# Every node is reached from the others of dc1 to dc3 over a link of its own, with a round trip of 100 ms.
+# Every node is reached from the others of dc1 to dc3 over a link of its own, with a round trip of 100 ms, or of
+# twice $one_way. More than eight nodes need two ports each from $far_port on.
 cluster_far() {
     local port addresses links dc address routes other
-    port=$((base_port + 16))
+    port=${far_port:-$((base_port + 16))}
     addresses=$(awk '$1 == "datacenter:" { dc = $2 } $1 == "address:" { print dc, $2 }' "$cluster/cluster.yaml" | tr -d '"')
     links=()
     while read -r dc address; do
@@ -321,12 +322,12 @@ cluster_far() {
         for other in dc1 dc2 dc3; do
             [ $other != "$dc" ] || continue
             routes+="\\n      - {from: $other, address: \"127.0.0.1:$port\"}"
-            links+=(--listen $port --to "$address" --delay 50ms)
+            links+=(--listen $port --to "$address" --delay "${one_way:-50ms}")
             port=$((port + 1))
         done
         sed -i "s/^    address: \"$address\"\$/&\\n$routes/" "$cluster/cluster.yaml"
     done <<<"$addresses"
-    mkfifo "$WORK/hold"
+    [ -p "$WORK/hold" ] || mkfifo "$WORK/hold"
     "$BUILD/assent-chaos" links "${links[@]}" <"$WORK/hold" >"$WORK/links.out" 2>&1 &
     children+=("$!")
     exec 9>"$WORK/hold"
@@ -344,12 +345,13 @@ address_of() {
         gsub(/"/, "", $2); print $2 }' "$cluster/cluster.yaml"
 }
 
-# daemon NODE [OPTIONS...]: runs it here, to its end. daemon_file is the cluster file that it gets.
+# daemon NODE [OPTIONS...]: runs it here, to its end. daemon_file is the cluster file that it gets, unless it has
+# joined and so has its own.
 daemon() {
-    local node=$1
+    local node=$1 file=(--cluster "${daemon_file:-$cluster/cluster.yaml}")
     shift
-    exec "$BUILD/assent-${role[$node]}" --cluster "${daemon_file:-$cluster/cluster.yaml}" \
-        --node "$node" --data "$cluster/$node" "$@"
+    [ -z "${has_joined[$node]-}" ] || file=()
+    exec "$BUILD/assent-${role[$node]}" "${file[@]}" --node "$node" --data "$cluster/$node" "$@"
 }
 
 # start NODE [VARIABLE=VALUE...]

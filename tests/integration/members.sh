@@ -10,6 +10,21 @@ members_make() {
     : >"$WORK/members"
 }
 
+# Creates the accounts for the way `blocks`. They are like those of assent-chaos, so points.py checks their total.
+accounts_make() {
+    local db
+    export ACCOUNTS=$((20 * ${#databases[@]}))
+    for db in "${databases[@]}"; do
+        "$db" "CREATE TABLE assent_chaos (account int PRIMARY KEY, balance bigint NOT NULL);
+            INSERT INTO assent_chaos VALUES $(seq -s , -f '(%g, 100)' 0 19)"
+    done
+}
+
+accounts_total() {
+    local db
+    for db in "${databases[@]}"; do "$db" 'SELECT sum(balance) FROM assent_chaos'; done | jq -s add
+}
+
 members_exec() {
     WORK=$WORK DEADLINE=$DEADLINE GATEWAY=$gateway_url GATEWAY_PID=$gateway_pid DATABASES=${only:-${databases[*]}} \
         RECEIPTS_PID=${pid[dc1-p]-} exec /usr/bin/python3 -B "$ROOT/tests/integration/database/$1" "${@:2}"
@@ -40,6 +55,13 @@ members_await() {
     local condition counts=() i=0
     for condition; do counts+=("$(members_count "$condition")"); done
     for condition; do eventually members_exceed "${counts[i++]}" "$condition" || return; done
+}
+
+# members_commit WAY...: waits until a member of each way commits that begins after this call. Ids begin with the time.
+members_commit() {
+    local way now
+    printf -v now %012x "$(date +%s%3N)"
+    for way; do eventually members_exceed 0 ".status == \"committed\" and .way == \"$way\" and .id > \"$now\"" || return; done
 }
 
 members_combine() { members_await '.group > 1 and .way == "statements"' '.group > 1 and .branches != {}'; }

@@ -6,6 +6,7 @@ Each member inserts its id into every database, in one of these ways, and append
     branches    It prepares branches.
     bare        The same, without prepare_with_id, and with an offer to commit them itself.
     python-*    The Python package on PYTHONPATH sends the statements.
+    blocks*     That package runs an atomic block, which also transfers money between the databases.
 """
 
 import functools
@@ -14,12 +15,13 @@ import inspect
 import itertools
 import json
 import os
+import random
 import signal
 import sys
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 import psycopg2
@@ -47,7 +49,7 @@ def connect(database):
     if database != "ledger":
         return pymysql.connect(unix_socket=f"{WORK}/{database}/socket", user="app", password="sesame", database="bank",
                                autocommit=True)
-    connection = psycopg2.connect(host=f"{WORK}/ledger", user="app", dbname="bank")
+    connection = psycopg2.connect(host=os.environ.get("LEDGER_HOSTS", f"{WORK}/ledger"), user="app", dbname="bank")
     connection.autocommit = True
     return connection
 
@@ -204,7 +206,7 @@ def burst(way, failing=""):
 def package():
     import assent
     options = {"combine": True} if "combine" in inspect.signature(assent.Client).parameters else {}
-    return assent.Client(GATEWAY, timeout=DEADLINE, **options)
+    return assent.Client(os.environ.get("GATEWAYS", GATEWAY).split(), timeout=DEADLINE, **options)
 
 
 def send_with_package(member):
@@ -215,6 +217,29 @@ def send_with_package(member):
     member.record()
 
 
+def transfer_in_block(member):
+    import assent
+    amounts = [random.randint(-9, 9) for _ in DATABASES[1:]]
+    accounts = int(os.environ["ACCOUNTS"]) // len(DATABASES)
+    try:
+        with ExitStack() as stack:
+            connections = {PARTICIPANT[name]: stack.enter_context(closing(connect(name))) for name in DATABASES}
+            with package().atomic(**connections) as txn:
+                for connection, amount in zip(connections.values(), [-sum(amounts), *amounts], strict=True):
+                    cursor = connection.cursor()
+                    cursor.execute("UPDATE assent_chaos SET balance = balance + %s WHERE account = %s",
+                                   (amount, random.randrange(accounts)))
+                    cursor.execute("INSERT INTO joined (id) VALUES (%s)", (member.id,))
+                if KEYS:
+                    txn.put(KEYS + member.id, "")
+        member.answer = {"status": "committed"}
+    except assent.Unknown as error:
+        member.answer = {"status": "committed" if package().cancel(error.id) else "aborted", "message": str(error)}
+    except (assent.Aborted, assent.Refused, *SQL_ERRORS) as error:
+        member.answer = {"status": "aborted", "message": str(error)}
+    member.record()
+
+
 def load(*ways):
     for number, way in enumerate(itertools.cycle(ways)):
         if (WORK / "members.stop").exists():
@@ -222,6 +247,8 @@ def load(*ways):
         members = [Member(way) for _ in range(SIZE)]
         if way.startswith("python"):
             list(ThreadPoolExecutor(SIZE).map(send_with_package, members))
+        elif way.startswith("blocks"):
+            list(ThreadPoolExecutor(SIZE).map(transfer_in_block, members))
         else:
             with suppress(*SQL_ERRORS):
                 for member in members:
@@ -258,6 +285,8 @@ def verify():
     for member in recorded():
         found = [place.pop(member["id"], 0) for place in places]
         allowed = {"committed": [{1}], "aborted": [{0}], "unknown": [{0}, {1}]}.get(member["status"], [])
+        if "is no branch of this cluster" in member.get("message", "") and member["status"] == "refused":
+            allowed = [{0}]  # A released gateway does not know the names of a former owner.
         assert set(found) in allowed and not (member["fails"] and any(found)), (found, member)
     assert not any(places), places
 

@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# A datacenter is destroyed under load, with its coordinator, key participant and gateway, the PostgreSQL primary and
+# that database's owner. The operator only promotes the synchronous PostgreSQL standby.
+# shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/../gateway.sh"
+. "$(dirname "$0")/../members.sh"
+. "$(dirname "$0")/../owners.sh"
+. "$(dirname "$0")/../disasters.sh"
+
+servers_make
+members_make
+accounts_make
+standbys_make
+export LEDGER_HOSTS=$WORK/ledger,$WORK/ledger_standby
+LEDGER="postgresql://app@/bank?host=$LEDGER_HOSTS"
+leases=1 databases_cluster c --standbys 1
+# The owner halts before a commit in its database, so that the loss strikes a half-applied transaction.
+for node in "${nodes[@]}"; do
+    if [ "$node" = ledger ]; then start ledger ASSENT_CRASH_AT=before-database:COMMIT:150 ASSENT_CRASH_PAUSES=1; else start "$node"; fi
+done
+eventually all_leased
+ok 'the standbys are ready' eventually standbys_ready 1 || finish
+gateway_start --dc dc1
+lost_gateway=$gateway_pid GATEWAYS=$gateway_url
+gateway_start --dc dc2
+export GATEWAYS+=" $gateway_url" MEMBER_KEYS=members/ MEMBER_TIMEOUT=5s PYTHONPATH=clients/python
+for way in blocks blocks statements branches; do PGTARGETSESSIONATTRS=primary members_start $way; done
+
+ok 'transfers commit until the owner halts' eventually grep -q '^State:.*T' "/proc/${pid[ledger]}/status" || finish
+kill -9 "$lost_gateway" "${pid[dc1-c]}" "${pid[dc1-p]}" "${pid[ledger]}"
+server_kill ledger
+destroy dc1-c dc1-p ledger 2>/dev/null
+rm -r "$WORK/ledger"
+
+ok 'the PostgreSQL standby is promoted' ledger_standby_root 'SELECT pg_promote()'
+ok 'transfers resume' members_commit blocks statements branches
+ok 'the new owner has finished transactions of the old one' logged ledger-2 database.stray_finished
+check_transfers
+finish
