@@ -44,5 +44,6 @@ chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQ
 	@$(call install-missing,git curl jq python3-psycopg2 python3-pymysql)
 	@rm -rf chaos-runs/databases && mkdir -p chaos-runs
 	chaos/databases $(BUILD) --dir chaos-runs/databases $(if $(SEED),--seed $(SEED))
+	chaos/takeovers $(BUILD) $(SEED)
 	chaos/points $(BUILD) chaos-runs/points
 	ORDERS=200 bash tests/integration/frameworks/test_disasters.sh $(BUILD)
