@@ -73,6 +73,11 @@ bench-points: with-servers ## bench: the cost of one consistent point per second
 	@$(call install-missing,python3-psycopg2)
 	bench/points/run $(BUILD) '$(SECONDS)' '$(ROUNDS)'
 
+.PHONY: bench-takeover
+bench-takeover: with-servers ## bench: how fast a standby takes over a database, and what it costs; BASELINE STANDBYS_IN CLIENTS PARTS ROUNDS SECONDS
+	@$(call install-missing,python3-psycopg2 python3-pymysql)
+	BASELINE='$(BASELINE)' ROUNDS='$(ROUNDS)' ROUND_SECONDS='$(SECONDS)' bench/takeover/run $(BUILD) $(PARTS)
+
 bench-managers: with-servers ## bench: Java transfers, compared with Narayana and Atomikos; ROUNDS SECONDS PARTS
 	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \

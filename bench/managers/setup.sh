@@ -59,7 +59,8 @@ cluster_start() {
     cluster_pids=()
     rm -rf "$work/cluster"
     "$build/assent" init "$work/cluster" --base-port $((ports + 8)) --coordinators 1 --datacenters $((${#far} ? 2 : 1)) \
-        --database "${order[0]}=${url[${order[0]}]}" --database "${order[1]}=${url[${order[1]}]}" >"$work/cluster.log"
+        --database "${order[0]}=${url[${order[0]}]}" --database "${order[1]}=${url[${order[1]}]}" \
+        --standbys "${standbys:-0}" >"$work/cluster.log"
     if [ -n "$far" ]; then
         : >"$work/links.log"
         links_start "${one_way:-50ms}"
@@ -78,6 +79,17 @@ cluster_start() {
     export GATEWAY=http://127.0.0.1:$gateway_port
     export LEDGER="jdbc:postgresql://127.0.0.1:${reached[ledger]}/postgres?user=postgres&sslmode=disable"
     export SHOP="jdbc:mariadb://127.0.0.1:${reached[shop]}/bench?user=root"
+}
+
+standbys_ready() { "$build/assent" status --cluster "$(view_of dc1)" -o json | jq -e '[.nodes[].counters.standby_ready] | add == 2'; }
+
+# Kills the participants that own the databases, which are children of `assent up`, and deletes their disks.
+owners_destroy() {
+    local owner
+    for owner in ledger shop; do
+        kill -9 "$(pgrep -P "${cluster_pids[0]}" -f -- "--node $owner --data")"
+        rm -r "$work/cluster/$owner"
+    done
 }
 
 cluster_stop() {
