@@ -137,6 +137,17 @@ static void begin(struct coordinator *c, struct map *want, const struct node_set
     free(named);
 }
 
+void drive_caught_up(struct coordinator *c, int acceptor)
+{
+    const struct drive *d = &c->maps.drive;
+    uint32_t n;
+    if (acceptor < 0 || d->state != DRIVE_PROMISING || (d->promised >> acceptor & 1) != 0)
+        return;
+    struct map_named *named = own_closed(c, &n);
+    ask(c, named, n, acceptor);
+    free(named);
+}
+
 /* Whether a follower that took over is ready: everybody waits for it. */
 static bool completes_takeover(const struct map *now, const struct map *want)
 {

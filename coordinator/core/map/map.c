@@ -437,8 +437,11 @@ static void on_chosen(struct coordinator *c, const struct msg *msg, node_id from
     struct map *m = map_decode(blob_bytes(msg->map.body));
     if (m == NULL)
         return;
-    if (!c->is_participant[from] && m->number > s->has_map[from])
+    if (!c->is_participant[from] && m->number > s->has_map[from]) {
         s->has_map[from] = m->number;
+        if (m->number == s->map->number)
+            drive_caught_up(c, coordinator_index(c, from));
+    }
     if (everybody_closed_at(m) > s->members_heard_at)
         s->members_heard_at = everybody_closed_at(m);
     /* A coordinator that has left sends nothing else, so the sender would wait for it forever. */

@@ -261,6 +261,8 @@ bool maps_has_masters(const struct coordinator *c, int placement);
 /* drive.c */
 void drive_tick(struct coordinator *c);
 void drive_promise(struct coordinator *c, int acceptor, const struct map_promise *p);
+/* Repeats the question of a ballot, which the acceptor has ignored if it lacked the current map. */
+void drive_caught_up(struct coordinator *c, int acceptor);
 void drive_accepted(struct coordinator *c, int acceptor, uint32_t number, struct ballot b);
 /* The leases that had to be waited for are over: proposes. */
 void drive_leases_over(struct coordinator *c);

@@ -10,6 +10,9 @@
 #include "participant/core/point.h"
 #include "participant/database/adapter/part.h"
 
+/* The owner's witnesses change with each commit, which must not cost a standby a sync. */
+#define WITNESSES_STORED_US 10000000u
+
 void ownership_note(struct liaison *l)
 {
     const struct ownership *o = &l->ownership;
@@ -53,7 +56,8 @@ void ownership_write_notes(const struct liaison *l, struct writer *w)
     witnesses_write_latest(l, w);
 }
 
-static void merge_notes(struct liaison *l, struct bytes notes)
+/* On a standby, it returns the part of the notes that precedes the witnesses. */
+static struct bytes merge_notes(struct liaison *l, struct bytes notes)
 {
     struct reader r = reader_of(notes);
     const hlc_ts from = reader_u64(&r), to = reader_u64(&r);
@@ -62,11 +66,12 @@ static void merge_notes(struct liaison *l, struct bytes notes)
     if (!r.bad && marker <= NODES_MAX) /* The marker may have left before this node joined. */
         fence_raise(l, mark, marker);
     if (r.bad || to < l->fence.discarded_to) /* A restore has made these notes void. */
-        return;
+        return notes;
     if (to > l->fence.discarded_to)
         fence_discard(l, from, to);
     diverged_merge(l, &r);
     witnesses_merge(l, &r);
+    return bytes_of(notes.data, notes.len - r.rest.len);
 }
 
 void ownership_take_notes(struct liaison *l, const struct candidate_report *report)
@@ -75,11 +80,18 @@ void ownership_take_notes(struct liaison *l, const struct candidate_report *repo
     const struct map_candidate *sender = map_candidate(liaison_map(l), report->node);
     if (report->term != sender->term || is_owner(l) == (report->term != 0))
         return;
-    if (!is_owner(l) && !bytes_equal(blob_bytes(o->notes), report->notes)) {
-        keep_notes(o, report->notes);
+    const struct bytes warnings = merge_notes(l, report->notes);
+    if (is_owner(l))
+        return;
+    if (!bytes_has_prefix(blob_bytes(o->notes), warnings))
+        o->store_us = l->now_us;
+    else if (o->store_us == 0 && !bytes_equal(blob_bytes(o->notes), report->notes))
+        o->store_us = l->now_us + WITNESSES_STORED_US;
+    keep_notes(o, report->notes);
+    if (o->store_us != 0 && o->store_us <= l->now_us) {
+        o->store_us = 0;
         ownership_note(l);
     }
-    merge_notes(l, report->notes);
 }
 
 /* ---- terms ---- */

@@ -31,6 +31,7 @@ struct ownership {
     struct peer_candidate peer[SQL_STANDBYS_MAX];
     uint32_t unseen;     /* So many surveys in a row have not seen the sessions of a fit owner. */
     uint64_t began_us;   /* When this start has taken over, or 0. */
+    uint64_t store_us;   /* When changed notes are to be stored, or 0. */
     uint64_t leaving_us; /* When it was told to stop, or 0. */
     struct timer timer;
 };

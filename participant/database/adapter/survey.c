@@ -223,6 +223,12 @@ static hlc_ts journal_needed_from(const struct liaison *l)
     return hlc_from_ms(MIN(witnesses_needed_ms(l), hlc_to_ms(from)));
 }
 
+/* Transactions wait for the first surveys of a term. */
+static bool is_taking_over(const struct liaison *l)
+{
+    return l->ownership.began_us != 0 && l->now_us - l->ownership.began_us < TAKEOVER_US;
+}
+
 void survey_timer(struct liaison *l)
 {
     if (l->survey != NULL) {
@@ -231,9 +237,10 @@ void survey_timer(struct liaison *l)
     }
     l->survey = job_new(JOB_SURVEY, sql_name_of(l->config.cluster, l->config.self, NULL));
     hlc_ts from = journal_needed_from(l);
-    if (from > l->swept && is_owner(l))
+    const bool sweeps = is_owner(l) && !is_taking_over(l);
+    if (from > l->swept && sweeps)
         l->survey->proof = liaison_journal_key(l, l->swept = from);
-    if (is_owner(l))
+    if (sweeps)
         l->survey->page = ids_next_page(l);
     fitness_ask(l, l->survey);
     witnesses_ask(l, l->survey);
@@ -282,9 +289,8 @@ static void take_survey(struct liaison *l)
     l->survey = NULL;
     l->surveyed_us = l->now_us;
     l->successor.late = l->successor.sent_late;
-    const bool hurries =
-        l->ownership.began_us != 0 && l->now_us - l->ownership.began_us < TAKEOVER_US;
-    timer_set(&l->timers, &l->survey_timer, l->now_us + (hurries ? TAKEOVER_SURVEY_US : SURVEY_US));
+    timer_set(&l->timers, &l->survey_timer,
+              l->now_us + (is_taking_over(l) ? TAKEOVER_SURVEY_US : SURVEY_US));
     fitness_surveyed(l, l->surveyed);
     fence_surveyed(l, l->surveyed);
     if (l->surveyed->status == ASSENT_OK && !l->fence.up)

@@ -163,6 +163,23 @@ static struct writer sessions_of(const struct sql_name *participant, uint32_t fi
     return locks;
 }
 
+/* Sends all statements in one message, because the server may be far away. The server stops at a
+ * session that has just ended, and then gets the remaining statements again. */
+static void kill_sessions(struct mariadb *m, char *ids)
+{
+    struct writer all = {0};
+    for (unsigned long long id; (id = strtoull(ids + (*ids == ','), &ids, 10)) != 0;)
+        writer_format(&all, "KILL CONNECTION %llu;", id);
+    writer_u8(&all, 0);
+    for (const char *rest = (const char *)all.data; *rest != '\0' && !m->c.broken;) {
+        bool succeeded = maria_command(m, "%s", rest);
+        rest = strchr(rest, ';') + 1;
+        for (; succeeded && *rest != '\0'; rest = strchr(rest, ';') + 1)
+            succeeded = mysql_next_result(m->conn) == 0;
+    }
+    writer_free(&all);
+}
+
 void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
     struct mariadb *m = maria_of(c);
@@ -179,8 +196,7 @@ void maria_visit_sessions(struct connection *c, const struct sql_name *peer, str
                             "GROUP BY HEX(USER), HEX(DB) HAVING SUM(ID = CONNECTION_ID()) = 1",
                             ids)) > 1;
     else if (ids != NULL)
-        for (unsigned long long id; (id = strtoull(ids + (*ids == ','), &ids, 10)) != 0;)
-            maria_command(m, "KILL CONNECTION %llu", id);
+        kill_sessions(m, ids);
     mysql_free_result(rows);
     writer_free(&locks);
 }
