@@ -98,9 +98,10 @@ const char *admin_revoked_uv(const assent *db);
 
 struct admin_txn_state {
     uint32_t operations;
-    bool only_read;  /* It only read a snapshot, so its commit sends nothing and has no id. */
-    bool has_branch; /* It includes a prepared branch, so it cannot be attempted again. */
-    bool no_wait;    /* assent_txn_no_wait() was called. */
+    bool only_read;   /* It only read a snapshot, so its commit sends nothing and has no id. */
+    bool has_branch;  /* It includes a prepared branch, so it cannot be attempted again. */
+    bool is_outdated; /* The participant that has named one of its branches has been replaced. */
+    bool no_wait;     /* assent_txn_no_wait() was called. */
     /* These are set when the transaction is sealed. The pointer lives as long as it does. */
     const struct participants *participants;
     bool has_databases;

@@ -30,6 +30,7 @@ struct admin_txn_state admin_txn_state(const assent_txn *t)
         .operations = t->n,
         .only_read = look_only(t),
         .has_branch = sql_has_branch(t),
+        .is_outdated = sql_has_branch(t) && txn_is_outdated(t, handle_view(t->db)),
         .no_wait = t->no_wait,
         .participants = &t->participants,
         .has_databases = t->databases != 0,

@@ -42,7 +42,8 @@ static enum admin_verdict judge(const struct admin_attempt *attempt, void *arg)
     if (!has_branch && command_file_was_old(c->db, attempt->status))
         return ADMIN_AGAIN_AT_ONCE;
     /* A client learns the current map from its first request, so that is not a conflict. */
-    const bool allowed = (!c->once && !has_branch) || attempt->status == ASSENT_MAP_CHANGED;
+    const bool allowed = (!c->once && !has_branch) || (attempt->status == ASSENT_MAP_CHANGED &&
+                                                       !admin_txn_state(attempt->txn).is_outdated);
     return attempt->built && allowed && assent_retryable(attempt->status) ? ADMIN_AGAIN_AFTER_PAUSE
                                                                           : ADMIN_GIVE_UP;
 }

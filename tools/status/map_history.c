@@ -22,7 +22,8 @@ const char *map_cause_text(enum map_cause cause)
 const char *map_cause_explanation(enum map_cause cause)
 {
     if (cause == MAP_LOST)
-        return "replicas were silent or delayed commits, or had full disks";
+        return "replicas were silent or delayed commits, or had full disks, or a database changed "
+               "its owner";
     if (cause == MAP_COPIES)
         return "replicas made progress in catching up, or changed roles";
     return map_cause_text(cause);

@@ -355,14 +355,21 @@ static node_id owner_in(const struct view *view, const struct txn_op *op)
     return owner == op->database && !map_fences_name(view->map, owner, &id) ? owner : 0;
 }
 
+bool txn_is_outdated(const assent_txn *t, const struct view *view)
+{
+    for (uint32_t i = 0; i < t->n; i++)
+        if (t->op[i].database != 0 && owner_in(view, &t->op[i]) == 0)
+            return true;
+    return false;
+}
+
 bool txn_place_anew(assent_txn *t, const struct view *view)
 {
     struct txn_op *op = t->op;
     const uint32_t n = t->n;
     assent_status status = ASSENT_OK;
-    for (uint32_t i = 0; i < n; i++)
-        if (op[i].database != 0 && owner_in(view, &op[i]) == 0)
-            return false;
+    if (txn_is_outdated(t, view))
+        return false;
     for (int i = 0; i < t->parts; i++)
         free(t->part[i].op);
     for (int i = 0; i < PARTICIPANTS_MAX; i++) {

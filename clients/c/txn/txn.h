@@ -137,6 +137,8 @@ void txn_append(assent_txn *group, const assent_txn *member);
 /* Undoes the seal, and places all operations by this view. False: they do not fit as they are now
  * placed; the transaction can only be freed. */
 bool txn_place_anew(assent_txn *t, const struct view *view);
+/* Returns whether it has a part that no database participant of this view can take. */
+bool txn_is_outdated(const assent_txn *t, const struct view *view);
 /* Keeps what the reads gave, by participant; NULL: nothing came from it. Takes over the references.
  */
 void txn_take_results(assent_txn *t, struct blob *results[PARTICIPANTS_MAX]);

@@ -15,16 +15,7 @@ void maria_match_ids(struct writer *condition, const struct adoptions *all)
 static MYSQL_RES *read_committed(struct mariadb *m, struct job *job, const char *columns,
                                  struct writer *condition)
 {
-    MYSQL_RES *rows = NULL;
-    if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"))
-        rows =
-            maria_query(m, job, "SELECT %s FROM %s WHERE %.*s", columns, m->c.setup->journal.text,
-                        (int)condition->len, (const char *)condition->data);
-    else
-        maria_fail(m, job, false);
-    m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
-    writer_free(condition);
-    return rows;
+    return maria_read_journal(m, job, "READ COMMITTED", columns, condition);
 }
 
 void maria_recall(struct connection *c, const struct adoptions *all, struct job *query)

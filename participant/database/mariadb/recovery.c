@@ -63,24 +63,19 @@ static void take_entry(const struct adoptions *listed, MYSQL_ROW row)
 static void find_proofs(struct mariadb *m, const struct adoptions *listed, struct job *query)
 {
     struct writer names = {0};
-    MYSQL_RES *rows = NULL;
+    writer_format(&names, "entry IN ");
     for (uint32_t i = 0; i < listed->n; i++) {
         writer_format(&names, "%c'%s'", i == 0 ? '(' : ',', listed->job[i]->name.text);
         listed->job[i]->recalled = true;
     }
     writer_u8(&names, ')');
     maria_match_ids(&names, listed);
-    if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"))
-        rows = maria_query(m, query,
-                           "SELECT entry, IS_FREE_LOCK(entry) FROM %s WHERE entry IN %.*s" ALL_ROWS,
-                           m->c.setup->journal.text, (int)names.len, (const char *)names.data);
-    else
-        maria_fail(m, query, false);
+    writer_format(&names, ALL_ROWS);
+    MYSQL_RES *rows =
+        maria_read_journal(m, query, "READ UNCOMMITTED", "entry, IS_FREE_LOCK(entry)", &names);
     for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         take_entry(listed, row);
     mysql_free_result(rows);
-    writer_free(&names);
-    m->c.broken |= query->status != ASSENT_OK; /* The isolation level may still be pending. */
 }
 
 void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query)

@@ -68,6 +68,9 @@ __attribute__((format(printf, 3, 4))) MYSQL_RES *maria_query(struct mariadb *m, 
                                                              const char *format, ...);
 /* Frees the rows, and returns their first value as a number. Returns 0 if there is none. */
 unsigned long long maria_number(MYSQL_RES *rows);
+/* Like maria_query(), in one round trip at this isolation level. It frees the condition. */
+MYSQL_RES *maria_read_journal(struct mariadb *m, struct job *job, const char *isolation,
+                              const char *columns, struct writer *condition);
 /* Returns whether the server has this global variable, with any value but `usual`. */
 bool maria_differs(struct mariadb *m, struct job *job, const char *variable, const char *usual);
 

@@ -15,8 +15,8 @@ static bool record(struct postgresql *pg, const struct adoptions *all, const cha
     struct job aside = {0};
     char define[QUERY_BYTES];
     snprintf(define, sizeof define,
-             "PREPARE record(text[], text) AS INSERT INTO %s SELECT split_part(r, '/', 2), "
-             "split_part(r, '/', 3) FROM unnest((SELECT $1)) r WHERE (SELECT set_config("
+             "INSERT INTO %s SELECT split_part(r, '/', 2), "
+             "split_part(r, '/', 3) FROM unnest((SELECT $1::text[])) r WHERE (SELECT set_config("
              "'synchronous_commit', $2, true)) <> 'off' OR split_part(r, '/', 1) = ANY "
              "(ARRAY(SELECT gid FROM pg_prepared_xact())) ON CONFLICT DO NOTHING",
              pg->c.setup->journal.text);
@@ -28,14 +28,11 @@ static bool record(struct postgresql *pg, const struct adoptions *all, const cha
             writer_format(&rows, ",%s/%s/%s", name, job->row.entry, job->row.name);
     }
     writer_raw(&rows, "}", sizeof "}");
-    pg->record_parsed = pg->record_parsed || pg_rows(pg, &aside, define, NULL) >= 0;
-    if (pg->record_parsed) {
-        const char *const value[] = {(const char *)rows.data, sync};
-        PGresult *result = PQexecPrepared(pg->conn, "record", 2, value, NULL, NULL, 0);
-        if (!pg_is_good(result))
-            pg_fail(pg, &aside, result, false);
-        PQclear(result);
-    }
+    const char *const value[] = {(const char *)rows.data, sync};
+    PGresult *result = pg_execute(pg, &pg->record_parsed, "record", define, 2, value);
+    if (!pg_is_good(result))
+        pg_fail(pg, &aside, result, false);
+    PQclear(result);
     writer_free(&rows);
     /* A lock on the journal must not delay the commit, for which its holder may be waiting. */
     if (pg->c.broken)

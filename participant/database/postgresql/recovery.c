@@ -42,25 +42,15 @@ static void adopt_one(struct job *job, const PGresult *found)
 }
 
 /* The session keeps the query, because planning it costs more than running it. */
-static bool parse_adoption(struct postgresql *pg, struct job *query)
-{
-    PGresult *result = PQprepare(pg->conn, "adoption", find_branches, 0, NULL);
-    pg->adoption_parsed = pg_is_good(result) || pg_fail(pg, query, result, false);
-    PQclear(result);
-    return pg->adoption_parsed;
-}
-
 void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query)
 {
     struct postgresql *pg = pg_of(c);
     struct writer names = {0};
-    if (!pg->adoption_parsed && !parse_adoption(pg, query))
-        return;
     for (uint32_t i = 0; i < all->n; i++)
         writer_format(&names, "%c%s", i == 0 ? '{' : ',', all->job[i]->name.text);
     writer_raw(&names, "}", sizeof "}");
     const char *const array = (const char *)names.data;
-    PGresult *found = PQexecPrepared(pg->conn, "adoption", 1, &array, NULL, NULL, 0);
+    PGresult *found = pg_execute(pg, &pg->adoption_parsed, "adoption", find_branches, 1, &array);
     if (pg_is_good(found) || pg_fail(pg, query, found, false))
         for (uint32_t i = 0; i < all->n; i++)
             adopt_one(all->job[i], found);

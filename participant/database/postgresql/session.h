@@ -91,6 +91,11 @@ enum exchange pg_send(struct connection *c);
 enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
 
+/* Runs a statement that the session keeps under this name. The first call also parses it, in the
+ * same round trip. The caller clears the result, which is NULL if the connection has failed. */
+PGresult *pg_execute(struct postgresql *pg, bool *parsed, const char *name, const char *text, int n,
+                     const char *const *value);
+
 /* observers.c */
 bool pg_is_independent(struct connection *c, const struct target *target);
 /* Queues the query that the table has passed in pg_is_independent(). It returns a row if the table

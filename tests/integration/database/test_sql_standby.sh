@@ -37,6 +37,7 @@ for at in "${databases[@]}"; do
     ok '... and branches' "$ASSENT" txn --timeout "${DEADLINE}s" branch "$branch"
 done
 like 'a repeated request gets the first answer' "$(put first "${committed[@]}")" '"status": ?"committed"'
+fails 'the command does not retry a branch of the old owner' 1 MAP_CHANGED timeout "$DEADLINE" "$ASSENT" txn --timeout 10m branch "$abandoned"
 like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can'
 
 ledger "BEGIN; INSERT INTO item VALUES (4); PREPARE TRANSACTION '$late'"

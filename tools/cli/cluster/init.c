@@ -233,6 +233,8 @@ static int plan_nodes(struct init_call *own)
     int nodes = coordinators + dcs * per_dc + own->databases;
     for (int i = 0; i < own->databases; i++)
         nodes += own->is_service[i] ? 0 : (int)own->standbys;
+    if (own->standbys > 0 && own->databases == 0)
+        return command_fail(EX_USAGE, "--standbys: only a database has standbys: add --database");
     if (nodes > NODES_MAX)
         return command_fail(EX_USAGE, "init: %d nodes are too many: a cluster has at most %d",
                             nodes, NODES_MAX);

@@ -8,6 +8,8 @@
 
 enum { OPTION_WITHIN = 256 };
 
+#define MAP_MS 1000u
+
 static const struct argp_option options[] = {
     {"within", OPTION_WITHIN, "TIME", 0,
      "Roll the branch back unless a commit includes it within this time after it is prepared "
@@ -78,8 +80,12 @@ static int run_mended(struct command_call *call)
     int rc = command_open(call, &db);
     if (rc != 0)
         return rc;
-    assent_status status = admin_mended(db, call->word[0], &txid);
-    if (command_file_was_old(db, status))
+    /* Warnings move to the owner, but a standby can still have one of its own. */
+    admin_learn_map(db, MAP_MS);
+    const struct cluster_node *named = cluster_node_named(admin_view(db)->cluster, call->word[0]);
+    const char *owner = named == NULL ? call->word[0] : view_owner(admin_view(db), named)->name;
+    assent_status status = admin_mended(db, owner, &txid);
+    if (command_file_was_old(db, status) || (status != ASSENT_OK && strcmp(owner, call->word[0]) != 0))
         status = admin_mended(db, call->word[0], &txid);
     if (status != ASSENT_OK)
         rc = command_fail_status(call, status, assent_error());

@@ -22,6 +22,7 @@ struct probe {
     node_id node;
     bool asking, works, failed;
     uint64_t worked_us;
+    uint64_t failed_us;      /* The first of the current series of failures. */
     struct refusal *refusal; /* It is set while the map is being asked for after a failure. */
     struct writer waiting;   /* It has pointers to the requests that wait for the answer. */
 };
@@ -91,11 +92,14 @@ static void judge(struct probe *p, struct node_answers *answers)
     const uint64_t now_us = clock_now_us();
     answers->node = NULL;
     p->works = node->answered && node->database_up != 0 && !stands_by;
+    p->failed_us = p->failed ? p->failed_us : now_us;
     p->failed = !p->works;
     p->worked_us = p->works ? now_us : p->worked_us;
+    /* After an idle period, nobody knows when it has failed, but a standby is worth waiting for. */
+    const bool has_standbys = map_candidate(state->view->map, p->node) != NULL;
+    const uint64_t since_us = has_standbys ? p->failed_us : p->worked_us;
     if (p->failed)
-        refuse(p->refusal, stands_by || now_us - p->worked_us < RESTART_US ? 503 : 424,
-               "UNREACHABLE",
+        refuse(p->refusal, stands_by || now_us - since_us < RESTART_US ? 503 : 424, "UNREACHABLE",
                "the participant %s is not working, so no branch can be prepared in its database "
                "(%s); try again later, and see 'assent status'",
                node->id == 0 ? "for this name" : node->name,

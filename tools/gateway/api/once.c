@@ -498,6 +498,22 @@ static void look_up(struct once *o)
         refuse_receipts(o, status, assent_error());
 }
 
+/* A block whose id has only just been generated is hardly ever a repeat. If it is one, both its
+ * commit and its abort fail on the receipt without doing any harm. */
+static bool is_new_block(const struct once *o)
+{
+    return o->plan.has_branch && o->inquiry.made_ms != UINT64_MAX && !o->inquiry.may_be_repeat;
+}
+
+/* After a takeover, a read of the receipt would have to wait for new leases. */
+static void after_failure(struct once *o)
+{
+    if (o->failed.status == ASSENT_MAP_CHANGED && is_new_block(o) && is_verdict(o))
+        inquiry_start(&o->inquiry, INQUIRY_TO_ABORT, ask_ms(o), on_inquired, o);
+    else
+        look_up(o);
+}
+
 static void on_attempted(assent_txn *t, assent_status status, const assent_commit_info *info,
                          const char *why, void *arg)
 {
@@ -525,7 +541,7 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
         if (assent_maybe_committed(status))
             give_up(o, status, why);
         else
-            look_up(o);
+            after_failure(o);
     }
     assent_txn_free(t);
 }
@@ -539,7 +555,7 @@ static void attempt(struct once *o)
         o->failed.status = ASSENT_MAP_CHANGED;
         snprintf(o->failed.why, sizeof o->failed.why,
                  "the participant of a branch has been replaced; repeat the work with a new name");
-        look_up(o);
+        after_failure(o);
         return;
     }
     assent_txn *t = admin_retry_txn(o->db, &o->retry);
@@ -615,10 +631,8 @@ void once_commit(struct request *r)
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
     inquiry_init(&o->inquiry, r, &o->plan, writer_view(&o->key));
-    /* A repeat must not run its statements only to roll them back. A block whose id has only just
-     * been generated is hardly ever one, and its attempt would fail without doing any harm. */
-    const bool new_block = o->plan.has_branch && o->inquiry.made_ms != UINT64_MAX;
-    if (o->inquiry.may_be_repeat || (o->plan.has_sql && !new_block))
+    /* A repeat must not run its statements only to roll them back. */
+    if (o->inquiry.may_be_repeat || (o->plan.has_sql && !is_new_block(o)))
         look_up(o);
     else
         attempt(o);
