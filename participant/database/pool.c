@@ -55,7 +55,7 @@ static struct jobs *queue_of(struct pool *p, const struct job *job)
     if (job->records)
         return &p->adoptions;
     if (job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK)
-        return &p->finishes;
+        return job->cleans_up ? &p->cleanups : &p->finishes;
     if (job->kind == JOB_RUN)
         return &p->statements;
     return job->kind == JOB_SURVEY ? &p->surveys : &p->adoptions;
@@ -112,7 +112,8 @@ struct job *pool_done(struct pool *p)
 
 static void fail_waiting(struct pool *p, bool with_surveys, assent_status status, const char *why)
 {
-    struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->statements};
+    struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->cleanups,
+                                   &p->statements};
     for (size_t i = with_surveys ? 0 : 1; i < sizeof queues / sizeof(struct jobs *); i++)
         for (struct job *job; (job = take(p, TAILQ_FIRST(queues[i]))) != NULL;) {
             job_fail(job, status, "%s", why);
@@ -219,6 +220,17 @@ static struct slot *next_idle(const struct pool *p)
     return s;
 }
 
+/* A new owner has many names to roll back, and few connections. While more of them are opening,
+ * two stay free for new transactions. */
+static struct job *next_finish(struct pool *p)
+{
+    if (!TAILQ_EMPTY(&p->finishes))
+        return take(p, TAILQ_FIRST(&p->finishes));
+    const bool spares =
+        p->in_state[SLOT_OPENING] > 0 && p->in_state[SLOT_IDLE] <= 2 && p->in_state[SLOT_BUSY] > 0;
+    return spares ? NULL : take(p, TAILQ_FIRST(&p->cleanups));
+}
+
 /* The next statements travel behind a decision, in the same message. They do not follow that of a
  * branch, which may need a further question before it counts. */
 static void hand_out(struct pool *p)
@@ -229,7 +241,7 @@ static void hand_out(struct pool *p)
             hand_out_adoptions(p, s);
             continue;
         }
-        struct job *finish = job == NULL ? take(p, TAILQ_FIRST(&p->finishes)) : NULL;
+        struct job *finish = job == NULL ? next_finish(p) : NULL;
         /* A newer connection may follow a crash of the server, which can have lost the record. */
         if (finish != NULL && finish->recorded != 0 && finish->recorded < s->number) {
             finish->recorded = 0;
@@ -402,6 +414,7 @@ struct pool *pool_new(const struct server *server, const struct setup *setup, ui
     p->in_state[SLOT_CLOSED] = p->slots = slots;
     TAILQ_INIT(&p->statements);
     TAILQ_INIT(&p->finishes);
+    TAILQ_INIT(&p->cleanups);
     TAILQ_INIT(&p->adoptions);
     TAILQ_INIT(&p->surveys);
     TAILQ_INIT(&p->gathered);

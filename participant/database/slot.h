@@ -39,7 +39,8 @@ struct pool {
     uint64_t now_us;
     uint64_t opened; /* The number of the newest connection. */
 
-    struct jobs statements, finishes, adoptions, surveys; /* These wait for a connection. */
+    struct jobs statements, finishes, cleanups, adoptions,
+        surveys; /* These wait for a connection. */
     struct jobs gathered, done;
     uint32_t waiting_statements, waiting_adoptions, waiting_others, gathered_jobs;
     uint32_t adopting;       /* The number of slots that do adoptions. */

@@ -96,6 +96,7 @@ struct job {
     enum job_kind kind;
     struct sql_name name; /* SURVEY: how this participant's names, and rows of the journal, begin */
     bool branch;          /* a program has prepared it */
+    bool cleans_up;       /* ROLLBACK: no transaction waits for its result. */
     struct proof proof;   /* ADOPT sets it. SURVEY: rows of the journal before it may go */
     struct ops ops;       /* RUN: the statements point into these */
     uint32_t statements;

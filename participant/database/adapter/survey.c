@@ -76,6 +76,7 @@ void stray_tell(struct liaison *l, struct stray *s)
     if (s->verdict == JOB_COMMIT)
         hold_expire(l, UINT64_MAX);
     s->job = job_new(s->verdict, s->name);
+    s->job->cleans_up = s->inherited && s->verdict == JOB_ROLLBACK;
     s->job->branch = s->inherited && s->verdict != JOB_ROLLBACK && sql_is_branch(&s->id);
     if (s->verdict == JOB_COMMIT) {
         s->job->proof = s->proof;

@@ -7,7 +7,7 @@
 #include "lib/system/utc.h"
 #include "participant/database/adapter/part.h"
 
-#define REPORTED    4u  /* So many of the latest witnesses go to the standbys. */
+#define REPORTED    2u  /* So many of the latest witnesses go to the standbys. */
 #define CHECK_EVERY 10u /* So many surveys lie between two checks that only drop witnesses. */
 
 struct sentence {

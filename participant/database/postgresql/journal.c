@@ -74,22 +74,27 @@ PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *t
     return result;
 }
 
+void pg_parse_recall(struct postgresql *pg, struct job *query)
+{
+    char define[QUERY_BYTES];
+    if (pg->recall_parsed)
+        return;
+    snprintf(define, sizeof define,
+             "PREPARE recall(text[]) AS SELECT entry, name FROM unnest((SELECT $1)) p, "
+             "LATERAL (SELECT * FROM %s WHERE entry > p AND entry < p || '.' OFFSET 0) r",
+             pg->c.setup->journal.text);
+    PGresult *defined = pg_query_journal(pg, query, define, NULL);
+    pg->recall_parsed = defined != NULL;
+    PQclear(defined);
+}
+
 /* Without the setting, a plan that was made for an empty journal would read all of a full one. */
 void pg_recall(struct connection *c, const struct adoptions *all, struct job *query)
 {
     struct postgresql *pg = pg_of(c);
     struct writer text = {0};
     query->journaled = true;
-    if (!pg->recall_parsed) {
-        char define[QUERY_BYTES];
-        snprintf(define, sizeof define,
-                 "PREPARE recall(text[]) AS SELECT entry, name FROM unnest((SELECT $1)) p, "
-                 "LATERAL (SELECT * FROM %s WHERE entry > p AND entry < p || '.' OFFSET 0) r",
-                 c->setup->journal.text);
-        PGresult *defined = pg_query_journal(pg, query, define, NULL);
-        pg->recall_parsed = defined != NULL;
-        PQclear(defined);
-    }
+    pg_parse_recall(pg, query);
     writer_format(&text, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; "
                          "SET LOCAL enable_seqscan = off; EXECUTE recall('");
     for (uint32_t i = 0; i < all->n; i++)

@@ -113,5 +113,8 @@ void pg_survey(struct connection *c, struct job *job)
     PQclear(found);
     for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
         pg_check_witness(pg_of(c), job, &job->witness[i]);
+    if (job->sessions.found &&
+        job->journaled) /* A standby has time for this, unlike a new owner. */
+        pg_parse_recall(pg_of(c), &(struct job){0});
     pg_sweep(pg_of(c), job);
 }

@@ -128,6 +128,7 @@ void pg_recorded(struct job *commit);
 /* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
                            const char *parameter);
+void pg_parse_recall(struct postgresql *pg, struct job *query);
 void pg_recall(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness *w);
 void pg_sweep(struct postgresql *pg, struct job *survey);

@@ -85,7 +85,8 @@ static int run_mended(struct command_call *call)
     const struct cluster_node *named = cluster_node_named(admin_view(db)->cluster, call->word[0]);
     const char *owner = named == NULL ? call->word[0] : view_owner(admin_view(db), named)->name;
     assent_status status = admin_mended(db, owner, &txid);
-    if (command_file_was_old(db, status) || (status != ASSENT_OK && strcmp(owner, call->word[0]) != 0))
+    if (command_file_was_old(db, status) ||
+        (status != ASSENT_OK && strcmp(owner, call->word[0]) != 0))
         status = admin_mended(db, call->word[0], &txid);
     if (status != ASSENT_OK)
         rc = command_fail_status(call, status, assent_error());

@@ -126,24 +126,40 @@ static void on_answer(struct node_answers answers, void *arg)
         answer_waiting(p);
 }
 
-void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r))
+/* Returns whether the participant is known to work, and asks it if that is due. */
+static bool check(struct probe *p)
 {
-    assent *db = r->gateway->db;
-    struct probe *p = &r->gateway->liveness->probe[participant];
+    assent *db = p->all->gateway->db;
     const uint64_t age_us = clock_now_us() - p->worked_us;
     const bool known =
-        p->works && age_us < VALID_US && admin_link_uv(db, participant) == ADMIN_LINK_HEARD;
-    p->all->proceed = proceed;
+        p->works && age_us < VALID_US && admin_link_uv(db, p->node) == ADMIN_LINK_HEARD;
     if (!p->asking && (!known || age_us >= RENEW_US)) {
         p->asking = true;
-        const bool has_standbys = map_candidate(admin_view(db)->map, participant) != NULL;
-        admin_ask_uv(db, &(struct nodes_question){.type = MSG_STATUS, .only = participant},
+        const bool has_standbys = map_candidate(admin_view(db)->map, p->node) != NULL;
+        admin_ask_uv(db, &(struct nodes_question){.type = MSG_STATUS, .only = p->node},
                      p->failed      ? ASK_AGAIN_MS
                      : has_standbys ? ASK_OWNER_MS
                                     : ASK_MS,
                      on_answer, p);
     }
-    if (known)
+    return known;
+}
+
+void liveness_check_owners(struct liveness *all)
+{
+    if (all->gateway->db == NULL)
+        return;
+    const struct map *map = admin_view(all->gateway->db)->map;
+    EACH_CANDIDATE (each, map)
+        if (each->term != 0)
+            check(&all->probe[each->node]);
+}
+
+void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r))
+{
+    struct probe *p = &r->gateway->liveness->probe[participant];
+    p->all->proceed = proceed;
+    if (check(p))
         proceed(r);
     else
         writer_raw(&p->waiting, &r, sizeof(struct request *));

@@ -12,5 +12,7 @@ void liveness_free(struct liveness *all);
 /* Calls proceed(), at once or later, if the participant with this id works. Otherwise it refuses
  * the request. All requests must have the same proceed(). */
 void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r));
+/* Asks the owners of all databases that have standbys, before clients need their names. */
+void liveness_check_owners(struct liveness *all);
 
 #endif

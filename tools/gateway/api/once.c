@@ -32,6 +32,7 @@
 #include "tools/gateway/tracing/commit_trace.h"
 #include "lib/wire/random.h"
 #include "lib/base/text.h"
+#include "tools/gateway/api/liveness.h"
 
 #define ID_BYTES_MAX     256
 #define PREFIX_BYTES_MAX 256
@@ -429,8 +430,10 @@ static void go_on(struct once *o)
         attempt(o);
     } else if (is_verdict(o) && receipt_committed(&o->receipt)) {
         set_abort(&o->receipt, status, o->failed.why);
-        if (status == ASSENT_MAP_CHANGED)
+        if (status == ASSENT_MAP_CHANGED) {
             roll_back_other_branches(o);
+            liveness_check_owners(o->request->gateway->liveness);
+        }
         if (memcmp(&o->failed.txid, &(assent_txid){0}, sizeof o->failed.txid) != 0)
             assent_txid_text(&o->failed.txid, o->receipt.txid);
         if (o->failed.sqlstate[0] != '\0')
@@ -505,11 +508,12 @@ static bool is_new_block(const struct once *o)
     return o->plan.has_branch && o->inquiry.made_ms != UINT64_MAX && !o->inquiry.may_be_repeat;
 }
 
-/* After a takeover, a read of the receipt would have to wait for new leases. */
+/* During a takeover, a strong read of the receipt would wait for about half a second. */
 static void after_failure(struct once *o)
 {
-    if (o->failed.status == ASSENT_MAP_CHANGED && is_new_block(o) && is_verdict(o))
-        inquiry_start(&o->inquiry, INQUIRY_TO_ABORT, ask_ms(o), on_inquired, o);
+    if (is_new_block(o) &&
+        (o->failed.status == ASSENT_MAP_CHANGED || o->failed.status == ASSENT_STOPPING))
+        inquiry_start(&o->inquiry, purpose_of(o), ask_ms(o), on_inquired, o);
     else
         look_up(o);
 }
