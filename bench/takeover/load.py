@@ -22,7 +22,7 @@ import pymysql
 import assent
 
 CLIENTS = int(os.environ["CLIENTS"])
-WARM_UP_SECONDS = 2
+WARM_UP_SECONDS = 4
 PAUSE_SECONDS = 0.05
 WORK = Path(os.environ["WORK"])
 UPDATE = "UPDATE account SET balance = balance + %s WHERE name = %s"

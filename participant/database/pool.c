@@ -220,14 +220,15 @@ static struct slot *next_idle(const struct pool *p)
     return s;
 }
 
-/* A new owner has many names to roll back, and few connections. While more of them are opening,
- * two stay free for new transactions. */
+/* A new owner has many names to roll back, and few connections. As long as more can be opened,
+ * three stay free for surveys and new transactions. */
 static struct job *next_finish(struct pool *p)
 {
     if (!TAILQ_EMPTY(&p->finishes))
         return take(p, TAILQ_FIRST(&p->finishes));
-    const bool spares =
-        p->in_state[SLOT_OPENING] > 0 && p->in_state[SLOT_IDLE] <= 2 && p->in_state[SLOT_BUSY] > 0;
+    const bool grows = p->in_state[SLOT_OPENING] > 0 ||
+                       (p->in_state[SLOT_CLOSED] > 0 && p->now_us >= p->refused_until_us);
+    const bool spares = grows && p->in_state[SLOT_IDLE] <= 3 && p->in_state[SLOT_BUSY] > 0;
     return spares ? NULL : take(p, TAILQ_FIRST(&p->cleanups));
 }
 
