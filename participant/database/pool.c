@@ -21,6 +21,8 @@
 /* A database's candidates keep so many open. Opening one takes up to 15 round trips, during which
  * a new owner's work would wait behind its surveys. */
 #define WARM_CONNECTIONS 4u
+/* A connection costs the server far more than a rollback does. */
+#define CLEANUPS_PER_OPENING 8u
 
 #define ADOPT_PATIENCE_US 20000u
 /* More groups at a time would only slow each other down, until all of them run out of time. */
@@ -65,6 +67,8 @@ static uint32_t *count_of(struct pool *p, const struct job *job)
 {
     if (queue_of(p, job) == &p->adoptions)
         return &p->waiting_adoptions;
+    if (job->cleans_up)
+        return &p->waiting_cleanups;
     return job->kind == JOB_RUN ? &p->waiting_statements : &p->waiting_others;
 }
 
@@ -260,7 +264,8 @@ static void hand_out(struct pool *p)
 /* Only one slot opens until it has ended the sessions of the last start. */
 static void open_more(struct pool *p)
 {
-    uint32_t wanted = p->waiting_others + adoptions_may_begin(p) + room_for_statements(p);
+    uint32_t wanted = p->waiting_others + howmany(p->waiting_cleanups, CLEANUPS_PER_OPENING) +
+                      adoptions_may_begin(p) + room_for_statements(p);
     const uint32_t open = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY];
     if (open > 0 && open < warm_connections(p))
         wanted = MAX(wanted, warm_connections(p) - open);
@@ -284,7 +289,8 @@ void pool_flush(struct pool *p)
 {
     if (p->pausing)
         return;
-    if (p->waiting_statements + p->waiting_adoptions + p->waiting_others > 0) {
+    if (p->waiting_statements + p->waiting_adoptions + p->waiting_cleanups + p->waiting_others >
+        0) {
         p->now_us = clock_now_us();
         dispatch(p);
     }

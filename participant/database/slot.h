@@ -42,7 +42,7 @@ struct pool {
     struct jobs statements, finishes, cleanups, adoptions,
         surveys; /* These wait for a connection. */
     struct jobs gathered, done;
-    uint32_t waiting_statements, waiting_adoptions, waiting_others, gathered_jobs;
+    uint32_t waiting_statements, waiting_adoptions, waiting_cleanups, waiting_others, gathered_jobs;
     uint32_t adopting;       /* The number of slots that do adoptions. */
     uint64_t adopted_us;     /* When the last of them began. */
     TAILQ_HEAD(, slot) idle; /* The one that was used last comes first. */
