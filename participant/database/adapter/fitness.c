@@ -136,7 +136,8 @@ void fitness_hears(struct liaison *l, const struct msg *m)
     if (peer == NULL || !is_newer(l, &report, peer))
         return;
     const bool was_fit = reports(l, peer, CANDIDATE_FIT);
-    if (peer == owner_of(l) && report.fitness == CANDIDATE_LEAVING && misses_working_owner(l, peer))
+    const bool missed = peer == owner_of(l) && misses_working_owner(l, peer);
+    if (missed && report.fitness == CANDIDATE_LEAVING)
         set_verified(l, false);
     ownership_take_notes(l, &report);
     peer->report = report;
@@ -144,6 +145,8 @@ void fitness_hears(struct liaison *l, const struct msg *m)
     peer->heard_us = l->now_us;
     if (report.fitness == CANDIDATE_FIT)
         peer->problems = report.problems;
+    if (!missed && peer == owner_of(l) && misses_working_owner(l, peer))
+        fitness_report(l);
     if (peer == owner_of(l) && report.fitness == CANDIDATE_FIT && !was_fit)
         survey_hasten(l);
 }
