@@ -17,7 +17,7 @@
 #define FIRST_OWNER  5 /* The participants of the ledger follow each other from this id on. */
 #define SEATS        3 /* The ledger has at most so many participants at a time. */
 #define STRIKES      4
-#define NODES        (FIRST_OWNER + SEATS + STRIKES)
+#define NODES        ((node_id)(FIRST_OWNER + SEATS + STRIKES))
 #define POINTS       (1 + 40 * STRIKES)
 #define SECOND_US    UINT64_C(1000000)
 #define FOREVER_US   (1000 * SECOND_US)

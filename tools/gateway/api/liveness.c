@@ -50,7 +50,9 @@ void liveness_free(struct liveness *all)
 /* Returns the participant that has this one's database by now. */
 static node_id successor_of(const struct probe *p)
 {
-    const struct view *v = p->all->gateway->db == NULL ? NULL : admin_view(p->all->gateway->db);
+    if (p->all->gateway->db == NULL)
+        return p->node;
+    const struct view *v = admin_view(p->all->gateway->db);
     const char *name = view_database_name(v, p->node);
     const struct cluster_node *first = name == NULL ? NULL : cluster_node_named(v->cluster, name);
     return first == NULL ? p->node : view_owner(v, first)->id;
