@@ -60,7 +60,7 @@ final class DirectConnection implements InvocationHandler {
                 && (!reportedAutoCommit || name.equals("unwrap") || name.equals("close"))) {
             target = handle;
         }
-        return target == null || target == handle && !isAmbiguous ? Handle.call(handle, method, arguments)
+        return target == null || target == handle && !isAmbiguous ? Handle.callDirectly(handle, method, arguments)
                 : watch(target, method, arguments);
     }
 

@@ -180,8 +180,9 @@ final class Handle {
         /** Closing the connection closes only its statements, because the branch still needs it. */
         private Object close(Method method) throws SQLException {
             if (target != connection) {
-                statements.remove(target);
-                branch.statements.remove(target);
+                if (target instanceof Statement && statements.remove(target)) {
+                    branch.statements.remove(target);
+                }
                 return forward(method, null);
             }
             closed = true;
@@ -195,6 +196,11 @@ final class Handle {
         private Object forward(Method method, Object[] arguments) throws SQLException {
             return call(target, method, arguments);
         }
+    }
+
+    /** Calls a method of a handle's proxy without the cost of reflection. */
+    static Object callDirectly(Connection handle, Method method, Object[] arguments) throws SQLException {
+        return ((Calls) Proxy.getInvocationHandler(handle)).invoke(handle, method, arguments);
     }
 
     static Object call(Object target, Method method, Object[] arguments) throws SQLException {

@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 
 /** Finds the commands in a string of SQL that would end a branch. */
 final class TransactionControl {
-    private static final Pattern PLAIN = Pattern.compile("(?i)\\s*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH)\\s");
+    private static final String[] PLAIN = {"select", "insert", "update", "delete", "merge", "with"};
     private static final Pattern NEEDS_WATCH = Pattern.compile("(?i);\\s*\\S|SAVEPOINT");
     private static final Pattern MAY_END = Pattern.compile("(?i)\\b(COMMIT|END|ABORT|PREPARE|ROLLBACK)\\b");
     private static final Pattern ENDS = Pattern.compile("(?i)(^|;)\\s*(COMMIT|END|ABORT|XA"
@@ -24,7 +24,13 @@ final class TransactionControl {
 
     /** A single query or data change cannot end a transaction block, not even in a function that it calls. */
     static boolean isPlain(String sql) {
-        return sql.indexOf(';') < 0 && PLAIN.matcher(sql).lookingAt();
+        String text = sql.stripLeading();
+        for (String verb : PLAIN) {
+            if (text.length() > verb.length() && text.regionMatches(true, 0, verb, 0, verb.length())) {
+                return Character.isWhitespace(text.charAt(verb.length())) && text.indexOf(';') < 0;
+            }
+        }
+        return false;
     }
 
     /** Returns whether the string may set a savepoint, or may have several commands that the server splits otherwise. */

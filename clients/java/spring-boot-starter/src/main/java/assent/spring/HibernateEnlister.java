@@ -24,6 +24,7 @@ import org.hibernate.resource.transaction.spi.TransactionCoordinatorBuilder;
 import org.hibernate.service.Service;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.BeanUtils;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.JpaVendorAdapter;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -38,13 +39,29 @@ import org.springframework.util.ClassUtils;
 final class HibernateEnlister {
     private static final String TENANTS = "hibernate.multi_tenant_connection_provider";
 
-    /** Marks a proxy that passes the result of each call to a listener. */
+    /** Marks a wrapper whose results this class sees. */
     public interface Observed {
     }
 
     private interface Listener {
         /** Returns the result for the caller. */
         Object returned(Method method, Object[] arguments, Object result) throws SQLException;
+    }
+
+    private final class CheckedSource extends DelegatingDataSource implements Observed {
+        CheckedSource(DataSource target) {
+            super(target);
+        }
+
+        @Override
+        public Connection getConnection() throws SQLException {
+            return check(super.getConnection());
+        }
+
+        @Override
+        public Connection getConnection(String user, String password) throws SQLException {
+            return check(super.getConnection(user, password));
+        }
     }
 
     private final AssentTransactionManager manager;
@@ -84,14 +101,15 @@ final class HibernateEnlister {
         DataSource source = factory.getDataSource();
         if (source != null) {
             factory.setJtaDataSource(source);
-            properties.put("jakarta.persistence.jtaDataSource",
-                    observe(routes.getOrDefault(source, source), this::checkConnection, DataSource.class));
+            properties.put("jakarta.persistence.jtaDataSource", new CheckedSource(routes.getOrDefault(source, source)));
         }
         if (hasTenants(factory)) {
             Object provider = properties.get(TENANTS) instanceof String type
                     ? ClassUtils.resolveClassName(type, factory.getBeanClassLoader()) : properties.get(TENANTS);
             Object tenants = provider instanceof Class<?> type ? BeanUtils.instantiateClass(type) : provider;
-            properties.put(TENANTS, observe(tenants, this::checkConnection, ClassUtils.getAllInterfaces(tenants)));
+            properties.put(TENANTS, observe(tenants,
+                    (method, arguments, result) -> result instanceof Connection connection ? check(connection) : result,
+                    ClassUtils.getAllInterfaces(tenants)));
         }
         if (factory.getJpaVendorAdapter() != null) {
             factory.setJpaVendorAdapter((JpaVendorAdapter) observe(factory.getJpaVendorAdapter(),
@@ -124,14 +142,14 @@ final class HibernateEnlister {
     }
 
     /** A read-only transaction may use a replica that is not Assent's. */
-    private Object checkConnection(Method method, Object[] arguments, Object result) throws SQLException {
-        if (result instanceof Connection connection && !Routes.claim(connection)
+    private Connection check(Connection connection) throws SQLException {
+        if (!Routes.claim(connection)
                 && (manager.getStatus() != Status.STATUS_NO_TRANSACTION
                         && !TransactionSynchronizationManager.isCurrentTransactionReadOnly() || isInSnapshot())) {
             connection.close();
             throw Routes.strayConnection("the persistence unit " + name);
         }
-        return result instanceof Connection connection ? OwnEntityManager.guard(connection) : result;
+        return OwnEntityManager.guard(connection);
     }
 
     private static <T extends Service> T service(EntityManagerFactory factory, Class<T> type) {

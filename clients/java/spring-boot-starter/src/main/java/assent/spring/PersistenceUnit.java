@@ -9,6 +9,7 @@ import jakarta.persistence.RollbackException;
 import java.util.List;
 import java.util.function.Consumer;
 import org.hibernate.Session;
+import org.springframework.core.InfrastructureProxy;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -69,7 +70,8 @@ final class PersistenceUnit {
 
     /** Joins the thread's entity manager to a new transaction, or opens one and adds its closing to the cleanups. */
     void join(boolean readOnly, List<Runnable> cleanups) {
-        EntityManagerFactory factory = bean.getObject();
+        // Spring would otherwise unwrap the watched factory for each of the calls below.
+        EntityManagerFactory factory = (EntityManagerFactory) ((InfrastructureProxy) bean.getObject()).getWrappedObject();
         if (!bean.getNativeEntityManagerFactory().isOpen()) {
             return;
         }

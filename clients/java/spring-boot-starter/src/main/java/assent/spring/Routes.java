@@ -58,8 +58,8 @@ final class Routes {
 
     /** Returns whether the connection is Assent's. If so, it can no longer begin a transaction of its own. */
     static boolean claim(Connection connection) throws SQLException {
-        return connection.isWrapperFor(Snapshot.class)
-                || connection.isWrapperFor(AssentDataSource.class) && connection.unwrap(AssentDataSource.class) != null;
+        return connection.isWrapperFor(AssentDataSource.class) && connection.unwrap(AssentDataSource.class) != null
+                || connection.isWrapperFor(Snapshot.class);
     }
 
     static SQLException strayConnection(String origin) {
