@@ -200,9 +200,11 @@ for db in ledger "$second"; do
     "$db" "INSERT INTO account VALUES ('carol', 100)"
 done
 gateway_start "${tls[@]}"
+# Halted transactions return no connection, so only the housekeeper serves a request that HikariCP has overlooked.
+JVM+=(-Dcom.zaxxer.hikari.housekeeping.periodMs=1000)
 # The long interval keeps this process from recovering its own halted transactions.
 crashes SpringChecks "$second" "$gateway_url" "${credentials[@]}" "${spring[@]}" --logging.level.root=off \
-    --assent.one-phase=false --{ledger,shop}.maximum-pool-size=150 --{ledger,shop}.minimum-idle=0 \
+    --assent.one-phase=false --{ledger,shop}.maximum-pool-size=150 --{ledger,shop}.minimum-idle=1 \
     --spring.artemis.embedded.enabled=false "--spring.artemis.broker-url=$BROKER" \
     --assent.jms.recovery-prefix=dc1/jta/spring/ --assent.jms.recovery-interval=1h
 ok 'nothing stays prepared in the databases, although no JVM recovers' eventually nothing_prepared

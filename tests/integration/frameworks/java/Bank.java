@@ -34,7 +34,13 @@ final class Bank {
 
     static {
         for (String pair : System.getenv("DATABASES").split(" ")) {
-            HikariDataSource pool = new HikariDataSource();
+            HikariDataSource pool = new HikariDataSource() {
+                /** If several threads ask at once, HikariCP can open one too few, and wait for one to be returned. */
+                @Override
+                public synchronized Connection getConnection() throws SQLException {
+                    return super.getConnection();
+                }
+            };
             pool.setJdbcUrl(pair.split("=", 2)[1]);
             pool.setMinimumIdle(0);
             pool.setMaximumPoolSize(60);
