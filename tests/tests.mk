@@ -45,6 +45,7 @@ $(BUILD)/tests/unit/tools/test_redis_address: $(BUILD)/tools/sinks/redis_address
 $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o)
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
+$(BUILD)/tests/unit/lib/test_verdict: $(BUILD)/planted/lib/cluster/verdict.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
@@ -94,7 +95,9 @@ $(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*
 
 REPLACEMENT_SIM := $(BUILD)/tests/sim/replacement/sim
 $(REPLACEMENT_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/replacement/*.c participant/database/adapter/*.c) \
-                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c)) \
+                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c map/order.c) \
+                      $(addprefix tools/gateway/ids/,machine.c inquiry.c) lib/cluster/verdict.c \
+                      $(addprefix clients/c/request/,order.c roster.c pursuit.c)) \
                     $(call archives,$(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 	$(LINK)
 

@@ -267,8 +267,8 @@ assent_status admin_failover(assent *db, const struct admin_failover *f, uint32_
 /* The last changes of the cluster (lib/protocol/map_history.h), as a coordinator tells them.
  * *history is the caller's to free, and NULL if there are none. Blocks as above. */
 assent_status admin_history(assent *db, uint32_t timeout_ms, struct blob **history);
-/* Does the same on the loop. done() borrows the history of map `number`, which is 0 after a
- * failure. */
+/* Does the same on the loop, but asks a majority, so that no loss is missing. done() borrows the
+ * history of map `number`, which is 0 after a failure. */
 void admin_history_uv(assent *db, uint32_t timeout_ms,
                       void (*done)(uint32_t number, struct bytes history, void *arg), void *arg);
 

@@ -104,5 +104,6 @@ void admin_history_uv(assent *db, uint32_t timeout_ms,
     u->done = done;
     u->arg = arg;
     engine_start_order(db->engine, &u->call,
-                       &(struct order_config){.deadline_us = handle_deadline_us(db, timeout_ms)});
+                       &(struct order_config){.deadline_us = handle_deadline_us(db, timeout_ms),
+                                              .complete = true});
 }

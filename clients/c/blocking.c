@@ -65,15 +65,16 @@ assent_status assent_commit(assent_txn *t, assent_commit_info *info)
     return assent_commit_within(t, 0, info);
 }
 
+/* Without `confirmed`, it returns only the decision. */
 static assent_status ask_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms,
-                                 assent_ts *ts, bool judged)
+                                 assent_ts *ts, bool *confirmed)
 {
     struct pursuit_config config;
     assent_status status = worker_enter(db);
     if (status != ASSENT_OK)
         return status;
     status = commit_ask_outcome(db, id, timeout_ms, &config);
-    config.judged = judged;
+    config.judged = confirmed != NULL;
     if (status == ASSENT_OK) {
         struct pursuit_call *c = xcalloc(1, sizeof *c);
         status = ASSENT_CLOSED;
@@ -81,6 +82,8 @@ static assent_status ask_outcome(assent *db, const assent_txid *id, uint32_t tim
             status = c->call.status;
             if (status == ASSENT_OK && ts != NULL)
                 *ts = c->pursuit.commit_ts;
+            if (status == ASSENT_OK && confirmed != NULL)
+                *confirmed = !c->pursuit.unconfirmed;
             if (status != ASSENT_OK)
                 error_set(status, "%s", c->call.why);
             if (c->pursuit.never_seen)
@@ -94,12 +97,21 @@ static assent_status ask_outcome(assent *db, const assent_txid *id, uint32_t tim
 
 assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts)
 {
-    return ask_outcome(db, id, timeout_ms, ts, true);
+    return ask_outcome(db, id, timeout_ms, ts, &(bool){false});
+}
+
+assent_status assent_outcome_confirmed(assent *db, const assent_txid *id, uint32_t timeout_ms,
+                                       assent_ts *ts, bool *confirmed)
+{
+    if (confirmed == NULL)
+        return error_set(ASSENT_INVALID, "the output pointer `confirmed` is NULL");
+    *confirmed = false;
+    return ask_outcome(db, id, timeout_ms, ts, confirmed);
 }
 
 assent_status admin_decision(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts)
 {
-    return ask_outcome(db, id, timeout_ms, ts, false);
+    return ask_outcome(db, id, timeout_ms, ts, NULL);
 }
 
 assent_status blocking_read(assent *db, const assent_read_options *options, const struct op *op,

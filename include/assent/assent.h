@@ -265,7 +265,7 @@ ASSENT_API assent_status assent_rollback_to(assent_txn *t, const char *name);
  * ASSENT_SEALED if the transaction was already committed. */
 ASSENT_API assent_status assent_rollback(assent_txn *t);
 
-/* Asks any available coordinator for the outcome of a transaction. ASSENT_OK means committed, and
+/* Asks the coordinators for the outcome of a transaction. ASSENT_OK means committed, and
  * sets *ts. ASSENT_PENDING, ASSENT_EXPIRED and ASSENT_UNKNOWN mean that the outcome is not known.
  * ASSENT_INVALID, ASSENT_CLOSED and ASSENT_NO_MEMORY can mean that the query itself failed, so they
  * say nothing about the outcome. An abort is returned as its reason. If no coordinator knows the
@@ -275,6 +275,11 @@ ASSENT_API assent_status assent_rollback(assent_txn *t);
  * opposite outcome. A commit that a restore or a failover may have discarded is ASSENT_EXPIRED. */
 ASSENT_API assent_status assent_outcome(assent *db, const assent_txid *id, uint32_t timeout_ms,
                                         assent_ts *ts);
+/* Like assent_outcome. *confirmed is true only for a commit, and only if every participant that may
+ * have had a part has answered. Without that, asking again can still return ASSENT_MIXED. */
+ASSENT_API assent_status assent_outcome_confirmed(assent *db, const assent_txid *id,
+                                                  uint32_t timeout_ms, assent_ts *ts,
+                                                  bool *confirmed);
 
 /* ---- strong reads: linearizable, from the nearest in-sync replica or from the primary ---- */
 

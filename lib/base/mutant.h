@@ -389,7 +389,42 @@
     X(SUCCESSOR_WITHOUT_ID_ROW, "an inherited branch commits without evidence of its id") \
     X(SUCCESSOR_COMMITS_REUSED, "a second branch with the name of a committed one is committed")
 
-/* The same simulator must find these in the client's combiner. */
+/* tests/sim/replacement/sim.c must find these in its runs with gateways. */
+#define ID_MUTANT_MAP(X) \
+    X(ID_ABORT_NOT_STORED, "a cancellation is reported without a receipt") \
+    X(ID_BODY_NOT_COMPARED, "another transaction gets the outcome of the id") \
+    X(ID_PARTS_NOT_ASKED, "a repeat does not ask the databases about their parts") \
+    X(ID_LOSSES_NOT_FRESH, "a repeat relies on losses that were fetched earlier") \
+    X(ID_REPEAT_RUNS_FIRST, "a repeat runs before it has asked about losses") \
+    X(ID_NO_HISTORY_NO_LOSS, "an id counts as unused although the losses are unknown") \
+    X(ID_HISTORY_OF_ONE, "the history of one coordinator counts as complete") \
+    X(ID_ACCEPTED_LOSS_HIDDEN, "a coordinator leaves out a loss that it has accepted") \
+    X(ID_SILENCE_DISPROVES, "a database that does not answer counts as having no evidence") \
+    X(ID_CANCELS_AFTER_LOSS, "an id that may have lost its receipt is cancelled") \
+    X(ID_RUNS_WITHOUT_PROOF, "an old request runs although no database has proof") \
+    X(ID_KEYS_WRITTEN_AGAIN, "keys that have outlived their receipt are written again") \
+    X(ID_LOST_ABORT_COMMITS, "an id commits after the loss of its abort") \
+    X(ID_NEW_IDS_SUSPECTED, "an id that is younger than a loss is reported as forgotten") \
+    X(ID_SUCCESSOR_CONFIRMS, "a replacement confirms its predecessor's parts without the journal") \
+    X(VERDICT_SILENCE_CONFIRMS, "a missing answer counts as an applied part") \
+    X(VERDICT_UNDONE_IGNORED, "a commit with a part that was rolled back is whole") \
+    X(VERDICT_UNSURE_IGNORED, "a commit with a part that cannot be shown is whole") \
+    X(VERDICT_NO_HISTORY_NO_LOSS, "a commit is whole although the losses are unknown") \
+    X(VERDICT_LOST_KEYS_IGNORED, "a commit whose keys were discarded is whole") \
+    X(VERDICT_UNKNOWN_KEYS_SAFE, "a commit within a loss is whole if its keys are not known") \
+    X(VERDICT_ANY_TIME, "a loss counts for commits outside its span") \
+    X(VERDICT_ANY_PREFIX, "a loss counts for keys outside its prefix") \
+    X(VERDICT_POSSIBLE_IS_MIXED, "a possible loss counts as a certain one") \
+    X(VERDICT_RESCUE_HARMLESS, "a rescue that has discarded a receipt is taken to spare its keys")
+
+/* These rules apply only to questions about a txid. test_verdict must find them. */
+#define TXID_MUTANT_MAP(X) \
+    X(VERDICT_UNKNOWN_IS_ABORT, "a decision that is not known counts as an abort") \
+    X(VERDICT_FORCE_IGNORED, "an outcome that was forced the other way is whole") \
+    X(VERDICT_TRUSTS_PRESUMED_ABORT, "a restored cluster's presumed abort counts") \
+    X(VERDICT_TRUSTS_SURVIVORS, "a commit has no keys if no surviving participant has them")
+
+/* tests/sim/database/sim.c must find these in the client's combiner. */
 #define GROUP_MUTANT_MAP(X) \
     X(GROUP_SHARES_KEY, "two members of a group have the same key") \
     X(GROUP_REPEATS_UNKNOWN, "the members of a group that may have committed are sent again") \
@@ -418,7 +453,8 @@ enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
-        POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM)
+        POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM) ID_MUTANT_MAP(MUTANT_ENUM)
+            TXID_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

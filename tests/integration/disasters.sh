@@ -63,6 +63,16 @@ server_copy() {
     cp -a "$WORK/$1" "$WORK/$2"
 }
 
+# server_return SERVER NAME: replaces the server by that copy while its participant is stopped.
+server_return() {
+    settled
+    stop "$1"
+    server_kill "$1"
+    rm -r "${WORK:?}/$1" && mv "$WORK/$2" "$WORK/$1"
+    server_start "$1"
+    start "$1"
+}
+
 replica_has_applied() {
     "$1_standby_root" 'SHOW REPLICA STATUS\G' | awk '/_IO_Running: Yes/ { receives = 1 }
         /Read_.*_Log_Pos/ { read = $2 } /Exec_.*_Log_Pos/ { applied = $2 } END { exit receives || read != applied }'

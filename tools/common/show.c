@@ -221,14 +221,16 @@ const char *command_outcome_text(assent_status status, const char *why)
     return status == ASSENT_EXPIRED || status == ASSENT_MIXED ? why : assent_status_text(status);
 }
 
-json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen, assent_ts ts,
-                             const char *why)
+json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen,
+                             bool confirmed, assent_ts ts, const char *why)
 {
     char text[COMMAND_TIME_TEXT];
     json_t *json = json_pack("{s:s, s:s}", "txid", txid, "status", command_outcome_word(status));
     if (status == ASSENT_OK) {
         json_object_set_new(json, "timestamp", json_integer((json_int_t)ts));
         json_object_set_new(json, "time", json_string(command_time_text(ts, text)));
+        if (!confirmed)
+            json_object_set_new(json, "confirmed", json_false());
     } else {
         json_object_set_new(json, "reason", json_string(assent_status_name(status)));
         if (command_outcome_text(status, why) == why)

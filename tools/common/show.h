@@ -38,11 +38,13 @@ json_t *command_json_commit(assent_status status, const assent_commit_info *info
 json_t *command_json_entry(const assent_entry *entry);
 /* "committed", "aborted", "unknown": what a question about an outcome gave. */
 const char *command_outcome_word(assent_status status);
-json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen, assent_ts ts,
-                             const char *why);
+json_t *command_json_outcome(const char *txid, assent_status status, bool never_seen,
+                             bool confirmed, assent_ts ts, const char *why);
 /* Returns `why`, the library's message, if it says more than the status does. */
 const char *command_outcome_text(assent_status status, const char *why);
 /* Who answered a read, and as of when; token may be NULL. */
 json_t *command_json_read(const assent_read_info *info, const char *token);
+
+#define COMMAND_UNCONFIRMED "warning: not every participant has confirmed its part\n"
 
 #endif

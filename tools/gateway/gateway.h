@@ -5,7 +5,7 @@
 
 #include <assent/uv.h>
 
-#include "lib/cluster/loss.h"
+#include "tools/gateway/ids/machine.h"
 #include "tools/gateway/options.h"
 
 #define GATEWAY_CODES 600
@@ -34,9 +34,7 @@ struct gateway {
     struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */
     struct exporter *exporter;  /* It is NULL unless spans are exported. */
     bool probing;               /* A readiness probe is asking the nodes. */
-    struct losses_recorded losses;
-    uint32_t losses_map;    /* The map whose history they come from, or 0. */
-    uint64_t losses_due_us; /* When to ask again even if no newer map has been heard of. */
+    struct known_losses losses;
     struct liveness *liveness;
     struct server *server;
     struct sweeper *sweeper;

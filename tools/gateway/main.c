@@ -124,7 +124,7 @@ int main(int argc, char **argv)
     exporter_stop(g.exporter);
     liveness_free(g.liveness);
     free(g.access);
-    free(g.losses.loss);
+    free(g.losses.recorded.loss);
     tls_free();
     return rc;
 }

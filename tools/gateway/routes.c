@@ -8,7 +8,7 @@
 #include "tools/gateway/http/access.h"
 #include "tools/gateway/monitor/activity.h"
 #include "tools/gateway/monitor/monitor.h"
-#include "tools/gateway/api/once.h"
+#include "tools/gateway/ids/once.h"
 #include "tools/gateway/api/points.h"
 #include "tools/gateway/monitor/page.h"
 #include "tools/gateway/api/watchers.h"

@@ -1,4 +1,5 @@
 #include "clients/c/request/order.h"
+#include "lib/base/mutant.h"
 
 #include <string.h>
 
@@ -79,11 +80,21 @@ static uint64_t patience_us(const struct order *o, const struct call_event *e)
     return only_reads && share_us < ORDER_PATIENCE_US ? share_us : ORDER_PATIENCE_US;
 }
 
+/* Returns a mask like `asked_round`. The coordinators can change while they are being asked. */
+static uint64_t answered_mask(const struct order *o, const struct roster *roster)
+{
+    uint64_t mask = 0;
+    for (int i = 0; i < roster->coordinators; i++)
+        mask |= (uint64_t)node_set_has(&o->answered, roster->coordinator[i]) << i;
+    return mask;
+}
+
 /* The nearest coordinator that this round has not asked. */
 static void order_ask(struct order *o, const struct call_event *e, struct call_effects *out)
 {
     int number = 0;
-    node_id to = roster_coordinator(e->roster, 0, o->asked_round, &number);
+    node_id to =
+        roster_coordinator(e->roster, 0, o->asked_round | answered_mask(o, e->roster), &number);
     if (to == 0) {
         bool any = o->asked_round != 0;
         o->asked_round = 0;
@@ -108,6 +119,22 @@ static bool may_happen_anyway(const struct order *o, const struct msg_map_ordere
     return refused && o->config.cut != 0 && m->number <= o->config.map && o->sent > o->declined + 1;
 }
 
+static void gather_history(struct order *o, const struct call_event *e, struct call_effects *out)
+{
+    const struct msg_map_ordered *m = &e->result->map_ordered;
+    if (m->number > o->number) {
+        blob_unref(o->history);
+        o->history = blob_ref(m->history);
+        o->number = m->number;
+    }
+    node_set_add(&o->answered, e->node);
+    if (MUTANT(ID_HISTORY_OF_ONE) ||
+        __builtin_popcountll(answered_mask(o, e->roster)) > e->roster->coordinators / 2)
+        order_finish(o, ASSENT_OK);
+    else if (o->state == ORDER_ASKED && e->node == o->asked)
+        order_ask(o, e, out);
+}
+
 /* An earlier one that was given up may answer, too. */
 static void order_result(struct order *o, const struct call_event *e, struct call_effects *out)
 {
@@ -118,6 +145,11 @@ static void order_result(struct order *o, const struct call_event *e, struct cal
             order_ask(o, e, out);
         return;
     }
+    if (o->config.complete && m->status == ASSENT_OK) {
+        gather_history(o, e, out);
+        return;
+    }
+    blob_unref(o->history);
     o->number = m->number;
     o->history = blob_ref(m->history);
     detail_text(m->detail, o->detail);

@@ -18,6 +18,9 @@ struct order_config {
     uint64_t seed;      /* of the back-off */
     struct blob *text;  /* borrowed until the order is done. NULL: only asks for the history */
     uint32_t described; /* the map that brought the file which this one was compared with, or 0 */
+    /* The history must have every loss, so a majority has to answer. One of any majority has
+     * accepted the map of a loss, and does not answer until it has adopted a map. */
+    bool complete;
     /* A failover instead, if `to` is not NULL: as in FAILOVER, borrowed. */
     struct blob *to, *prefixes;
     uint32_t map;
@@ -28,10 +31,11 @@ struct order {
     enum order_state state;
     struct order_config config;
     struct prng prng;
-    uint32_t sent;        /* questions that may have left */
-    uint32_t declined;    /* of these, the number answered with STOPPING */
-    node_id asked;        /* ASKED */
-    uint64_t asked_round; /* as in struct pursuit */
+    uint32_t sent;            /* questions that may have left */
+    uint32_t declined;        /* of these, the number answered with STOPPING */
+    node_id asked;            /* ASKED */
+    uint64_t asked_round;     /* as in struct pursuit */
+    struct node_set answered; /* For `complete`. */
     uint32_t round;
     uint64_t wake_us;
 

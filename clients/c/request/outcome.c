@@ -38,6 +38,7 @@ static void translate(struct judging *j, struct verdict v)
 {
     const char *decided = j->facts.decision == ASSENT_OK ? "committed" : "aborted";
     const char *name = view_database_name(engine_view(j->engine), v.node);
+    j->question->pursuit.unconfirmed |= v.unconfirmed;
     if (v.kind == VERDICT_UNKNOWN)
         answer(j, ASSENT_UNKNOWN, "%s", assent_status_text(ASSENT_UNKNOWN));
     else if (v.kind == VERDICT_MIXED && name == NULL)
@@ -82,13 +83,18 @@ static uint64_t round_us(const struct judging *j)
 static void on_part(node_id node, assent_status status, void *arg)
 {
     struct judging *j = arg;
-    if (status == ASSENT_SQL_FAILED)
-        j->facts.undone = node;
-    else if (status == ASSENT_UNKNOWN)
-        j->facts.unsure = node;
-    else if (status != ASSENT_OK) /* The restore may have included this database. */
+    const enum part_report report = verdict_report_of(status);
+    verdict_add_report(&j->facts, node, report);
+    if (report == REPORT_MISSING) /* The restore may have included this database. */
         j->facts.keys = KEYS_UNKNOWN;
     one_less(j);
+}
+
+static void ask_part(struct judging *j, node_id node)
+{
+    j->awaited++;
+    finishing_ask(j->engine, node, &j->facts.txid, engine_time_us(j->engine) + round_us(j), on_part,
+                  j);
 }
 
 static void ask_parts(struct judging *j, const struct doubts *d)
@@ -103,13 +109,12 @@ static void ask_parts(struct judging *j, const struct doubts *d)
             took_part |= d->txn->part[k].node == node->id;
         if (silent || (took_part && cluster_holds_keys(node)))
             j->facts.keys = KEYS_UNKNOWN;
+        if (silent)
+            verdict_add_report(&j->facts, node->id, REPORT_MISSING);
         /* The owner has the warnings of a former one that cannot say whether it took part. */
-        if (silent ? !map_is_standby(engine_view(j->engine)->map, node->id)
-                   : !took_part || node->database.dialect == SQL_NONE)
-            continue;
-        j->awaited++;
-        finishing_ask(j->engine, node->id, &j->facts.txid, engine_time_us(j->engine) + round_us(j),
-                      on_part, j);
+        if (silent ? map_is_standby(engine_view(j->engine)->map, node->id)
+                   : took_part && node->database.dialect != SQL_NONE)
+            ask_part(j, node->id);
     }
 }
 
@@ -118,6 +123,8 @@ static void on_accounts(struct call *call)
     struct judging *j = call->arg;
     if (call->status == ASSENT_OK && j->accounts.doubts.n == 1)
         ask_parts(j, &j->accounts.doubts);
+    else
+        j->question->pursuit.unconfirmed = true;
     admin_doubts_free(&j->accounts.doubts);
     one_less(j);
 }
@@ -145,9 +152,14 @@ void outcome_judge(struct engine *e, struct pursuit_call *c)
     if (engine_view(e)->cluster->lease_ms != 0) { /* Otherwise no loss can be recorded. */
         j->awaited++;
         j->history.call = (struct call){.finished = on_history, .arg = j};
-        engine_start_order(e, &j->history,
-                           &(struct order_config){.deadline_us = config->deadline_us});
+        engine_start_order(
+            e, &j->history,
+            &(struct order_config){.deadline_us = config->deadline_us, .complete = true});
     }
+    const struct cluster_node *only =
+        cluster_node(engine_view(e)->cluster, txid_route(&config->head.txid));
+    if (only != NULL && only->database.dialect != SQL_NONE)
+        ask_part(j, only->id);
     if (txid_route(&config->head.txid) == 0) { /* One phase has only one part. */
         j->awaited++;
         j->accounts.call = (struct call){.finished = on_accounts, .arg = j};

@@ -92,7 +92,8 @@ struct pursuit {
     node_id answered; /* the coordinator that gave the outcome */
     node_id culprit;
     char detail[DETAIL_BYTES_MAX + 1];
-    bool never_seen; /* The question itself aborted the transaction, which no node had seen. */
+    bool unconfirmed; /* As in struct verdict, if the outcome has been judged. */
+    bool never_seen;  /* The question itself aborted the transaction, which no node had seen. */
     uint32_t total_us;
     uint32_t quorum_us;
     struct participants participants; /* n = 0: times and results are not known */

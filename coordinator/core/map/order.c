@@ -7,6 +7,7 @@
  *
  * A restore orders a map that changes nothing, and whose history records what it discards. */
 #include "coordinator/core/txn.h"
+#include "lib/base/mutant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,8 +31,23 @@ void order_answer(struct coordinator *c, struct addr to, uint64_t request, assen
     effect_send(c->effects, to, m);
 }
 
+static bool records_loss(const struct map *m)
+{
+    struct reader r = reader_of(blob_bytes(m->history));
+    struct map_change last = {0};
+    while (map_history_next(&r, &last))
+        ;
+    return map_change_is_loss(&last);
+}
+
+/* A map that this coordinator has only accepted may already be in force elsewhere. */
 static void tell_history(struct coordinator *c, struct addr to, uint64_t request)
 {
+    if (!MUTANT(ID_ACCEPTED_LOSS_HIDDEN) && c->maps.accepted != NULL &&
+        records_loss(c->maps.accepted)) {
+        order_answer(c, to, request, ASSENT_STOPPING, NULL);
+        return;
+    }
     struct msg *m = msg_new(MSG_MAP_ORDERED, NULL);
     maps_tell_client(c, to);
     m->map_ordered.request = request;

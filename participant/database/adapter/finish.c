@@ -336,9 +336,8 @@ static void confirm_inherited(struct liaison *l, const struct txid *txid, struct
 
 static bool may_be_inherited(const struct liaison *l, const struct txid *txid)
 {
-    return !ownership_covers(l, 0) ||
-           (l->ownership.term > FIRST_TERM &&
-            (l->successor.waits || txid_ms(txid) <= l->ownership.inherited_ms));
+    return !ownership_covers(l, 0) || txid_ms(txid) <= l->ownership.inherited_ms ||
+           (l->ownership.term > FIRST_TERM && l->successor.waits);
 }
 
 /* Clients ask only about transactions that have committed here, so one that is no part has

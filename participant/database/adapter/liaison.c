@@ -365,6 +365,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     l->wall_ms = wall_ms;
     l->effects = effects;
     TAILQ_CONCAT(&l->asked, effects, link);
+    l->has_new_log = l->ids.blind_noted_ms == 0 && l->config.floor == 0;
     ids_start(l);
     ownership_follow(l);
     take_effects(l);

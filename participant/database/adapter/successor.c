@@ -67,9 +67,18 @@ static void release(struct liaison *l)
     TAILQ_CONCAT(&l->asked, &l->successor.deferred, link);
 }
 
-/* A first owner that has a witness has committed before, and so has been through this. */
+static void inherit_until(struct liaison *l, uint64_t ms)
+{
+    l->ownership.inherited_ms = ms;
+    ownership_note(l);
+}
+
+/* With a new log, it may replace a participant that is still voting. A first owner that has a
+ * witness has committed before, and so has been through the wait. */
 void successor_start(struct liaison *l)
 {
+    if (!MUTANT(ID_SUCCESSOR_CONFIRMS) && l->has_new_log)
+        inherit_until(l, UINT64_MAX);
     l->successor.waits = l->witnesses.n == 0 || l->ownership.term > FIRST_TERM;
     if (MUTANT(SUCCESSOR_VOTES_EARLY))
         l->successor.waits = false;
@@ -92,6 +101,8 @@ bool successor_is_blind(const struct liaison *l)
 
 void successor_confirmed(struct liaison *l)
 {
+    if (l->ownership.inherited_ms == UINT64_MAX)
+        inherit_until(l, l->wall_ms);
     if (successor_is_blind(l))
         survey_hasten(l);
 }

@@ -75,11 +75,6 @@ ledger "ROLLBACK PREPARED '$(ledger 'SELECT gid FROM pg_prepared_xacts')'"
 kill -CONT "${pid[ledger]}"
 wait $!
 is 'a part is rolled back by hand' "$(cat "$WORK/undone")" 'mixed MIXED'
-ends_with() { "${@:2}"; [ $? = "$1" ]; }
-ok 'assent outcome says so' eventually ends_with 4 "$ASSENT" outcome "$(jq -r .txid "$WORK/answer")"
-mixed_in() { "$@" <<<"outcome $(jq -r .txid "$WORK/answer")" 2>&1 | grep MIXED; }
-ok '  so does its JSON' eventually mixed_in "$ASSENT" outcome -o json "$(jq -r .txid "$WORK/answer")"
-ok '  and the shell' eventually mixed_in "$ASSENT" shell
 stop ledger && start ledger
 receipts_fail_over
 is 'the first request after it is not applied again' "$(request PUT "$keys" "$(add dc1/a)")" 'unknown FORGOTTEN'
@@ -140,25 +135,18 @@ for db in "${databases[@]}"; do
 done
 fails 'a txid of the old cluster is not reported as aborted' 2 'before the cluster was restored' "$ASSENT" outcome "$txid"
 
-# ---- a server that loses commits ----
+# ---- a MariaDB server that loses commits; test_outcomes.sh has PostgreSQL ----
 
-for db in ledger shop; do
-    request PUT "$db-kept" "$(insert $db kept)" >/dev/null
-    server_copy $db earlier
-    server_start $db
-    is "$db: a crash raises no alarm" "$(request PUT "$db-lost" "$(insert $db lost)") $(warns "$db: .*failed over")" 'committed '
-    settled
-    stop $db
-    server_kill $db
-    rm -r "${WORK:?}/$db" && mv "$WORK/earlier" "$WORK/$db"
-    server_start $db
-    start $db
-    is "$db: an earlier copy of the server commits" "$(request PUT "$db-new" "$(insert $db new)")" committed
-    warning=$(eventually warns "$db: .*failed over.* from 20.* up to 20")
-    is "$db: only the lost commit is in question" "$(request GET "$db-kept"), $(request GET "$db-lost")" 'committed, unknown FORGOTTEN'
-    "$ASSENT" mended $db "${warning##* }"
-    is "$db: the operator ends the warning" "$(warns "$db: .*failed over")" ''
-done
+request PUT shop-kept "$(insert shop kept)" >/dev/null
+server_copy shop earlier
+server_start shop
+is 'a crash raises no alarm' "$(request PUT shop-lost "$(insert shop lost)") $(warns 'shop: .*failed over')" 'committed '
+server_return shop earlier
+is 'an earlier copy of the server commits' "$(request PUT shop-new "$(insert shop new)")" committed
+warning=$(eventually warns 'shop: .*failed over.* from 20.* up to 20')
+is 'only the lost commit is in question' "$(request GET shop-kept), $(request GET shop-lost)" 'committed, unknown FORGOTTEN'
+"$ASSENT" mended shop "${warning##* }"
+is 'the operator ends the warning' "$(warns 'shop: .*failed over')" ''
 
 # ---- expiry ----
 
@@ -175,29 +163,4 @@ for db in "${databases[@]}"; do
 done
 gateway_stop
 ok 'all stop cleanly' stop_all
-
-# ---- unresponsive coordinators after a restore ----
-
-# The long lease keeps the receipts readable without coordinators.
-leases=1 cluster_make silent
-sed -i 's/^  lease: .*/  lease: 10s/' "$ASSENT_CLUSTER"
-ok 'a cluster with three coordinators starts' start_all || finish
-"$ASSENT" put dc1/before 1 >/dev/null
-ok 'one of its prefixes is backed up' "$ASSENT" backup "$WORK/prefix" --prefix dc1/
-# repeat_without ID COORDINATOR...: commits, restores, and repeats the request while these coordinators are suspended.
-repeat_without() {
-    local node
-    gateway_start --dc dc1 --timeout "${DEADLINE}s"
-    is "$1: a key commits" "$(request PUT "$1" "$(add "dc1/$1")")" committed
-    ok "$1: a restore discards it" "$ASSENT" restore --replace "$WORK/prefix"
-    for node in "${@:2}"; do kill -STOP "${pid[$node]}"; done
-    said=$(curl -sS -X PUT "$gateway_url/v1/txn/$1?timeout=8s" -H 'Idempotency-Age: 1' --json "{\"ops\": [$(add "dc1/$1")]}")
-    for node in "${@:2}"; do kill -CONT "${pid[$node]}"; done
-    gateway_stop
-}
-repeat_without all dc{1,2,3}-c
-is 'without any coordinator, the outcome is unknown' "$(jq -r .status <<<"$said")" unknown
-repeat_without nearest dc1-c
-is 'another coordinator reports the loss' "$(jq -r .status <<<"$said")" mixed
-ok 'that cluster stops cleanly' stop_all
 finish

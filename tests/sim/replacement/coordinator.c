@@ -97,11 +97,8 @@ static const char *name(void *arg, node_id node)
 static struct blob *history(void *arg, const struct map *now, const struct map *next,
                             struct bytes restore)
 {
-    (void)arg;
-    (void)now;
-    (void)next;
-    (void)restore;
-    return NULL;
+    struct world *w = ((struct node *)arg)->w;
+    return w->ids == NULL ? NULL : keys_history(w, now, next, restore.len > 0);
 }
 
 static bool admin(void *arg, const struct client_name *client)

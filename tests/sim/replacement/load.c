@@ -13,23 +13,30 @@ static struct share share_of(struct world *w, node_id node, struct txid id)
         .node = node, .id = id, .name = sql_name_of(cluster, node, &id), .number = ++w->numbers};
 }
 
-static struct blob *statements(bool guarded)
+static struct blob *statements(bool guarded, const struct sql_id *id)
 {
+    const struct sql_key key = sql_id_attach(sql_key_of("db"), id);
     struct writer statement = {0};
     sql_statement_write(&statement, bytes_of_text("SELECT 1"), 1, NULL, 0);
     const struct op op[] = {
-        {.kind = OP_SQL, .key = bytes_of_text("database:db/"), .value = writer_view(&statement)},
+        {.kind = OP_SQL, .key = bytes_of_text(key.text), .value = writer_view(&statement)},
         {.kind = OP_GUARD, .key = bytes_of_text("g")}};
     struct blob *ops = ops_encode(op, guarded ? 2 : 1);
     writer_free(&statement);
     return ops;
 }
 
-static struct blob *branch(const struct transfer *t)
+struct sql_id load_id(int id, const char *body)
 {
-    struct sql_id id = {.body = "b0d1", .keep_ms = 100000};
-    snprintf(id.hash, sizeof id.hash, "%032x", (unsigned)t->id);
-    const struct sql_key key = sql_key_mark(sql_id_attach(sql_key_of("db"), &id),
+    struct sql_id made = {.keep_ms = KEEP_MS};
+    snprintf(made.hash, sizeof made.hash, "%028x0000", (unsigned)id);
+    snprintf(made.body, sizeof made.body, "%s", body);
+    return made;
+}
+
+static struct blob *branch(const struct transfer *t, const struct sql_id *id)
+{
+    const struct sql_key key = sql_key_mark(sql_id_attach(sql_key_of("db"), id),
                                             t->grouped && t->attempts == 1 ? SQL_MARK_GROUP : "");
     return ops_encode(&(struct op){.kind = OP_BRANCH,
                                    .key = bytes_of_text(key.text),
@@ -43,12 +50,10 @@ static struct node *any_coordinator(struct world *w)
     return n->running ? n : &w->node[1 + n->id % COORDINATORS];
 }
 
-static void submit(struct world *w, const struct action *a)
+struct txid load_submit(struct node *home, struct transfer *t, const struct sql_id *in_ledger,
+                        const struct sql_id *in_shop)
 {
-    struct transfer *t = a->transfer;
-    struct node *home = any_coordinator(w);
-    if (!home->running)
-        return;
+    struct world *w = home->w;
     const struct txid txid = txid_make(wall_ms(w), 0, prng_u64(&w->prng));
     t->txid[t->attempts] = txid;
     t->shop[t->attempts++] = share_of(w, SHOP, txid);
@@ -62,8 +67,18 @@ static void submit(struct world *w, const struct action *a)
         .priority_ms = wall_ms(w),
         .timeout_ms = 500 + (uint32_t)below(w, 3000),
         .participants = {2, {SHOP, t->ledger.node}},
-        .ops = {statements(false), t->is_branch ? branch(t) : statements(t->guarded)}};
+        .ops = {statements(false, in_shop),
+                t->is_branch ? branch(t, in_ledger) : statements(t->guarded, in_ledger)}};
     net_request(home, m);
+    return txid;
+}
+
+static void submit(struct world *w, const struct action *a)
+{
+    struct node *home = any_coordinator(w);
+    const struct sql_id id = load_id(a->transfer->id, "b0d1");
+    if (home->running)
+        load_submit(home, a->transfer, a->transfer->is_branch ? &id : NULL, NULL);
 }
 
 static void prepare(struct world *w, const struct action *a)
@@ -76,11 +91,31 @@ static void prepare(struct world *w, const struct action *a)
                   (struct action){.run = submit, .transfer = a->transfer});
 }
 
+static void name_part(struct world *w, struct transfer *t, const struct node *informant)
+{
+    t->ledger = share_of(w,
+                         informant->running && !(w->standbys && fault(w, w->bounces ? 2 : 12))
+                             ? coordinator_owner(informant)
+                             : informant->file.seat[0],
+                         sql_branch_id(wall_ms(w), 0, prng_u64(&w->prng)));
+    t->ledger.proofless = w->standbys && t->is_branch && fault(w, 4);
+}
+
+struct transfer *load_branch(struct world *w, int id)
+{
+    struct transfer *t = &w->transfer[w->transfers++];
+    *t = (struct transfer){.is_branch = true, .id = id};
+    name_part(w, t, any_coordinator(w));
+    t->ledger.state = PREPARED;
+    return t;
+}
+
 void load_begin(struct world *w, const struct action *a)
 {
-    (void)a;
-    if (w->transfers == TRANSFERS)
+    if (w->ids != NULL && a != NULL) {
+        callers_begin(w);
         return;
+    }
     struct transfer *t = &w->transfer[w->transfers++];
     const uint64_t pause_us = fault(w, 12) ? below(w, 5000000) : 0;
     t->is_branch = below(w, 2) == 0;
@@ -89,12 +124,7 @@ void load_begin(struct world *w, const struct action *a)
     const struct node *informant = any_coordinator(w);
     const struct transfer *earlier = &w->transfer[MAX(0, w->transfers - 2 - (int)below(w, 8))];
     t->id = w->standbys && !w->released && fault(w, 6) ? earlier->id : w->transfers;
-    t->ledger = share_of(w,
-                         informant->running && !(w->standbys && fault(w, w->bounces ? 2 : 12))
-                             ? coordinator_owner(informant)
-                             : informant->file.seat[0],
-                         sql_branch_id(wall_ms(w), 0, prng_u64(&w->prng)));
-    t->ledger.proofless = w->standbys && t->is_branch && fault(w, 4);
+    name_part(w, t, informant);
     sim_after(w, t->is_branch ? pause_us : 0,
               (struct action){.run = t->is_branch ? prepare : submit, .transfer = t});
 }
@@ -102,6 +132,8 @@ void load_begin(struct world *w, const struct action *a)
 void load_hears(struct node *from, const struct msg *m)
 {
     struct world *w = from->w;
+    if (m->type == MSG_RESULT && m->result.status != ASSENT_OK)
+        sim_trace(from, assent_status_name(m->result.status));
     if (m->type == MSG_READ_RESULT)
         points_hear(from, &m->read_result);
     if (m->type != MSG_RESULT ||

@@ -30,14 +30,15 @@ void net_send(struct node *from, struct addr to, struct msg *m)
 {
     struct world *w = from->w;
     struct link *link = &w->link[from->id][to.node];
-    if (to.node == 0)
+    if (to.node == 0 && (w->ids == NULL || !gateway_hears(from, m)))
         load_hears(from, m);
     else if (m->type == MSG_VOTE && fault(w, 25))
         net_cut(w, from->id, to.node, below(w, 3000000));
     for (struct transfer *t = w->transfer; m->type == MSG_DECIDE && t < w->transfer + w->transfers;
          t++)
-        if (txid_equal(&t->txid[0], &m->head.txid) || txid_equal(&t->txid[1], &m->head.txid))
-            t->commit_ts |= m->decide.outcome.commit_ts;
+        for (int i = 0; i < t->attempts; i++)
+            if (txid_equal(&t->txid[i], &m->head.txid))
+                t->commit_ts |= m->decide.outcome.commit_ts;
     /* Without standbys, the manifests are lost as if a released coordinator had passed them on. */
     const bool released = w->released && from->id == FIRST_OWNER && w->upgraded_ms == 0;
     if (!link->up || (released && w->standbys && m->type == MSG_NAME_BOUND) ||

@@ -84,6 +84,8 @@ void node_step(struct node *n, struct event e)
     else
         liaison_step(n->liaison, &e, &effects);
     carry_out(n, &effects);
+    if (is_coordinator(n->id) && n->w->ids != NULL)
+        keys_observe(n);
 }
 
 uint64_t node_deadline_us(const struct node *n)

@@ -70,7 +70,8 @@ void operator_meddle(struct world *w, node_id lost)
         if (s->node != lost || s->state != COMMITTED || w->node[lost].running)
             continue;
         s->returned = fails_over && below(w, 3) == 0;
-        s->reused = !s->returned && t->is_branch && !w->standbys && below(w, 40) == 0;
+        s->reused =
+            !s->returned && t->is_branch && !w->standbys && w->ids == NULL && below(w, 40) == 0;
         s->number = s->reused ? ++w->numbers : s->number;
         s->state = s->returned || s->reused ? PREPARED : COMMITTED;
     }
@@ -111,7 +112,8 @@ static void replace_coordinator(struct world *w, const struct action *a)
 static void replace_owner(struct world *w, const struct action *a)
 {
     const node_id lost = w->wanted.seat[0]++;
-    (void)a;
+    if (w->loses_commits && !w->node[lost].running)
+        server_lose_commits(w, a);
     operator_meddle(w, lost);
     operator_join(w, &w->node[w->wanted.seat[0]]);
     /* The old owner may commit again between the successor's start and its own removal. */

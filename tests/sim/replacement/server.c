@@ -18,7 +18,7 @@ static struct share *share_named(struct world *w, const struct sql_name *name,
                                  struct transfer **transfer)
 {
     for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++) {
-        for (int i = 0; i <= ATTEMPTS; i++) {
+        for (int i = 0; i <= t->attempts; i++) {
             *transfer = t;
             if (strcmp(share_at(t, i)->name.text, name->text) == 0)
                 return share_at(t, i);
@@ -39,6 +39,29 @@ bool server_owes(const struct node *n, bool guarded)
     return false;
 }
 
+void server_lose_commits(struct world *w, const struct action *a)
+{
+    const int kept = w->ledger_commits - 1 - (int)below(w, 3);
+    (void)a;
+    for (struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++) {
+        if (t->ledger.state != COMMITTED || t->ledger.committed_as <= kept)
+            continue;
+        t->ledger.state = ABSENT;
+        w->server_losses++;
+        t->ledger.lost = true;
+        t->ledger.has_id_row = false;
+        callers_lose_part(w, t);
+    }
+}
+
+static bool is_lost(const struct world *w, const struct proof *proof)
+{
+    for (const struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
+        if (t->ledger.lost && strcmp(t->ledger.row.text, proof->text) == 0)
+            return true;
+    return false;
+}
+
 static void survey(const struct node *n, struct job *job)
 {
     struct node *peer = &n->w->node[job->sessions.node];
@@ -47,35 +70,59 @@ static void survey(const struct node *n, struct job *job)
     job->sessions.found = peer->has_sessions && peer->id != n->w->astray;
     peer->has_sessions &= !job->sessions.ends;
     for (uint32_t i = 0; i < job->witnesses; i++)
-        witness_found(&job->witness[i], job->witness[i].proof.text);
+        witness_found(&job->witness[i],
+                      is_lost(n->w, &job->witness[i].proof) ? "" : job->witness[i].proof.text);
     for (struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++)
-        for (int i = 0; i <= ATTEMPTS; i++)
+        for (int i = 0; i <= t->attempts; i++)
             if (uses(n, t, share_at(t, i)) && share_at(t, i)->state == PREPARED)
                 job_found(job, bytes_of_text(share_at(t, i)->name.text), true);
 }
 
-static bool has_id_row(const struct world *w, int id)
+static void recall(const struct node *n, struct job *job)
 {
-    for (const struct transfer *t = w->transfer; t < w->transfer + w->transfers; t++)
-        if (t->id == id && t->ledger.has_id_row)
-            return true;
-    return false;
+    for (struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++) {
+        for (int i = 0; i <= t->attempts && n->id != n->w->astray; i++) {
+            const struct share *s = share_at(t, i);
+            if (uses(n, t, s) && (s->has_id_row || s->state == COMMITTED))
+                sql_id_row_read(&job->id, s->id_row.entry, s->id_row.name, job->now_ms,
+                                &job->evidence);
+        }
+    }
 }
 
-static void finish(struct world *w, struct share *s, struct job *job)
+static void run(struct node *n, struct transfer *t, struct share *s, struct job *job)
+{
+    const assent_status keys =
+        t->payment != NULL && s->node == SHOP ? keys_prepare(n->w, t, s) : ASSENT_OK;
+    t->early |= s == &t->ledger && t->guarded && server_owes(n, true);
+    job->prepared = keys == ASSENT_OK || job_fail(job, keys, "the keys refuse it");
+    s->state = job->prepared ? PREPARED : s->state;
+    if (job->id_rows > 0)
+        s->id_row = *job->id_row;
+}
+
+static void finish(struct world *w, const struct transfer *t, struct share *s, struct job *job)
 {
     const bool commits = s->node != SHOP && s->state == PREPARED && job->kind == JOB_COMMIT;
-    if (commits && w->sabotages && w->sabotaged == NULL && w->now_us > 3 * SECOND_US &&
-        w->now_us < w->faults_from_us) {
+    if (commits && w->sabotages && w->sabotaged == NULL && s->committed_as == 0 &&
+        (!w->standbys || (w->now_us > 3 * SECOND_US && w->now_us < w->faults_from_us))) {
         s->state = ROLLED_BACK;
         w->sabotaged = s;
+        callers_lose_part(w, t);
     } else if (commits && s->committed_as == 0) {
         s->committed_as = ++w->ledger_commits;
+        s->row = job->proof;
     }
     const bool provable = s->state == PREPARED || (s->state != ABSENT && !s->proofless);
     if (s->state == PREPARED)
         s->state = job->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
-    s->has_id_row |= job->kind == JOB_COMMIT && *job->row.entry != '\0';
+    if (s->state == COMMITTED && *job->row.entry != '\0') {
+        s->has_id_row = true;
+        s->id_row = job->row;
+    }
+    if (t->payment != NULL)
+        keys_finish(w, t, s);
+    w->lacks_proof |= !provable && job->kind == JOB_COMMIT;
     if (provable)
         job->fate = s->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
@@ -92,23 +139,21 @@ static void execute(struct node *n, struct job *job)
         survey(n, job);
         return;
     }
-    if (*job->name.text == '\0') /* Only branches have ids. */
+    if (job->kind == JOB_ADOPT)
+        recall(n, job);
+    if (*job->name.text == '\0')
         return;
     struct share *s = share_named(n->w, &job->name, &t);
     require(n->w, n->id != n->w->astray, "a transaction goes to a copy of the ledger");
     if (job->kind == JOB_RUN) {
-        t->early |= s == &t->ledger && t->guarded && server_owes(n, true);
-        s->state = PREPARED;
-        job->prepared = true;
+        run(n, t, s, job);
     } else if (job->kind == JOB_ADOPT) {
-        if (has_id_row(n->w, t->id))
-            job->evidence.state = SQL_ID_COMMITTED;
         if (!s->proofless)
             snprintf(job->proof.text, sizeof job->proof.text, "%d/1", s->number);
         job->prepared = s->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
     } else {
-        finish(n->w, s, job);
+        finish(n->w, t, s, job);
     }
 }
 
@@ -148,7 +193,7 @@ void server_submit(void *node, struct job *job)
     struct job *copy = job_new(job->kind, job->name);
     copy->row = job->row;
     job->journaled = true;
-    job->connection = 1;
+    job->connection = 1 + n->w->server_losses;
     struct transfer *t;
     struct share *s = job->kind == JOB_ROLLBACK ? share_named(n->w, &job->name, &t) : NULL;
     const bool inherited = s != NULL && s->node != n->id;

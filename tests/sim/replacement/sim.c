@@ -68,7 +68,9 @@ static void advance(struct world *w)
         free(a);
         return;
     }
-    if (a->incarnation == 0 || (a->node->running && a->incarnation == a->node->incarnation))
+    if (a->call != NULL
+            ? gateway_awaits(a)
+            : a->incarnation == 0 || (a->node->running && a->incarnation == a->node->incarnation))
         a->run(w, a);
     action_free(a);
 }
@@ -97,7 +99,7 @@ static void check(struct world *w, const struct transfer *t)
     const struct share *s = &t->ledger;
     commits += has_committed(t);
     left += s->state == PREPARED;
-    if (s == w->sabotaged)
+    if (s == w->sabotaged || s->lost)
         return;
     /* A former owner may run them, as long as they cannot commit. */
     require(w, !t->early || (w->standbys && !has_committed(t)),
@@ -109,14 +111,13 @@ static void check(struct world *w, const struct transfer *t)
                 other->id != t->id || !t->is_branch || !other->is_branch || !has_committed(t) ||
                     !has_committed(other),
                 "an id commits twice");
-    require(w, !w->standbys || (t->shop[0].state != PREPARED && t->shop[1].state != PREPARED),
+    require(w, !w->standbys || shop_parts(t, PREPARED) == 0,
             "a part stays prepared in the other database");
-    require(w, t->shop[0].state != COMMITTED || t->shop[1].state != COMMITTED,
-            "a transfer commits twice");
+    require(w, shop_parts(t, COMMITTED) <= 1, "a transfer commits twice");
     require(w, !s->reused || s->state == PREPARED, "a reused name is finished");
     if (s->state == PREPARED)
         require(w, s->listed && may_stay(w, t), "a part stays prepared");
-    else if (t->shop[0].state != PREPARED && t->shop[1].state != PREPARED)
+    else if (shop_parts(t, PREPARED) == 0)
         require(w, (s->state == COMMITTED) == has_committed(t), "a transfer is half applied");
     require(w, s->state != COMMITTED || !t->is_branch || s->has_id_row,
             "a branch commits without evidence of its id");
@@ -129,6 +130,8 @@ static void clean_up(struct world *w)
         node_erase(&w->node[id]);
     TAILQ_FOREACH_SAFE (a, &w->actions, link, next)
         action_free(a);
+    if (w->ids != NULL)
+        callers_free(w);
 }
 
 static void describe(const struct world *w)
@@ -145,6 +148,9 @@ static void describe(const struct world *w)
 /* Some mutants need a rare plan, so the search for them skips the other plans. */
 static bool suits_mutant(const struct world *w)
 {
+    if (mutant_active >= MUTANT_ID_ABORT_NOT_STORED || w->ids != NULL)
+        return mutant_active == 0 ||
+               (mutant_active >= MUTANT_ID_ABORT_NOT_STORED && w->ids != NULL);
     if (mutant_active == MUTANT_NAMES_BOUND_STAYS || mutant_active == MUTANT_NAMES_BOUND_TOO_LOW)
         return w->released;
     if (mutant_active == MUTANT_NAMES_BEYOND_FENCE || mutant_active == MUTANT_OWNER_VOTES_ON_FENCED)
@@ -170,7 +176,10 @@ static const char *run_seed(uint64_t seed)
                        .last_node = FIRST_OWNER,
                        .standbys = seed % 2 == 0};
     prng_seed(&w.prng, seed);
-    w.released = below(&w, 8) == 0;
+    const bool gateways = seed % 3 == 0;
+    w.released = below(&w, 8) == 0 && !gateways;
+    w.sabotages = gateways && below(&w, 4) == 0;
+    w.loses_commits = gateways && below(&w, 4) == 0;
     TAILQ_INIT(&w.actions);
     for (node_id id = 1; id < NODES; id++)
         w.node[id] = (struct node){.w = &w, .id = id, .first_file = w.wanted};
@@ -178,6 +187,8 @@ static const char *run_seed(uint64_t seed)
         node_start(&w.node[id]);
     sim_after(&w, 0, (struct action){.run = net_tend});
     w.faults_until_us = (w.standbys ? takeovers_plan : operator_plan)(&w);
+    if (gateways)
+        callers_plan(&w);
     if (!suits_mutant(&w)) {
         clean_up(&w);
         return NULL;
@@ -186,11 +197,17 @@ static const char *run_seed(uint64_t seed)
     struct transfer *last = &w.transfer[w.transfers];
     load_begin(&w, NULL);
     run_until(&w, w.now_us + LAST_US);
+    if (gateways) {
+        callers_ask_last(&w);
+        run_until(&w, w.now_us + LAST_US);
+    }
     for (const struct transfer *t = w.transfer; t < w.transfer + w.transfers; t++)
         check(&w, t);
     require(&w, has_committed(last), "the last owner commits nothing");
     if (w.standbys)
         takeovers_check(&w);
+    if (gateways)
+        callers_check(&w);
     if (sim_traces)
         describe(&w);
     points += w.confirmed_points;
@@ -219,10 +236,12 @@ int main(int argc, char **argv)
         if (violation != NULL && failed++ < 10)
             printf("seed %lu: %s\n", seed, violation);
     }
-    printf("%lu commits, %lu points, %lu parts left to the operator\n", commits, points, left);
+    printf("%lu commits, %lu points, %lu answers of gateways, %lu parts left to the operator\n",
+           commits, points, callers_answers, left);
 #define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
     if (failed == 0 && !sim_traces) { /* Otherwise any mutant might seem to be found. */
         REPLACEMENT_MUTANT_MAP(FIND)
+        ID_MUTANT_MAP(FIND)
     }
     printf("%lu passed, %lu failed\n", all - failed, failed);
     return failed != 0;

@@ -80,7 +80,7 @@ static void strike(struct world *w, const struct action *a)
     if (!n->running || n->paused || n->id == w->gone)
         return;
     const bool final = w->gone == 0 && !w->bounces && below(w, 4) == 0 && has_ready_standby(w, n);
-    const bool keeps_disks = w->gone != 0 || (w->sabotages && !final);
+    const bool keeps_disks = w->gone != 0 || ((w->sabotages || w->loses_commits) && !final);
     const uint64_t for_us = final ? FOREVER_US : SECOND_US + below(w, 4 * SECOND_US);
     w->gone = final ? n->id : w->gone;
     sim_after(w, 0, (struct action){.run = points_take, .from = n->id, .number = 20});
@@ -117,7 +117,7 @@ uint64_t takeovers_plan(struct world *w)
     const uint64_t first_us = 6 * SECOND_US;
     uint64_t at_us = first_us;
     w->bounces = below(w, 6) == 0;
-    w->sabotages = below(w, 8) == 0;
+    w->sabotages |= below(w, 8) == 0;
     w->astray = below(w, 3) == 0 ? FIRST_OWNER + 1 : 0;
     w->loses_coordinator = below(w, 4) == 0;
     w->faults_from_us = first_us - SECOND_US;
@@ -126,6 +126,8 @@ uint64_t takeovers_plan(struct world *w)
         sim_after(w, SECOND_US, (struct action){.run = upgrade});
     for (uint32_t i = 1; i < SEATS; i++)
         sim_after(w, 3 * SECOND_US / 2, (struct action){.run = fill_seat, .number = i});
+    if (w->loses_commits)
+        sim_after(w, 5 * SECOND_US / 2, (struct action){.run = server_lose_commits});
     operator_burst(w, 4 * SECOND_US, 1, 1);
     for (uint64_t i = w->bounces ? STRIKES : 1 + below(w, STRIKES); i > 0; i--) {
         const bool with_coordinator = w->loses_coordinator && at_us == first_us;
@@ -148,6 +150,7 @@ void takeovers_check(struct world *w)
 {
     const struct node *gone = &w->node[w->gone];
     require(w, !gone->paused || !gone->has_sessions, "a paused owner keeps its sessions");
-    require(w, says(present_owner(w), w->sabotaged != NULL ? "diverged 1" : "diverged 0"),
+    const char *const lines[] = {"diverged 0", "diverged 1", "diverged 2"};
+    require(w, says(present_owner(w), lines[(w->sabotaged != NULL) + (w->server_losses > 0)]),
             "the last owner does not report exactly the divergence that there is");
 }

@@ -1,7 +1,8 @@
 /* A simulation of the loss of a database participant. Three real coordinators and the real
  * participants of two databases run between models of the logs, the servers, the network, the
  * applications and an operator. One seed is one run. With an odd seed, the operator replaces the
- * participant, and with an even one, standbys take over. */
+ * participant, and with an even one, standbys take over. With every third seed, the applications
+ * commit through gateways (ids.h). */
 #ifndef TESTS_SIM_REPLACEMENT_WORLD_H
 #define TESTS_SIM_REPLACEMENT_WORLD_H
 
@@ -21,8 +22,9 @@
 #define POINTS       (1 + 40 * STRIKES)
 #define SECOND_US    UINT64_C(1000000)
 #define FOREVER_US   (1000 * SECOND_US)
-#define TRANSFERS    48
-#define ATTEMPTS     2
+#define TRANSFERS    200
+#define ATTEMPTS     8
+#define KEEP_MS      200000u
 #define SKEW_MS      1000u
 #define RETENTION_MS 10000u
 #define LEASE_MS     1200u
@@ -38,7 +40,9 @@ struct share {
     enum in_server state;
     int number; /* The server's own number for it. */
     struct proof row;
+    struct sql_id_row id_row; /* Statements write it in their own transaction. */
     bool has_id_row, listed;
+    bool lost;        /* The server has returned to a state before its prepare. */
     int committed_as; /* The value of world.ledger_commits after its first commit, or 0. */
     bool proofless;   /* The server cannot tell how it has ended. */
     bool condemned;   /* Another participant has sent a rollback, which may arrive at any time. */
@@ -55,6 +59,7 @@ struct transfer {
     hlc_ts commit_ts, after; /* A point at the second timestamp lacks it. */
     struct txid txid[ATTEMPTS];
     struct share ledger, shop[ATTEMPTS];
+    struct payment *payment; /* It is NULL unless a gateway sends the transfer. */
 };
 
 /* These bytes are the cluster file. */
@@ -113,7 +118,8 @@ struct action {
     node_id from;
     uint32_t number;
     struct transfer *transfer;
-    struct msg *msg; /* The action owns this reference. */
+    struct call *call; /* Unless it is NULL, `number` is its turn, whose end cancels the action. */
+    struct msg *msg;   /* The action owns this reference. */
     struct job *job;
     struct job *copy; /* The action owns it. */
 };
@@ -134,6 +140,11 @@ struct world {
     bool loses_coordinator, restarts_all, owner_returns;
     int numbers, transfers;
     struct transfer transfer[TRANSFERS];
+
+    struct ids *ids;    /* It is NULL in a run without gateways. */
+    bool loses_commits; /* The plan lets the ledger's server lose its last commits. */
+    bool lacks_proof;   /* The ledger has once been unable to tell how a part has ended. */
+    uint64_t server_losses;
 
     /* The remaining fields are for runs with standbys. */
     bool standbys;
@@ -176,10 +187,18 @@ static inline bool is_coordinator(node_id id)
     return id >= 1 && id <= COORDINATORS;
 }
 
+static inline int shop_parts(const struct transfer *t, enum in_server state)
+{
+    int n = 0;
+    for (int i = 0; i < t->attempts; i++)
+        n += t->shop[i].state == state;
+    return n;
+}
+
 /* Returns whether the shop shows that the transfer has committed. */
 static inline bool has_committed(const struct transfer *t)
 {
-    return t->shop[0].state == COMMITTED || t->shop[1].state == COMMITTED;
+    return shop_parts(t, COMMITTED) > 0;
 }
 
 /* sim.c */
@@ -221,10 +240,35 @@ struct job *server_done(void *node);
 void server_cut(void *node, struct job *job);
 /* Returns whether the ledger has yet to commit a transfer for which another owner has voted. */
 bool server_owes(const struct node *n, bool guarded);
+void server_lose_commits(struct world *w, const struct action *a);
 
 /* load.c */
 void load_begin(struct world *w, const struct action *a);
 void load_hears(struct node *from, const struct msg *m);
+struct sql_id load_id(int id, const char *body);
+/* Returns a new transfer whose branch is prepared. */
+struct transfer *load_branch(struct world *w, int id);
+/* Sends one attempt. Either id can be NULL. */
+struct txid load_submit(struct node *home, struct transfer *t, const struct sql_id *in_ledger,
+                        const struct sql_id *in_shop);
+
+/* callers.c, gateway.c and keys.c, for runs with gateways. */
+extern unsigned long callers_answers;
+void callers_plan(struct world *w);
+void callers_begin(struct world *w);
+void callers_lose_part(struct world *w, const struct transfer *t);
+void callers_ask_last(struct world *w);
+void callers_check(struct world *w);
+void callers_free(struct world *w);
+bool gateway_awaits(const struct action *a);
+/* Returns false if the message is not for a gateway. */
+bool gateway_hears(struct node *from, struct msg *m);
+assent_status keys_prepare(struct world *w, const struct transfer *t, const struct share *s);
+void keys_finish(struct world *w, const struct transfer *t, const struct share *s);
+struct blob *keys_history(struct world *w, const struct map *now, const struct map *next,
+                          bool ordered);
+/* Carries out the disaster that this coordinator has just recorded, if any. */
+void keys_observe(struct node *n);
 
 /* operator.c: schedules the faults and the replacements. Returns when the last one is over. */
 uint64_t operator_plan(struct world *w);

@@ -83,7 +83,7 @@ struct apply_modes apply_modes_pending(const struct apply_wait *w,
     majority_nodes_init(&at.nodes, state);
     at.unfit = at.nodes.lost;
     struct impairments impairments = impairments_find(state);
-    for (size_t i = 0; i < impairments.n; i++)
+    for (size_t i = 0; i < impairments.n && !w->patient; i++)
         node_set_join(&at.unfit, &impairments.item[i].ends);
     impairments_free(&impairments);
     for (int p = 0; p < view->map->placements; p++) {

@@ -18,6 +18,8 @@
 #define ANSWER_MS 2000u /* for nodes across the world */
 /* A node that is new, or was restarted, is heard by then. */
 #define WAIT_TURNS 8
+/* One coordinator's brief complaint about a node does not keep it from becoming a primary. */
+#define PATIENT_TURNS 60u
 
 /* A participant, and in how many prefixes it is what. */
 struct member {
@@ -48,6 +50,7 @@ struct seen_wait {
 
 /* What was shown last. */
 struct shown {
+    uint64_t turns;
     struct writer line;
     uint64_t bytes[NODES_MAX + 1], at_us[NODES_MAX + 1];
     double rate[NODES_MAX + 1]; /* bytes a second */
@@ -277,8 +280,9 @@ static bool look(struct change *c, struct shown *shown, int *rc)
     struct cluster_state *state = cluster_state_ask(c->db, ANSWER_MS);
     const struct view *view = state->view;
     struct change_state change = change_state_of(state);
-    const struct apply_wait *w = &(struct apply_wait){view->map->described, c->before, c->cancels,
-                                                      c->differences == 0 && !c->cancels};
+    const struct apply_wait *w =
+        &(struct apply_wait){view->map->described, c->before, c->cancels,
+                             c->differences == 0 && !c->cancels, shown->turns++ < PATIENT_TURNS};
     bool done = false;
     if ((*rc = change_follow(c, view, &change)) == 0) {
         struct members all = members_of(w, view->cluster, view->map, state);

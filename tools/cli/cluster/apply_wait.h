@@ -9,6 +9,7 @@ struct apply_wait {
     const struct cluster *before; /* the file that was active when the command started */
     bool cancels;                 /* No replica that is down is waited for. */
     bool resumes;                 /* The command's file was active already. */
+    bool patient; /* A new primary is waited for even if it is reported as impaired. */
 };
 
 /* Shows on stderr how far everybody is: on a terminal in a line that replaces itself. A replica

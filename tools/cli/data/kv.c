@@ -249,12 +249,13 @@ static int run_get(struct command_call *call)
 /* ---- outcome ---- */
 
 static void show_outcome(const struct command_call *call, const char *txid, assent_status status,
-                         assent_ts ts)
+                         assent_ts ts, bool confirmed)
 {
     char text[COMMAND_TIME_TEXT];
     const bool never_seen = status != ASSENT_OK && admin_error_cause() == ADMIN_CAUSE_NEVER_SEEN;
     if (call->output == OUTPUT_JSON) {
-        command_json_print(command_json_outcome(txid, status, never_seen, ts, assent_error()));
+        command_json_print(
+            command_json_outcome(txid, status, never_seen, confirmed, ts, assent_error()));
         return;
     }
     if (never_seen)
@@ -266,6 +267,8 @@ static void show_outcome(const struct command_call *call, const char *txid, asse
     else
         printf("%s: %s: %s\n", command_outcome_word(status), assent_status_name(status),
                command_outcome_text(status, assent_error()));
+    if (status == ASSENT_OK && !confirmed)
+        fputs(COMMAND_UNCONFIRMED, stderr);
 }
 
 static int tell_outcome(struct command_call *call, assent *db, const char *txid)
@@ -274,7 +277,8 @@ static int tell_outcome(struct command_call *call, assent *db, const char *txid)
     assent_ts ts = 0;
     int rc = 0;
     assent_txid_parse(txid, &id);
-    assent_status status = assent_outcome(db, &id, call->timeout_ms, &ts);
+    bool confirmed;
+    assent_status status = assent_outcome_confirmed(db, &id, call->timeout_ms, &ts, &confirmed);
     bool failed = status == ASSENT_INVALID || status == ASSENT_CLOSED || status == ASSENT_NOT_SENT;
     if (failed || status == ASSENT_UNKNOWN)
         rc = command_fail_status(call, status, assent_error());
@@ -283,7 +287,7 @@ static int tell_outcome(struct command_call *call, assent *db, const char *txid)
              : assent_maybe_committed(status) ? command_exit_of(status)
                                               : EXIT_ABORTED;
     if (!failed)
-        show_outcome(call, txid, status, ts);
+        show_outcome(call, txid, status, ts, confirmed);
     return rc;
 }
 
@@ -323,7 +327,7 @@ static int tell_of_name(struct command_call *call, assent *db)
         printf("transaction %s\n", txid);
     if (!found.is_branch || found.fate == NAME_COMMITTED)
         return tell_outcome(call, db, txid);
-    show_outcome(call, txid, ASSENT_PENDING, 0);
+    show_outcome(call, txid, ASSENT_PENDING, 0, false);
     return EXIT_MAYBE;
 }
 

@@ -136,7 +136,8 @@ static assent_status run_call(struct left *l)
         return c->txn != NULL ? assent_commit(c->txn, &c->info)
                               : command_commit(c->call, c->db, build, l, false, &c->txn, &c->info);
     case SHELL_CALL_OUTCOME:
-        return assent_outcome(c->db, &c->txid, c->call->timeout_ms, &c->ts);
+        return assent_outcome_confirmed(c->db, &c->txid, c->call->timeout_ms, &c->ts,
+                                        &c->confirmed);
     }
     return ASSENT_INVALID;
 }
@@ -233,7 +234,7 @@ static void tell(struct shell_calls *calls, struct left *l)
     if (is_set(&l->sent)) {
         assent_txid_text(&l->sent, text);
         if (l->call.call->output == OUTPUT_JSON)
-            command_json_print(command_json_outcome(text, l->call.status, false,
+            command_json_print(command_json_outcome(text, l->call.status, false, true,
                                                     l->call.info.commit_ts, l->call.why));
         else if (l->call.status == ASSENT_OK)
             printf("%s has committed\n", text);

@@ -402,14 +402,16 @@ static int run_outcome(struct shell *s, const struct shell_line *line)
     if (failed)
         rc = fail_status(s, "outcome", status, call->why);
     else if (s->json != NULL)
-        shell_json_add(
-            s, command_json_outcome(line->name, status, call->never_seen, call->ts, call->why));
+        shell_json_add(s, command_json_outcome(line->name, status, call->never_seen,
+                                               call->confirmed, call->ts, call->why));
     else if (status == ASSENT_OK)
         printf("committed\n");
     else
         printf("%s%s: %s: %s\n", call->never_seen ? "never seen, and so " : "",
                command_outcome_word(status), assent_status_name(status),
                command_outcome_text(status, call->why));
+    if (status == ASSENT_OK && !call->confirmed && s->json == NULL)
+        fputs(COMMAND_UNCONFIRMED, stderr);
     shell_call_free(call);
     return rc;
 }

@@ -101,6 +101,7 @@ struct shell_call {
     /* what it gave */
     assent_status status;
     char why[SHELL_WHY];
+    bool confirmed;  /* See assent_outcome_confirmed(). */
     bool never_seen; /* No node had seen the transaction whose outcome was asked for. */
     assent_list *list;
     assent_commit_info info;

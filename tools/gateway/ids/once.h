@@ -1,6 +1,6 @@
 /* The handlers of /v1/txn: a transaction happens at most once for each id that callers choose. */
-#ifndef TOOLS_GATEWAY_API_ONCE_H
-#define TOOLS_GATEWAY_API_ONCE_H
+#ifndef TOOLS_GATEWAY_IDS_ONCE_H
+#define TOOLS_GATEWAY_IDS_ONCE_H
 
 #include "tools/gateway/http/request.h"
 

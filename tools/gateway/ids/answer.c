@@ -1,0 +1,275 @@
+#include "tools/gateway/ids/answer.h"
+
+#include "clients/c/admin.h"
+#include "lib/system/clock.h"
+#include "tools/gateway/api/losses.h"
+#include "tools/gateway/api/render.h"
+#include "tools/gateway/api/results.h"
+
+static void on_closed(uv_handle_t *pause)
+{
+    struct once *o = pause->data;
+    plan_free(&o->plan);
+    json_decref(o->results);
+    writer_free(&o->key);
+    free(o->machine.request.write);
+    free(o->machine.request.branch);
+    free(o);
+}
+
+static void answer(struct once *o, unsigned code, json_t *json)
+{
+    json_object_set_new(json, "id", json_string((const char *)o->request->rest.data));
+    commit_trace_end(&o->trace, json);
+    request_answer_json(o->request, code, json);
+    uv_close((uv_handle_t *)&o->pause, on_closed);
+}
+
+void answer_refusal(struct once *o, const struct refusal *no)
+{
+    answer(o, no->code, refusal_json(no));
+}
+
+void answer_error(struct once *o, assent_status status, const char *why)
+{
+    struct refusal no;
+    refuse_status(&no, status, why);
+    if (status == ASSENT_CLOCK_AHEAD) /* In a commit, that is no fault of the request. */
+        no.code = 503;
+    json_t *json = refusal_json(&no);
+    if (o->attempt.status != ASSENT_OK)
+        json_object_set_new(json, "txid", render_txid(&o->attempt.txid));
+    answer(o, no.code, json);
+}
+
+void answer_unusable_receipts(struct once *o, assent_status status, const char *why)
+{
+    struct refusal no;
+    refuse(&no, status == ASSENT_DENIED ? 403 : 400, assent_status_name(status),
+           "the gateway cannot store receipts under %s (--receipts): %s",
+           o->request->gateway->options.receipts, why);
+    answer_refusal(o, &no);
+}
+
+/* Callers may choose UUIDs of version 7, so a txid that is taken for an id cannot be refused. */
+static const char *txid_warning(const struct once *o)
+{
+    struct txid txid;
+    return txid_parse((const char *)o->request->rest.data, &txid)
+               ? ". This looks like a txid, but the gateway only looks up ids; for a txid, run "
+                 "'assent outcome TXID'"
+               : "";
+}
+
+static const char *database_name(const struct once *o, node_id id)
+{
+    const char *name = view_database_name(admin_view(o->db), id);
+    return name == NULL ? "a database" : name;
+}
+
+void answer_describe_abort(struct once *o)
+{
+    struct receipt *r = &o->receipt;
+    assent_status reason = o->attempt.status;
+    if (o->machine.abort == ID_ABORT_CANCELLED) {
+        reason = ASSENT_ROLLED_BACK;
+        snprintf(r->sentence, sizeof r->sentence, "the id was cancelled before it had an outcome%s",
+                 txid_warning(o));
+    } else if (o->machine.abort == ID_ABORT_OUTDATED) {
+        reason = ASSENT_RECOVERED;
+        snprintf(r->sentence, sizeof r->sentence,
+                 "the transaction had not committed when %s; repeat it under a new id",
+                 loss_describe(&o->machine.inquiry.loss).text);
+    } else {
+        snprintf(r->sentence, sizeof r->sentence, "%.511s", o->attempt.why);
+        if (memcmp(&o->attempt.txid, &(assent_txid){0}, sizeof o->attempt.txid) != 0)
+            assent_txid_text(&o->attempt.txid, r->txid);
+        if (o->attempt.sqlstate[0] != '\0')
+            memcpy(r->sqlstate, o->attempt.sqlstate, sizeof r->sqlstate);
+    }
+    snprintf(r->reason, sizeof r->reason, "%s", assent_status_name(reason));
+}
+
+/* ---- verdicts ---- */
+
+static assent_version version_of(const struct once *o)
+{
+    assent_version version = {.ts = o->machine.facts.commit_ts};
+    memcpy(version.txid.bytes, o->machine.facts.txid.b, TXID_BYTES);
+    return version;
+}
+
+static json_t *mixed_message(const struct once *o)
+{
+    if (o->machine.verdict.node == 0 && o->machine.facts.forced)
+        return json_string("the transaction has committed, but it was forced to abort somewhere; "
+                           "do not repeat it, and see 'assent indoubt --mixed'");
+    if (o->machine.verdict.node != 0)
+        return json_sprintf("the transaction has committed, but its part in %s was ended by "
+                            "somebody else or was lost; do not repeat it, and see 'assent status'",
+                            database_name(o, o->machine.verdict.node));
+    return json_sprintf(
+        "the transaction has committed, but %s; do not repeat it, and check its keys",
+        o->loss.text);
+}
+
+/* Returns the member `databases`, or NULL. */
+static const char *state_of_databases(const struct once *o)
+{
+    const struct id_machine *m = &o->machine;
+    if (m->verdict.node != 0)
+        return "mixed";
+    if (m->verdict.unconfirmed || (m->request.has_parts && m->replayed))
+        return "unconfirmed";
+    return m->request.has_parts ? "committed" : NULL;
+}
+
+/* Released clients treat status 500 as an unknown outcome, so they neither report success nor
+ * repeat the transaction under another id. */
+static void answer_commit(json_t *results, const struct refusal *no, void *arg)
+{
+    struct once *o = arg;
+    const assent_version version = version_of(o);
+    const bool mixed = o->machine.verdict.kind == VERDICT_MIXED;
+    if (no != NULL) {
+        answer_refusal(o, no);
+        return;
+    }
+    json_t *json = json_pack(
+        "{s:s, s:s*, s:o*, s:o, s:o, s:o, s:s*, s:o*}", "status", mixed ? "mixed" : "committed",
+        "reason", mixed ? assent_status_name(ASSENT_MIXED) : NULL, "message",
+        mixed ? mixed_message(o) : NULL, "txid", render_txid(&version.txid), "timestamp",
+        render_timestamp(version.ts), "session", render_session(o->db, version.ts), "databases",
+        state_of_databases(o), "results", results);
+    if (o->machine.verdict.kind == VERDICT_KEYS_MAY_BE_LOST)
+        json_object_set_new(json, "warning",
+                            json_sprintf("%s. If the transaction wrote any keys, check them; GET "
+                                         "/v1/losses lists all affected prefixes",
+                                         o->loss.text));
+    answer(o, mixed ? 500 : 200, json);
+}
+
+static const char *unless_none(const char *field)
+{
+    return strcmp(field, RECEIPT_NONE) == 0 ? NULL : field;
+}
+
+static void answer_verdict(struct once *o)
+{
+    const struct verdict *v = &o->machine.verdict;
+    const struct receipt *r = &o->receipt;
+    struct refusal no;
+    if (o->machine.replayed)
+        request_set_header(o->request, "Assent-Replayed", "true");
+    if (v->loss != NULL)
+        o->loss = loss_describe(v->loss);
+    switch (v->kind) {
+    case VERDICT_ABORTED:
+        answer(o, 409,
+               json_pack("{s:s, s:s, s:o, s:s*, s:s*}", "status", "aborted", "reason", r->reason,
+                         "message", refusal_sentence(r->sentence), "txid", unless_none(r->txid),
+                         "sqlstate", unless_none(r->sqlstate)));
+        break;
+    case VERDICT_UNKNOWN:
+    case VERDICT_FORGOTTEN: /* No abort in a receipt is presumed, so this does not occur. */
+        answer_error(o, ASSENT_UNREACHABLE, LOSSES_UNKNOWN);
+        break;
+    case VERDICT_PART_MAY_BE_LOST:
+        refuse(&no, 504, "FORGOTTEN",
+               "the transaction has committed, but %s has failed over or was restored, and cannot "
+               "show its part; do not repeat it, compare the tables, and see 'assent status'",
+               database_name(o, v->node));
+        answer_refusal(o, &no);
+        break;
+    case VERDICT_COMMITTED:
+    case VERDICT_KEYS_MAY_BE_LOST:
+    case VERDICT_MIXED:
+        if (!results_wanted(&o->plan) || o->results != NULL)
+            answer_commit(json_incref(o->results), NULL, o);
+        else
+            results_recover(&(struct results_recovery){
+                .request = o->request,
+                .plan = &o->plan,
+                .receipt_key = writer_view(&o->key),
+                .version = version_of(o),
+                .origin = o->machine.facts.source == SOURCE_EVIDENCE ? RECEIPT_COPY : o->origin,
+                .timeout_ms = id_timeout_ms(&o->machine, clock_now_us()),
+                .done = answer_commit,
+                .arg = o});
+    }
+}
+
+/* ---- other answers ---- */
+
+static void answer_forgotten(struct once *o, bool refused)
+{
+    struct refusal no;
+    refuse(&no, 504, "FORGOTTEN", "%s, so this id may have committed and lost its receipt. %s%s%s",
+           loss_describe(&o->machine.inquiry.loss).text,
+           o->machine.request.verb == ID_DELETE
+               ? "No database or service has evidence of it. If the transaction includes a "
+                 "database, repeat it under the same id; otherwise inspect the data"
+               : "This request has changed nothing. Inspect the data before you use a new id",
+           refused ? ". It has failed because: " : "", refused ? o->attempt.why : "");
+    answer_refusal(o, &no);
+}
+
+static void answer_later(struct once *o)
+{
+    const struct inquiry *q = &o->machine.inquiry;
+    char why[768] = LOSSES_UNKNOWN "; send the request again";
+    if (o->machine.finding == INQUIRY_PART_PENDING)
+        snprintf(why, sizeof why,
+                 "the transaction has committed, but %s cannot tell yet whether it has its part; "
+                 "send the request again",
+                 database_name(o, q->silent));
+    else if (o->machine.finding == INQUIRY_NO_ANSWER)
+        snprintf(
+            why, sizeof why,
+            "%s, and %s cannot tell yet whether this id was among them; send the request again",
+            loss_describe(&q->loss).text, database_name(o, q->silent));
+    answer_error(o, ASSENT_UNREACHABLE, why);
+}
+
+void answer_machine(struct once *o, const struct id_context *now)
+{
+    struct refusal no;
+    switch (o->machine.answer) {
+    case ID_JUDGED:
+        answer_verdict(o);
+        break;
+    case ID_NO_OUTCOME:
+        answer(o, 404,
+               json_pack("{s:s, s:s, s:s+}", "status", "unknown", "reason", "NOT_FOUND", "message",
+                         "this id has no outcome, because the request was never sent, is still in "
+                         "progress, or has expired; send it again, or cancel it with DELETE",
+                         txid_warning(o)));
+        break;
+    case ID_REUSED:
+        refuse(&no, 422, "ID_REUSED",
+               "a transaction with a different body has %s under this id; use a new id only if you "
+               "intend a second transaction",
+               o->machine.facts.decision == ASSENT_OK ? "committed" : "aborted");
+        answer_refusal(o, &no);
+        break;
+    case ID_EXISTS:
+        refuse(&no, 412, "PRECONDITION",
+               "If-None-Match is false because this id has committed; use GET to see the outcome");
+        answer_refusal(o, &no);
+        break;
+    case ID_UNRESOLVED:
+        if (o->machine.finding == INQUIRY_FORGOTTEN)
+            answer_forgotten(o, id_is_refused(&o->machine, now));
+        else
+            answer_later(o);
+        break;
+    case ID_FAILED:
+        answer_error(o, o->attempt.status, o->attempt.why);
+        break;
+    case ID_UNREADABLE:
+        if (o->read.status == ASSENT_DENIED || o->read.status == ASSENT_MALFORMED)
+            answer_unusable_receipts(o, o->read.status, o->read.why);
+        else
+            answer_error(o, o->read.status, o->read.why);
+    }
+}

@@ -1,0 +1,46 @@
+/* Translates the answer of machine.h into HTTP. */
+#ifndef TOOLS_GATEWAY_IDS_ANSWER_H
+#define TOOLS_GATEWAY_IDS_ANSWER_H
+
+#include "tools/gateway/api/plan.h"
+#include "tools/gateway/api/preferences.h"
+#include "tools/gateway/ids/machine.h"
+#include "tools/gateway/tracing/commit_trace.h"
+
+struct once_error {
+    assent_status status;
+    assent_txid txid;
+    char sqlstate[6];
+    char why[512];
+};
+
+/* One request: its machine, and the texts and handles that the machine does not know. */
+struct once {
+    struct id_machine machine;
+    struct request *request;
+    assent *db;
+    struct writer key;
+    struct sql_id id;
+    struct plan plan;       /* It has no steps if the request has no body. */
+    struct receipt receipt; /* What attempts write, or what was found. */
+    enum receipt_origin origin;
+    json_t *results; /* Those that this request's own commit has returned, or NULL. */
+    struct preferences preferences;
+    struct commit_trace trace;
+    struct once_error attempt, read; /* The last of each that has failed. */
+    struct loss_text loss;           /* That of the verdict. */
+    int questions;                   /* So many participants have yet to answer. */
+    bool forced;                     /* As in struct id_result. */
+    uv_timer_t pause;
+};
+
+/* Each of these four ends the request and frees *o. */
+void answer_machine(struct once *o, const struct id_context *now);
+void answer_refusal(struct once *o, const struct refusal *no);
+void answer_error(struct once *o, assent_status status, const char *why);
+void answer_unusable_receipts(struct once *o, assent_status status, const char *why);
+
+/* Puts the reason and the message of the machine's abort into o->receipt. */
+void answer_describe_abort(struct once *o);
+
+#endif
