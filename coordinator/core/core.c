@@ -637,6 +637,8 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         t->head.epoch = m->head.epoch;
         t->head.set_hash = m->head.set_hash;
     }
+    if (t->head.set_hash == 0) /* A FINISHED record has none, and peers drop a reply without it. */
+        t->head.set_hash = m->head.set_hash;
     learn_epoch(t, &m->head, participants_named(m));
     on_txn_message(c, e, t);
     t = txn_find(c, &m->head.txid);

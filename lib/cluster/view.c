@@ -27,3 +27,10 @@ const struct cluster_node *view_owner(const struct view *v, const struct cluster
     const struct cluster_node *owner = cluster_node(v->cluster, map_owner(v->map, node->id));
     return owner != NULL ? owner : node;
 }
+
+node_id view_successor(const struct view *v, node_id node)
+{
+    const char *name = view_database_name(v, node);
+    const struct cluster_node *first = name == NULL ? NULL : cluster_node_named(v->cluster, name);
+    return first == NULL ? 0 : view_owner(v, first)->id;
+}

@@ -28,5 +28,7 @@ const char *view_node_name(const struct view *v, node_id node);
 const char *view_database_name(const struct view *v, node_id node);
 /* Returns the owner of the node's database, or the node itself if it has no standbys. */
 const struct cluster_node *view_owner(const struct view *v, const struct cluster_node *node);
+/* Returns the participant that now has the database or service of a present or former one, or 0. */
+node_id view_successor(const struct view *v, node_id node);
 
 #endif

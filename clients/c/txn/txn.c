@@ -344,10 +344,7 @@ static assent_status add_checked(assent_txn *t, struct txn_op op)
 /* Returns the participant that now has the operation's database, or 0 if none can take it. */
 static node_id owner_in(const struct view *view, const struct txn_op *op)
 {
-    const char *name = view_database_name(view, op->database);
-    const struct cluster_node *first =
-        name == NULL ? NULL : cluster_node_named(view->cluster, name);
-    const node_id owner = first == NULL ? 0 : view_owner(view, first)->id;
+    const node_id owner = view_successor(view, op->database);
     struct txid id;
     if (op->op.kind != OP_BRANCH)
         return owner;

@@ -99,6 +99,7 @@ for node in dc{2,3}-c; do start "$node"; done
 agree 'the others report the restore' discarded keys_lost
 eventually put discarded "$KEY"
 is 'a repeat names its keys, and so learns that they are lost' "$(jq -r .status "$WORK/discarded.json")" mixed
+is "no node has dropped a restarted coordinator's reply" "$(grep -rl --include='*.log' peer.other_epoch "$WORK")" ''
 
 gateway_stop
 ok 'all stop cleanly' stop_all

@@ -50,12 +50,9 @@ void liveness_free(struct liveness *all)
 /* Returns the participant that has this one's database by now. */
 static node_id successor_of(const struct probe *p)
 {
-    if (p->all->gateway->db == NULL)
-        return p->node;
-    const struct view *v = admin_view(p->all->gateway->db);
-    const char *name = view_database_name(v, p->node);
-    const struct cluster_node *first = name == NULL ? NULL : cluster_node_named(v->cluster, name);
-    return first == NULL ? p->node : view_owner(v, first)->id;
+    assent *db = p->all->gateway->db;
+    const node_id successor = db == NULL ? 0 : view_successor(admin_view(db), p->node);
+    return successor == 0 ? p->node : successor;
 }
 
 static void answer_waiting(struct probe *p)
