@@ -334,10 +334,14 @@ static void confirm_inherited(struct liaison *l, const struct txid *txid, struct
         ids_asked(l, txid, asker);
 }
 
+/* A participant has a predecessor only if a map has changed the cluster file, or the owner. */
 static bool may_be_inherited(const struct liaison *l, const struct txid *txid)
 {
-    return !ownership_covers(l, 0) || txid_ms(txid) <= l->ownership.inherited_ms ||
-           (l->ownership.term > FIRST_TERM && l->successor.waits);
+    const bool took_over = l->ownership.term > FIRST_TERM;
+    if (!ownership_covers(l, 0) || (l->successor.waits && (took_over || l->has_new_log)))
+        return true;
+    return txid_ms(txid) <= l->ownership.inherited_ms &&
+           (took_over || liaison_map(l)->described != 0);
 }
 
 /* Clients ask only about transactions that have committed here, so one that is no part has

@@ -27,6 +27,7 @@
 #include "tools/common/output.h"
 #include "tools/common/range.h"
 #include "lib/system/progress.h"
+#include "tools/common/receipt.h"
 #include "tools/common/show.h"
 #include "tools/status/verify.h"
 
@@ -267,14 +268,12 @@ static enum compare_result next_row(const struct restore_call *own, struct compa
 {
     for (;;) {
         const enum compare_result got = compare_next(c, row, why, why_size, status);
-        char text[96] = "", node;
+        struct receipt receipt;
         if ((got != COMPARE_MORE && got != COMPARE_OTHER) || row->cluster.len == 0)
             return got;
         if (bytes_equal(row->key, bytes_of_text(VERIFY_RESULT_KEY)))
             continue;
-        memcpy(text, row->cluster.data, MIN(row->cluster.len, sizeof text - 1));
-        if (own->point ||
-            sscanf(text, "receipt %*32[0-9a-f] %*10[0-9] OK %*8[0-9a-f] SQL %c", &node) != 1)
+        if (own->point || !receipt_parse(row->cluster, NULL, &receipt) || receipt.databases.n == 0)
             return got;
     }
 }
