@@ -18,7 +18,11 @@ struct recover_call {
 };
 
 static const struct argp_option options[] = {
-    CHANGE_CALLS_OPTION, CHANGE_LOSS_OPTION, INTAKE_OPTIONS, {0}};
+    /* A recovery always abandons calls. Scripts for released versions may still give the option. */
+    {"abandon-calls", CHANGE_OPTION_CALLS, NULL, OPTION_HIDDEN, NULL, 0},
+    CHANGE_LOSS_OPTION,
+    INTAKE_OPTIONS,
+    {0}};
 
 static int option(struct command_call *call, int key, char *arg)
 {
@@ -331,7 +335,9 @@ const struct command command_cluster_recover = {
               "machine (default: the old address). The command gets the active configuration from "
               "the surviving nodes, and prints an 'assent join' command for each machine. It then "
               "forces the outcome of every in-doubt transaction, switches to the new coordinators, "
-              "and replaces the lost participants. Use it only if the lost coordinators will never "
+              "and replaces the lost participants. It warns of the unconfirmed calls of a lost "
+              "service participant, and abandons them. "
+              "Use it only if the lost coordinators will never "
               "run again. If you interrupt the command, run it again to continue.",
     .connects = true,
     .options = options,
