@@ -311,7 +311,8 @@ chaos_start compared compare "$WORK/two.yaml" --seed "$SEED" --quiet
 refused 'a check that is not there cannot be planted, and those that can are named' 64 'nonsense.*atomicity, bank-snapshot, bank-money' run "$SCENARIO" --plant nonsense
 ok "and weak reads are in levels.edn with level and session" grep -q ':level :session .*:session [0-9]' "$WORK/held/levels.edn"
 
-long=$(spoiled long -e 's/^duration: .*/duration: 1h/' -e 's/kind: kill, at: 0s, for: 1s/kind: pause, at: 0s, for: 10m/')
+long=$(spoiled long -e 's/^duration: .*/duration: 1h/' -e 's/kind: kill, at: 0s, for: 1s/kind: pause, at: 0s, for: 10m/' \
+    -e '/kind: large/s/think: 200ms/think: 1h/')
 began() {
     grep -q ' faults$' "$WORK/$1.err"
 }
@@ -320,6 +321,7 @@ chaos_start killed run "$long"
 ok 'a run comes to its faults' eventually began interrupted
 is 'with a process for every node' "$(nodes_of interrupted)" 6
 kill -INT "${chaos[interrupted]}"
+DEADLINE=$RUN_DEADLINE ok 'it does not wait for a client that thinks for an hour' eventually gone "${chaos[interrupted]}"
 chaos_wait interrupted
 is 'SIGINT ends it early; what was planted is found all the same' $? 1
 like 'it says that it was interrupted, and what was found' "$(said interrupted)" '^Interrupted' '^  FAILED    bank: money'
