@@ -52,29 +52,15 @@ static struct store_role store_role(void *arg)
 
 /* ---- new cluster files ---- */
 
-static bool admin(void *arg, const struct client_name *name)
-{
-    const struct coordinator_node *n = arg;
-    return cluster_is_admin(n->cluster, name->text);
-}
-
 static bool merges(void *arg, int placement)
 {
     return ((const struct coordinator_node *)arg)->cluster->placement[placement].merge;
 }
 
-static struct map *plan(void *arg, const struct client_name *by, const struct map *now,
-                        struct bytes text, assent_status *status, char *why, size_t why_size)
+static struct map *plan(void *arg, const struct map *now, struct bytes text, assent_status *status,
+                        char *why, size_t why_size)
 {
     const struct coordinator_node *n = arg;
-    if (by != NULL && !admin(arg, by)) {
-        *status = ASSENT_DENIED;
-        snprintf(why, why_size,
-                 "client %s may not change the cluster: use a client with 'admin: true' in the "
-                 "cluster file",
-                 by->text);
-        return NULL;
-    }
     *status = ASSENT_CONFIG;
     struct cluster *next =
         cluster_parse((const char *)text.data, text.len, "the file", why, why_size);
@@ -270,7 +256,7 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
     n->ask = (struct coordinator_files){
-        n,           plan,          describe,   name,      history, admin, merges, has_new_master,
+        n,           plan,          describe,   name,      history, merges, has_new_master,
         new_setting, are_neighbors, has_target, next_step, adapt};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
@@ -373,6 +359,11 @@ static void start(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *
 static void step(void *arg, const struct event *event, struct effects *effects)
 {
     coordinator_step(((struct coordinator_node *)arg)->core, event, effects);
+}
+
+static void deny_order(void *arg, const struct event *e, const char *why, struct effects *effects)
+{
+    coordinator_deny_order(((struct coordinator_node *)arg)->core, e, why, effects);
 }
 
 static uint64_t deadline(void *arg)
@@ -523,6 +514,7 @@ struct node_role coordinator_node_role(struct coordinator_node *n)
         .close = node_close,
         .start = start,
         .step = step,
+        .deny_order = deny_order,
         .deadline = deadline,
         .map_for_client = map_for_client,
         .stop = stop,

@@ -7,6 +7,7 @@
 #include "lib/cluster/files.h"
 #include "lib/cluster/fingerprint.h"
 #include "lib/daemon/recorder/recorder.h"
+#include "lib/daemon/rights.h"
 #include "lib/protocol/map.h"
 #include "participant/core/core.h"
 #include "participant/kv/resource.h"
@@ -17,6 +18,7 @@
 struct participant_node {
     bool roll_forced;
     node_id self;
+    const struct cluster_node *started_as;
     const struct cluster *cluster; /* in force */
     struct cluster_files files;
     struct participant_files ask;
@@ -60,28 +62,17 @@ static struct store_role store_role(void *arg)
 
 /* ---- the resource's questions to the cluster file ---- */
 
-static bool granted(void *arg, const char *client, struct bytes key, bool write)
+static bool allows(void *arg, const char *client, const struct op *op, char *why)
 {
     const struct participant_node *n = arg;
-    return cluster_granted(n->cluster, client, key, write ? GRANT_WRITE : GRANT_READ);
+    return rights_allow_operation(&(struct requester){n->cluster, n->started_as, client}, op, why);
 }
 
-static bool may_call(void *arg, const char *client, struct bytes key)
+static bool shows_locks(void *arg, const struct client_name *name)
 {
     const struct participant_node *n = arg;
-    return cluster_may_call(n->cluster, client, key);
-}
-
-static bool admin(void *arg, const struct client_name *name)
-{
-    const struct participant_node *n = arg;
-    return cluster_is_admin(n->cluster, name->text);
-}
-
-static bool granted_range(void *arg, const char *client, struct bytes key, struct bytes end)
-{
-    const struct participant_node *n = arg;
-    return cluster_granted_range(n->cluster, client, key, end);
+    return rights_disclose(&(struct requester){n->cluster, n->started_as, name->text},
+                           DISCLOSE_LOCKED_KEYS, NULL);
 }
 
 /* Prefixes of the map are in the cluster file's order. */
@@ -305,10 +296,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     struct kv_policy policy = {.arg = n,
                                .self = start->self->id,
                                .placement_hash = cluster->placement_hash,
-                               .granted = granted,
-                               .may_call =
-                                   start->self->database.dialect == SQL_SERVICE ? may_call : NULL,
-                               .granted_range = granted_range,
+                               .allows = allows,
                                .replicas = replicas,
                                .replicas_range = replicas_range,
                                .described = described,
@@ -327,6 +315,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     memcpy(config.coordinator, cluster->coordinator, sizeof config.coordinator);
     n->cluster = cluster;
     n->self = start->self->id;
+    n->started_as = start->self;
     config.near_coordinator = near_coordinator(cluster, n);
     n->roll_forced = start->roll_forced;
     config.members = cluster_roll(cluster, n->self, n->roll_forced);
@@ -339,7 +328,7 @@ static struct participant *core_new(struct participant_node *n, const struct nod
     config.lease_ms = cluster->lease_ms;
     config.map = first;
     config.has_database = n->database.restore != NULL;
-    n->ask = (struct participant_files){n, describe, admin};
+    n->ask = (struct participant_files){n, describe, shows_locks};
     config.files = &n->ask;
     struct participant *core = participant_new(&config, &resource);
     map_free(first);

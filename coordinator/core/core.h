@@ -14,11 +14,10 @@ struct observed;
 /* What the core must ask about cluster files: it does not know what is in them. */
 struct coordinator_files {
     void *arg;
-    /* The map that begins the change from `now` to the cluster file `text`, ordered by a client:
-     * its prefixes only. `by` is NULL for a step of the target. NULL: refused,
-     * with status and the reason. */
-    struct map *(*plan)(void *arg, const struct client_name *by, const struct map *now,
-                        struct bytes text, assent_status *status, char *why, size_t why_size);
+    /* The map that begins the change from `now` to the cluster file `text`: its prefixes only.
+     * NULL: refused, with status and the reason. */
+    struct map *(*plan)(void *arg, const struct map *now, struct bytes text, assent_status *status,
+                        char *why, size_t why_size);
     /* From now on map->text counts; tells the core what that changes (coordinator_members). False:
      * this build cannot read it. */
     bool (*describe)(void *arg, struct coordinator *c, const struct map *map, char *why,
@@ -29,8 +28,6 @@ struct coordinator_files {
      * lines of a restore that the map records, or is empty. */
     struct blob *(*history)(void *arg, const struct map *now, const struct map *next,
                             struct bytes restore);
-    /* Whether the client may change the cluster. */
-    bool (*admin)(void *arg, const struct client_name *client);
     /* Whether this prefix of the file in force has several masters. NULL: none has. */
     bool (*merges)(void *arg, int placement);
     /* Whether a map that plan() has made of `text` has a new master. NULL: none has. */
@@ -49,6 +46,13 @@ struct coordinator_files {
     /* See planning_adapt() in coordinator/planning.h. */
     struct blob *(*adapt)(void *arg, const struct map *now, struct blob *ordered);
 };
+
+/* Answers a MAP_ORDER or FAILOVER for which the client lacks the right, and changes no state. The
+ * answer is DENIED with `why`, except in two cases. A coordinator whose cluster file may be outdated
+ * sends the client to another one. An order of the active file succeeds, because it may repeat the
+ * order with which the client gave up its right. */
+void coordinator_deny_order(struct coordinator *c, const struct event *e, const char *why,
+                            struct effects *effects);
 
 /* Returns why this coordinator cannot propose the planner's next file, or "". */
 const char *coordinator_step_refusal(const struct coordinator *c);

@@ -62,14 +62,12 @@ void operator_loaded(struct coordinator *c, const struct txid *txid)
 
 void operator_rescue(struct coordinator *c, const struct event *e)
 {
-    const struct coordinator_files *files = c->config.files;
     if (c->maps.adopting != NULL) {
         inquest_say(c->effects, e, ASSENT_PENDING, "a map is on its way to its disk: try again");
         return;
     }
     struct map *m =
-        inquest_rescue(e, c->maps.map, files != NULL && files->admin(files->arg, e->client),
-                       c->config.lease_ms > 0, hears_majority(c), c->effects);
+        inquest_rescue(e, c->maps.map, c->config.lease_ms > 0, hears_majority(c), c->effects);
     if (m == NULL)
         return;
     maps_learn(c, m, true);

@@ -377,14 +377,11 @@ static void on_tick(struct continuity *c)
  * whose peers are gone. */
 static bool on_accept_loss(struct continuity *c, const struct event *e)
 {
-    const bool admin = cluster_is_admin(cluster_of(c), e->client->text);
-    if (admin && c->driver->unconfirmed)
+    if (c->driver->unconfirmed)
         confirm(c);
-    if (admin && c->rollback->stage != ROLLBACK_OVER)
+    if (c->rollback->stage != ROLLBACK_OVER)
         return false;
-    struct msg *m =
-        admin ? inquest_reply(e, ASSENT_OK, NULL)
-              : inquest_reply(e, ASSENT_DENIED, "only a client with 'admin: true' may do this");
+    struct msg *m = inquest_reply(e, ASSENT_OK, NULL);
     c->driver->host.send(c->driver->host.arg, e->from, m);
     msg_unref(m);
     return true;

@@ -393,10 +393,10 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
                       .msg = m};
     if (m->type == MSG_MAP_ORDER)
         e.client_lacks = UNDERSTANDS_ALL & ~transport_understood(d->transport, e.from);
+    if (!driver_step(&d->driver, &e))
+        return;
     if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
         figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), now_us());
-    if (m->type != MSG_STATUS || d->role->role == ROLE_COORDINATOR)
-        driver_step(&d->driver, &e);
     if (m->type == MSG_STATUS)
         answer_status(d, peer, m);
 }

@@ -8,7 +8,9 @@
 #include "lib/daemon/continuity.h"
 #include "lib/daemon/crashpoint.h"
 #include "lib/daemon/recorder/recorder.h"
+#include "lib/daemon/rights.h"
 #include "lib/protocol/health.h"
+#include "lib/protocol/inquest.h"
 
 enum work_kind { WORK_RECORD, WORK_PREPARE, WORK_LOOKUP, WORK_READ };
 
@@ -74,12 +76,70 @@ static void deliver(struct driver *d, struct event *e)
     step(d, e, false);
 }
 
-void driver_step(struct driver *d, struct event *e)
+static void deny(struct driver *d, const struct event *e, const char *why)
 {
-    if (e->kind == EVENT_MESSAGE && (e->msg->type == MSG_CONTEXT || e->msg->type == MSG_ACTIVITY))
+    struct blob *detail = *why == '\0' ? NULL : blob_new(bytes_of_text(why));
+    struct effects effects;
+    struct msg *m;
+    effects_init(&effects);
+    switch (e->msg->type) {
+    case MSG_READ:
+        m = msg_new(MSG_READ_RESULT, NULL);
+        m->read_result = (struct msg_read_result){
+            .request = e->msg->read.request, .status = ASSENT_DENIED, .detail = blob_ref(detail)};
+        effect_send(&effects, e->from, m);
+        break;
+    case MSG_WATCH:
+    case MSG_FEED:
+    case MSG_FEED_OLD:
+        m = msg_new(MSG_WATCH_RESULT, NULL);
+        m->watch_result = (struct msg_watch_result){.request = e->msg->watch.request,
+                                                    .status = ASSENT_DENIED,
+                                                    .since = e->msg->watch.since,
+                                                    .detail = blob_ref(detail)};
+        effect_send(&effects, e->from, m);
+        break;
+    case MSG_MAP_ORDER:
+    case MSG_FAILOVER:
+        d->role->deny_order(d->role->arg, e, why, &effects);
+        break;
+    case MSG_DOUBT_ASK:
+    case MSG_ACTIVITY:
+    case MSG_FORCE:
+    case MSG_RESCUE:
+    case MSG_ACCEPT_LOSS:
+        inquest_say(&effects, e, ASSENT_DENIED, why);
+        break;
+    default: /* The message has no rule, so the form of its answer is unknown too. */
+        break;
+    }
+    blob_unref(detail);
+    run_effects(d, &effects);
+}
+
+static bool authorize(struct driver *d, const struct event *e)
+{
+    const struct requester by = {d->role->cluster(d->role->arg), d->self, e->client->text};
+    char why[DETAIL_BYTES_MAX];
+    if (rights_allow_request(&by, e->msg, why))
+        return true;
+    if (!d->convicted)
+        deny(d, e, why);
+    return false;
+}
+
+bool driver_step(struct driver *d, struct event *e)
+{
+    const bool message = e->kind == EVENT_MESSAGE;
+    if (message && e->client != NULL && !authorize(d, e))
+        return false;
+    if (message && e->msg->type == MSG_STATUS && d->role->role != ROLE_COORDINATOR)
+        return true; /* The host answers it. A coordinator's core first sends its map. */
+    if (message && (e->msg->type == MSG_CONTEXT || e->msg->type == MSG_ACTIVITY))
         recorder_message(d->recorder, e);
     else if (d->continuity == NULL || continuity_admits(d->continuity, e))
         deliver(d, e);
+    return true;
 }
 
 uint64_t driver_deadline(const struct driver *d)
@@ -111,6 +171,7 @@ void driver_free(struct driver *d)
 void driver_start(struct driver *d, const struct node_start *start)
 {
     struct effects effects;
+    d->self = start->self;
     d->recorder = recorder_new(d, start->self->id, start->seed);
     if (d->role->report_to != NULL)
         d->role->report_to(d->role->arg, d->recorder);

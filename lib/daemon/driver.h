@@ -37,6 +37,7 @@ struct driver {
     uint64_t progress_us; /* when a job last finished, or the first of them was submitted */
     uint64_t step_us;     /* When the last step began. */
     uint32_t slow_log_ms; /* The host sets this threshold of txn.slow. With 0, nothing is logged. */
+    const struct cluster_node *self; /* The node as it was started. */
     struct recorder *recorder;
     /* continuity.c maintains the rest. */
     struct continuity *continuity;
@@ -62,8 +63,9 @@ void driver_free(struct driver *d);
 uint64_t driver_deadline(const struct driver *d);
 /* Appends the node's lines "name value". */
 void driver_status(const struct driver *d, uint64_t now_us, struct writer *text);
-/* Fills in the event's times and log_wait_us. */
-void driver_step(struct driver *d, struct event *e);
+/* Fills in the event's times and log_wait_us. Returns false if the event is a request for which the
+ * client lacks the right (rights.h). The driver has then sent the denial, and no handler has run. */
+bool driver_step(struct driver *d, struct event *e);
 /* Whom this node dials, by the cluster file in force; the others dial it. */
 struct node_set driver_dials(const struct driver *d, node_id self);
 /* Frees a job of this driver whose done() will never be called. */

@@ -81,6 +81,8 @@ struct node_role {
     void (*report_to)(void *arg, struct recorder *recorder);
     void (*start)(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *effects);
     void (*step)(void *arg, const struct event *event, struct effects *effects);
+    /* A coordinator answers a denied MAP_ORDER or FAILOVER. Other roles receive neither. */
+    void (*deny_order)(void *arg, const struct event *e, const char *why, struct effects *effects);
     uint64_t (*deadline)(void *arg);
     /* A coordinator returns a new MAP_CHOSEN if a client with these feature bits could not read
      * `chosen`, and otherwise NULL. Other roles send no maps. */

@@ -98,6 +98,16 @@ bool doubt_txids_cut(struct writer *txids, uint32_t limit)
     return kept > limit;
 }
 
+void doubt_txids_skip(struct writer *txids, const struct txid *after)
+{
+    struct txid *id = (struct txid *)txids->data;
+    size_t kept = 0;
+    for (size_t i = 0; i < txids->len / TXID_BYTES; i++)
+        if (txid_compare(&id[i], after) > 0)
+            id[kept++] = id[i];
+    txids->len = kept * TXID_BYTES;
+}
+
 void forced_write(struct writer *w, const struct forced *f)
 {
     tx_head_write(w, &f->head);

@@ -28,7 +28,9 @@ struct doubt_ask {
     enum doubt_topic topic;
     uint32_t limit;      /* of txids in the answer: up to DOUBTS_MAX */
     uint32_t age_ms_min; /* DOUBT_IN_DOUBT: for so long at least */
-    struct bytes named;  /* txids, one after the other */
+    /* A series of txids. A request for a list may name one, and the list then continues after it.
+     * Released nodes ignore that txid. */
+    struct bytes named;
 };
 
 struct blob *doubt_ask_encode(const struct doubt_ask *ask);
@@ -50,6 +52,8 @@ struct map *doubt_map_decode(struct bytes body, struct doubt_head *head);
 /* Sorts txids that stand one after the other, and keeps the oldest `limit`, each once. True: there
  * were more. */
 bool doubt_txids_cut(struct writer *txids, uint32_t limit);
+/* Keeps only the txids that are greater than `after`. */
+void doubt_txids_skip(struct writer *txids, const struct txid *after);
 
 enum doubt_state {
     DOUBT_UNHEARD = 0,   /* nothing is known of it here, and it would be */

@@ -109,6 +109,8 @@ static void answer_at_once(const struct event *e, const struct doubt_ask *ask,
         map_write(&rest, witness->map, true);
     } else {
         witness->list(witness->arg, ask, &rest);
+        if (ask->topic != DOUBT_LOCKS && ask->named.len == TXID_BYTES)
+            doubt_txids_skip(&rest, (const struct txid *)ask->named.data);
         head.more = ask->topic != DOUBT_LOCKS && doubt_txids_cut(&rest, ask->limit);
     }
     doubt_head_write(&start, &head);
@@ -149,15 +151,13 @@ void inquest_loaded(struct inquests *all, const struct txid *txid, struct outcom
     }
 }
 
-struct map *inquest_rescue(const struct event *e, const struct map *now, bool admin, bool leases,
-                           bool majority, struct effects *effects)
+struct map *inquest_rescue(const struct event *e, const struct map *now, bool leases, bool majority,
+                           struct effects *effects)
 {
-    struct map *m = admin ? map_decode(blob_bytes(e->msg->doubt_ask.body)) : NULL;
+    struct map *m = map_decode(blob_bytes(e->msg->doubt_ask.body));
     if (MUTANT(RESCUE_BESIDE_MAJORITY))
         majority = false;
-    if (!admin)
-        inquest_say(effects, e, ASSENT_DENIED, "only a client with 'admin: true' may do this");
-    else if (m == NULL || m->text == NULL || m->number < MAP_ERA)
+    if (m == NULL || m->text == NULL || m->number < MAP_ERA)
         inquest_say(effects, e, ASSENT_MALFORMED,
                     "the map cannot be read, or is not a quorum-recovery map");
     else if (!leases)

@@ -28,8 +28,8 @@ struct participant_files {
      * it. */
     bool (*describe)(void *arg, const struct map *map, struct participant_terms *terms, int *from,
                      char *why, size_t why_size);
-    /* Whether the client may see all keys, and force outcomes. NULL: nobody may. */
-    bool (*admin)(void *arg, const struct client_name *client);
+    /* Whether the client may see the keys of in-doubt transactions. NULL: no client may. */
+    bool (*shows_locks)(void *arg, const struct client_name *client);
 };
 
 struct participant_config {

@@ -17,7 +17,7 @@ struct queue {
 
 struct telling {
     struct participant *p;
-    bool admin;
+    bool shows_locks;
     bool queued; /* `queues` is filled */
     struct queue *queues;
     const void *waiter; /* while they are: who is looked at */
@@ -33,10 +33,10 @@ bool doubt_hears_majority(const struct participant *p)
     return heard > p->f;
 }
 
-bool doubt_from_admin(const struct participant *p, const struct event *e)
+static bool shows_locks(const struct participant *p, const struct event *e)
 {
     const struct participant_files *files = p->config.files;
-    return files != NULL && files->admin != NULL && files->admin(files->arg, e->client);
+    return files != NULL && files->shows_locks != NULL && files->shows_locks(files->arg, e->client);
 }
 
 static void write_lock(void *arg, struct bytes key, bool range, bool writes)
@@ -50,7 +50,7 @@ static void list_locks(const struct telling *t, struct bytes named, struct write
     struct txid txid;
     memcpy(txid.b, named.data, TXID_BYTES);
     const struct branch *b = branch_find(t->p, &txid);
-    if (t->admin && b != NULL && b->state == BRANCH_PREPARED && resource->locked != NULL)
+    if (t->shows_locks && b != NULL && b->state == BRANCH_PREPARED && resource->locked != NULL)
         resource->locked(resource->arg, b->claim, write_lock, locks);
 }
 
@@ -118,7 +118,7 @@ static void tell_lock(void *arg, struct bytes key, bool range, bool writes)
     struct doubt_account *a = t->account;
     bool cut = key.len > DOUBT_KEY_BYTES;
     a->locks++;
-    if (t->admin && a->locks_told < DOUBT_LOCKS_MAX)
+    if (t->shows_locks && a->locks_told < DOUBT_LOCKS_MAX)
         a->lock[a->locks_told++] = (struct doubt_lock){
             writes, range, cut, bytes_of(key.data, cut ? DOUBT_KEY_BYTES : key.len)};
 }
@@ -173,7 +173,7 @@ static bool account(void *arg, const struct txid *txid, struct doubt_account *ou
 
 void doubt_message(struct participant *p, const struct event *e)
 {
-    struct telling t = {.p = p, .admin = doubt_from_admin(p, e)};
+    struct telling t = {.p = p, .shows_locks = shows_locks(p, e)};
     struct witness witness = {
         .arg = &t,
         .head = {doubt_hears_majority(p), p->map->number, hlc_now(&p->clock, p->stamp_ms), false},

@@ -9,6 +9,5 @@ struct participant;
 void doubt_message(struct participant *p, const struct event *e);
 void doubt_loaded(struct participant *p, const struct event_loaded *loaded);
 bool doubt_hears_majority(const struct participant *p);
-bool doubt_from_admin(const struct participant *p, const struct event *e);
 
 #endif

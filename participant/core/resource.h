@@ -35,15 +35,13 @@ struct resource {
      * ASSENT_PENDING: it writes a prefix of which the last part is not here yet. */
     enum claim_state (*claim)(void *arg, const struct tx_head *head, const struct msg_prepare *m,
                               void *owner, struct claim **out, struct refusal *refusal);
-    /* The same for a read by this client: always waits, never refused for a conflict. Only a
+    /* The same for a read: always waits, never refused for a conflict. Only a
      * strong read asks for locks; the claim of another is CLAIM_HELD and holds nothing. */
-    enum claim_state (*claim_read)(void *arg, const struct client_name *client,
-                                   const struct msg_read *m, void *owner, struct claim **out,
-                                   struct refusal *refusal);
+    enum claim_state (*claim_read)(void *arg, const struct msg_read *m, void *owner,
+                                   struct claim **out, struct refusal *refusal);
     /* Claims a read of keys that the map may place elsewhere. The claim holds no locks. Returns
-     * NULL unless the client may read the keys and they lie within `keys`, a result of part(). */
-    struct claim *(*claim_within)(void *arg, const struct client_name *client, struct blob *ops,
-                                  struct blob *keys, void *owner);
+     * NULL unless the keys lie within `keys`, a result of part(). */
+    struct claim *(*claim_within)(void *arg, struct blob *ops, struct blob *keys, void *owner);
     /* The owner of every claim that holds, for writing, what this read reads. */
     void (*writers)(void *arg, const struct claim *read, void (*each)(void *each_arg, void *owner),
                     void *each_arg);

@@ -12,7 +12,6 @@ static struct {
     const struct backend *backend;
     struct node_role participant;
     uint32_t branch_timeout_ms; /* as in force at the start */
-    struct sql_key key;
     struct liaison *liaison;
     struct recorder *recorder;
     uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
@@ -114,16 +113,6 @@ static void cut(void *arg, struct job *job)
     node.backend->cut(job);
 }
 
-static bool granted(void *arg, const char *name, bool admin)
-{
-    (void)arg;
-    if (!admin && node.backend->connections.dialect == SQL_SERVICE)
-        return cluster_may_call(backend_cluster(), name, bytes_of_text(node.key.text));
-    if (!admin)
-        return cluster_granted(backend_cluster(), name, bytes_of_text(node.key.text), GRANT_WRITE);
-    return cluster_is_admin(backend_cluster(), name);
-}
-
 static const char *node_name(void *arg, node_id id)
 {
     (void)arg;
@@ -152,7 +141,6 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       submit,
                                       done,
                                       cut,
-                                      granted,
                                       node_name,
                                       warn,
                                       node.backend->is_payload,
@@ -166,7 +154,6 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                     .standby = cluster_is_standby(start->self)};
     memcpy(config.cluster, start->cluster->id, sizeof config.cluster);
     node.liaison = liaison_new(&config, &host);
-    node.key = sql_key_for(config.dialect, cluster_database_name(start->self));
     node.branch_timeout_ms = start->self->database.branch_timeout_ms;
     participant_node_with_database(arg, (struct participant_database){node.liaison, restore});
     return node.participant.open(arg, start, in_doubt, why, why_size);

@@ -39,31 +39,32 @@ static assent_status storage_failed(struct kv_checker *c)
 
 static assent_status not_integer(struct kv_checker *c, struct bytes key, struct bytes found)
 {
-    char k[KV_QUOTED_BYTES], f[KV_QUOTED_BYTES];
-    kv_say(&c->say, "key %s: expected an integer, found %s", kv_quote(key, k), kv_quote(found, f));
+    char k[QUOTED_BYTES], f[QUOTED_BYTES];
+    kv_say(&c->say, "key %s: expected an integer, found %s", quote_bytes(key, k),
+           quote_bytes(found, f));
     return ASSENT_NOT_INTEGER;
 }
 
 static assent_status check_value(struct kv_checker *c, const struct op *op,
                                  const struct kv_cell *cell)
 {
-    char k[KV_QUOTED_BYTES], e[KV_QUOTED_BYTES], f[KV_QUOTED_BYTES];
+    char k[QUOTED_BYTES], e[QUOTED_BYTES], f[QUOTED_BYTES];
     if (cell->live && bytes_equal(cell->value, op->value))
         return ASSENT_OK;
-    kv_say(&c->say, "key %s: expected value %s, found %s", kv_quote(op->key, k),
-           kv_quote(op->value, e), kv_quote_cell(cell, f));
+    kv_say(&c->say, "key %s: expected value %s, found %s", quote_bytes(op->key, k),
+           quote_bytes(op->value, e), kv_quote_cell(cell, f));
     return ASSENT_CHECK_FAILED;
 }
 
 static assent_status check_version(struct kv_checker *c, const struct op *op,
                                    const struct kv_cell *cell)
 {
-    char k[KV_QUOTED_BYTES], e[TXID_TEXT_BYTES], f[TXID_TEXT_BYTES];
+    char k[QUOTED_BYTES], e[TXID_TEXT_BYTES], f[TXID_TEXT_BYTES];
     const struct version *expected = &op->version, *found = &cell->version;
     if (cell->live && found->ts == expected->ts && found->applies == expected->applies &&
         txid_equal(&found->txid, &expected->txid))
         return ASSENT_OK;
-    kv_quote(op->key, k);
+    quote_bytes(op->key, k);
     txid_text(&expected->txid, e);
     if (cell->live)
         kv_say(&c->say,
@@ -81,20 +82,20 @@ static assent_status check_version(struct kv_checker *c, const struct op *op,
 static assent_status check_at_least(struct kv_checker *c, const struct op *op,
                                     const struct kv_cell *cell)
 {
-    char k[KV_QUOTED_BYTES], f[KV_QUOTED_BYTES];
+    char k[QUOTED_BYTES], f[QUOTED_BYTES];
     int64_t number;
     if (cell->live && !number_parse(cell->value, &number))
         return not_integer(c, op->key, cell->value);
     if (cell->live && number >= op->number)
         return ASSENT_OK;
-    kv_say(&c->say, "key %s: expected at least %" PRId64 ", found %s", kv_quote(op->key, k),
+    kv_say(&c->say, "key %s: expected at least %" PRId64 ", found %s", quote_bytes(op->key, k),
            op->number, kv_quote_cell(cell, f));
     return ASSENT_CHECK_FAILED;
 }
 
 static assent_status check_key(struct kv_checker *c, const struct op *op)
 {
-    char k[KV_QUOTED_BYTES], f[KV_QUOTED_BYTES];
+    char k[QUOTED_BYTES], f[QUOTED_BYTES];
     struct kv_cell cell;
     if (kv_view_get(&c->view, op->key, &cell) != SQLITE_OK)
         return storage_failed(c);
@@ -106,19 +107,19 @@ static assent_status check_key(struct kv_checker *c, const struct op *op)
         return check_at_least(c, op, &cell);
     if (cell.live == (op->kind == OP_CHECK_EXISTS))
         return ASSENT_OK;
-    kv_say(&c->say, "key %s: expected %s, found %s", kv_quote(op->key, k),
+    kv_say(&c->say, "key %s: expected %s, found %s", quote_bytes(op->key, k),
            cell.live ? "nothing" : "a value", kv_quote_cell(&cell, f));
     return ASSENT_CHECK_FAILED;
 }
 
 static assent_status check_range(struct kv_checker *c, const struct op *op)
 {
-    char k[KV_QUOTED_BYTES], e[KV_QUOTED_BYTES] = "the end", f[KV_QUOTED_BYTES];
+    char k[QUOTED_BYTES], e[QUOTED_BYTES] = "the end", f[QUOTED_BYTES];
     struct kv_cell cell;
     bool changed;
-    kv_quote(op->key, k);
+    quote_bytes(op->key, k);
     if (op->end.len > 0)
-        kv_quote(op->end, e);
+        quote_bytes(op->end, e);
     if (op->version.ts < c->prune_point) {
         kv_say(&c->say,
                "range %s to %s: changes since %" PRIu64 " are not known, deletions up to %" PRIu64
@@ -132,7 +133,7 @@ static assent_status check_range(struct kv_checker *c, const struct op *op)
         return ASSENT_OK;
     kv_say(&c->say,
            "range %s to %s: expected no write after %" PRIu64 ", found key %s written at %" PRIu64,
-           k, e, op->version.ts, kv_quote(cell.key, f), cell.version.ts);
+           k, e, op->version.ts, quote_bytes(cell.key, f), cell.version.ts);
     return ASSENT_CHANGED;
 }
 
@@ -182,8 +183,8 @@ static assent_status touch_load(struct kv_checker *c, struct touch *touch)
 static assent_status add_refused(struct kv_checker *c, const struct op *op, wide worst,
                                  const int64_t *bound, const char *side)
 {
-    char k[KV_QUOTED_BYTES], w[WIDE_TEXT_BYTES];
-    kv_quote(op->key, k);
+    char k[QUOTED_BYTES], w[WIDE_TEXT_BYTES];
+    quote_bytes(op->key, k);
     number_text(worst, w);
     if (bound == NULL) {
         kv_say(&c->say,
@@ -224,9 +225,9 @@ static assent_status check_add(struct kv_checker *c, struct touch *touch, uint32
     };
     if (kv_reads_put(&c->reads, at, &result))
         return ASSENT_OK;
-    char k[KV_QUOTED_BYTES];
+    char k[QUOTED_BYTES];
     kv_say(&c->say, "key %s: the reads give more than %u bytes: read less at once",
-           kv_quote(op->key, k), RESULTS_BYTES_MAX);
+           quote_bytes(op->key, k), RESULTS_BYTES_MAX);
     return ASSENT_TOO_LARGE;
 }
 
@@ -247,7 +248,7 @@ static assent_status check_write(struct kv_checker *c, struct touch_tree *touche
 static assent_status pending_refused(struct kv_checker *c, const struct touch *touch,
                                      const struct kv_key *key, bool up)
 {
-    char k[KV_QUOTED_BYTES], n[WIDE_TEXT_BYTES], w[WIDE_TEXT_BYTES], b[WIDE_TEXT_BYTES];
+    char k[QUOTED_BYTES], n[WIDE_TEXT_BYTES], w[WIDE_TEXT_BYTES], b[WIDE_TEXT_BYTES];
     char txid[TXID_TEXT_BYTES];
     const struct kv_hold *hold;
     TAILQ_FOREACH (hold, &key->holds, link) {
@@ -258,7 +259,7 @@ static assent_status pending_refused(struct kv_checker *c, const struct touch *t
             continue;
         kv_say(&c->say,
                "key %s: adding %s takes the pending add of %s to %s in the worst case, %s bound %s",
-               kv_quote(touch->key, k), number_text(touch->net, n),
+               quote_bytes(touch->key, k), number_text(touch->net, n),
                txid_text(&hold->owner->txid, txid), number_text(before + limit->shift, w),
                up ? "above its upper" : "below its lower", number_text(bound, b));
         return bound == INT64_MAX || bound == INT64_MIN ? ASSENT_OVERFLOW : ASSENT_OUT_OF_BOUNDS;

@@ -3,17 +3,13 @@
 #define PARTICIPANT_KV_KV_SAY_H
 
 #include "lib/base/limits.h"
+#include "lib/protocol/quote.h"
 #include "participant/kv/overlay.h"
-
-/* Quoted bytes, escaped and cut: 64 characters, two quotes, "..." and the zero. */
-#define KV_QUOTED_BYTES 70
 
 struct kv_say {
     char text[DETAIL_BYTES_MAX + 1];
 };
 
-/* 'text' with what is not printable as \xNN; cut with "..." where it is long. Returns out. */
-const char *kv_quote(struct bytes b, char *out);
 /* "'value'", or "nothing". Returns out. */
 const char *kv_quote_cell(const struct kv_cell *cell, char *out);
 __attribute__((format(printf, 2, 3))) void kv_say(struct kv_say *say, const char *format, ...);

@@ -101,9 +101,9 @@ assent_status kv_reads_run(struct kv_reads *reads, const struct kv_view *view, u
         return reading_failed(view, say);
     if (room)
         return ASSENT_OK;
-    char quoted[KV_QUOTED_BYTES];
+    char quoted[QUOTED_BYTES];
     kv_say(say, "key %s: the reads give more than %u bytes: read less at once",
-           kv_quote(op->key, quoted), RESULTS_BYTES_MAX);
+           quote_bytes(op->key, quoted), RESULTS_BYTES_MAX);
     return ASSENT_TOO_LARGE;
 }
 

@@ -54,69 +54,15 @@ struct asking {
     struct followed followed; /* the least */
 };
 
-/* "key 'a'" or "range 'a' to 'b'" */
-struct subject {
-    char text[2 * KV_QUOTED_BYTES + 16];
-};
-
-static const char *subject_of(const struct op *op, struct subject *out)
-{
-    char key[KV_QUOTED_BYTES], end[KV_QUOTED_BYTES] = "the end";
-    kv_quote(op->key, key);
-    if (op->end.len > 0)
-        kv_quote(op->end, end);
-    if (op_is_range(op->kind))
-        snprintf(out->text, sizeof out->text, "range %s to %s", key, end);
-    else
-        snprintf(out->text, sizeof out->text, "key %s", key);
-    return out->text;
-}
-
-static assent_status ask_right(struct asking *a, const struct op *op, bool write)
+/* The driver has already checked the rights of a read. Those of a transaction are checked here,
+ * because a denial is a vote, which only the core may cast. */
+static assent_status ask_rights(struct asking *a, const struct ops *ops)
 {
     const struct kv_policy *policy = &a->resource->policy;
-    struct subject s;
-    bool granted = op_is_range(op->kind)
-                       ? policy->granted_range(policy->arg, a->client, op->key, op->end)
-                       : policy->granted(policy->arg, a->client, op->key, write);
-    if (granted)
-        return ASSENT_OK;
-    kv_say(&a->say,
-           "%s: client %s may not %s it; an admin can give it a grant with 'assent client grant %s "
-           "--%s PREFIX'",
-           subject_of(op, &s), a->client, write ? "write" : "read", a->client,
-           write ? "write" : "read");
-    return ASSENT_DENIED;
-}
-
-/* An add reads its key if it returns the sum, or if it adds nothing and only tests its bounds. */
-static bool add_reads(const struct op *op)
-{
-    return op->returns_value || (op->number == 0 && (op->has_lower || op->has_upper));
-}
-
-/* With a limit of 0, that read deletes the divergent writes of all prefixes. */
-static assent_status ask_to_forget(struct asking *a)
-{
-    const struct kv_policy *policy = &a->resource->policy;
-    if (policy->granted(policy->arg, a->client, bytes_of_text(""), true))
-        return ASSENT_OK;
-    kv_say(&a->say,
-           "client %s may not forget divergent writes, because it may not write all keys: use an "
-           "admin client",
-           a->client);
-    return ASSENT_DENIED;
-}
-
-static assent_status ask_grant(struct asking *a, const struct op *op)
-{
-    bool write = op_is_write(op->kind);
-    assent_status status = ASSENT_OK;
-    if (!write || (op->kind == OP_ADD && add_reads(op)))
-        status = ask_right(a, op, false);
-    if (status == ASSENT_OK && op->kind == OP_READ_LEFT && op->limit == 0)
-        return ask_to_forget(a);
-    return status == ASSENT_OK && write ? ask_right(a, op, true) : status;
+    for (uint32_t i = 0; a->participants != NULL && !a->own && i < ops->n; i++)
+        if (!policy->allows(policy->arg, a->client, &ops->op[i], a->say.text))
+            return ASSENT_DENIED;
+    return ASSENT_OK;
 }
 
 /* What the map says of the keys of one operation. */
@@ -166,13 +112,13 @@ static assent_status ask_follower(struct asking *a, const struct op *op)
 {
     const struct kv_policy *policy = &a->resource->policy;
     struct followed f = {0};
-    struct subject s;
+    struct quoted_keys s;
     if (policy->followed != NULL)
         policy->followed(policy->arg, op->key, &f);
     if (f.upto == 0) {
         kv_say(&a->say,
                "%s: the initial copy is not complete yet at this follower; ask another replica",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return ASSENT_TOO_STALE;
     }
     if (!a->follows || f.upto < a->followed.upto)
@@ -197,7 +143,7 @@ static assent_status ask_trust(struct asking *a, const struct map_replica *own)
 static assent_status ask_state(struct asking *a, const struct op *op, const struct map_replica *own)
 {
     const struct kv_policy *policy = &a->resource->policy;
-    struct subject s;
+    struct quoted_keys s;
     bool write = op_is_write(op->kind);
     if (a->own && op->merge.number != 0) /* a master takes these before it is full, and after */
         return ASSENT_OK;
@@ -207,7 +153,7 @@ static assent_status ask_state(struct asking *a, const struct op *op, const stru
         return ASSENT_OK;
     if (own->state == REPLICA_FOLLOWING && a->dated && op->kind != OP_READ_CHANGED)
         return ask_follower(a, op);
-    kv_say(&a->say, "%s: the replica here is %s; %s", subject_of(op, &s),
+    kv_say(&a->say, "%s: the replica here is %s; %s", quote_keys(op, &s),
            replica_state_name(own->state),
            own->member
                ? "it is a standby, and only the primary can serve this request: run 'assent "
@@ -221,21 +167,21 @@ static assent_status ask_state(struct asking *a, const struct op *op, const stru
 static assent_status ask_written(struct asking *a, const struct op *op, const struct placed *p,
                                  const struct map_replica *r)
 {
-    struct subject s;
+    struct quoted_keys s;
     if (MUTANT(REPLICA_MISSES_WRITE))
         return ASSENT_OK;
     if (MUTANT(PLACED_BEFORE_IS_GOOD) && r->since > a->map)
         return ASSENT_OK;
     if (r->since > a->map) {
         kv_say(&a->say, "%s: replicated at node %u since map %u, but the transaction uses map %u",
-               subject_of(op, &s), (unsigned)r->node, (unsigned)r->since, (unsigned)a->map);
+               quote_keys(op, &s), (unsigned)r->node, (unsigned)r->since, (unsigned)a->map);
         return ASSENT_MAP_CHANGED;
     }
     if (participants_index(a->participants, r->node) >= 0)
         return ASSENT_OK;
     kv_say(&a->say,
            "%s: replicated at node %u, which is not in the transaction; write all replicas",
-           subject_of(op, &s), (unsigned)r->node);
+           quote_keys(op, &s), (unsigned)r->node);
     /* The client's newer map may have dropped that replica. */
     const struct kv_policy *policy = &a->resource->policy;
     const bool behind = policy->lacks_map != NULL && policy->lacks_map(policy->arg, a->map);
@@ -246,7 +192,7 @@ static assent_status ask_written(struct asking *a, const struct op *op, const st
 static assent_status ask_merge(struct asking *a, const struct op *op)
 {
     const struct merge_stamp *merge = &op->merge;
-    struct subject s;
+    struct quoted_keys s;
     if (a->newest || !op_is_write(op->kind)) {
         bool may = a->participants == NULL && !a->newest && op->kind != OP_READ_CHANGED;
         if (may)
@@ -254,12 +200,12 @@ static assent_status ask_merge(struct asking *a, const struct op *op)
         kv_say(&a->say,
                "%s has several masters, and writes at the others may not have arrived here yet: "
                "read it outside a transaction, at level eventual, session or snapshot",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return op->kind == OP_READ_CHANGED ? ASSENT_PRUNED : ASSENT_MALFORMED;
     }
     if (merge->number != 0 ? a->own : merge->node == a->resource->policy.self)
         return ASSENT_OK;
-    kv_say(&a->say, "%s: written for node %u, which is another master", subject_of(op, &s),
+    kv_say(&a->say, "%s: written for node %u, which is another master", quote_keys(op, &s),
            merge->node);
     return merge->node == 0 ? misplaced(a->resource) : ASSENT_MALFORMED;
 }
@@ -270,7 +216,7 @@ static assent_status ask_majority(struct asking *a, const struct op *op,
                                   const struct map_replica *own)
 {
     const struct kv_policy *policy = &a->resource->policy;
-    struct subject s;
+    struct quoted_keys s;
     bool serves;
     const struct map_majority *m =
         policy->majority == NULL ? NULL : policy->majority(policy->arg, op->key, &serves);
@@ -280,7 +226,7 @@ static assent_status ask_majority(struct asking *a, const struct op *op,
     if (!serves) {
         a->paused = true;
         kv_say(&a->say, "%s: the prefix is changing its primary or its mode; try again",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return a->participants != NULL ? ASSENT_PENDING : ASSENT_MAP_CHANGED;
     }
     if (!op_is_write(op->kind))
@@ -290,7 +236,7 @@ static assent_status ask_majority(struct asking *a, const struct op *op,
         outdated = a->map < m->term;
     if (outdated) {
         kv_say(&a->say, "%s: its standbys changed with map %u, but the transaction uses map %u",
-               subject_of(op, &s), (unsigned)m->changed, (unsigned)a->map);
+               quote_keys(op, &s), (unsigned)m->changed, (unsigned)a->map);
         return ASSENT_MAP_CHANGED;
     }
     if (a->has_standbys)
@@ -298,7 +244,7 @@ static assent_status ask_majority(struct asking *a, const struct op *op,
     kv_say(&a->say,
            "%s: its prefix has 'writes: majority', which this version of the client library "
            "cannot write; upgrade the library",
-           subject_of(op, &s));
+           quote_keys(op, &s));
     return ASSENT_MALFORMED;
 }
 
@@ -306,19 +252,19 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
 {
     const struct placed p = placed_of(a->resource, op);
     const struct map_replica *own = own_of(a->resource, &p);
-    struct subject s;
+    struct quoted_keys s;
     if (p.n == 0) {
         kv_say(&a->say,
                op_is_range(op->kind)
                    ? "%s: its keys are not all placed alike; request each part separately"
                    : "%s: no prefix of the cluster file's placement covers it; add one with "
                      "'assent prefix set'",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return misplaced(a->resource);
     }
     if (own == NULL) {
         kv_say(&a->say, "%s: not placed at this node but at node %u; send it there",
-               subject_of(op, &s), (unsigned)p.replica[0].node);
+               quote_keys(op, &s), (unsigned)p.replica[0].node);
         return misplaced(a->resource);
     }
     assent_status status = ask_trust(a, own);
@@ -330,7 +276,7 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
     if (status == ASSENT_OK && op->kind == OP_READ_CHANGED && op->version.ts != 0 &&
         op->version.ts < own->ts) {
         kv_say(&a->say, "%s: this replica's history begins after that timestamp",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return ASSENT_PRUNED;
     }
     if ((own->state == REPLICA_FULL || own->state == REPLICA_FOLLOWING) && own->ts > a->begins)
@@ -340,7 +286,7 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
         return ask_merge(a, op);
     if (status == ASSENT_OK && op->merge.node != 0) {
         kv_say(&a->say, "%s: the prefix is replicated synchronously, not multi-master",
-               subject_of(op, &s));
+               quote_keys(op, &s));
         return misplaced(a->resource);
     }
     for (int i = 0; status == ASSENT_OK && op_is_write(op->kind) && i < p.n; i++)
@@ -350,24 +296,14 @@ static assent_status ask_replicas(struct asking *a, const struct op *op)
     return status;
 }
 
-/* One grant is for all of a database; what the operations say is judged in ../database/. */
+/* The adapter in ../database/ checks the contents of these operations. */
 static assent_status ask_database(struct asking *a)
 {
     const char *key = a->resource->policy.database_key;
     if (ask_trust(a, NULL) != ASSENT_OK)
         return ASSENT_NO_LEASE;
-    const struct kv_policy *policy = &a->resource->policy;
-    if (key != NULL && a->participants != NULL && policy->may_call != NULL) {
-        if (policy->may_call(policy->arg, a->client, bytes_of_text(key)))
-            return ASSENT_OK;
-        kv_say(&a->say,
-               "client %s may not call this service; an admin can give it the right 'call' for the "
-               "prefix %s",
-               a->client, key);
-        return ASSENT_DENIED;
-    }
     if (key != NULL && a->participants != NULL)
-        return ask_right(a, &(struct op){.kind = OP_SQL, .key = bytes_of_text(key)}, true);
+        return ASSENT_OK;
     kv_say(&a->say, "this participant has no database");
     return ASSENT_MALFORMED;
 }
@@ -392,8 +328,8 @@ static assent_status ask_merge_size(struct asking *a, const struct ops *ops)
 
 static assent_status ask_ops(struct asking *a, const struct ops *ops)
 {
-    assent_status status = ASSENT_OK;
-    struct subject s;
+    assent_status status = ask_rights(a, ops);
+    struct quoted_keys s;
     for (uint32_t i = 0; i < ops->n && status == ASSENT_OK; i++) {
         const struct op *op = &ops->op[i];
         if (op_is_for_database(op->kind)) {
@@ -407,15 +343,14 @@ static assent_status ask_ops(struct asking *a, const struct ops *ops)
             kv_say(
                 &a->say,
                 "%s: a read request may contain only reads; checks and writes need a transaction",
-                subject_of(op, &s));
+                quote_keys(op, &s));
             return ASSENT_MALFORMED;
         }
         if (a->participants != NULL && told) {
-            kv_say(&a->say, "%s: a transaction cannot query changes", subject_of(op, &s));
+            kv_say(&a->say, "%s: a transaction cannot query changes", quote_keys(op, &s));
             return ASSENT_MALFORMED;
         }
-        status = a->own ? ASSENT_OK : ask_grant(a, op);
-        if (status == ASSENT_OK && op->kind != OP_READ_LEFT) /* whoever holds these keys */
+        if (op->kind != OP_READ_LEFT) /* whoever holds these keys */
             status = ask_replicas(a, op);
     }
     return status == ASSENT_OK ? ask_merge_size(a, ops) : status;
@@ -482,13 +417,13 @@ static enum claim_state claim_locks(struct kv_resource *r, struct claim *claim, 
 {
     enum lock_state state = locks_request(r->locks, &claim->request);
     if (state == LOCKS_NONE) {
-        char key[KV_QUOTED_BYTES];
+        char key[QUOTED_BYTES];
         struct kv_say say;
         kv_say(&say,
                "%s %s: an older transaction holds it or waits for it; try again under a new id"
                " and the same priority",
                r->policy.database_key != NULL ? "guard" : "key",
-               kv_quote(blob_bytes(claim->request.conflict), key));
+               quote_bytes(blob_bytes(claim->request.conflict), key));
         claim_free(claim);
         return refuse(refusal, ASSENT_CONFLICT, &say);
     }
@@ -534,13 +469,11 @@ static enum claim_state kv_claim(void *arg, const struct tx_head *head, const st
 
 /* A reader is as old as its arrival, on the latest clock heard of: with the client's own it could
  * claim any age, and hold up writers. */
-static enum claim_state kv_claim_read(void *arg, const struct client_name *client,
-                                      const struct msg_read *m, void *owner, struct claim **out,
-                                      struct refusal *refusal)
+static enum claim_state kv_claim_read(void *arg, const struct msg_read *m, void *owner,
+                                      struct claim **out, struct refusal *refusal)
 {
     struct kv_resource *r = arg;
     struct asking a = {.resource = r,
-                       .client = client->text,
                        .newest = m->level == READ_STRONG || m->level == READ_BOUNDED,
                        .dated = m->level != READ_STRONG,
                        .eventual = m->level == READ_EVENTUAL};
@@ -574,18 +507,16 @@ static bool is_within(const struct op *op, const struct ops *ranges)
     return false;
 }
 
-static struct claim *kv_claim_within(void *arg, const struct client_name *client,
-                                     struct blob *source, struct blob *keys, void *owner)
+static struct claim *kv_claim_within(void *arg, struct blob *source, struct blob *keys, void *owner)
 {
-    struct asking a = {.resource = arg, .client = client->text};
+    (void)arg;
     struct ops ops = {0}, ranges = {0};
     char why[DETAIL_BYTES_MAX];
     bool good = keys != NULL && ops_decode(source, &ops, why, sizeof why) == ASSENT_OK &&
                 ops_decode(keys, &ranges, why, sizeof why) == ASSENT_OK;
     for (uint32_t i = 0; good && i < ops.n; i++) {
         const struct op *op = &ops.op[i];
-        good = (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE) && is_within(op, &ranges) &&
-               ask_grant(&a, op) == ASSENT_OK;
+        good = (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE) && is_within(op, &ranges);
     }
     struct claim *claim = good ? claim_new(&ops, owner) : NULL;
     if (claim != NULL)
@@ -653,7 +584,7 @@ static struct blob *kv_redact(void *arg, const struct claim *claim,
     const struct kv_policy *policy = &((const struct kv_resource *)arg)->policy;
     const char *failure = add_failure(status);
     struct kv_say say = {""};
-    struct subject s;
+    struct quoted_keys s;
     struct ops ops;
     char why[DETAIL_BYTES_MAX];
     if (failure == NULL || detail == NULL)
@@ -662,8 +593,9 @@ static struct blob *kv_redact(void *arg, const struct claim *claim,
         return NULL;
     for (uint32_t i = 0; i < ops.n && say.text[0] == '\0'; i++) {
         const struct op *op = &ops.op[i];
-        if (op->kind == OP_ADD && !policy->granted(policy->arg, client->text, op->key, false) &&
-            bytes_has_prefix(blob_bytes(detail), bytes_of_text(subject_of(op, &s))))
+        const struct op read = {.kind = OP_READ_KEY, .key = op->key};
+        if (op->kind == OP_ADD && !policy->allows(policy->arg, client->text, &read, why) &&
+            bytes_has_prefix(blob_bytes(detail), bytes_of_text(quote_keys(op, &s))))
             kv_say(&say, "%s: %s; the details are withheld because client %s may not read the key",
                    s.text, failure, client->text);
     }
@@ -781,7 +713,7 @@ static bool kv_each_write(void *arg, const struct client_name *client, struct bl
     for (uint32_t i = 0; good && i < ops.n; i++) {
         const struct op *op = &ops.op[i];
         good = op_is_write(op->kind) && op->merge.node == 0 &&
-               (client == NULL || policy->granted(policy->arg, client->text, op->key, true));
+               (client == NULL || policy->allows(policy->arg, client->text, op, why));
         if (good)
             each(each_arg, op->key);
     }

@@ -16,9 +16,8 @@ struct kv_policy {
     const char *database_key; /* sql_key_of() this participant; NULL: it has no database */
     /* As participant_distrusts(). It may be NULL. */
     const char *(*distrusts)(void *arg, const struct map_replica *own, bool eventual);
-    /* Whether `client` may read (write = false) or write the key; a range: all of [key, end). */
-    bool (*granted)(void *arg, const char *client, struct bytes key, bool write);
-    bool (*granted_range)(void *arg, const char *client, struct bytes key, struct bytes end);
+    /* As rights_allow_operation() in lib/daemon/rights.h. */
+    bool (*allows)(void *arg, const char *client, const struct op *op, char *why);
     /* The participants that hold the key, as the map has them: count, and out[REPLICAS_MAX]; 0:
      * none. For a range: 0 as well when its keys are not all placed alike. */
     int (*replicas)(void *arg, struct bytes key, struct map_replica *out);
@@ -44,8 +43,6 @@ struct kv_policy {
     /* The mode of the key's prefix if that is an active or paused majority prefix, or else NULL.
      * *serves tells whether a full replica here may serve it now. The function may be NULL. */
     const struct map_majority *(*majority)(void *arg, struct bytes key, bool *serves);
-    /* It is NULL unless the participant has a service. */
-    bool (*may_call)(void *arg, const char *client, struct bytes key);
     /* These report waits for locks and for a change of the primary. They may be NULL. */
     locks_observer *contended;
     void (*paused)(void *arg, const struct txid *txid);

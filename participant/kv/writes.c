@@ -30,11 +30,11 @@ static struct kv_write *own_find(const struct kv_own_tree *own, struct bytes key
 static void write_add(struct kv_write *write, const struct kv_writer *w, const struct op *op)
 {
     int64_t before = 0, after = 0;
-    char text[WIDE_TEXT_BYTES], quoted[KV_QUOTED_BYTES];
+    char text[WIDE_TEXT_BYTES], quoted[QUOTED_BYTES];
     if ((write->value != NULL && !number_parse(blob_bytes(write->value), &before)) ||
         __builtin_add_overflow(before, op->number, &after)) {
         fprintf(stderr, "assent: kv_writes: a prepared add to key %s cannot be applied\n",
-                kv_quote(op->key, quoted));
+                quote_bytes(op->key, quoted));
         abort();
     }
     blob_unref(write->value);

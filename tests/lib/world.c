@@ -170,12 +170,10 @@ static enum claim_state fake_claim(void *arg, const struct tx_head *head,
     return got;
 }
 
-static enum claim_state fake_claim_read(void *arg, const struct client_name *client,
-                                        const struct msg_read *m, void *owner, struct claim **out,
-                                        struct refusal *refusal)
+static enum claim_state fake_claim_read(void *arg, const struct msg_read *m, void *owner,
+                                        struct claim **out, struct refusal *refusal)
 {
     char key[32];
-    (void)client;
     (void)refusal;
     ops_key(m->ops, key);
     if (m->level == READ_STRONG)
@@ -530,16 +528,8 @@ static void peers_event(struct world *w, int of, enum event_kind kind)
     }
 }
 
-static bool is_admin(void *arg, const struct client_name *client)
-{
-    (void)arg;
-    (void)client;
-    return true;
-}
-
 static void participant_boot(struct world *w, struct node *n)
 {
-    static const struct participant_files files = {.admin = is_admin};
     struct resource resource = {.arg = n,
                                 .claim = fake_claim,
                                 .claim_read = fake_claim_read,
@@ -558,7 +548,6 @@ static void participant_boot(struct world *w, struct node *n)
                                         .retention_ms = w->retention_ms,
                                         .clock_ahead_ms = 5000,
                                         .txid_skew_ms = w->retention_ms / 4,
-                                        .files = &files,
                                         .seed = n->id};
     hlc_ts ceiling = 0, floor = 0;
     uint64_t newest = 0;

@@ -200,7 +200,7 @@ void order_message(struct coordinator *c, const struct event *e)
         m.described == map_roles_changed_at(c->maps.map)) /* See lib/cluster/older.c. */
         m.described = c->maps.map->described;
     if (m.text == NULL || (e->client_lacks & UNDERSTANDS_TARGETS) == 0 || files == NULL ||
-        files->adapt == NULL || !files->admin(files->arg, e->client)) {
+        files->adapt == NULL) {
         take_order(c, e, &m);
     } else if ((m.text = files->adapt(files->arg, c->maps.map, m.text)) != NULL) {
         take_order(c, e, &m);
@@ -210,6 +210,21 @@ void order_message(struct coordinator *c, const struct event *e)
                      "another change is in progress, which this version of the assent command "
                      "cannot edit: wait until it is complete, or upgrade the command");
     }
+}
+
+void coordinator_deny_order(struct coordinator *c, const struct event *e, const char *why,
+                            struct effects *effects)
+{
+    const struct msg_map_order *order = e->msg->type == MSG_MAP_ORDER ? &e->msg->map_order : NULL;
+    const uint64_t request = order != NULL ? order->request : e->msg->failover.request;
+    c->effects = effects;
+    if (!c->member || (order != NULL && order->described > c->maps.map->number))
+        order_answer(c, e->from, request, ASSENT_STOPPING, NULL);
+    else if (order != NULL && in_force(c->maps.map, order->text))
+        order_answer(c, e->from, request, ASSENT_OK, NULL);
+    else
+        order_answer(c, e->from, request, ASSENT_DENIED, why);
+    c->effects = NULL;
 }
 
 /* Whether a node that is there could not follow this map; `why` says which, and what to do. */
@@ -289,8 +304,7 @@ struct map *order_activate(struct coordinator *c, const struct client_name *by, 
 {
     const struct coordinator_files *files = c->config.files;
     const struct map *now = c->maps.map;
-    struct map *m =
-        files->plan(files->arg, by, now, blob_bytes(text), status, why, DETAIL_BYTES_MAX);
+    struct map *m = files->plan(files->arg, now, blob_bytes(text), status, why, DETAIL_BYTES_MAX);
     if (m == NULL)
         return NULL;
     const bool refused = outdates(c, m, blob_bytes(text), why, DETAIL_BYTES_MAX) ||
@@ -310,7 +324,6 @@ struct map *order_activate(struct coordinator *c, const struct client_name *by, 
 
 struct map *order_plan(struct coordinator *c)
 {
-    const struct coordinator_files *files = c->config.files;
     struct order *o = &c->maps.order;
     const struct map *now = c->maps.map;
     char why[DETAIL_BYTES_MAX] = "";
@@ -323,8 +336,7 @@ struct map *order_plan(struct coordinator *c)
                "'assent map'");
         return NULL;
     }
-    /* The planner refuses any other client. */
-    if (map_text_is_loss(blob_bytes(o->text)) && files->admin(files->arg, &o->by)) {
+    if (map_text_is_loss(blob_bytes(o->text))) {
         struct map *same = map_copy(now);
         same->cause = MAP_AGAIN;
         return same;

@@ -3,6 +3,7 @@
 
 #include "lib/base/text.h"
 #include "lib/daemon/recorder/entries.h"
+#include "lib/daemon/rights.h"
 
 static uint64_t lock_wait_us(const struct recorder *r, const struct entry *x)
 {
@@ -86,31 +87,22 @@ void recorder_sampled(struct recorder *r, const struct txid *txid, const char *s
     set_blocker(r, x, &b);
 }
 
-/* The rest of a cut key is not known, so the client needs the right for every possible rest. */
-static bool may_read_all(const struct cluster *cluster, const char *client, struct bytes prefix)
-{
-    uint8_t end[BLOCKER_KEY_BYTES];
-    size_t len = prefix.len;
-    memcpy(end, prefix.data, len);
-    while (len > 0 && ++end[len - 1] == 0)
-        len--;
-    return cluster_granted_range(cluster, client, prefix, bytes_of(end, len));
-}
-
 bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const char *client)
 {
-    const struct cluster *cluster = recorder_cluster(r);
-    const struct bytes key = bytes_of(b->key, b->key_len);
-    if (cluster_is_admin(cluster, client))
-        return true;
-    if (b->kind == BLOCKER_KEY)
-        return b->cut ? may_read_all(cluster, client, key)
-                      : cluster_granted(cluster, client, key, GRANT_READ);
-    const struct cluster_node *self = cluster_node(cluster, r->self);
-    if (self == NULL)
-        return false;
-    const struct sql_key database = sql_key_of(cluster_database_name(self));
-    return cluster_granted(cluster, client, bytes_of_text(database.text), GRANT_WRITE);
+    const struct requester by = {recorder_cluster(r), r->driver->self, client};
+    struct op keys = {.kind = OP_READ_KEY, .key = bytes_of(b->key, b->key_len)};
+    uint8_t end[BLOCKER_KEY_BYTES];
+    if (b->kind != BLOCKER_KEY)
+        return rights_disclose(&by, DISCLOSE_DATABASE_BLOCKER, NULL);
+    if (b->cut) { /* The client needs the right for every possible rest of the key. */
+        size_t len = b->key_len;
+        memcpy(end, b->key, len);
+        while (len > 0 && ++end[len - 1] == 0)
+            len--;
+        keys.kind = OP_READ_RANGE;
+        keys.end = bytes_of(end, len);
+    }
+    return rights_disclose(&by, DISCLOSE_KEY_BLOCKER, &keys);
 }
 
 void blocker_amend_vote(const struct recorder *r, const struct entry *x, struct msg_vote *vote)

@@ -2,6 +2,7 @@
 #include <sys/param.h>
 
 #include "lib/daemon/recorder/entries.h"
+#include "lib/daemon/rights.h"
 #include "lib/protocol/inquest.h"
 
 #define TOP_ITEMS      100u /* An answer has at most this many transactions, and as many keys. */
@@ -15,8 +16,10 @@ struct answer {
 
 static bool owns(const struct answer *to, const struct entry *x)
 {
+    const struct requester by = {recorder_cluster(to->recorder), to->recorder->driver->self,
+                                 to->client};
     return strcmp(x->activity.client.text, to->client) == 0 ||
-           cluster_is_admin(recorder_cluster(to->recorder), to->client);
+           rights_disclose(&by, DISCLOSE_FOREIGN_CONTEXT, NULL);
 }
 
 static void add_transaction(struct answer *to, const struct entry *x)

@@ -84,14 +84,14 @@ void former_map_comes(struct participant *p, const struct map *next)
     }
 }
 
-hlc_ts former_claim(struct participant *p, const struct client_name *client, struct blob *ops,
-                    hlc_ts first, hlc_ts last, void *owner, struct claim **out)
+hlc_ts former_claim(struct participant *p, struct blob *ops, hlc_ts first, hlc_ts last, void *owner,
+                    struct claim **out)
 {
     const struct former *f;
     LIST_FOREACH (f, &p->formers, link) {
         if (first < f->from || last > f->to)
             continue;
-        *out = p->resource->claim_within(p->resource->arg, client, ops, f->keys, owner);
+        *out = p->resource->claim_within(p->resource->arg, ops, f->keys, owner);
         if (*out != NULL)
             return f->to;
     }

@@ -28,8 +28,8 @@ void former_map_comes(struct participant *p, const struct map *next);
 /* Claims a read that needs the versions from `first` to `last`, if the participant has them from a
  * time when it held the keys. Returns the latest timestamp that it can serve, or 0 without a claim.
  */
-hlc_ts former_claim(struct participant *p, const struct client_name *client, struct blob *ops,
-                    hlc_ts first, hlc_ts last, void *owner, struct claim **out);
+hlc_ts former_claim(struct participant *p, struct blob *ops, hlc_ts first, hlc_ts last, void *owner,
+                    struct claim **out);
 void former_free(struct participant *p);
 
 #endif

@@ -363,9 +363,8 @@ void read_message(struct participant *p, const struct event *e)
     if (!MUTANT(CLIENT_CLOCK_NOT_HEARD))
         hlc_merge(&p->clock, m->ts);
     enum claim_state got = CLAIM_HELD;
-    if (m->level != READ_SNAPSHOT ||
-        former_claim(p, e->client, m->ops, m->at, m->at, r, &r->claim) == 0)
-        got = p->resource->claim_read(p->resource->arg, e->client, m, r, &r->claim, &refusal);
+    if (m->level != READ_SNAPSHOT || former_claim(p, m->ops, m->at, m->at, r, &r->claim) == 0)
+        got = p->resource->claim_read(p->resource->arg, m, r, &r->claim, &refusal);
     if (got == CLAIM_REFUSED) {
         refuse(p, r, refusal.status, refusal.detail);
         return;

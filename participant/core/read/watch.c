@@ -423,11 +423,11 @@ static enum claim_state ask(struct participant *p, const struct event *e, struct
     struct msg_read read = {
         .ts = e->msg->watch.ts, .level = READ_EVENTUAL, .ops = e->msg->watch.ops};
     if (w->feed && w->since != 0)
-        w->last = former_claim(p, e->client, read.ops, w->since, w->since + 1, w, &w->claim);
+        w->last = former_claim(p, read.ops, w->since, w->since + 1, w, &w->claim);
     if (w->last != 0)
         return CLAIM_HELD;
     enum claim_state state =
-        p->resource->claim_read(p->resource->arg, e->client, &read, w, &w->claim, refusal);
+        p->resource->claim_read(p->resource->arg, &read, w, &w->claim, refusal);
     if (state == CLAIM_REFUSED || p->config.lease_ms == 0 ||
         p->resource->followed(p->resource->arg, w->claim) == NULL)
         return state;

@@ -249,19 +249,14 @@ static void release(struct liaison *l, struct hold *hold, hlc_ts ts, struct aske
     end_hold(l, hold);
 }
 
-void hold_asked(struct liaison *l, struct bytes value, const char *client, struct asker asker)
+void hold_asked(struct liaison *l, struct bytes value, struct asker asker)
 {
     struct point_request request;
-    const bool good = point_request_read(value, &request), admin = request.step >= POINT_MARK;
+    const bool good = point_request_read(value, &request);
     struct hold *hold = find(l->holds.active, l->holds.n, request.token);
     const struct hold *released = find(l->holds.released, HOLDS_MAX, request.token);
     if (!good)
         liaison_answer(l, asker, ASSENT_MALFORMED, "the request for a point is malformed");
-    else if (!l->host.granted(l->host.arg, client, true) &&
-             (admin || !l->host.granted(l->host.arg, client, false)))
-        liaison_answer(l, asker, ASSENT_DENIED,
-                       admin ? "restore points require an admin client"
-                             : "a point requires the right to write this database");
     else if (request.step <= POINT_HOLD)
         admit(l, &request, asker);
     else if (request.step == POINT_RELEASE && released != NULL && released->ts == request.ts)
@@ -269,7 +264,7 @@ void hold_asked(struct liaison *l, struct bytes value, const char *client, struc
     else if (hold == NULL && request.step < POINT_INSPECT)
         liaison_answer(l, asker, ASSENT_NO_POINT,
                        "the hold reached its time limit or was interrupted");
-    else if (admin)
+    else if (request.step >= POINT_MARK)
         fence_asked(l, &request, asker);
     else if (request.step == POINT_POLL)
         report(l, request.token, asker);

@@ -119,22 +119,17 @@ static bool is_own_read(const struct liaison *l, const struct op *op)
            (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
 }
 
-static void answer_read(struct liaison *l, const struct op *op, const char *client,
-                        struct asker asker)
+static void answer_read(struct liaison *l, const struct op *op, struct asker asker)
 {
     struct txid txid = {0};
     if (op->kind == OP_POINT) {
-        hold_asked(l, op->value, client, asker);
+        hold_asked(l, op->value, asker);
         return;
     }
     asker.id = sql_id_of(op->key);
-    const bool changes = op->kind == OP_MENDED || op->kind == OP_ABANDON;
     if (op->kind != OP_UNCONFIRMED)
         memcpy(txid.b, op->value.data, TXID_BYTES);
-    if (!l->host.granted(l->host.arg, client, changes) &&
-        !(op->kind == OP_UNCONFIRMED && l->host.granted(l->host.arg, client, true)))
-        liaison_answer(l, asker, ASSENT_DENIED, changes ? "this requires an admin client" : NULL);
-    else if (op->kind == OP_MENDED)
+    if (op->kind == OP_MENDED)
         diverged_mended(l, &txid, asker);
     else if (op->kind == OP_ABANDON)
         service_abandon(l, &txid, asker);
@@ -160,7 +155,7 @@ static bool on_read(struct liaison *l, const struct event *e)
     else if (own && !is_owner(l) && ops.op->kind != OP_MENDED)
         liaison_answer(l, asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
     else if (own)
-        answer_read(l, ops.op, e->client->text, asker);
+        answer_read(l, ops.op, asker);
     ops_free(&ops);
     return own;
 }

@@ -20,8 +20,6 @@ struct liaison_host {
     struct job *(*done)(void *arg); /* NULL: none is */
     /* It takes too long: it shall come back soon, failed unless it was done anyway. */
     void (*cut)(void *arg, struct job *job);
-    /* Whether the client may use the database; `admin`: may do everything. */
-    bool (*granted)(void *arg, const char *client, bool admin);
     /* NULL: the cluster has no such node. */
     const char *(*node_name)(void *arg, node_id node);
     /* For the operator's log; `event` is a constant, "database.what". */

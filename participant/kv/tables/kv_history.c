@@ -146,10 +146,10 @@ static void piece_raise(struct piece *piece, const struct kv_write *write)
 {
     struct kv_cell *cell = &piece->old.cell;
     int64_t number = 0;
-    char text[WIDE_TEXT_BYTES], quoted[KV_QUOTED_BYTES];
+    char text[WIDE_TEXT_BYTES], quoted[QUOTED_BYTES];
     if ((cell->live && !number_parse(cell->value, &number)) || !number_fits(number + write->net)) {
         fprintf(stderr, "assent: kv_history: an add does not fit an old version of key %s\n",
-                kv_quote(cell->key, quoted));
+                quote_bytes(cell->key, quoted));
         abort();
     }
     piece_set_value(piece, bytes_of_text(number_text(number + write->net, text)));

@@ -143,14 +143,11 @@ static struct participant *core_of(void *arg)
     return ((struct run *)arg)->core;
 }
 
-static bool granted(void *arg, const char *client, bool admin)
+static bool allows(void *arg, const char *client, const struct op *op, char *why)
 {
-    return client != NULL && (!admin || ((struct world *)arg)->service);
-}
-
-static bool granted_key(void *arg, const char *client, struct bytes key, bool write)
-{
-    return granted(arg, client, false) && key.len > 0 && write;
+    (void)arg, (void)client;
+    *why = '\0';
+    return op_is_for_database(op->kind) || op_is_write(op->kind);
 }
 
 static bool is_payload(struct bytes payload)
@@ -189,7 +186,7 @@ static void start(struct run *r)
                                               .txid_skew_ms = 30000,
                                               .changes_max = 16};
     r->resource = kv_resource_new(
-        &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .granted = granted_key});
+        &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(r->resource);
     r->core = participant_new(&config, &resource);
     r->liaison =
@@ -197,7 +194,7 @@ static void start(struct run *r)
                                              .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
                                              .floor = r->floor},
                     &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
-                                           granted, node_name, warn, is_payload, core_of, NULL});
+                                           node_name, warn, is_payload, core_of, NULL});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)

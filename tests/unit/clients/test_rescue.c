@@ -180,6 +180,37 @@ static void an_answer_waits_for_the_disk_and_few_may_wait(void **state)
     inquests_free(&all);
 }
 
+static void list_a_page_and_one(void *arg, const struct doubt_ask *question, struct writer *txids)
+{
+    (void)arg, (void)question;
+    for (uint32_t ms = DOUBTS_MAX + 1; ms > 0; ms--) {
+        const struct txid id = txid_make(ms, 0, 0);
+        writer_raw(txids, id.b, TXID_BYTES);
+    }
+}
+
+static void a_list_continues_after_the_named_transaction(void **state)
+{
+    struct txid last = {0};
+    (void)state;
+    for (int page = 0; page < 2; page++) {
+        struct event ev = {.msg = msg_new(MSG_DOUBT_ASK, NULL)};
+        struct doubt_head head;
+        ev.msg->doubt_ask.body = doubt_ask_encode(
+            &(struct doubt_ask){DOUBT_OPEN, DOUBTS_MAX, 0, bytes_of(last.b, TXID_BYTES)});
+        inquest_ask(&(struct inquests){0}, &ev, &(struct witness){.list = list_a_page_and_one},
+                    &effects);
+        msg_unref(ev.msg);
+        struct reader r = reader_of(blob_bytes(answer().body));
+        doubt_head_read(&r, &head);
+        assert_int_equal(head.more, page == 0);
+        assert_int_equal(r.rest.len / TXID_BYTES, page == 0 ? DOUBTS_MAX : 1);
+        while (r.rest.len > 0)
+            reader_raw(&r, last.b, TXID_BYTES);
+    }
+    assert_int_equal(txid_ms(&last), DOUBTS_MAX + 1);
+}
+
 /* ---- rescues ---- */
 
 static char why[DETAIL_BYTES_MAX];
@@ -227,13 +258,12 @@ static void a_rescue_replaces_a_majority_and_does_no_more(void **state)
 }
 
 /* ASSENT_NOT_SENT: the node takes it. */
-static assent_status offer(const struct map *m, const struct map *now, bool admin, bool leases,
-                           bool majority)
+static assent_status offer(const struct map *m, const struct map *now, bool leases, bool majority)
 {
     struct event ev = {.msg = msg_new(MSG_RESCUE, NULL)};
     effects_free(&effects);
     ev.msg->doubt_ask.body = m == NULL ? NULL : map_encode(m, true);
-    struct map *taken = inquest_rescue(&ev, now, admin, leases, majority, &effects);
+    struct map *taken = inquest_rescue(&ev, now, leases, majority, &effects);
     assert_int_equal(taken != NULL, answer().status == ASSENT_NOT_SENT);
     map_free(taken);
     msg_unref(ev.msg);
@@ -245,13 +275,12 @@ static void a_node_takes_one_rescue_and_none_beside_a_majority(void **state)
     struct map *first = map_new(0), *m = rescue(1, 2, "p1, p2", 1000),
                *other = rescue(1, 2, "p1, p2", 1001);
     (void)state;
-    assert_int_equal(offer(m, first, true, true, false), ASSENT_NOT_SENT);
-    assert_int_equal(offer(m, first, true, true, true), ASSENT_INVALID);
-    assert_int_equal(offer(m, first, false, true, false), ASSENT_DENIED);
-    assert_int_equal(offer(m, first, true, false, false), ASSENT_CONFIG);
-    assert_int_equal(offer(NULL, first, true, true, false), ASSENT_MALFORMED);
-    assert_int_equal(offer(m, m, true, true, true), ASSENT_OK);
-    assert_int_equal(offer(other, m, true, true, false), ASSENT_MAP_CHANGED);
+    assert_int_equal(offer(m, first, true, false), ASSENT_NOT_SENT);
+    assert_int_equal(offer(m, first, true, true), ASSENT_INVALID);
+    assert_int_equal(offer(m, first, false, false), ASSENT_CONFIG);
+    assert_int_equal(offer(NULL, first, true, false), ASSENT_MALFORMED);
+    assert_int_equal(offer(m, m, true, true), ASSENT_OK);
+    assert_int_equal(offer(other, m, true, false), ASSENT_MAP_CHANGED);
     map_free(first);
     map_free(m);
     map_free(other);
@@ -268,6 +297,7 @@ int main(void)
         TEST(a_forced_commit_that_a_participant_never_prepared_is_mixed),
         TEST(what_is_older_than_the_retention_and_a_coordinator_is_stranded),
         TEST(a_majority_that_anybody_hears_decides_but_not_over_a_rescue),
+        TEST(a_list_continues_after_the_named_transaction),
         TEST(an_answer_waits_for_the_disk_and_few_may_wait),
         TEST(a_rescue_closes_all_and_leaves_replicas_as_they_are),
         TEST(a_rescue_replaces_a_majority_and_does_no_more),

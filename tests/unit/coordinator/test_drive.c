@@ -42,13 +42,12 @@ static bool names(struct bytes text, node_id node)
     return memchr(text.data, 'a' + node - P1, text.len) != NULL;
 }
 
-static struct map *fake_plan(void *arg, const struct client_name *by, const struct map *now,
-                             struct bytes text, assent_status *status, char *why, size_t why_size)
+static struct map *fake_plan(void *arg, const struct map *now, struct bytes text,
+                             assent_status *status, char *why, size_t why_size)
 {
     struct map *m = map_new(1);
     struct map_placement *to = &m->placement[0];
     (void)arg;
-    (void)by;
     if (text.data[0] == '?') {
         map_free(m);
         *status = ASSENT_CONFIG;
@@ -98,17 +97,8 @@ static struct blob *fake_history(void *arg, const struct map *now, const struct 
     return map_history_add(now->history, &change);
 }
 
-static bool fake_admin(void *arg, const struct client_name *client)
-{
-    (void)arg;
-    return strcmp(client->text, "stranger") != 0;
-}
-
-static const struct coordinator_files files = {.plan = fake_plan,
-                                               .describe = fake_describe,
-                                               .name = fake_name,
-                                               .history = fake_history,
-                                               .admin = fake_admin};
+static const struct coordinator_files files = {
+    .plan = fake_plan, .describe = fake_describe, .name = fake_name, .history = fake_history};
 
 /* ---- the coordinator ---- */
 
@@ -468,6 +458,37 @@ static void order(const char *text, uint32_t described)
     msg_unref(m);
 }
 
+static assent_status deny(const char *text, uint32_t described)
+{
+    struct msg *m = msg_new(MSG_MAP_ORDER, NULL);
+    struct effects effects;
+    struct effect *effect;
+    m->map_order =
+        (struct msg_map_order){++r.told.request, described, 10000, blob_new(bytes_of_text(text))};
+    effects_init(&effects);
+    coordinator_deny_order(r.c, &(struct event){.from.conn = 77, .msg = m}, "no admin", &effects);
+    TAILQ_FOREACH (effect, &effects, link) {
+        assert_int_equal(effect->kind, EFFECT_SEND);
+        tell_client(effect->msg);
+    }
+    effects_free(&effects);
+    msg_unref(m);
+    return r.told.status;
+}
+
+static void an_order_is_not_denied_by_an_outdated_file_or_when_it_is_repeated(void **state)
+{
+    (void)state;
+    start(REPLICA_FULL);
+    pass(4000000);
+    assert_int_equal(deny("ab", 0), ASSENT_DENIED);
+    assert_string_equal(r.detail, "no admin");
+    assert_int_equal(deny("ab", 9), ASSENT_STOPPING);
+    order("ab", 0);
+    pass(4000000);
+    assert_int_equal(deny("ab", 0), ASSENT_OK);
+}
+
 /* "2 lost by c, 3 ordered by admin", as the coordinator tells a client. */
 static const char *told_history(void)
 {
@@ -700,6 +721,8 @@ int main(void)
         cmocka_unit_test_teardown(the_last_full_one_is_never_dropped, end),
         cmocka_unit_test_teardown(who_never_asked_for_a_lease_is_not_dropped, end),
         cmocka_unit_test_teardown(who_joins_in_vain_copies_again_though_it_is_there, end),
+        cmocka_unit_test_teardown(an_order_is_not_denied_by_an_outdated_file_or_when_it_is_repeated,
+                                  end),
         cmocka_unit_test_teardown(every_map_has_the_changes_before_it, end),
         cmocka_unit_test_teardown(a_new_replica_is_filled_before_the_old_one_goes, end),
         cmocka_unit_test_teardown(an_order_names_the_nodes_that_must_be_upgraded_first, end),

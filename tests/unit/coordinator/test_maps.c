@@ -798,10 +798,10 @@ static void what_one_has_forgotten_is_closed_or_stays_open(void **state)
     map_ask_free(&a);
 }
 
-static struct map *plan_others(void *arg, const struct client_name *by, const struct map *now,
-                               struct bytes text, assent_status *status, char *why, size_t why_size)
+static struct map *plan_others(void *arg, const struct map *now, struct bytes text,
+                               assent_status *status, char *why, size_t why_size)
 {
-    (void)arg, (void)by, (void)text, (void)status, (void)why, (void)why_size;
+    (void)arg, (void)text, (void)status, (void)why, (void)why_size;
     struct map *m = map_copy(now);
     m->set = (struct map_set){.at = now->number + 1, .quorum = 2};
     return m;
@@ -1301,12 +1301,6 @@ static void a_participant_of_a_missed_map_is_not_taken_for_removed(void **state)
 
 /* ---- the answer to a failover ---- */
 
-static bool is_admin(void *arg, const struct client_name *name)
-{
-    (void)arg, (void)name;
-    return true;
-}
-
 static void follower_speaks(void)
 {
     struct writer copies = {0};
@@ -1322,8 +1316,7 @@ static void follower_speaks(void)
 /* Under map 2, P1 follows P2. The coordinator has heard only P1 since it started. */
 static void start_with_follower(void)
 {
-    static const struct coordinator_files files = {
-        .name = no_name, .history = no_history, .admin = is_admin};
+    static const struct coordinator_files files = {.name = no_name, .history = no_history};
     struct map *map = map_of(2);
     map->placement[0].replica[0].state = REPLICA_FOLLOWING;
     map->placement[0].replica[0].follows = true;

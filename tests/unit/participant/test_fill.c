@@ -57,18 +57,16 @@ static enum claim_state claim(void *arg, const struct tx_head *head, const struc
     return CLAIM_WAITING;
 }
 
-static enum claim_state claim_read(void *arg, const struct client_name *client,
-                                   const struct msg_read *m, void *owner, struct claim **out,
-                                   struct refusal *refusal)
+static enum claim_state claim_read(void *arg, const struct msg_read *m, void *owner,
+                                   struct claim **out, struct refusal *refusal)
 {
-    (void)client, (void)m;
+    (void)m;
     return claim(arg, NULL, NULL, owner, out, refusal);
 }
 
-static struct claim *claim_within(void *arg, const struct client_name *client, struct blob *ops,
-                                  struct blob *keys, void *owner)
+static struct claim *claim_within(void *arg, struct blob *ops, struct blob *keys, void *owner)
 {
-    (void)arg, (void)client, (void)ops, (void)keys, (void)owner;
+    (void)arg, (void)ops, (void)keys, (void)owner;
     r.former_claims++;
     return xcalloc(1, sizeof(struct claim));
 }

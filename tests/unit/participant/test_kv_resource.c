@@ -11,6 +11,7 @@
 
 #include "participant/kv/replication/merge.h"
 #include "participant/kv/resource.h"
+#include "lib/daemon/rights.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/base/text.h"
 
@@ -20,24 +21,16 @@
 
 /* ---- a policy: client "all" may everything, "reader" reads, "writer" writes ---- */
 
-static bool may(const char *client, bool write)
+static bool allows(void *arg, const char *client, const struct op *op, char *why)
 {
-    return strcmp(client, "all") == 0 || strcmp(client, write ? "writer" : "reader") == 0;
-}
-
-static bool fake_granted(void *arg, const char *client, struct bytes key, bool write)
-{
+    static struct grant read = {.rights = GRANT_READ}, write = {.rights = GRANT_WRITE};
+    static struct cluster_client clients[] = {{.name = "all", .admin = true},
+                                              {.name = "reader", .grants = 1, .grant = &read},
+                                              {.name = "writer", .grants = 1, .grant = &write}};
+    static const struct cluster cluster = {.clients = 3, .client = clients};
+    static const struct cluster_node node;
     (void)arg;
-    (void)key;
-    return may(client, write);
-}
-
-static bool fake_granted_range(void *arg, const char *client, struct bytes key, struct bytes end)
-{
-    (void)arg;
-    (void)key;
-    (void)end;
-    return may(client, false);
+    return rights_allow_operation(&(struct requester){&cluster, &node, client}, op, why);
 }
 
 /* "nowhere..." is not placed, "other..." at the other node, "both..." at both, "both late..." since
@@ -89,8 +82,7 @@ static void rig_open(struct rig *r)
 {
     struct kv_policy policy = {.self = SELF,
                                .placement_hash = PLACEMENT_HASH,
-                               .granted = fake_granted,
-                               .granted_range = fake_granted_range,
+                               .allows = allows,
                                .merges = fake_merges,
                                .lacks_map = fake_lacks_map,
                                .replicas = fake_replicas,
@@ -132,12 +124,9 @@ static enum claim_state claim(struct rig *r, uint64_t priority_ms, const struct 
 static enum claim_state claim_read(struct rig *r, uint64_t clock_ms, const struct op *op,
                                    uint32_t n, void *owner, struct claim **out)
 {
-    struct client_name client;
     struct msg_read m = {.ts = hlc_from_ms(clock_ms), .ops = ops_encode(op, n)};
-    memcpy(&client, &r->prepare.client, sizeof client);
     r->refusal = (struct refusal){ASSENT_OK, NULL};
-    enum claim_state state =
-        r->resource.claim_read(r->resource.arg, &client, &m, owner, out, &r->refusal);
+    enum claim_state state = r->resource.claim_read(r->resource.arg, &m, owner, out, &r->refusal);
     blob_unref(m.ops);
     return state;
 }
@@ -446,18 +435,15 @@ static void a_read_may_only_read(void **state)
     rig_close(&r);
 }
 
-static void a_read_is_asked_for_its_grant_and_placement_too(void **state)
+static void a_read_is_asked_for_its_placement_too(void **state)
 {
     (void)state;
     struct rig r;
     struct claim *c;
     rig_open(&r);
-    struct op other = key_op(OP_READ_KEY, "other1"), own = key_op(OP_READ_KEY, "k");
+    struct op other = key_op(OP_READ_KEY, "other1");
     assert_int_equal(claim_read(&r, 1000, &other, 1, &r, &c), CLAIM_REFUSED);
     assert_refusal(&r, ASSENT_WRONG_PLACEMENT, WORDS("'other1'"));
-    strcpy(r.prepare.client.text, "writer");
-    assert_int_equal(claim_read(&r, 1000, &own, 1, &r, &c), CLAIM_REFUSED);
-    assert_refusal(&r, ASSENT_DENIED, WORDS("'k'", "writer"));
     rig_close(&r);
 }
 
@@ -568,7 +554,7 @@ int main(void)
         cmocka_unit_test(the_claim_outlives_the_message_that_it_came_with),
         cmocka_unit_test(a_transaction_too_large_for_the_other_masters_is_refused),
         cmocka_unit_test(a_read_may_only_read),
-        cmocka_unit_test(a_read_is_asked_for_its_grant_and_placement_too),
+        cmocka_unit_test(a_read_is_asked_for_its_placement_too),
         cmocka_unit_test(a_read_waits_for_a_writer_and_keeps_later_ones_out),
         cmocka_unit_test(a_read_is_not_older_than_its_arrival),
         cmocka_unit_test(a_restored_transaction_holds_its_locks_unasked),

@@ -69,12 +69,10 @@ static enum claim_state claim(void *arg, const struct tx_head *head, const struc
     return take(owner, out, refusal);
 }
 
-static enum claim_state claim_read(void *arg, const struct client_name *client,
-                                   const struct msg_read *m, void *owner, struct claim **out,
-                                   struct refusal *refusal)
+static enum claim_state claim_read(void *arg, const struct msg_read *m, void *owner,
+                                   struct claim **out, struct refusal *refusal)
 {
     (void)arg;
-    (void)client;
     (void)m;
     return take(owner, out, refusal);
 }

@@ -65,12 +65,10 @@ static enum claim_state claim(void *arg, const struct tx_head *head, const struc
     return CLAIM_HELD;
 }
 
-static enum claim_state claim_read(void *arg, const struct client_name *client,
-                                   const struct msg_read *m, void *owner, struct claim **out,
-                                   struct refusal *refusal)
+static enum claim_state claim_read(void *arg, const struct msg_read *m, void *owner,
+                                   struct claim **out, struct refusal *refusal)
 {
     (void)arg;
-    (void)client;
     *refusal = (struct refusal){ASSENT_DENIED, NULL};
     *out = r.denies ? NULL : claim_new(m->ops, owner, false);
     return r.denies ? CLAIM_REFUSED : CLAIM_HELD;
