@@ -171,15 +171,38 @@ static int write_late(struct kv_tables *t, struct line *line, const struct kv_wr
     return SQLITE_OK;
 }
 
-/* What came after `write->back` is kept apart, and the write begins the key anew: nobody reads
- * there at an earlier time. */
+/* Moves *upto to the version that the write brings, if this replica has the same one. The two
+ * histories agree up to that version, which can be later than the cut of an accepted loss. */
+static int find_common_version(struct kv_tables *t, const struct line *line,
+                               const struct kv_write *write, hlc_ts *upto)
+{
+    const struct kv_cell theirs = kv_write_cell(write);
+    for (size_t i = 0; i < line->n && theirs.version.ts > *upto; i++) {
+        struct kv_cell ours = line->piece[i].old.cell;
+        if (ours.version.ts != theirs.version.ts ||
+            ours.version.applies != theirs.version.applies ||
+            !txid_equal(&ours.version.txid, &theirs.version.txid) || ours.live != theirs.live)
+            continue;
+        const int rc = kv_tables_load(t, &ours);
+        if (rc == SQLITE_OK && bytes_equal(ours.value, blob_bytes(write->value)))
+            *upto = ours.version.ts;
+        return rc;
+    }
+    return SQLITE_OK;
+}
+
+/* The versions after `write->back` that did not survive are kept as divergent writes. The write
+ * restarts the key's history, because no client reads it here at an earlier time. */
 static int take_back(struct kv_tables *t, struct line *line, const struct kv_write *write,
                      struct kv_left *left)
 {
     int rc = line->n == 0 ? SQLITE_OK : line_reach(t, line, write->back);
+    hlc_ts survived = write->back;
+    if (rc == SQLITE_OK)
+        rc = find_common_version(t, line, write, &survived);
     for (size_t i = 0; i < line->n && rc == SQLITE_OK; i++) {
         struct kv_cell *cell = &line->piece[i].old.cell;
-        if (cell->version.ts > write->back && (rc = kv_tables_load(t, cell)) == SQLITE_OK)
+        if (cell->version.ts > survived && (rc = kv_tables_load(t, cell)) == SQLITE_OK)
             rc = kv_left_put(left, cell);
     }
     for (size_t i = 0; i < line->n; i++)

@@ -66,6 +66,7 @@ ok 'the history records the loss' says "some commits since.*'dc3/'" map --histor
 ok 'the replicas agree' eventually "$ASSENT" verify
 
 # The follower has more than the participant whose loss is accepted.
+write put f/kept 1
 snapshot dc1-p
 write put f/k 3
 eventually reads 3 f/k --at dc3-p --level eventual
@@ -76,6 +77,8 @@ ok 'status suggests a failover' eventually says "refuses.*'f/'.*assent failover"
 is 'it does not call the node silent' "$(grep -cE 'silent|is cut' "$WORK/said")" 0
 accept_loss dc1-p
 ok 'the follower returns to the accepted state' eventually reads 2 f/k --at dc3-p --level eventual
+ok 'it lists the lost write' eventually says 'f/k = 3' failover leftovers
+is '... and no write that survived' "$(grep -cE 'f/k = [12]|f/kept' "$WORK/said")" 0
 
 # The snapshot is older than the replica, and a dropped replica has more.
 write put dc1/old 1

@@ -547,6 +547,33 @@ static void who_takes_over_finds_what_changed_by_itself(void **state)
     expect_holds("k2", NULL);
 }
 
+/* After an accepted loss, the map's cut is only a lower bound of the donor's state. */
+static void writes_that_the_donor_has_are_not_divergent(void **state)
+{
+    (void)state;
+    put_both(TS(3), "k1", "a");
+    put_both(TS(3), "k2", "a");
+    put_both(TS(4), "k2", "b");
+    rig_put(&asker, TS(5), "k2", "lost");
+    rig_put(&asker, TS(5), "k3", "lost");
+    rig_put(&donor, TS(6), "k3", "never copied");
+    struct blob *ops = reads("k", "l"), *rows = piece_of(ops, 0, TS(20));
+    const struct filled_record record = {.map = 2,
+                                         .kept = TS(2),
+                                         .apart = TS(9),
+                                         .to = TS(20),
+                                         .ops = blob_bytes(ops),
+                                         .rows = blob_bytes(rows)};
+    const struct txid id = record_id(0);
+    for (int i = 0; i < 2; i++) /* A piece may arrive twice. */
+        rig_append(&asker, RECORD_FILLED, &id, TS(20), filled_record_encode(&record));
+    expect_equal_throughout("k", "l", 3);
+    assert_int_equal(left("k2", "lost", TS(5)) + left("k3", "lost", TS(5)), 2);
+    assert_int_equal(left(NULL, NULL, 0), 2);
+    blob_unref(ops);
+    blob_unref(rows);
+}
+
 static void a_copy_of_all_keys_takes_back_what_the_donor_never_had(void **state)
 {
     (void)state;
@@ -848,6 +875,7 @@ int main(void)
         TEST(who_takes_over_goes_back_and_keeps_the_rest_apart),
         TEST(long_values_are_kept_apart_as_others_are),
         TEST(who_takes_over_finds_what_changed_by_itself),
+        TEST(writes_that_the_donor_has_are_not_divergent),
         TEST(a_copy_of_all_keys_takes_back_what_the_donor_never_had),
         TEST(who_was_lost_has_what_the_others_have_and_the_rest_apart),
         TEST(what_an_older_program_has_committed_is_in_no_list),
