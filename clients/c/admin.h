@@ -322,7 +322,7 @@ struct doubts_query {
     enum doubt_topic topic; /* not DOUBT_MAP */
     uint32_t limit;         /* the oldest so many; 0: DOUBTS_MAX, which is the most */
     uint32_t age_ms_min;    /* DOUBT_IN_DOUBT: every commit is, for a moment */
-    struct txid txid;       /* DOUBT_NAMED */
+    struct txid txid;       /* DOUBT_NAMED asks about it. A list begins after it. */
     uint32_t timeout_ms;    /* for each of the two questions; not 0 */
 };
 

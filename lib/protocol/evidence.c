@@ -138,7 +138,7 @@ enum outcome_kind evidence_advice(const struct evidence *e)
 
 void evidence_hand_on(const struct evidence *open, uint32_t n, struct map *rescue)
 {
-    rescue->list = xrealloc(rescue->list, ((size_t)n + 1) * sizeof *rescue->list);
+    rescue->list = xrealloc(rescue->list, ((size_t)rescue->listed + n + 1) * sizeof *rescue->list);
     for (uint32_t i = 0; i < n; i++) {
         const struct evidence *e = &open[i];
         struct outcome outcome = e->outcome;

@@ -69,8 +69,8 @@ node_id evidence_against(const struct evidence *e, enum outcome_kind outcome);
 /* The outcome to force: the only one that is allowed, or that which the votes give. OUTCOME_NONE:
  * the nodes cannot tell. */
 enum outcome_kind evidence_advice(const struct evidence *e);
-/* Fills the empty list of a rescue's map with those of n transactions whose outcome is known. They
- * must be in the order of their ids. */
+/* Appends to the list of a rescue's map those of n transactions whose outcome is known. They
+ * must be in the order of their ids, and follow those that are listed. */
 void evidence_hand_on(const struct evidence *open, uint32_t n, struct map *rescue);
 /* Constant text: why it is in doubt, and what would decide it. */
 const char *evidence_remedy(const struct evidence *e);

@@ -76,8 +76,7 @@ static void begin(struct doubts_call *c)
 {
     c->txids.len = 0;
     c->unlisted = (struct node_set){0};
-    if (c->query.topic == DOUBT_NAMED)
-        writer_raw(&c->txids, c->query.txid.b, TXID_BYTES);
+    writer_raw(&c->txids, c->query.txid.b, TXID_BYTES);
     ask(c, c->query.topic, c->query.topic == DOUBT_NAMED ? on_accounts : on_txids);
 }
 
@@ -120,6 +119,7 @@ static void on_txids(struct call *round)
     struct nodes *nodes = &c->round.nodes;
     if (!round_counts(c))
         return;
+    c->txids.len = 0;
     for (size_t i = 0; i < nodes->n; i++) {
         struct reader r = reader_of(blob_bytes(nodes->answer[i].body));
         struct doubt_head head;
@@ -130,11 +130,12 @@ static void on_txids(struct call *round)
             writer_raw(&c->txids, r.rest.data, r.rest.len);
         c->doubts.more |= head.more;
     }
-    c->doubts.more |= doubt_txids_cut(&c->txids, c->query.limit);
     if (c->txids.len == 0) { /* then these are the answers about each */
         on_accounts(round);
         return;
     }
+    doubt_txids_skip(&c->txids, &c->query.txid); /* A released node always lists its oldest. */
+    c->doubts.more |= doubt_txids_cut(&c->txids, c->query.limit);
     nodes_free_answers(nodes);
     ask(c, DOUBT_NAMED, on_accounts);
 }

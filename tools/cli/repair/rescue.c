@@ -198,10 +198,48 @@ static int all_still_answer(const struct rescue_call *own, const struct doubts *
     return 0;
 }
 
+/* Nodes refuse a map beyond either limit. An encoded entry is no larger than its struct. */
+static bool has_room_for_page(const struct map *m)
+{
+    struct blob *encoded = map_encode(m, true);
+    const size_t bytes = encoded->len + DOUBTS_MAX * sizeof *m->list;
+    blob_unref(encoded);
+    return bytes <= MAP_BYTES_MAX && m->listed + DOUBTS_MAX <= ACCEPTED_MAX;
+}
+
+/* Adds the outcomes of the unfinished transactions to the map, one page at a time. */
+static int list_outcomes(const struct command_call *call, assent *db)
+{
+    const struct rescue_call *own = call->own;
+    struct doubts_query query = {.topic = DOUBT_OPEN};
+    bool more = true, advances = true;
+    int rc = 0;
+    while (rc == 0 && more && advances && has_room_for_page(own->map)) {
+        struct doubts d;
+        rc = doubt_ask(call, db, query, &d);
+        if (rc == 0)
+            rc = all_still_answer(own, &d);
+        more = d.more;
+        advances = d.n > 0;
+        if (rc == 0 && advances) {
+            evidence_hand_on(d.txn, d.n, own->map);
+            query.txid = d.txn[d.n - 1].head.txid;
+        }
+        admin_doubts_free(&d);
+    }
+    if (rc == 0 && more)
+        fprintf(stderr,
+                "warning: the new coordinators get the outcomes of only %u unfinished "
+                "transactions, because %s. If a participant returns with another one in doubt, "
+                "resolve it with 'assent indoubt' and 'assent force'\n",
+                own->map->listed,
+                advances ? "the cluster map is full" : "a node runs a version that lists no more");
+    return rc;
+}
+
 /* On a handle of its own: a coordinator that is left tells it the file that is still in force. */
 static int gather_outcomes(const struct command_call *call)
 {
-    const struct rescue_call *own = call->own;
     struct doubts d;
     char txid[TXID_TEXT_BYTES];
     assent *db;
@@ -216,19 +254,7 @@ static int gather_outcomes(const struct command_call *call)
                           txid_text(&d.txn->head.txid, txid), d.more ? " and others are" : " is");
     admin_doubts_free(&d);
     if (rc == 0)
-        rc = doubt_ask(call, db, (struct doubts_query){.topic = DOUBT_OPEN}, &d);
-    if (rc == 0)
-        rc = all_still_answer(own, &d);
-    if (rc == 0)
-        evidence_hand_on(d.txn, d.n, own->map);
-    if (rc == 0 && d.more)
-        fprintf(
-            stderr,
-            "warning: more than %u transactions are unfinished, and the new coordinators get "
-            "the outcomes of only the oldest %u. If a participant returns with one of the others "
-            "in doubt, resolve it with 'assent indoubt' and 'assent force'\n",
-            d.n, d.n);
-    admin_doubts_free(&d);
+        rc = list_outcomes(call, db);
     assent_close(db);
     return rc;
 }
