@@ -48,7 +48,7 @@ struct coordinator_files {
 };
 
 /* Answers a MAP_ORDER or FAILOVER for which the client lacks the right, and changes no state. The
- * answer is DENIED with `why`, except in two cases. A coordinator whose cluster file may be outdated
+ * answer is DENIED with `why`, except in two cases. A coordinator whose file may be outdated
  * sends the client to another one. An order of the active file succeeds, because it may repeat the
  * order with which the client gave up its right. */
 void coordinator_deny_order(struct coordinator *c, const struct event *e, const char *why,

@@ -64,7 +64,7 @@ uint64_t driver_deadline(const struct driver *d);
 /* Appends the node's lines "name value". */
 void driver_status(const struct driver *d, uint64_t now_us, struct writer *text);
 /* Fills in the event's times and log_wait_us. Returns false if the event is a request for which the
- * client lacks the right (rights.h). The driver has then sent the denial, and no handler has run. */
+ * client lacks the right (rights.h). The driver has then sent the denial, and no handler ran. */
 bool driver_step(struct driver *d, struct event *e);
 /* Whom this node dials, by the cluster file in force; the others dial it. */
 struct node_set driver_dials(const struct driver *d, node_id self);

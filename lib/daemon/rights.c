@@ -4,9 +4,9 @@
 
 #include "lib/protocol/activity/activity.h"
 #include "lib/protocol/doubt.h"
-#include "lib/protocol/quote.h"
 #include "lib/protocol/sql/point.h"
 #include "lib/wire/ops_codec.h"
+#include "lib/wire/quote.h"
 
 /* A client needs all the rights of a rule. */
 enum right {

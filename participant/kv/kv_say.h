@@ -3,7 +3,7 @@
 #define PARTICIPANT_KV_KV_SAY_H
 
 #include "lib/base/limits.h"
-#include "lib/protocol/quote.h"
+#include "lib/wire/quote.h"
 #include "participant/kv/overlay.h"
 
 struct kv_say {

@@ -1,4 +1,4 @@
-/* Sends every request, as each kind of client, through the driver of each kind of node. The requests
+/* Sends every request as each kind of client through the driver of each kind of node. The requests
  * come from the catalogs and the decoders, so a new one fails until it has an expectation below. */
 #include <setjmp.h>
 #include <stdarg.h>

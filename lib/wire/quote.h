@@ -1,6 +1,6 @@
 /* Quotes keys and values for the messages of refusals, in printable ASCII. */
-#ifndef LIB_PROTOCOL_QUOTE_H
-#define LIB_PROTOCOL_QUOTE_H
+#ifndef LIB_WIRE_QUOTE_H
+#define LIB_WIRE_QUOTE_H
 
 #include "lib/protocol/ops.h"
 

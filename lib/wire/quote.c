@@ -1,4 +1,4 @@
-#include "lib/protocol/quote.h"
+#include "lib/wire/quote.h"
 
 #include <stdio.h>
 #include <string.h>
