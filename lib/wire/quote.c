@@ -21,7 +21,8 @@ const char *quote_bytes(struct bytes b, char *out)
             *to++ = (char)c;
             continue;
         }
-        memcpy(to, "\\x", 2);
+        to[0] = '\\';
+        to[1] = 'x';
         to[2] = digit[c >> 4];
         to[3] = digit[c & 15];
         to += 4;
