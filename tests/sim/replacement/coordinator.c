@@ -42,13 +42,12 @@ node_id coordinator_owner(const struct node *n)
     return map_owner(coordinator_map(n->coordinator), n->file.seat[0]);
 }
 
-static struct map *plan(void *arg, const struct client_name *by, const struct map *now,
-                        struct bytes text, assent_status *status, char *why, size_t why_size)
+static struct map *plan(void *arg, const struct map *now, struct bytes text, assent_status *status,
+                        char *why, size_t why_size)
 {
     const struct node *n = arg;
     struct map *m = map_copy(now);
     struct file next;
-    (void)by;
     *status = ASSENT_OK;
     *why = '\0';
     memcpy(&next, text.data, sizeof next);
@@ -101,12 +100,6 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
     return w->ids == NULL ? NULL : keys_history(w, now, next, restore.len > 0);
 }
 
-static bool admin(void *arg, const struct client_name *client)
-{
-    (void)arg;
-    return client != NULL;
-}
-
 static bool is_current(const struct node *n, const struct record *r)
 {
     if (r->kind == RECORD_ACCEPT || r->kind == RECORD_PROMISE) {
@@ -122,12 +115,8 @@ void coordinator_open(struct node *n, struct effects *effects)
 {
     struct world *w = n->w;
     uint64_t newest_ms = 0;
-    n->coordinator_files = (struct coordinator_files){.arg = n,
-                                                      .plan = plan,
-                                                      .describe = describe,
-                                                      .name = name,
-                                                      .history = history,
-                                                      .admin = admin};
+    n->coordinator_files = (struct coordinator_files){
+        .arg = n, .plan = plan, .describe = describe, .name = name, .history = history};
     n->coordinator = coordinator_new(&(struct coordinator_config){
         .self = n->id,
         .incarnation = n->incarnation,

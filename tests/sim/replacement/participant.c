@@ -18,16 +18,11 @@ static void core_step(void *arg, const struct event *e, struct effects *effects)
     participant_step(core_of(arg), e, effects);
 }
 
-static bool granted(void *arg, const char *client, bool admin)
+static bool allows(void *arg, const char *client, const struct op *op, char *why)
 {
-    (void)arg;
-    (void)admin;
-    return client != NULL;
-}
-
-static bool granted_key(void *arg, const char *client, struct bytes key, bool write)
-{
-    return granted(arg, client, false) && key.len > 0 && write;
+    (void)arg, (void)client;
+    *why = '\0';
+    return op_is_for_database(op->kind) || op_is_write(op->kind);
 }
 
 static const char *name_of(void *arg, node_id node)
@@ -89,7 +84,7 @@ void participant_open(struct node *n, struct effects *effects)
     const hlc_ts floor = newest_ts(n, RECORD_WATERMARK);
     n->participant_files = (struct participant_files){.arg = n, .describe = describe};
     n->resource = kv_resource_new(
-        &(struct kv_policy){.arg = n, .self = n->id, .database_key = "db", .granted = granted_key});
+        &(struct kv_policy){.arg = n, .self = n->id, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(n->resource);
     struct map *first = map_new(0);
     first->number = 1;
@@ -125,7 +120,6 @@ void participant_open(struct node *n, struct effects *effects)
                                .submit = server_submit,
                                .done = server_done,
                                .cut = server_cut,
-                               .granted = granted,
                                .node_name = name_of,
                                .warn = warn,
                                .core = core_of});
