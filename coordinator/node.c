@@ -14,6 +14,7 @@
 #include "coordinator/planning.h"
 #include "coordinator/core/core.h"
 #include "coordinator/store.h"
+#include "lib/protocol/released.h"
 
 struct coordinator_node {
     struct coordinator *core;
@@ -225,7 +226,7 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
     if (next->cause == MAP_FAILOVER)
         loss_write_failover(&text, cluster, now, next);
     if (next->cause == MAP_LOST) {
-        note_disks(arg, next, MAP_FULL_DISK_WORDS, coordinator_hears_no_room, &text);
+        note_disks(arg, next, RELEASED_FULL_DISK, coordinator_hears_no_room, &text);
         note_disks(arg, next, "hung disk: ", coordinator_hears_hung_disk, &text);
     }
     cluster_changes(cluster, described, now, next, &text);

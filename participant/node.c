@@ -624,8 +624,10 @@ static void check(void *arg, struct sqlite3 *db, struct record *record, struct b
     struct participant_node *n = arg;
     struct kv_verdict verdict = {0};
     kv_store_check(n->kv, db, &record->txid, ops, &verdict);
-    *out = (struct node_verdict){
-        .status = verdict.status, .detail = verdict.detail, .results = verdict.results};
+    *out = (struct node_verdict){.status = verdict.status,
+                                 .detail = verdict.detail,
+                                 .results = verdict.results,
+                                 .op = verdict.op};
     if (verdict.status == ASSENT_OK)
         prepared_record_add_results(record, verdict.results);
 }
@@ -640,7 +642,8 @@ static void read_keys(void *arg, struct sqlite3 *db, const struct read_point *po
 {
     struct kv_verdict verdict = {0};
     kv_store_read(((struct participant_node *)arg)->kv, db, point, ops, &verdict);
-    *out = (struct node_verdict){verdict.status, verdict.detail, verdict.results, verdict.reached};
+    *out =
+        (struct node_verdict){verdict.status, verdict.detail, verdict.results, verdict.reached, 0};
 }
 
 static assent_status lookup(void *arg, struct sqlite3 *db, const struct txid *txid, bool *found,

@@ -112,6 +112,8 @@ struct admin_txn_state {
 };
 
 struct admin_txn_state admin_txn_state(const assent_txn *t);
+/* Returns why the last commit of `t` has aborted. It is all zero in every other case. */
+struct abort_cause admin_txn_cause(const assent_txn *t);
 /* Returns the participants in whose databases the transaction has operations so far. */
 struct participants admin_txn_databases(const assent_txn *t);
 /* Returns the cluster file by which the transaction is placed. */
@@ -278,8 +280,8 @@ void admin_history_uv(assent *db, uint32_t timeout_ms,
  * figures (docs/internals/wire-format.md, "Metrics"). "": it has not answered. Lives as long as
  * they do. */
 const char *admin_node_status(const assent_node *nodes, size_t n, size_t i);
-/* Returns whether that node was reached and did not admit this client. */
-bool admin_node_refused(const assent_node *nodes, size_t n, size_t i);
+/* Returns why this client could not connect to that node. */
+enum connect_cause admin_node_cause(const assent_node *nodes, size_t n, size_t i);
 
 /* Another question than STATUS to all: one that DOUBTS answers, or MSG_STATUS. That asks for
  * the map alone, or with `only` for the status of that node. */

@@ -65,12 +65,12 @@ static void on_up(void *arg, const struct peer *peer)
     ask(arg, peer->node);
 }
 
-static void on_unreachable(void *arg, node_id node, bool refused, const char *why)
+static void on_unreachable(void *arg, node_id node, enum connect_cause cause, const char *why)
 {
     struct fetch *f = arg;
     const int i = (int)(cluster_node(&f->nodes, node) - f->nodes.node);
     snprintf(f->why[i], WHY_BYTES, "%s", why);
-    if (refused)
+    if (connect_was_refused(cause))
         f->refusing = i;
     else if (f->refusing == i)
         f->refusing = -1;
@@ -78,7 +78,7 @@ static void on_unreachable(void *arg, node_id node, bool refused, const char *wh
 
 static void on_down(void *arg, const struct peer *peer, const char *why)
 {
-    on_unreachable(arg, peer->node, false, why);
+    on_unreachable(arg, peer->node, CONNECT_OTHER, why);
 }
 
 static void on_message(void *arg, const struct peer *peer, struct msg *m)

@@ -27,6 +27,8 @@
 
 #include <stdlib.h>
 
+#include "lib/protocol/released.h"
+
 /* Whether it was aborted only because somebody asked: no acceptor had a vote, or its only
  * participant did not know it, and nobody has told this coordinator who takes part. */
 static bool never_seen(const struct txn *t)
@@ -39,8 +41,10 @@ static void answer(struct coordinator *c, const struct txn *t, struct addr to, a
 {
     struct msg *m = msg_new(MSG_RESULT, &t->head);
     m->result.status = status;
-    if (never_seen(t))
-        m->result.detail = blob_new(bytes_of_text(DETAIL_NEVER_SEEN));
+    if (never_seen(t)) {
+        m->result.cause.kind = ABORT_NEVER_SEEN;
+        m->result.detail = blob_new(bytes_of_text(RELEASED_NEVER_SEEN));
+    }
     if (status == ASSENT_OK)
         m->result.commit_ts = t->outcome.commit_ts;
     effect_send(c->effects, to, m);
@@ -161,6 +165,7 @@ static void answer_client(struct coordinator *c, struct txn *t)
     r->commit_ts = t->outcome.commit_ts;
     r->culprit = r->status == ASSENT_OK ? 0 : lead->culprit;
     r->detail = r->status == ASSENT_OK ? NULL : blob_ref(lead->detail);
+    r->cause = lead->cause;
     r->total_us = elapsed_us(lead->received_us, c->now_us);
     r->quorum_us = elapsed_us(lead->last_vote_us, c->now_us);
     r->participants = t->participants;

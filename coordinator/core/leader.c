@@ -405,6 +405,7 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
         t->lead->culprit = t->participants.id[i];
         blob_unref(t->lead->detail); /* A stalled disk may have been blamed. */
         t->lead->detail = blob_ref(v->detail);
+        t->lead->cause = v->cause;
     }
 }
 

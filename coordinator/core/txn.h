@@ -82,6 +82,7 @@ struct lead {
     struct client_name client;
     hlc_ts ts;
     struct blob *detail; /* of the abort vote */
+    struct abort_cause cause;
     node_id culprit;
     node_id unreachable;     /* the participant for which the leader gave up early, or 0 */
     bool lacks_map;          /* The client has placed the operations by a newer map. */

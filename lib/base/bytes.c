@@ -19,6 +19,17 @@ int bytes_compare(struct bytes a, struct bytes b)
     return (a.len > b.len) - (a.len < b.len);
 }
 
+struct bytes bytes_take_line(struct bytes *text)
+{
+    if (text->len == 0)
+        return *text;
+    const uint8_t *end = memchr(text->data, '\n', text->len);
+    const size_t len = end == NULL ? text->len : (size_t)(end - text->data);
+    const struct bytes line = bytes_of(text->data, len);
+    *text = bytes_of(text->data + len + (end != NULL), text->len - len - (end != NULL));
+    return line;
+}
+
 bool bytes_has_prefix(struct bytes a, struct bytes prefix)
 {
     return a.len >= prefix.len && bytes_equal(bytes_of(a.data, prefix.len), prefix);

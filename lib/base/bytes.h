@@ -32,6 +32,8 @@ static inline bool bytes_equal(struct bytes a, struct bytes b)
 /* Unsigned lexicographic order, a prefix before what it starts: <0, 0, >0. */
 int bytes_compare(struct bytes a, struct bytes b);
 bool bytes_has_prefix(struct bytes a, struct bytes prefix);
+/* Removes the first line from *text, which may be empty, and returns it without its line feed. */
+struct bytes bytes_take_line(struct bytes *text);
 /* FNV-1a, 64 bits: for hash tables only. */
 uint64_t bytes_hash(struct bytes b);
 

@@ -1,27 +1,9 @@
 #include "lib/cluster/abandoned.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
+#include "lib/protocol/released.h"
 #include "lib/system/utc.h"
-
-/* These texts are stored in maps, so later versions must recognize them. */
-#define LINE_ABANDONED "abandons "
-#define LINE_REVIEWED  "records that the failovers were reviewed"
-#define COMMENT        "# An operator reviewed the failovers under the cluster file of map "
-#define COMMENT_BYTES  (sizeof COMMENT + 16)
-
-/* Removes the first line from *text, and returns it without its line feed. */
-static struct bytes take_line(struct bytes *text)
-{
-    const uint8_t *end = memchr(text->data, '\n', text->len);
-    const size_t len = end == NULL ? text->len : (size_t)(end - text->data);
-    const struct bytes line = bytes_of(text->data, len);
-    *text = bytes_of(text->data + len + (end != NULL), text->len - len - (end != NULL));
-    return line;
-}
 
 void abandoned_describe(const struct cluster *c, int placement, const struct map_replica *r,
                         struct writer *out)
@@ -36,16 +18,16 @@ void abandoned_describe(const struct cluster *c, int placement, const struct map
 
 bool abandoned_find(const struct blob *history, struct bytes *description)
 {
-    const size_t skip = strlen(LINE_ABANDONED);
     struct reader r = reader_of(blob_bytes(history));
     struct map_change change;
     bool found = false;
     while (map_history_next(&r, &change)) {
-        const struct bytes line = change.text.len == 0 ? change.text : take_line(&change.text);
-        if (bytes_has_prefix(line, bytes_of_text(LINE_REVIEWED))) {
+        struct bytes subject;
+        const enum history_line kind = released_history_line(change.text, &subject);
+        if (kind == HISTORY_REVIEWED) {
             found = false;
-        } else if (bytes_has_prefix(line, bytes_of_text(LINE_ABANDONED))) {
-            *description = bytes_of(line.data + skip, line.len - skip);
+        } else if (kind == HISTORY_ABANDONED) {
+            *description = subject;
             found = true;
         }
     }
@@ -53,31 +35,24 @@ bool abandoned_find(const struct blob *history, struct bytes *description)
 }
 
 /* The comment names the file that it replaces, so it has no effect in any later file. */
-static const char *comment_for(const struct map *replaced, char out[COMMENT_BYTES])
-{
-    snprintf(out, COMMENT_BYTES, COMMENT "%u.", replaced->described);
-    return out;
-}
-
 void abandoned_mark_reviewed(const struct map *map, struct writer *out)
 {
-    char comment[COMMENT_BYTES];
+    uint32_t named;
     for (struct bytes rest = blob_bytes(map->text); rest.len > 0;) {
-        const struct bytes line = take_line(&rest);
-        if (bytes_has_prefix(line, bytes_of_text(COMMENT)))
+        const struct bytes line = bytes_take_line(&rest);
+        if (released_review(line, &named))
             continue;
         writer_raw(out, line.data, line.len);
         writer_u8(out, '\n');
     }
-    writer_format(out, "%s\n", comment_for(map, comment));
+    writer_format(out, RELEASED_REVIEW "%u.\n", map->described);
 }
 
 static bool is_review(const struct map *before, const struct map *after)
 {
-    char comment[COMMENT_BYTES];
-    comment_for(before, comment);
+    uint32_t named;
     for (struct bytes rest = blob_bytes(after->text); rest.len > 0;)
-        if (bytes_has_prefix(take_line(&rest), bytes_of_text(comment)))
+        if (released_review(bytes_take_line(&rest), &named) && named == before->described)
             return true;
     return false;
 }
@@ -95,7 +70,7 @@ static void put_abandoned(const struct cluster *now, const struct cluster *next,
                 to != NULL && map_replica(after, (int)(to - next->placement), r->node) != NULL;
             if (!replica_owes_writes(r) || stays || count++ > 0)
                 continue;
-            writer_format(line, LINE_ABANDONED);
+            writer_format(line, RELEASED_ABANDONED);
             abandoned_describe(now, p, r, line);
         }
     }
@@ -108,7 +83,7 @@ static struct blob *add_with_line(const struct blob *history, struct map_change 
                                   struct writer *line)
 {
     for (struct bytes rest = change.text; line->len > 0 && rest.len > 0;) {
-        const struct bytes more = take_line(&rest);
+        const struct bytes more = bytes_take_line(&rest);
         if (line->len + 1 + more.len > MAP_CHANGE_TEXT_MAX)
             break;
         writer_u8(line, '\n');
@@ -126,7 +101,7 @@ struct blob *abandoned_history_add(const struct cluster *now, const struct clust
     struct writer line = {0};
     struct bytes open, kept;
     if (next != NULL && is_review(before, after))
-        writer_format(&line, LINE_REVIEWED);
+        writer_format(&line, RELEASED_REVIEWED);
     else if (next != NULL)
         put_abandoned(now, next, before, after, &line);
     struct blob *history = add_with_line(before->history, change, &line);
@@ -134,7 +109,7 @@ struct blob *abandoned_history_add(const struct cluster *now, const struct clust
     if (line.len == 0 && abandoned_find(before->history, &open) &&
         !abandoned_find(history, &kept)) {
         blob_unref(history);
-        writer_format(&line, LINE_ABANDONED "%.*s", (int)open.len, (const char *)open.data);
+        writer_format(&line, RELEASED_ABANDONED "%.*s", (int)open.len, (const char *)open.data);
         history = add_with_line(before->history, change, &line);
     }
     writer_free(&line);

@@ -1,48 +1,64 @@
 #include "lib/cluster/loss.h"
 
 #include <stdio.h>
-#include <time.h>
+#include <sys/param.h>
 
 #include "lib/cluster/write.h"
+#include "lib/protocol/released.h"
 #include "lib/system/utc.h"
+#include "lib/wire/armor.h"
 
-/* These texts are stored in maps, so later versions must recognize them. */
-#define EXACT   MAP_LOSS_WORD "the commits since "
-#define INEXACT MAP_LOSS_WORD "some commits since "
-#define BETWEEN "Z to '"
+_Static_assert(RELEASED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a released prefix must fit");
 
-/* The rest of a change's text is left to its other lines. */
-#define LINES_BYTES_MAX (MAP_CHANGE_TEXT_MAX * 3 / 4)
+/* The change's text keeps room to say how many other lines were left out. */
+#define LINES_BYTES_MAX (MAP_CHANGE_TEXT_MAX - 32)
 
-static void write_line(struct writer *out, struct bytes prefix, uint64_t from_ms, bool exact)
+static void write_sentence(struct writer *out, struct bytes prefix, uint64_t from_ms, bool exact)
 {
     char time[UTC_TEXT];
-    exact = exact && prefix.len <= LOSS_PREFIX_BYTES_MAX;
-    writer_format(out, "%s%s%s to '", out->len > 0 ? "\n" : "", exact ? EXACT : INEXACT,
+    writer_format(out, "%s%s" RELEASED_LOSS_TO, exact ? RELEASED_LOSS_EXACT : RELEASED_LOSS_INEXACT,
                   utc_text(from_ms, time));
-    for (size_t i = 0; i < prefix.len && i < LOSS_PREFIX_BYTES_MAX; i++) {
+    for (size_t i = 0; i < prefix.len; i++) {
         const uint8_t byte = prefix.data[i];
         if (byte < ' ' || byte > '~' || byte == '%' || byte == '\'')
             writer_format(out, "%%%02x", byte);
         else
             writer_u8(out, byte);
     }
-    writer_u8(out, '\'');
+    writer_format(out, "'\n");
+}
+
+/* The sentences are for people and released versions. Current versions read the record. */
+static void write_each(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms,
+                       bool exact)
+{
+    struct writer record = {0};
+    writer_u64(&record, from_ms);
+    for (int i = 0; i < n; i++) {
+        const size_t len = MIN(prefix[i].len, LOSS_PREFIX_BYTES_MAX);
+        const bool is_exact = exact && len == prefix[i].len;
+        write_sentence(out, bytes_of(prefix[i].data, len), from_ms, is_exact);
+        writer_u8(&record, is_exact);
+        writer_u8(&record, (uint8_t)len);
+        writer_raw(&record, prefix[i].data, len);
+    }
+    if (n > 0)
+        armor_write(MAP_LOSS_RECORD, writer_view(&record), out);
+    writer_free(&record);
 }
 
 static void write_lines(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms,
                         bool exact)
 {
-    struct bytes common = n > 0 ? prefix[0] : bytes_of(NULL, 0);
-    for (int i = 0; i < n; i++) {
-        write_line(out, prefix[i], from_ms, exact);
-        while (!bytes_has_prefix(prefix[i], common))
-            common.len--;
-    }
+    write_each(out, prefix, n, from_ms, exact);
     if (out->len <= LINES_BYTES_MAX)
         return;
+    struct bytes common = prefix[0];
+    for (int i = 1; i < n; i++)
+        while (!bytes_has_prefix(prefix[i], common))
+            common.len--;
     out->len = 0;
-    write_line(out, common, from_ms, false);
+    write_each(out, &common, 1, from_ms, false);
 }
 
 void loss_write(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms)
@@ -75,35 +91,45 @@ void loss_write_failover(struct writer *out, const struct cluster *c, const stru
     free(prefix);
 }
 
-static bool read_line(const char *line, struct loss *out)
-{
-    struct tm time = {0};
-    char *rest;
-    out->exact = strncmp(line, EXACT, strlen(EXACT)) == 0;
-    if (!out->exact && strncmp(line, INEXACT, strlen(INEXACT)) != 0)
-        return false;
-    line = strptime(line + strlen(out->exact ? EXACT : INEXACT), "%Y-%m-%dT%H:%M:%S.", &time);
-    if (line == NULL)
-        return false;
-    out->from_ms = (uint64_t)timegm(&time) * 1000 + strtoul(line, &rest, 10);
-    if (strncmp(rest, BETWEEN, strlen(BETWEEN)) != 0)
-        return false;
-    for (rest += strlen(BETWEEN); *rest != '\''; rest += *rest == '%' ? 3 : 1) {
-        if (*rest == '\0' || out->prefix_len == LOSS_PREFIX_BYTES_MAX)
-            return false;
-        uint8_t *byte = &out->prefix[out->prefix_len++];
-        *byte = (uint8_t)*rest;
-        if (*rest == '%' &&
-            (rest[1] == '\0' || !bytes_from_hex((char[]){rest[1], rest[2], '\0'}, byte, 1)))
-            return false;
-    }
-    return true;
-}
-
 static void add(struct losses_recorded *all, const struct loss *loss)
 {
     all->loss = xrealloc(all->loss, (all->n + 1) * sizeof *loss);
     all->loss[all->n++] = *loss;
+}
+
+/* Adds a copy of `loss` for each prefix in the text's record, or none if that is damaged. */
+static void read_record(struct bytes text, struct loss loss, struct losses_recorded *all)
+{
+    const size_t before = all->n;
+    struct writer record = {0};
+    while (text.len > 0 && !armor_read(MAP_LOSS_RECORD, bytes_take_line(&text), &record))
+        ;
+    struct reader r = reader_of(writer_view(&record));
+    loss.from_ms = reader_u64(&r);
+    while (r.rest.len > 0 && !r.bad) {
+        loss.exact = reader_u8(&r) != 0;
+        loss.prefix_len = reader_u8(&r);
+        r.bad |= loss.prefix_len > sizeof loss.prefix;
+        reader_raw(&r, loss.prefix, MIN(loss.prefix_len, sizeof loss.prefix));
+        add(all, &loss);
+    }
+    if (r.bad)
+        all->n = before;
+    writer_free(&record);
+}
+
+static void read_released(struct bytes text, struct loss loss, struct losses_recorded *all)
+{
+    struct released_loss said;
+    while (text.len > 0) {
+        if (!released_loss(bytes_take_line(&text), &said))
+            continue;
+        loss.exact = said.exact;
+        loss.from_ms = said.from_ms;
+        loss.prefix_len = said.prefix_len;
+        memcpy(loss.prefix, said.prefix, said.prefix_len);
+        add(all, &loss);
+    }
 }
 
 struct losses_recorded loss_read_all(struct bytes history)
@@ -113,19 +139,14 @@ struct losses_recorded loss_read_all(struct bytes history)
     for (struct reader r = reader_of(history); map_history_next(&r, &change);) {
         if (!map_change_is_loss(&change))
             continue;
-        char text[MAP_CHANGE_TEXT_MAX + 1] = "";
         const size_t before = all.n;
         const struct loss unbounded = {.to_ms = change.made_ms,
                                        .cause = change.cause == MAP_FAILOVER ? LOSS_FAILOVER
                                                 : change.cause == MAP_AGAIN  ? LOSS_RESTORE
                                                                              : LOSS_RESCUE};
-        if (change.text.len > 0)
-            memcpy(text, change.text.data, change.text.len);
-        for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
-            struct loss loss = unbounded;
-            if (read_line(line, &loss))
-                add(&all, &loss);
-        }
+        read_record(change.text, unbounded, &all);
+        if (all.n == before)
+            read_released(change.text, unbounded, &all);
         if (all.n == before) /* It is a rescue, or the failover of a released coordinator. */
             add(&all, &unbounded);
     }

@@ -401,10 +401,11 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
         answer_status(d, peer, m);
 }
 
-static void on_unreachable(void *arg, node_id node, bool refused, const char *why)
+static void on_unreachable(void *arg, node_id node, enum connect_cause cause, const char *why)
 {
-    if (refused)
-        membership_refused(&((struct daemon *)arg)->membership, node, why);
+    if (connect_was_refused(cause))
+        membership_refused(&((struct daemon *)arg)->membership, node, cause);
+    (void)why;
 }
 
 static void dial_peers(struct daemon *d);

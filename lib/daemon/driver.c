@@ -261,6 +261,7 @@ static void work_done(struct storage_job *job)
                                          .ballot = w->ballot,
                                          .status = job->status,
                                          .detail = w->verdict.detail,
+                                         .cause.op = w->verdict.op,
                                          .results = w->verdict.results};
         break;
     }

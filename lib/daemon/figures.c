@@ -69,7 +69,7 @@ static void count_commit(struct figures *f, const struct msg *m, uint32_t floor_
 }
 
 /* A transaction counts once, however often its outcome is asked for: only the leader's answer names
- * participants, and of the others only a refusal has a sentence, and DETAIL_NEVER_SEEN. */
+ * participants, and of the others only a refusal has a sentence, and ABORT_NEVER_SEEN. */
 void figures_result(struct figures *f, const struct msg *m, uint32_t floor_us, uint64_t now_us)
 {
     const struct msg_result *r = &m->result;

@@ -1,13 +1,12 @@
 #include "lib/daemon/membership.h"
 
-#include "lib/network/admission.h"
 #include "lib/system/log.h"
 
 #define PROBE_S 4u /* Coordinators redial their members several times within this period. */
 
-void membership_refused(struct membership *m, node_id node, const char *why)
+void membership_refused(struct membership *m, node_id node, enum connect_cause cause)
 {
-    node_set_put(&m->refusers, node, admission_disowns(why));
+    node_set_put(&m->refusers, node, cause == CONNECT_DISOWNED);
 }
 
 void membership_check(struct membership *m, struct transport *t, const struct cluster *cluster,

@@ -16,7 +16,7 @@ struct membership {
 };
 
 /* Notes why an attempt to connect to a node has failed. */
-void membership_refused(struct membership *m, node_id node, const char *why);
+void membership_refused(struct membership *m, node_id node, enum connect_cause cause);
 /* Call this once a second. */
 void membership_check(struct membership *m, struct transport *t, const struct cluster *cluster,
                       node_id self);

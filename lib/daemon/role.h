@@ -34,6 +34,7 @@ struct node_verdict {
     struct blob *detail;
     struct blob *results;
     struct read_reached reached; /* of a feed */
+    uint32_t op;                 /* The refused operation, counting from 1, or 0. */
 };
 
 /* Why a node that has gone by leases does not start with a cluster file that has none. */

@@ -9,16 +9,16 @@
 #include <string.h>
 
 #include "lib/cluster/older.h"
+#include "lib/protocol/released.h"
 
 /* Descriptors for clients and handshakes: with fewer a node would mostly refuse. */
 #define ROOM_MIN  8u
-#define NO_NAME   "is not in this node's cluster file"
-#define NO_KEY    "is not one that this node's cluster file gives"
 #define SAME_FILE "start both with the same cluster file"
 
 struct refusal {
     char *why;
     size_t size;
+    bool disowns;
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct refusal *r, const char *format, ...)
@@ -57,23 +57,25 @@ static bool key_check(const struct hello *self, const struct hello *peer,
     else if ((self->understands & FILE_CAME_WITH_MAP) != 0 && self->role != ROLE_CLIENT)
         advice = "either it was replaced, and must stay switched off; or it is the replacement, "
                  "and waits until the change is applied";
-    return refuse(r, "the key %.16s... " NO_KEY " to %s '%s'%s; %s", hex, role_name(peer->role),
-                  peer->name, epochs, advice);
+    r->disowns = true;
+    return refuse(r, "the key %.16s... " RELEASED_NO_KEY " to %s '%s'%s; %s", hex,
+                  role_name(peer->role), peer->name, epochs, advice);
 }
 
 static bool node_check(const struct cluster *cluster, const struct hello *self,
                        const struct hello *peer, const uint8_t *key, struct refusal *r)
 {
     const struct cluster_node *node = cluster_node(cluster, peer->node);
+    r->disowns = node == NULL;
     if (node == NULL && self->role != ROLE_CLIENT && (self->understands & FILE_CAME_WITH_MAP) != 0)
         return refuse(r,
-                      "%s '%s' with id %u " NO_NAME ", the active one: "
+                      "%s '%s' with id %u " RELEASED_NO_NAME ", the active one: "
                       "either it was removed from the cluster, and may be switched off; or it is "
                       "new, and waits for 'assent apply'",
                       role_name(peer->role), peer->name, peer->node);
     if (node == NULL)
-        return refuse(r, "%s '%s' with id %u " NO_NAME "; " SAME_FILE, role_name(peer->role),
-                      peer->name, peer->node);
+        return refuse(r, "%s '%s' with id %u " RELEASED_NO_NAME "; " SAME_FILE,
+                      role_name(peer->role), peer->name, peer->node);
     if (strcmp(node->name, peer->name) != 0)
         return refuse(r,
                       "name of node %u differs: this node has '%s', the peer has '%s'; " SAME_FILE,
@@ -99,8 +101,9 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
         return cluster_is_coordinator_key(cluster, key) ||
                refuse(r, "client '%s' needs the key of one of the cluster's current coordinators",
                       peer->name);
+    r->disowns = client == NULL;
     if (client == NULL)
-        return refuse(r, "client '%s' " NO_NAME "; %s", peer->name,
+        return refuse(r, "client '%s' " RELEASED_NO_NAME "; %s", peer->name,
                       cluster->lease_ms == 0 ? "add it there, and restart the nodes"
                                              : "an admin can add it with 'assent client add NAME'");
     if (peer->node != 0)
@@ -120,11 +123,12 @@ static bool has_followers(const struct cluster *cluster)
 
 bool admission_check(const struct cluster *cluster, const struct hello *self,
                      const struct hello *peer, const uint8_t key[NOISE_KEY_BYTES], char *why,
-                     size_t why_size)
+                     size_t why_size, bool *disowns)
 {
-    struct refusal r = {why, why_size};
+    struct refusal r = {why, why_size, false};
     bool known = peer->role == ROLE_CLIENT ? client_check(cluster, self, peer, key, &r)
                                            : node_check(cluster, self, peer, key, &r);
+    *disowns = r.disowns;
     if (!known)
         return false;
     if (peer->epoch == admission_probe_epoch(self->epoch))
@@ -166,11 +170,6 @@ bool admission_check(const struct cluster *cluster, const struct hello *self,
             &r, "%s '%s' runs a version of Assent that does not know the setting '%s': upgrade it",
             role_name(peer->role), peer->name, cluster_setting_beyond(cluster, peer->understands));
     return true;
-}
-
-bool admission_disowns(const char *refusal)
-{
-    return strstr(refusal, NO_NAME) != NULL || strstr(refusal, NO_KEY) != NULL;
 }
 
 uint32_t admission_descriptors(uint32_t nodes)

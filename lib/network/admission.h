@@ -8,10 +8,10 @@
 /* False, with the reason and what to do in `why`. Both ends check: the peer is a node of the file,
  * by id, name, role and one of its keys, or a client by name and key; never this node itself; and
  * epoch and coordinator set are equal; with leases in the file the peer knows them. `key` is the
- * peer's, as it proved it. */
+ * peer's, as it proved it. *disowns says whether the file lacks the peer or that key. */
 bool admission_check(const struct cluster *cluster, const struct hello *self,
                      const struct hello *peer, const uint8_t key[NOISE_KEY_BYTES], char *why,
-                     size_t why_size);
+                     size_t why_size, bool *disowns);
 
 /* How many clients and handshakes so many file descriptors leave room for, when `nodes` others have
  * theirs; at most CONNECTIONS_MAX and HANDSHAKES_MAX. False if it is too few to serve anybody. */
@@ -30,9 +30,5 @@ static inline uint32_t admission_probe_epoch(uint32_t epoch)
 {
     return ~epoch;
 }
-
-/* Returns whether a refusal says that the peer or its key is not in the cluster file. Refusals
- * travel only as text. */
-bool admission_disowns(const char *refusal);
 
 #endif

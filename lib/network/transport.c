@@ -135,12 +135,8 @@ assent_status transport_send(struct transport *t, struct addr to, const struct m
     struct contact *s = contact_to(t, to);
     if (s == NULL || (msg_needs_of(m) & ~s->peer.understands) != 0)
         return ASSENT_UNREACHABLE;
-    if (m->manifest == NULL || (s->peer.understands & UNDERSTANDS_NAMES) != 0)
-        return contact_send(s, m);
     struct msg bare;
-    memcpy(&bare, m, msg_size(m->type));
-    bare.manifest = NULL;
-    return contact_send(s, &bare);
+    return contact_send(s, msg_for_older(m, s->peer.understands, &bare) ? &bare : m);
 }
 
 uint32_t transport_understood(const struct transport *t, struct addr to)

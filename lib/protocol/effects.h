@@ -33,6 +33,7 @@ struct event_stored {
     assent_status status;
     struct blob *detail;  /* borrowed; a sentence about a refusal, or NULL */
     struct blob *results; /* borrowed; encoded read results, or NULL */
+    struct abort_cause cause;
 };
 
 /* The storage looked for a transaction that is no longer in memory. */

@@ -2,6 +2,8 @@
 
 #include <sys/param.h>
 
+#include "lib/protocol/released.h"
+
 static void change_write(struct writer *w, const struct map_change *c)
 {
     writer_u32(w, c->number);
@@ -38,17 +40,35 @@ bool map_history_valid(struct bytes history)
     return reader_done(&r);
 }
 
+static bool is_record(struct bytes line)
+{
+    return bytes_has_prefix(line, bytes_of_text(MAP_LOSS_RECORD));
+}
+
+bool map_text_next_sentence(struct bytes *text, struct bytes *line)
+{
+    while (text->len > 0) {
+        *line = bytes_take_line(text);
+        if (!is_record(*line))
+            return true;
+    }
+    return false;
+}
+
 bool map_text_is_loss(struct bytes text)
 {
-    return text.len <= MAP_CHANGE_TEXT_MAX && bytes_has_prefix(text, bytes_of_text(MAP_LOSS_WORD));
+    while (text.len > 0 && text.len <= MAP_CHANGE_TEXT_MAX) {
+        const struct bytes line = bytes_take_line(&text);
+        if (is_record(line) || released_history_line(line, NULL) == HISTORY_LOSS)
+            return true;
+    }
+    return false;
 }
 
 bool map_change_is_loss(const struct map_change *change)
 {
     return change->cause == MAP_FAILOVER || (change->number > 0 && change->number % MAP_ERA == 0) ||
-           (change->cause == MAP_AGAIN && change->text.len > 0 &&
-            memmem(change->text.data, change->text.len, MAP_LOSS_WORD, strlen(MAP_LOSS_WORD)) !=
-                NULL);
+           (change->cause == MAP_AGAIN && map_text_is_loss(change->text));
 }
 
 struct blob *map_history_add(const struct blob *history, const struct map_change *change)

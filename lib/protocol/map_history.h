@@ -10,15 +10,15 @@ struct map_change {
     uint64_t made_ms;
     enum map_cause cause;
     struct client_name by; /* MAP_ORDERED: the client; else the coordinator */
-    struct bytes text;     /* sentences, a line each; may be empty */
+    struct bytes text;     /* Each line is a sentence or a record. It may be empty. */
 };
 
-/* A line that records a loss (lib/cluster/loss.h) begins with this. */
-#define MAP_LOSS_WORD "discards "
-/* The text of a map that drops a replica with a full disk begins with this. */
-#define MAP_FULL_DISK_WORDS "full disk: "
+/* A line that begins with this is no sentence, but the record of a loss (lib/cluster/loss.c). */
+#define MAP_LOSS_RECORD "assent-loss-1:"
 
-/* Returns whether an order's text is such lines, which a restore sends, and no cluster file. */
+/* Moves the next line for people from *text to *line. Returns false if there is none. */
+bool map_text_next_sentence(struct bytes *text, struct bytes *line);
+/* Returns whether the text of a change or an order records a loss. A cluster file does not. */
 bool map_text_is_loss(struct bytes text);
 /* Returns whether the change is a failover, a rescue or the record of a restore. */
 bool map_change_is_loss(const struct map_change *change);

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "lib/protocol/released.h"
+
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \
         return offsetof(struct msg, field) + sizeof(((struct msg *)NULL)->field)
@@ -345,6 +347,31 @@ uint32_t msg_needs_of(const struct msg *m)
                     (m->type == MSG_PREPARE && m->prepare.has_standbys) ||
                     (m->type == MSG_VOTE && m->vote.needs != NULL);
     return majority ? UNDERSTANDS_MAJORITY : msg_needs(m->type);
+}
+
+bool msg_for_older(const struct msg *m, uint32_t understands, struct msg *bare)
+{
+    const bool manifest = m->manifest != NULL && (understands & UNDERSTANDS_NAMES) == 0;
+    const bool cause =
+        (m->type == MSG_VOTE || m->type == MSG_RESULT) && (understands & UNDERSTANDS_CAUSES) == 0;
+    if (!manifest && !cause)
+        return false;
+    memcpy(bare, m, msg_size(m->type));
+    if (manifest)
+        bare->manifest = NULL;
+    if (cause)
+        *(m->type == MSG_VOTE ? &bare->vote.cause : &bare->result.cause) = (struct abort_cause){0};
+    return true;
+}
+
+void msg_from_older(struct msg *m, uint32_t understands)
+{
+    if ((understands & UNDERSTANDS_CAUSES) != 0)
+        return;
+    if (m->type == MSG_VOTE)
+        m->vote.cause = released_abort_cause(blob_bytes(m->vote.detail));
+    else if (m->type == MSG_RESULT)
+        m->result.cause = released_abort_cause(blob_bytes(m->result.detail));
 }
 
 bool msg_takes_manifest(enum msg_type type)

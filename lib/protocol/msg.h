@@ -136,6 +136,7 @@ struct msg_vote {
     uint32_t lock_wait_us; /* PREPARE's arrival to locks held */
     uint32_t sync_us;      /* locks held to record durable */
     struct blob *needs;    /* the receipts that must precede its acceptance (majority.h), or NULL */
+    struct abort_cause cause;
 };
 
 /* leader -> standby: store these writes, and send RECEIPT to all coordinators. */
@@ -223,10 +224,6 @@ struct breakdown {
 /* answer to COMMIT and OUTCOME. status: OK = committed at commit_ts; PENDING, EXPIRED, UNKNOWN;
  * anything else = aborted for that reason. From a coordinator asked by a coordinator: PENDING = "I
  * lead it", UNKNOWN = "I do not". */
-/* The detail of an answer to OUTCOME that the question itself has decided. It is part of the wire
- * format: released nodes send these bytes and released clients look for them. Do not reword it. */
-#define DETAIL_NEVER_SEEN "no node had ever seen it"
-
 struct msg_result {
     assent_status status;
     hlc_ts commit_ts;
@@ -237,6 +234,7 @@ struct msg_result {
     struct participants participants; /* n = 0 where times and results are not known */
     struct breakdown breakdown[PARTICIPANTS_MAX];
     struct blob *results[PARTICIPANTS_MAX];
+    struct abort_cause cause;
 };
 
 struct forget_entry {
@@ -597,5 +595,10 @@ bool msg_takes_manifest(enum msg_type type);
 uint32_t msg_needs(enum msg_type type);
 /* The same for one message, which may have optional fields that need more. */
 uint32_t msg_needs_of(const struct msg *m);
+/* Returns whether a message has optional fields that a peer with these features cannot read. If so,
+ * *bare is a copy without them, which borrows everything else and must not be released. */
+bool msg_for_older(const struct msg *m, uint32_t understands, struct msg *bare);
+/* Fills in the typed fields that a sender with these features states only in text. */
+void msg_from_older(struct msg *m, uint32_t understands);
 
 #endif

@@ -25,6 +25,7 @@
 
 #include <sodium.h>
 
+#include "lib/protocol/released.h"
 #include "lib/wire/codec.h"
 #include "lib/base/text.h"
 
@@ -69,7 +70,12 @@ enum answer {
 };
 
 /* The first byte of the responder's first record. */
-enum greeting { GREETING_REFUSED = 0, GREETING_ADMITTED = 1 };
+enum greeting {
+    GREETING_REFUSED_IN_TEXT = 0, /* One side lacks UNDERSTANDS_CAUSES. */
+    GREETING_ADMITTED = 1,
+    GREETING_REFUSED = 2,
+    GREETING_DISOWNED = 3,
+};
 
 enum stage {
     STAGE_OPENING,
@@ -99,8 +105,7 @@ struct channel {
     size_t stream_at; /* what comes before was handed out as frames */
     struct writer out;
     char why[DETAIL_BYTES_MAX + 64];
-    bool refused;
-    enum channel_mismatch mismatch;
+    enum connect_cause cause;
 };
 
 static void channel_require(bool holds, const char *what)
@@ -138,18 +143,20 @@ static void fail_other_cluster(struct channel *c, const uint8_t *theirs)
     char expected[2 * CLUSTER_ID_BYTES + 1], got[2 * CLUSTER_ID_BYTES + 1];
     bytes_hex(bytes_of(c->cluster, CLUSTER_ID_BYTES), expected);
     bytes_hex(bytes_of(theirs, CLUSTER_ID_BYTES), got);
-    c->mismatch = CHANNEL_MISMATCH_CLUSTER;
-    if (memcmp(theirs, channel_join_id, CLUSTER_ID_BYTES) == 0)
+    if (memcmp(theirs, channel_join_id, CLUSTER_ID_BYTES) == 0) {
         channel_fail(c, "the node is not running: 'assent join' is waiting at its address");
-    else
-        channel_fail(c, CHANNEL_OTHER_CLUSTER ": expected %s, got %s", expected, got);
+        return;
+    }
+    c->cause = CONNECT_OTHER_CLUSTER;
+    channel_fail(c, "the peer belongs to another cluster: expected %s, got %s", expected, got);
 }
 
 static void fail_other_version(struct channel *c, uint8_t theirs)
 {
+    c->cause = CONNECT_OTHER_VERSION;
     channel_fail(c,
-                 CHANNEL_OTHER_VERSION " %u of the wire format, we speak version %u: upgrade the "
-                                       "older of the two",
+                 "the peer speaks version %u of the wire format, we speak version %u: upgrade the "
+                 "older of the two",
                  theirs, CHANNEL_VERSION);
 }
 
@@ -312,7 +319,8 @@ static void take_opening(struct channel *c, struct bytes unit)
         char got[2 * sizeof magic + 1];
         bytes_hex(bytes_of(unit.data, sizeof magic), got);
         refuse(c, ANSWER_NOT_ASSENT);
-        channel_fail(c, CHANNEL_NOT_ASSENT ": its first bytes are %s", got);
+        c->cause = CONNECT_NOT_ASSENT;
+        channel_fail(c, "the peer does not speak Assent's protocol: its first bytes are %s", got);
         return;
     }
     c->version = unit.data[sizeof magic];
@@ -351,7 +359,7 @@ static void take_message_1(struct channel *c, struct bytes message)
     writer_free(&payload);
     if (!good) {
         refuse(c, ANSWER_OTHER_KEY);
-        c->mismatch = CHANNEL_MISMATCH_KEY;
+        c->cause = CONNECT_OTHER_KEY;
         channel_fail(c, "the peer expects another public key than ours, or its first message was "
                         "damaged: compare this node's key with the peer's cluster file");
         return;
@@ -395,11 +403,23 @@ void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1])
     memcpy(c->self.name, name, sizeof c->self.name);
 }
 
+void channel_disown(struct channel *c)
+{
+    c->cause = CONNECT_DISOWNED;
+}
+
+static uint8_t refusing_greeting(const struct channel *c)
+{
+    if ((c->peer.understands & c->self.understands & UNDERSTANDS_CAUSES) == 0)
+        return GREETING_REFUSED_IN_TEXT;
+    return c->cause == CONNECT_DISOWNED ? GREETING_DISOWNED : GREETING_REFUSED;
+}
+
 void channel_admit(struct channel *c, const char *refusal)
 {
     channel_require(c->state == CHANNEL_CHECK, "channel_admit outside CHANNEL_CHECK");
     struct writer greeting = {0}, early = c->piece;
-    writer_u8(&greeting, refusal == NULL ? GREETING_ADMITTED : GREETING_REFUSED);
+    writer_u8(&greeting, refusal == NULL ? GREETING_ADMITTED : refusing_greeting(c));
     if (refusal == NULL)
         hello_encode(c, &greeting);
     else
@@ -439,14 +459,15 @@ static void take_answer(struct channel *c, struct bytes unit)
         channel_fail(c, "the peer does not know the role %u", c->self.role);
         return;
     case ANSWER_OTHER_KEY:
-        c->mismatch = CHANNEL_MISMATCH_KEY;
-        channel_fail(c, CHANNEL_OTHER_KEY ": "
-                                          "correct the key, or the address, in the cluster file");
+        c->cause = CONNECT_OTHER_KEY;
+        channel_fail(c, "the peer does not hold the key that the cluster file names for it: "
+                        "correct the key, or the address, in the cluster file");
         return;
     default:
+        c->cause = CONNECT_NOT_ASSENT;
         channel_fail(c,
-                     CHANNEL_NOT_ASSENT ": it answers 0x%02x; check address "
-                                        "and port",
+                     "the peer does not speak Assent's protocol: it answers 0x%02x; "
+                     "check address and port",
                      unit.data[0]);
     }
 }
@@ -472,10 +493,10 @@ static void take_message_2(struct channel *c, struct bytes message)
     c->stage = STAGE_GREETING;
 }
 
-static void fail_refused(struct channel *c, struct bytes sentence)
+static void fail_refused(struct channel *c, enum connect_cause cause, struct bytes sentence)
 {
     struct writer text = {0};
-    c->refused = true;
+    c->cause = cause;
     text_clean(sentence, DETAIL_BYTES_MAX, false, &text);
     if (text.len > 0)
         channel_fail(c, "the peer refused: %.*s", (int)text.len, (const char *)text.data);
@@ -488,8 +509,10 @@ static void read_greeting(struct channel *c, struct bytes greeting)
 {
     struct reader r = reader_of(greeting);
     uint8_t verdict = reader_u8(&r);
-    if (verdict == GREETING_REFUSED) {
-        fail_refused(c, r.rest);
+    if (verdict == GREETING_REFUSED_IN_TEXT) {
+        fail_refused(c, released_connect_cause(r.rest), r.rest);
+    } else if (verdict == GREETING_REFUSED || verdict == GREETING_DISOWNED) {
+        fail_refused(c, verdict == GREETING_REFUSED ? CONNECT_REFUSED : CONNECT_DISOWNED, r.rest);
     } else if (verdict != GREETING_ADMITTED || !hello_decode(c, r.rest, &c->peer)) {
         channel_fail(c, "the peer's hello is malformed");
     } else {
@@ -703,14 +726,9 @@ enum channel_state channel_state(const struct channel *c)
     return c->state;
 }
 
-enum channel_mismatch channel_mismatch(const struct channel *c)
+enum connect_cause channel_cause(const struct channel *c)
 {
-    return c->mismatch;
-}
-
-bool channel_was_refused(const struct channel *c)
-{
-    return c->refused;
+    return c->cause;
 }
 
 const char *channel_why(const struct channel *c)

@@ -64,12 +64,8 @@ void channel_free(struct channel *c);
 enum channel_state channel_state(const struct channel *c);
 /* A sentence about CHANNEL_FAILED. */
 const char *channel_why(const struct channel *c);
-/* Returns whether the channel failed because the peer was reached and did not admit this side. */
-bool channel_was_refused(const struct channel *c);
-enum channel_mismatch { CHANNEL_MISMATCH_NONE, CHANNEL_MISMATCH_CLUSTER, CHANNEL_MISMATCH_KEY };
-/* Returns whether the channel failed because the two sides expected different cluster ids, or
- * different keys of the responder. This is not authenticated. */
-enum channel_mismatch channel_mismatch(const struct channel *c);
+/* Returns the cause of CHANNEL_FAILED. */
+enum connect_cause channel_cause(const struct channel *c);
 /* Of an initiator that was refused for its version: the older one with which the same responder can
  * be tried again; 0: there is none, or it was something else. */
 uint8_t channel_older_version(const struct channel *c);
@@ -85,6 +81,8 @@ const struct hello *channel_peer(const struct channel *c);
 const uint8_t *channel_peer_key(const struct channel *c);
 /* Responder, before channel_admit: changes the name in its own hello. */
 void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1]);
+/* Responder, before channel_admit: gives its refusal the cause CONNECT_DISOWNED. */
+void channel_disown(struct channel *c);
 /* Responder's verdict on channel_peer(): NULL admits; a sentence refuses, is sent, and the state is
  * CHANNEL_FAILED after it. */
 void channel_admit(struct channel *c, const char *refusal);
@@ -98,11 +96,5 @@ struct writer *channel_out(struct channel *c);
 /* The next whole frame's body that has been received, borrowed until the next call on this channel.
  * False when there is none. An empty frame, or one over FRAME_BYTES_MAX, makes the channel fail. */
 bool channel_next_frame(struct channel *c, struct bytes *body);
-
-/* The reason for a failed handshake contains one of these if the peer is not the expected one. */
-#define CHANNEL_OTHER_CLUSTER "the peer belongs to another cluster"
-#define CHANNEL_OTHER_KEY     "the peer does not hold the key that the cluster file names for it"
-#define CHANNEL_OTHER_VERSION "the peer speaks version"
-#define CHANNEL_NOT_ASSENT    "the peer does not speak Assent's protocol"
 
 #endif

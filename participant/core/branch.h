@@ -42,6 +42,7 @@ struct branch {
     struct msg *prepare; /* while LOCKING and PREPARING */
     hlc_ts prepare_ts;
     struct outcome outcome;
+    struct abort_cause cause;
     struct blob *detail;       /* of the own refusal */
     struct blob *results;      /* of the reads, for the vote again */
     struct blob *needs;        /* of its vote, if it writes a majority prefix here; or NULL */

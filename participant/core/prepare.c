@@ -22,6 +22,7 @@ static struct msg *vote_msg(const struct branch *b, struct vote vote, bool to_le
     m->vote.needs = vote.kind == VOTE_PREPARED ? blob_ref(b->needs) : NULL;
     if (to_leader) {
         m->vote.detail = blob_ref(b->detail);
+        m->vote.cause = b->cause;
         m->vote.results = blob_ref(b->results);
         m->vote.lock_wait_us = b->lock_wait_us;
         m->vote.sync_us = b->sync_us;
@@ -240,13 +241,14 @@ void prepare_message(struct participant *p, const struct event *e, struct branch
         b->prepare_ts = issue_ts(p);
     b->prepare = msg_ref(m);
     b->map = p->map->number;
-    struct refusal refusal = {ASSENT_OK, NULL};
+    struct refusal refusal = {.status = ASSENT_OK};
     enum claim_state got =
         p->resource->claim(p->resource->arg, &m->head, prepare, b, &b->claim, &refusal);
     if (got == CLAIM_REFUSED && refusal.status == ASSENT_PENDING) {
         blob_unref(refusal.detail);
         keep_early(p, e, b);
     } else if (got == CLAIM_REFUSED) {
+        b->cause.op = refusal.op;
         vote_aborted(p, b, refusal.status, refusal.detail);
     } else if (got == CLAIM_HELD) {
         prepare_locked(p, b);
@@ -333,10 +335,12 @@ void prepare_stored(struct participant *p, struct branch *b, const struct event_
     }
     if (s->status != ASSENT_OK) {
         const struct resource *r = p->resource;
+        const struct refusal refusal = {s->status, s->detail, s->cause.op};
+        b->cause = s->cause;
         vote_aborted(p, b, s->status,
-                     r->redact == NULL ? blob_ref(s->detail)
-                                       : r->redact(r->arg, b->claim, &b->prepare->prepare.client,
-                                                   s->status, s->detail));
+                     r->redact == NULL
+                         ? blob_ref(s->detail)
+                         : r->redact(r->arg, b->claim, &b->prepare->prepare.client, &refusal));
         return;
     }
     msg_unref(b->prepare);

@@ -20,6 +20,7 @@ enum claim_state { CLAIM_REFUSED, CLAIM_WAITING, CLAIM_HELD };
 struct refusal {
     assent_status status;
     struct blob *detail; /* owned by the caller of claim() */
+    uint32_t op;         /* The refused operation, counting from 1, or 0. */
 };
 
 /* How far a prefix is that this participant follows. */
@@ -55,9 +56,9 @@ struct resource {
                    void (*each)(void *each_arg, struct bytes key, bool range, bool writes),
                    void *each_arg);
     /* The message for a transaction that the storage refused, without any data that this client may
-     * not read. Borrows `detail` and returns a new reference. May be NULL. */
+     * not read. Borrows the refusal and returns a new reference. May be NULL. */
     struct blob *(*redact)(void *arg, const struct claim *claim, const struct client_name *client,
-                           assent_status status, struct blob *detail);
+                           const struct refusal *refusal);
     /* Whether the key is one of those that the read asks for. */
     bool (*covers)(void *arg, const struct claim *read, struct bytes key);
     /* Whether another participant writes some of its keys, too. */

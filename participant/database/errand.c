@@ -36,7 +36,7 @@ static void ask(struct errand *e, const struct adoptions *all,
     if (all->n > 0)
         call(e->connection, all, &query);
     for (uint32_t i = 0; i < all->n && query.status != ASSENT_OK; i++)
-        job_fail(all->job[i], query.status, "%s", query.detail);
+        job_fail_like(all->job[i], 0, &query);
 }
 
 static void adopt(struct errand *e)

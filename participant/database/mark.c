@@ -11,7 +11,7 @@ static void discard_prepared(const struct server *server, struct connection *c,
     const size_t len = strlen(owner->text);
     server->survey(c, &list);
     if (list.status != ASSENT_OK)
-        job_fail(job, list.status, "%s", list.detail);
+        job_fail_like(job, 0, &list);
     for (struct reader r = reader_of(writer_view(&list.found));
          r.rest.len > 0 && job->status == ASSENT_OK;) {
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
@@ -84,6 +84,6 @@ bool mark_check(const struct server *server, struct connection *c, struct job *j
     if (step.status == ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
         memcpy(work->refusal, step.detail, sizeof work->refusal);
     else if (step.status != ASSENT_OK)
-        job_fail(job, step.status, "%s", step.detail);
+        job_fail_like(job, 0, &step);
     return job->status == ASSENT_OK && !work->behind;
 }

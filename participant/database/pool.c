@@ -114,13 +114,13 @@ struct job *pool_done(struct pool *p)
     return job;
 }
 
-static void fail_waiting(struct pool *p, bool with_surveys, assent_status status, const char *why)
+static void fail_waiting(struct pool *p, bool with_surveys, const struct job *failed)
 {
     struct jobs *const queues[] = {&p->surveys, &p->adoptions, &p->finishes, &p->cleanups,
                                    &p->statements};
     for (size_t i = with_surveys ? 0 : 1; i < sizeof queues / sizeof(struct jobs *); i++)
         for (struct job *job; (job = take(p, TAILQ_FIRST(queues[i]))) != NULL;) {
-            job_fail(job, status, "%s", why);
+            job_fail_like(job, 0, failed);
             pool_job_ends(p, job);
         }
 }
@@ -130,7 +130,7 @@ void pool_opening_failed(struct pool *p, const struct job *opening)
 {
     p->refused_until_us = p->now_us + REFUSED_US;
     if (p->in_state[SLOT_CLOSED] == p->slots)
-        fail_waiting(p, true, opening->status, opening->detail);
+        fail_waiting(p, true, opening);
 }
 
 void pool_cut(struct pool *p, struct job *job)
@@ -161,15 +161,14 @@ void pool_cut(struct pool *p, struct job *job)
 static bool tables_are_safe(const struct pool *p, struct job *job)
 {
     if (job->group && p->facts.refuses_groups)
-        return job_fail(job, ASSENT_OVERLOADED, "statement 1: " SQL_TARGET_OBSERVES);
+        return job_uncombinable(job, 1);
     for (struct reader r = reader_of(writer_view(&p->facts.unsafe)); r.rest.len > 0 && !r.bad;) {
         struct bytes table = reader_bytes(&r, KEY_BYTES_MAX);
         for (uint32_t i = 0; i < job->statements; i++)
             if (sql_text_names(p->server->dialect, job->statement[i].text, table))
-                job_fail(
-                    job, ASSENT_SQL_FAILED,
-                    "statement %u: table %.*s has an engine without transactions: make it InnoDB",
-                    i + 1, (int)table.len, (const char *)table.data);
+                job_fail_at(job, i + 1, ASSENT_SQL_FAILED,
+                            "table %.*s has an engine without transactions: make it InnoDB",
+                            (int)table.len, (const char *)table.data);
     }
     return job->status == ASSENT_OK;
 }
@@ -280,7 +279,7 @@ static void open_more(struct pool *p)
 static void dispatch(struct pool *p)
 {
     if (p->behind)
-        fail_waiting(p, false, ASSENT_UNREACHABLE, JOB_FENCED);
+        fail_waiting(p, false, &(struct job){.status = ASSENT_UNREACHABLE, .detail = JOB_FENCED});
     hand_out(p);
     open_more(p);
 }

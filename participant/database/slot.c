@@ -157,7 +157,7 @@ static void give_back(struct slot *s, struct job **place)
         return;
     if (s->cut && job->status == ASSENT_UNREACHABLE) {
         job->status = ASSENT_OK;
-        job_fail(job, ASSENT_TIMED_OUT, SQL_TOO_SLOW);
+        job_too_slow(job);
     }
     job->again &= !s->cut;
     if (job->kind == JOB_COMMIT && job->status == ASSENT_OK)
@@ -174,8 +174,7 @@ static void give_back_adoptions(struct slot *s)
         job->again = s->cut && job->status == ASSENT_UNREACHABLE && (s->overdue >> i & 1) == 0;
         if (job->records && job->status == ASSENT_OK) { /* Now it can be committed. */
             job->records = false;
-            job->again =
-                (s->overdue >> i & 1) == 0 || job_fail(job, ASSENT_TIMED_OUT, SQL_TOO_SLOW);
+            job->again = (s->overdue >> i & 1) == 0 || job_too_slow(job);
         }
         if (job->again)
             pool_job_ends(s->pool, job);

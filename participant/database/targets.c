@@ -40,13 +40,6 @@ bool targets_read(struct targets *all, enum sql_dialect dialect, const struct jo
     return known;
 }
 
-static void refuse(struct connection *c, uint32_t index, const char *why)
-{
-    c->targets.passed = 0;
-    job_fail(c->job, ASSENT_OVERLOADED, "statement %u: %s", c->targets.target[index].statement + 1,
-             why);
-}
-
 void targets_inspect(const struct server *server, struct connection *c)
 {
     struct targets *all = &c->targets;
@@ -59,7 +52,8 @@ void targets_inspect(const struct server *server, struct connection *c)
         if (has_passed(all, t))
             continue;
         if (t->name.hash == 0 || !server->is_independent(c, t)) {
-            refuse(c, i, SQL_TARGET_OBSERVES);
+            all->passed = 0;
+            job_uncombinable(c->job, t->statement + 1);
             return;
         }
         all->passed += t->place == all->passed;
@@ -75,5 +69,7 @@ void targets_confirm(struct targets *all)
 
 void targets_changed(struct connection *c, uint32_t index)
 {
-    refuse(c, index, "the definition of its table has changed");
+    c->targets.passed = 0;
+    job_fail_at(c->job, c->targets.target[index].statement + 1, ASSENT_OVERLOADED,
+                "the definition of its table has changed");
 }

@@ -20,6 +20,7 @@ struct touch {
     wide high;
     wide net; /* of the adds */
     uint32_t applies;
+    uint32_t op; /* The last operation on the key, counting from 1. */
 };
 
 RB_HEAD(touch_tree, touch);
@@ -235,6 +236,7 @@ static assent_status check_write(struct kv_checker *c, struct touch_tree *touche
 {
     bool fresh;
     struct touch *touch = touch_open(touched, op->key, &fresh);
+    touch->op = at + 1;
     if (op->kind != OP_ADD) {
         touch_rewrite(touch, op);
         return ASSENT_OK;
@@ -275,6 +277,7 @@ static assent_status check_pending(struct kv_checker *c, struct touch_tree *touc
         const struct kv_key *key = touch->rewritten ? NULL : kv_pending_key(c->pending, touch->key);
         if (key == NULL)
             continue;
+        c->op = touch->op;
         if (touch->net > 0 && touch->high > key->high)
             return pending_refused(c, touch, key, true);
         if (touch->net < 0 && touch->low < key->low)
@@ -287,6 +290,7 @@ static assent_status check_op(struct kv_checker *c, struct touch_tree *touched, 
                               const struct op *op)
 {
     kv_pending_assert_free(c->pending, op);
+    c->op = at + 1;
     if (op->merge.number != 0) /* another master has committed it */
         return ASSENT_OK;
     switch (op->kind) {

@@ -16,6 +16,7 @@ struct kv_checker {
     hlc_ts prune_point;
     struct txid txid;
     struct kv_say say;     /* after a refusal: why */
+    uint32_t op;           /* After a refusal, this is its operation, counting from 1. */
     struct kv_reads reads; /* the caller frees them */
 };
 

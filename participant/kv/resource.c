@@ -52,6 +52,7 @@ struct asking {
     hlc_ts begins;
     bool follows;
     struct followed followed; /* the least */
+    uint32_t op;              /* The refused operation, counting from 1, or 0. */
 };
 
 /* "key 'a'" or "range 'a' to 'b'" */
@@ -417,6 +418,8 @@ static assent_status ask_ops(struct asking *a, const struct ops *ops)
         status = a->own ? ASSENT_OK : ask_grant(a, op);
         if (status == ASSENT_OK && op->kind != OP_READ_LEFT) /* whoever holds these keys */
             status = ask_replicas(a, op);
+        if (status != ASSENT_OK)
+            a->op = i + 1;
     }
     return status == ASSENT_OK ? ask_merge_size(a, ops) : status;
 }
@@ -446,7 +449,7 @@ static void claim_free(struct claim *claim)
 static enum claim_state refuse(struct refusal *refusal, assent_status status,
                                const struct kv_say *say)
 {
-    *refusal = (struct refusal){status, kv_said(say)};
+    *refusal = (struct refusal){.status = status, .detail = kv_said(say)};
     return CLAIM_REFUSED;
 }
 
@@ -472,9 +475,26 @@ static struct claim *claim_ask(struct asking *a, struct blob *source, void *owne
         claim->has_standbys = a->has_standbys;
     } else {
         refuse(refusal, status, &a->say);
+        refusal->op = a->op;
     }
     ops_free(&ops);
     return claim;
+}
+
+/* Returns the first operation on the key that could not be locked, counting from 1, or 0. */
+static uint32_t conflicting_op(const struct claim *claim)
+{
+    struct ops ops;
+    char why[DETAIL_BYTES_MAX];
+    uint32_t found = 0;
+    if (ops_decode(claim->ops, &ops, why, sizeof why) != ASSENT_OK)
+        return 0;
+    for (uint32_t i = 0; i < ops.n && found == 0; i++)
+        if (!op_is_for_database(ops.op[i].kind) &&
+            bytes_equal(ops.op[i].key, blob_bytes(claim->request.conflict)))
+            found = i + 1;
+    ops_free(&ops);
+    return found;
 }
 
 static enum claim_state claim_locks(struct kv_resource *r, struct claim *claim, struct claim **out,
@@ -489,8 +509,10 @@ static enum claim_state claim_locks(struct kv_resource *r, struct claim *claim, 
                " and the same priority",
                r->policy.database_key != NULL ? "guard" : "key",
                kv_quote(blob_bytes(claim->request.conflict), key));
+        refuse(refusal, ASSENT_CONFLICT, &say);
+        refusal->op = conflicting_op(claim);
         claim_free(claim);
-        return refuse(refusal, ASSENT_CONFLICT, &say);
+        return CLAIM_REFUSED;
     }
     *out = claim;
     return state == LOCKS_HELD ? CLAIM_HELD : CLAIM_WAITING;
@@ -644,14 +666,14 @@ static const char *add_failure(assent_status status)
 }
 
 /* An add is the only operation that looks at a value without the right to read it. The storage
- * thread does not know the grants, so its message is replaced here. Each such message begins with
- * the key (check.c). If long keys are cut to the same text, one unreadable key hides the values. */
+ * thread does not know the grants, so its message is replaced here. If the operation is not known, any
+ * unreadable key hides the values. */
 static struct blob *kv_redact(void *arg, const struct claim *claim,
-                              const struct client_name *client, assent_status status,
-                              struct blob *detail)
+                              const struct client_name *client, const struct refusal *refusal)
 {
     const struct kv_policy *policy = &((const struct kv_resource *)arg)->policy;
-    const char *failure = add_failure(status);
+    const char *failure = add_failure(refusal->status);
+    struct blob *detail = refusal->detail;
     struct kv_say say = {""};
     struct subject s;
     struct ops ops;
@@ -663,9 +685,9 @@ static struct blob *kv_redact(void *arg, const struct claim *claim,
     for (uint32_t i = 0; i < ops.n && say.text[0] == '\0'; i++) {
         const struct op *op = &ops.op[i];
         if (op->kind == OP_ADD && !policy->granted(policy->arg, client->text, op->key, false) &&
-            bytes_has_prefix(blob_bytes(detail), bytes_of_text(subject_of(op, &s))))
+            (refusal->op == i + 1 || refusal->op == 0))
             kv_say(&say, "%s: %s; the details are withheld because client %s may not read the key",
-                   s.text, failure, client->text);
+                   subject_of(op, &s), failure, client->text);
     }
     ops_free(&ops);
     return say.text[0] == '\0' ? blob_ref(detail) : kv_said(&say);

@@ -46,6 +46,7 @@ struct kv_verdict {
     struct blob *detail;
     struct blob *results;
     struct read_reached reached; /* of a feed */
+    uint32_t op;                 /* The refused operation, counting from 1, or 0. */
 };
 
 struct kv_store *kv_store_new(void);

@@ -3,6 +3,7 @@
  * read gives the same bytes when it is written again. */
 #include "lib/cluster/database_url.h"
 #include "lib/cluster/loss.h"
+#include "lib/wire/armor.h"
 #include "lib/wire/sql_id.h"
 #include "lib/protocol/sql/point.h"
 #include "lib/protocol/sql/sql_text.h"
@@ -39,6 +40,10 @@ static void read_outcomes(struct bytes all, const char *text)
     loss_write(&lines, &all, 1, 1);
     lines.len = all.len % (lines.len + 1);
     writer_raw(&lines, all.data, all.len % 512);
+    if (lines.len > MAP_CHANGE_TEXT_MAX || all.len % 3 == 0) { /* Or it is the record's content. */
+        lines.len = 0;
+        armor_write(MAP_LOSS_RECORD, bytes_of(all.data, all.len % 512), &lines);
+    }
     struct blob *history = map_history_add(
         NULL, &(struct map_change){.cause = MAP_FAILOVER, .text = writer_view(&lines)});
     const struct losses_recorded found = loss_read_all(blob_bytes(history));

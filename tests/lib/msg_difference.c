@@ -17,6 +17,11 @@ static bool blob_same(const struct blob *a, const struct blob *b)
     return (a == NULL) == (b == NULL) && bytes_equal(blob_bytes(a), blob_bytes(b));
 }
 
+static bool cause_same(const struct abort_cause *a, const struct abort_cause *b)
+{
+    return a->kind == b->kind && a->op == b->op && strcmp(a->sqlstate, b->sqlstate) == 0;
+}
+
 static bool vote_same(const struct vote *a, const struct vote *b)
 {
     return a->kind == b->kind && a->prepare_ts == b->prepare_ts && a->reason == b->reason;
@@ -84,6 +89,7 @@ static const char *vote_message_difference(const struct msg_vote *a, const struc
     SAME_WITH(vote_same, vote);
     SAME(one_phase);
     SAME_BLOB(detail);
+    SAME_WITH(cause_same, cause);
     SAME_BLOB(results);
     SAME(lock_wait_us);
     SAME(sync_us);
@@ -132,6 +138,7 @@ static const char *result_difference(const struct msg_result *a, const struct ms
     SAME(commit_ts);
     SAME(culprit);
     SAME_BLOB(detail);
+    SAME_WITH(cause_same, cause);
     SAME(total_us);
     SAME(quorum_us);
     SAME_WITH(participants_equal, participants);

@@ -158,6 +158,18 @@ static void fill_prepare(struct prng *p, struct msg_prepare *c)
     c->ops = blob(p);
 }
 
+static struct abort_cause cause(struct prng *p)
+{
+    struct abort_cause c = {0};
+    if (coin(p))
+        return c;
+    c.kind = (enum abort_kind)prng_below(p, ABORT_KINDS);
+    c.op = number32(p);
+    if (coin(p))
+        memcpy(c.sqlstate, "40P01", sizeof c.sqlstate);
+    return c;
+}
+
 static void fill_vote(struct prng *p, struct msg_vote *c)
 {
     c->participants = participants(p, 1);
@@ -165,6 +177,7 @@ static void fill_vote(struct prng *p, struct msg_vote *c)
     c->one_phase = c->participants.n == 1 && coin(p);
     c->detail = text_or_null(p);
     c->results = blob_or_null(p);
+    c->cause = cause(p);
     c->lock_wait_us = number32(p);
     c->sync_us = number32(p);
     c->needs = coin(p) ? NULL : needs(p);
@@ -217,6 +230,7 @@ static void fill_result(struct prng *p, struct msg_result *c)
     c->commit_ts = number(p);
     c->culprit = node(p);
     c->detail = text_or_null(p);
+    c->cause = cause(p);
     c->total_us = number32(p);
     c->quorum_us = number32(p);
     c->participants = participants(p, 0);

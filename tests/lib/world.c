@@ -166,7 +166,7 @@ static enum claim_state fake_claim(void *arg, const struct tx_head *head,
     /* "older" transactions wait; the script says who is older by a leading '+' */
     enum claim_state got = fake_take(arg, key[0] == '+' ? key + 1 : key, owner, key[0] == '+', out);
     if (got == CLAIM_REFUSED)
-        *refusal = (struct refusal){ASSENT_CONFLICT, NULL};
+        *refusal = (struct refusal){.status = ASSENT_CONFLICT};
     return got;
 }
 

@@ -63,7 +63,8 @@ int command_fail_unanswered(const struct command_call *call, const assent_node *
 {
     const char *name = call->command->name, *file = command_cluster_file(call);
     for (size_t i = 0; i < n; i++)
-        if (strcmp(nodes[i].role, "coordinator") == 0 && admin_node_refused(nodes, n, i))
+        if (strcmp(nodes[i].role, "coordinator") == 0 &&
+            connect_was_refused(admin_node_cause(nodes, n, i)))
             return command_fail(EX_UNAVAILABLE,
                                 "%s: no coordinator of %s accepts this client: %s: %s", name, file,
                                 nodes[i].name, nodes[i].why);

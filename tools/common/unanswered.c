@@ -1,22 +1,21 @@
 #include "tools/common/unanswered.h"
 
-#include <string.h>
-
 #include "clients/c/admin.h"
-#include "lib/wire/channel.h"
 
 enum unanswered_cause unanswered_cause(const assent_node *nodes, size_t n, size_t i)
 {
-    const char *why = nodes[i].why;
+    static const enum unanswered_cause of[] = {
+        [CONNECT_OTHER] = UNANSWERED_DOWN,
+        [CONNECT_NOT_ASSENT] = UNANSWERED_OTHER_NODE,
+        [CONNECT_OTHER_VERSION] = UNANSWERED_OTHER_VERSION,
+        [CONNECT_OTHER_CLUSTER] = UNANSWERED_OTHER_CLUSTER,
+        [CONNECT_OTHER_KEY] = UNANSWERED_OTHER_NODE,
+        [CONNECT_DISOWNED] = UNANSWERED_REFUSED,
+        [CONNECT_REFUSED] = UNANSWERED_REFUSED,
+    };
     if (nodes[i].reachable)
-        return why[0] == '\0' ? UNANSWERED_NONE : UNANSWERED_LATE;
-    if (admin_node_refused(nodes, n, i))
-        return UNANSWERED_REFUSED;
-    if (strstr(why, CHANNEL_OTHER_CLUSTER) != NULL)
-        return UNANSWERED_OTHER_CLUSTER;
-    if (strstr(why, CHANNEL_OTHER_KEY) != NULL || strstr(why, CHANNEL_NOT_ASSENT) != NULL)
-        return UNANSWERED_OTHER_NODE;
-    return strstr(why, CHANNEL_OTHER_VERSION) != NULL ? UNANSWERED_OTHER_VERSION : UNANSWERED_DOWN;
+        return nodes[i].why[0] == '\0' ? UNANSWERED_NONE : UNANSWERED_LATE;
+    return of[admin_node_cause(nodes, n, i)];
 }
 
 size_t unanswered_find_callers_fault(const assent_node *nodes, size_t n)

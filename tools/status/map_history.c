@@ -3,6 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/hlc.h"
 #include "lib/protocol/map_history.h"
+#include "lib/protocol/released.h"
 #include "tools/common/show.h"
 
 const char *map_cause_text(enum map_cause cause)
@@ -29,19 +30,9 @@ const char *map_cause_explanation(enum map_cause cause)
     return map_cause_text(cause);
 }
 
-/* The next line of a text, which goes on behind it. */
-static struct bytes next_line(struct bytes *text)
-{
-    const uint8_t *end = memchr(text->data, '\n', text->len);
-    struct bytes line = bytes_of(text->data, end == NULL ? text->len : (size_t)(end - text->data));
-    size_t taken = line.len + (end != NULL);
-    *text = bytes_of(text->data + taken, text->len - taken);
-    return line;
-}
-
 static const char *specific_cause(const struct map_change *c, const char *cause)
 {
-    if (c->cause == MAP_LOST && bytes_has_prefix(c->text, bytes_of_text(MAP_FULL_DISK_WORDS)))
+    if (c->cause == MAP_LOST && released_history_line(c->text, NULL) == HISTORY_FULL_DISK)
         return "the disk of a replica was full";
     return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup or a disk was restored"
                                                           : cause;
@@ -50,12 +41,12 @@ static const char *specific_cause(const struct map_change *c, const char *cause)
 static void print_change(const struct map_change *c)
 {
     char time[COMMAND_TIME_TEXT];
-    struct bytes text = c->text;
+    struct bytes text = c->text, line;
     printf("map %u, %s, by %s: %s\n", c->number, command_time_text(hlc_from_ms(c->made_ms), time),
            c->by.text, specific_cause(c, map_cause_explanation(c->cause)));
-    while (text.len > 0) {
+    while (map_text_next_sentence(&text, &line)) {
         printf("  ");
-        command_print_bytes(stdout, next_line(&text));
+        command_print_bytes(stdout, line);
         putchar('\n');
     }
 }
@@ -63,10 +54,10 @@ static void print_change(const struct map_change *c)
 static json_t *json_change(const struct map_change *c)
 {
     char time[COMMAND_TIME_TEXT];
-    struct bytes text = c->text;
+    struct bytes text = c->text, line;
     json_t *changes = json_array();
-    while (text.len > 0)
-        json_array_append_new(changes, command_json_bytes(next_line(&text)));
+    while (map_text_next_sentence(&text, &line))
+        json_array_append_new(changes, command_json_bytes(line));
     return json_pack(
         "{s:i, s:s, s:s, s:s, s:o}", "number", (int)c->number, "since",
         command_time_text(hlc_from_ms(c->made_ms), time),

@@ -5,8 +5,6 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "lib/base/text.h"
-#include "lib/protocol/sql/sql_target.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/wire/random.h"
 
@@ -57,54 +55,30 @@ static void on_wake(struct call *call)
 
 /* ---- the end of an attempt ---- */
 
-/* Returns the length of the longest key of the transaction that the message quotes. */
-static size_t quoted_len(const assent_txn *t, const char *detail)
-{
-    char text[KEY_TEXT_MAX];
-    size_t longest = 0;
-    for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
-        if (op->placement != NULL && strstr(detail, key_text(op->op.key, text)) != NULL)
-            longest = MAX(longest, strlen(text));
-    return longest;
-}
-
-/* Returns the number of the statement that the message names, counting from 1, or else 0. */
-static unsigned long statement_in(const char *detail)
-{
-    const char *named = strstr(detail, "statement ");
-    return named == NULL ? 0 : strtoul(strchr(named, ' '), NULL, 10);
-}
-
 /* Returns whether a database has refused the group because of a table, and remembers that table. */
 static bool note_refusal(const struct attempt *a)
 {
     const struct pursuit *s = &a->call.pursuit;
     const int part = participants_index(&a->t->participants, s->culprit);
-    const unsigned long number = statement_in(s->detail);
+    const uint32_t number = s->cause.op;
     if (part < 0 || number == 0 || number > a->t->part[part].n ||
-        strstr(s->detail, SQL_TARGET_OBSERVES) == NULL)
+        s->cause.kind != ABORT_UNCOMBINABLE)
         return false;
     eligible_refuse(&a->all->refused, a->t, &a->t->op[a->t->part[part].op[number - 1]],
                     engine_time_us(a->all->engine));
     return true;
 }
 
-/* A wrong guess only costs time. */
+/* Returns the member with the refused operation, or NULL. A wrong answer only costs time. */
 static const struct member *culprit_of(const struct group *g, const struct attempt *a)
 {
     const struct pursuit *s = &a->call.pursuit;
     const int part = participants_index(&a->t->participants, s->culprit);
-    const unsigned long number = statement_in(s->detail);
     const struct member *culprit = NULL;
-    size_t longest = 0;
     for (uint32_t i = 0; i < g->n && part >= 0; i++) {
         const struct commit *c = commit_at(g, i);
-        if (c == NULL)
-            continue;
-        const size_t len = quoted_len(c->t, s->detail);
-        if ((a->t->databases >> part & 1) != 0 ? c->first[part] < number : len > longest)
+        if (c != NULL && c->first[part] < s->cause.op)
             culprit = &c->member;
-        longest = MAX(longest, len);
     }
     return culprit;
 }

@@ -14,7 +14,6 @@
 #include "clients/c/request/views.h"
 #include "clients/c/txn/context.h"
 #include "lib/cluster/keys.h"
-#include "lib/network/admission.h"
 #include "lib/protocol/clocks.h"
 #include "lib/network/transport.h"
 #include "lib/wire/random.h"
@@ -333,7 +332,7 @@ const char *engine_revoked(const struct engine *e)
     for (int i = 0; i < e->roster.coordinators; i++) {
         const node_id id = e->roster.coordinator[i];
         up += e->roster.node[id].up;
-        if (e->roster.node[id].refused && e->why[id] != NULL && admission_disowns(e->why[id]))
+        if (e->roster.node[id].cause == CONNECT_DISOWNED && e->why[id] != NULL)
             why = e->why[id];
     }
     return up > e->roster.coordinators / 2 ? NULL : why;
@@ -458,11 +457,11 @@ static void engine_up(void *arg, const struct peer *peer)
     engine_tell_all(e, CALL_EVENT_UP, peer->node);
 }
 
-static void engine_lost(struct engine *e, node_id node, bool refused, const char *why)
+static void engine_lost(struct engine *e, node_id node, enum connect_cause cause, const char *why)
 {
     e->roster.node[node].up = e->roster.node[node].takes_groups = false;
     e->roster.node[node].failing = true;
-    e->roster.node[node].refused = refused;
+    e->roster.node[node].cause = cause;
     free(e->why[node]);
     e->why[node] = xstrdup(why);
     engine_tell_all(e, CALL_EVENT_DOWN, node);
@@ -470,14 +469,14 @@ static void engine_lost(struct engine *e, node_id node, bool refused, const char
 
 static void engine_down(void *arg, const struct peer *peer, const char *why)
 {
-    engine_lost(arg, peer->node, false, why);
+    engine_lost(arg, peer->node, CONNECT_OTHER, why);
 }
 
-static void engine_unreachable(void *arg, node_id node, bool refused, const char *why)
+static void engine_unreachable(void *arg, node_id node, enum connect_cause cause, const char *why)
 {
     struct engine *e = arg;
     if (!e->roster.node[node].up)
-        engine_lost(e, node, refused, why);
+        engine_lost(e, node, cause, why);
 }
 
 /* ---- another view ---- */

@@ -8,7 +8,7 @@
  * same allocation: the n nodes are followed by n of these, and then by the texts. */
 struct node_extra {
     size_t text_at; /* The offset of its whole status, or 0 if it has not answered. */
-    bool refused;
+    enum connect_cause cause;
 };
 
 const char *admin_node_status(const assent_node *nodes, size_t n, size_t i)
@@ -17,9 +17,9 @@ const char *admin_node_status(const assent_node *nodes, size_t n, size_t i)
     return at == 0 ? "" : (const char *)nodes + at;
 }
 
-bool admin_node_refused(const assent_node *nodes, size_t n, size_t i)
+enum connect_cause admin_node_cause(const assent_node *nodes, size_t n, size_t i)
 {
-    return ((const struct node_extra *)(nodes + n))[i].refused;
+    return ((const struct node_extra *)(nodes + n))[i].cause;
 }
 
 static struct node_extra *extra_of(struct nodes *s, size_t i)
@@ -128,7 +128,7 @@ static void settle(struct nodes *s, size_t i, const struct roster *roster, const
     s->settled[i] = true;
     s->left--;
     out->reachable = node->up;
-    extra_of(s, i)->refused = !node->up && node->refused;
+    extra_of(s, i)->cause = node->up ? CONNECT_OTHER : node->cause;
     out->incarnation = node->up ? node->incarnation : 0;
     out->rtt_us = node->up ? node->rtt_us : 0;
     snprintf(out->why, sizeof out->why, "%s", why);

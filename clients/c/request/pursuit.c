@@ -240,8 +240,8 @@ static void pursuit_take_result(struct pursuit *s, node_id from, const struct ms
     s->commit_ts = r->status == ASSENT_OK ? r->commit_ts : 0;
     s->culprit = r->culprit;
     detail_text(r->detail, s->detail);
-    s->never_seen = r->status == ASSENT_RECOVERED &&
-                    bytes_equal(blob_bytes(r->detail), bytes_of_text(DETAIL_NEVER_SEEN));
+    s->cause = r->cause;
+    s->never_seen = r->status == ASSENT_RECOVERED && r->cause.kind == ABORT_NEVER_SEEN;
     s->total_us = r->total_us;
     s->quorum_us = r->quorum_us;
     s->participants = r->participants;

@@ -91,6 +91,7 @@ struct pursuit {
     hlc_ts commit_ts;
     node_id answered; /* the coordinator that gave the outcome */
     node_id culprit;
+    struct abort_cause cause;
     char detail[DETAIL_BYTES_MAX + 1];
     bool never_seen; /* The question itself aborted the transaction, which no node had seen. */
     uint32_t total_us;

@@ -11,12 +11,12 @@ struct roster_node {
     enum role role; /* ROLE_NONE: no such node */
     bool near;      /* in the client's own datacenter */
     bool up;
-    bool silent;       /* up, but not heard for PEER_AWAY_MS */
-    bool failing;      /* the last connection ended or failed, and none has come up since */
-    bool refused;      /* The last connection failed because the node did not admit this client. */
-    bool takes_groups; /* It is up, and has UNDERSTANDS_GROUPS. */
-    uint32_t incarnation; /* while up */
-    uint32_t rtt_us;      /* 0: not known */
+    bool silent;              /* up, but not heard for PEER_AWAY_MS */
+    bool failing;             /* the last connection ended or failed, and none has come up since */
+    bool takes_groups;        /* It is up, and has UNDERSTANDS_GROUPS. */
+    enum connect_cause cause; /* Why the last connection failed. */
+    uint32_t incarnation;     /* while up */
+    uint32_t rtt_us;          /* 0: not known */
 };
 
 /* A coordinator's advice to commit at another one. */

@@ -169,7 +169,12 @@ const char *assent_txn_column_type(const assent_txn *t, size_t index, size_t col
 
 const char *assent_txn_sqlstate(const assent_txn *t)
 {
-    return t == NULL ? "" : t->sqlstate;
+    return t == NULL ? "" : t->cause.sqlstate;
+}
+
+struct abort_cause admin_txn_cause(const assent_txn *t)
+{
+    return t->cause;
 }
 
 /* ---- branches ---- */
@@ -229,14 +234,12 @@ assent_status assent_txn_no_wait(assent_txn *t)
 
 void sql_committed(assent_txn *t, const struct pursuit *s, uint64_t unfinished, uint64_t undone)
 {
-    const size_t prefix = strlen(SQL_STATE_PREFIX);
     t->committed = s->status == ASSENT_OK;
     t->unfinished = t->no_wait ? t->databases : unfinished;
     t->undone = undone;
     if (t->committed && t->databases != 0)
         hand_out_rows(t);
-    if (strncmp(s->detail, SQL_STATE_PREFIX, prefix) == 0)
-        memcpy(t->sqlstate, s->detail + prefix, sizeof t->sqlstate - 1);
+    t->cause = s->cause;
 }
 
 static const char *first_of(const assent_txn *t, uint64_t parts)

@@ -112,7 +112,7 @@ struct assent_txn {
     bool committed;
     uint64_t databases;          /* since the seal */
     uint64_t unfinished, undone; /* as in struct pursuit_call */
-    char sqlstate[6];
+    struct abort_cause cause;
     uint32_t statements;
     struct txn_rows *rows; /* of each */
 };

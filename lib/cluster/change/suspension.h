@@ -6,7 +6,6 @@
 
 #include "lib/cluster/cluster.h"
 
-bool suspension_is(struct bytes line);
 /* Appends the line for the settings that `intended` has. */
 void suspension_write(const struct placement *intended, struct writer *out);
 /* Restores the settings of one line in a draft, as far as the draft's nodes and prefixes still

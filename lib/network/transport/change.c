@@ -19,7 +19,7 @@ static void contact_change(struct contact *s)
     const struct transport_config *config = &s->t->config;
     if (s->conn.state != CONN_OPEN || may_answer(s->t, s->peer.node) ||
         admission_check(config->cluster, &config->self, channel_peer(s->conn.channel),
-                        channel_peer_key(s->conn.channel), why, sizeof why))
+                        channel_peer_key(s->conn.channel), why, sizeof why, &(bool){false}))
         return;
     conn_close(&s->conn);
     contact_down(s, "the new cluster file does not have it, or only with another key");

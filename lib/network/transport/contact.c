@@ -141,7 +141,7 @@ void contact_failed(struct conn *c, const char *why)
     if (c->connected && node->keys > 1)
         dial->key = (dial->key + 1) % node->keys;
     dialer_failed(&dial->dialer, !c->connected);
-    dial_failed(dial, channel_was_refused(c->channel), why);
+    dial_failed(dial, channel_cause(c->channel), why);
 }
 
 /* Incarnations of a node only grow: an old copy of it must not speak for it again. A node
@@ -180,7 +180,7 @@ const char *contact_verdict(struct conn *c)
     struct transport *t = s->t;
     const struct hello *peer = channel_peer(c->channel);
     const struct transport_config *config = &t->config;
-    bool refused = false;
+    bool refused = false, disowns = false;
     memcpy(s->peer.name.text, peer->name, sizeof s->peer.name.text);
     if (s->dial != NULL && peer->node != s->dial->node) {
         const struct cluster_node *node = cluster_node(config->cluster, s->dial->node);
@@ -190,15 +190,18 @@ const char *contact_verdict(struct conn *c)
                  peer->name, peer->node, node->name, node->id);
         refused = true;
     } else {
-        refused = !admission_check(config->cluster, &config->self, peer,
-                                   channel_peer_key(c->channel), s->refusal, sizeof s->refusal) ||
-                  (peer->node != 0 ? contact_is_outdated(s, peer) : clients_are_full(s));
+        refused =
+            !admission_check(config->cluster, &config->self, peer, channel_peer_key(c->channel),
+                             s->refusal, sizeof s->refusal, &disowns) ||
+            (peer->node != 0 ? contact_is_outdated(s, peer) : clients_are_full(s));
     }
     /* A released client knows the owner of a database by the database's name (older.c). */
     const struct cluster_node *self = cluster_node(config->cluster, config->self.node);
     if (self != NULL && cluster_is_standby(self) && peer->role == ROLE_CLIENT &&
         (peer->understands & UNDERSTANDS_STANDBYS) == 0)
         channel_rename(c->channel, self->database.standby_of);
+    if (disowns && s->dial == NULL)
+        channel_disown(c->channel);
     if (refused)
         t->refused++;
     return refused ? s->refusal : NULL;

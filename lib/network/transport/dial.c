@@ -47,7 +47,7 @@ static void dial_turn(struct dial *dial)
     dialer_turn(&dial->dialer, host, port);
 }
 
-void dial_failed(struct dial *dial, bool refused, const char *why)
+void dial_failed(struct dial *dial, enum connect_cause cause, const char *why)
 {
     struct transport *t = dial->t;
     const struct cluster_node *node = cluster_node(t->config.cluster, dial->node);
@@ -58,7 +58,7 @@ void dial_failed(struct dial *dial, bool refused, const char *why)
         dialer_stop(&dial->dialer);
     dial_turn(dial);
     if (t->handlers.unreachable != NULL)
-        t->handlers.unreachable(t->handlers.arg, dial->node, refused, why);
+        t->handlers.unreachable(t->handlers.arg, dial->node, cause, why);
 }
 
 /* Many NAT devices do not forward a machine's connections to its own public address. */
@@ -92,7 +92,7 @@ static void dial_attempt(struct dialer *d, const struct sockaddr *address)
 
 static void dial_lookup_failed(struct dialer *d, const char *why)
 {
-    dial_failed(dial_of(d), false, why);
+    dial_failed(dial_of(d), CONNECT_OTHER, why);
 }
 
 static void dial_closed(struct dialer *d)

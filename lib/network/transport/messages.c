@@ -79,6 +79,7 @@ static void contact_deliver(struct contact *s, struct msg *m)
 {
     if (msg_is_of_roll(m->type))
         contact_roll(s, m);
+    msg_from_older(m, s->peer.understands & s->t->config.self.understands);
     s->t->handlers.message(s->t->handlers.arg, &s->peer, m);
 }
 

@@ -107,7 +107,7 @@ void contact_tick(struct conn *c);
 void dial_drop_attempt(struct dial *dial);
 /* A client's name is none of a place. */
 const char *dial_host(const struct transport *t, const struct cluster_node *node, uint16_t *port);
-void dial_failed(struct dial *dial, bool refused, const char *why);
+void dial_failed(struct dial *dial, enum connect_cause cause, const char *why);
 void dial_no_more(struct dial *dial);
 
 /* accept.c */

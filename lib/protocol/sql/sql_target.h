@@ -20,7 +20,4 @@ struct sql_target {
  * subquery, or has a form that this function does not know. */
 struct sql_target sql_target_of(enum sql_dialect dialect, struct bytes text);
 
-/* A database participant refuses a group with this message, after "statement N: ". */
-#define SQL_TARGET_OBSERVES "its table is not known to be safe for combining"
-
 #endif

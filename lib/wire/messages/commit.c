@@ -134,10 +134,41 @@ void prepare_unpack(struct unpack *u, struct msg *m)
         unpack_fail(u, ASSENT_MALFORMED, "has_standbys", "false, or with one phase");
 }
 
+/* A cause ends its message, and is left out if it is empty. */
+#define CAUSE_FIELDS 3u
+
+static uint32_t cause_fields(const struct abort_cause *cause)
+{
+    return abort_cause_is_known(cause) ? CAUSE_FIELDS : 0;
+}
+
+static void cause_pack(struct pack *p, const struct abort_cause *cause)
+{
+    if (!abort_cause_is_known(cause))
+        return;
+    pack_uint(p, cause->kind);
+    pack_uint(p, cause->op);
+    pack_text(p, bytes_of_text(cause->sqlstate), SQLSTATE_BYTES, false);
+}
+
+static struct abort_cause cause_unpack(struct unpack *u)
+{
+    struct abort_cause cause = {0};
+    if (u->left != CAUSE_FIELDS)
+        return cause;
+    const uint32_t kind = u32_unpack(u, "cause");
+    cause.kind = kind < ABORT_KINDS ? (enum abort_kind)kind : ABORT_OTHER;
+    cause.op = u32_unpack(u, "op");
+    const struct bytes sqlstate = unpack_text(u, SQLSTATE_BYTES, false, "sqlstate");
+    if (sqlstate.len > 0)
+        memcpy(cause.sqlstate, sqlstate.data, sqlstate.len);
+    return cause;
+}
+
 void vote_message_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_vote *c = &m->vote;
-    message_pack(p, m, c->needs != NULL ? 8 : 7);
+    message_pack(p, m, (c->needs != NULL ? 8 : 7) + cause_fields(&c->cause));
     participants_pack(p, &c->participants);
     vote_pack(p, &c->vote);
     pack_bool(p, c->one_phase);
@@ -147,6 +178,7 @@ void vote_message_pack(struct pack *p, const struct msg *m)
     pack_uint(p, c->sync_us);
     if (c->needs != NULL)
         pack_blob(p, c->needs, NEEDS_BYTES_MAX);
+    cause_pack(p, &c->cause);
 }
 
 void vote_message_unpack(struct unpack *u, struct msg *m)
@@ -159,8 +191,9 @@ void vote_message_unpack(struct unpack *u, struct msg *m)
     c->results = unpack_blob_or_nil(u, RESULTS_BYTES_MAX, "results");
     c->lock_wait_us = u32_unpack(u, "lock_wait_us");
     c->sync_us = u32_unpack(u, "sync_us");
-    if (u->left > 0)
+    if (u->left > 0 && u->left != CAUSE_FIELDS)
         c->needs = needs_unpack(u);
+    c->cause = cause_unpack(u);
 }
 
 void accepted_pack(struct pack *p, const struct msg *m)
@@ -314,7 +347,7 @@ void outcome_message_unpack(struct unpack *u, struct msg *m)
 void result_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_result *c = &m->result;
-    message_pack(p, m, 9);
+    message_pack(p, m, 9 + cause_fields(&c->cause));
     pack_uint(p, c->status);
     pack_uint(p, c->commit_ts);
     pack_uint(p, c->culprit);
@@ -332,6 +365,7 @@ void result_pack(struct pack *p, const struct msg *m)
     pack_array(p, c->participants.n);
     for (uint32_t i = 0; i < c->participants.n; i++)
         pack_blob(p, c->results[i], RESULTS_BYTES_MAX);
+    cause_pack(p, &c->cause);
 }
 
 void result_unpack(struct unpack *u, struct msg *m)
@@ -355,6 +389,7 @@ void result_unpack(struct unpack *u, struct msg *m)
     struct unpack results = unpack_array(u, n, n, "results");
     for (uint32_t i = 0; results.left > 0 && unpack_good(u); i++)
         c->results[i] = unpack_blob_or_nil(&results, RESULTS_BYTES_MAX, "results");
+    c->cause = cause_unpack(u);
 }
 
 void forget_pack(struct pack *p, const struct msg *m)

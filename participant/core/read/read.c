@@ -353,7 +353,7 @@ void read_message(struct participant *p, const struct event *e)
 {
     const struct msg_read *m = &e->msg->read;
     char why[DETAIL_BYTES_MAX];
-    struct refusal refusal = {ASSENT_OK, NULL};
+    struct refusal refusal = {.status = ASSENT_OK};
     struct read *r = read_new(p, e);
     assent_status early = refuse_early(p, e, why, sizeof why);
     if (early != ASSENT_OK) {

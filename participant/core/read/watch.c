@@ -434,7 +434,8 @@ static enum claim_state ask(struct participant *p, const struct event *e, struct
     *refusal = (struct refusal){
         ASSENT_MAP_CHANGED,
         blob_new(bytes_of_text(
-            "this participant is only a follower of these keys: watch them at another replica"))};
+            "this participant is only a follower of these keys: watch them at another replica")),
+        0};
     return CLAIM_REFUSED;
 }
 
@@ -442,7 +443,7 @@ void watch_message(struct participant *p, const struct event *e)
 {
     const struct msg_watch *m = &e->msg->watch;
     char why[DETAIL_BYTES_MAX];
-    struct refusal refusal = {ASSENT_OK, NULL};
+    struct refusal refusal = {.status = ASSENT_OK};
     struct watch *w = watch_new(p, e);
     struct changed changed;
     assent_status early = refuse_early(p, e, why, sizeof why);

@@ -33,7 +33,7 @@ static void read_statements(const struct liaison *l, struct job *job)
         else if (isolation != NULL)
             why = SQL_ISOLATION_LATE;
         if (why != NULL)
-            job_fail(job, ASSENT_MALFORMED, "statement %u: %s", job->statements, why);
+            job_fail_at(job, job->statements, ASSENT_MALFORMED, "%s", why);
     }
     if (job->statements == 0)
         job_fail(job, ASSENT_MALFORMED, "there is no statement for the database");

@@ -170,7 +170,7 @@ void ids_take_finding(struct part *p, uint32_t op, const struct job *found)
     if (MUTANT(SQL_ID_REPEATED) && found->status == ASSENT_OK)
         return;
     if (found->status != ASSENT_OK)
-        part_fail(p, op, found->status, found->detail);
+        job_fail_like(p->job, p->group ? op + 1 : 0, found);
     else if (found->evidence.state == SQL_ID_COMMITTED)
         part_fail(p, op, SQL_ID_USED, "an earlier transaction with this id has committed");
 }

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "lib/protocol/released.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/base/text.h"
 
@@ -42,6 +43,7 @@ void job_free(struct job *job)
 void job_rewind(struct job *job)
 {
     job->status = ASSENT_OK;
+    job->cause = (struct abort_cause){0};
     *job->detail = '\0';
     job->done = job->columns = 0;
     job->found.len = job->values.len = job->types.len = 0;
@@ -83,18 +85,69 @@ bool job_fail(struct job *job, assent_status status, const char *format, ...)
     va_end(args);
     writer_u8(&line, 0);
     job->status = status;
+    job->cause = (struct abort_cause){0};
     memcpy(job->detail, line.data, line.len);
     writer_free(&line);
     return false;
+}
+
+bool job_fail_at(struct job *job, uint32_t op, assent_status status, const char *format, ...)
+{
+    char why[2 * DETAIL_BYTES_MAX];
+    va_list args;
+    if (job->status != ASSENT_OK)
+        return false;
+    va_start(args, format);
+    vsnprintf(why, sizeof why, format, args);
+    va_end(args);
+    if (op == 0)
+        return job_fail(job, status, "%s", why);
+    job_fail(job, status, RELEASED_STATEMENT "%u: %s", op, why);
+    job->cause.op = op;
+    return false;
+}
+
+static bool fail_with(struct job *job, assent_status status, struct abort_cause cause,
+                      const char *why)
+{
+    if (job->status != ASSENT_OK)
+        return false;
+    job_fail_at(job, cause.op, status, "%s", why);
+    job->cause = cause;
+    return false;
+}
+
+bool job_fail_like(struct job *job, uint32_t op, const struct job *failed)
+{
+    struct abort_cause cause = failed->cause;
+    cause.op = op;
+    return fail_with(job, failed->status, cause, failed->detail);
+}
+
+bool job_too_slow(struct job *job)
+{
+    const struct abort_cause cause = {.kind = ABORT_TOO_SLOW};
+    return fail_with(job, ASSENT_TIMED_OUT, cause, RELEASED_TOO_SLOW);
+}
+
+bool job_uncombinable(struct job *job, uint32_t op)
+{
+    const struct abort_cause cause = {.kind = ABORT_UNCOMBINABLE, .op = op};
+    return fail_with(job, ASSENT_OVERLOADED, cause, RELEASED_UNCOMBINABLE);
 }
 
 bool job_server_error(struct job *job, assent_status status, const char *state,
                       const char *sentence, bool in_statement)
 {
     char where[32] = "";
+    if (job->status != ASSENT_OK)
+        return false;
     if (in_statement)
-        snprintf(where, sizeof where, " in statement %u", job->done + 1);
-    return job_fail(job, status, SQL_STATE_PREFIX "%.5s%s: %s", state, where, sentence);
+        snprintf(where, sizeof where, " in " RELEASED_STATEMENT "%u", job->done + 1);
+    job_fail(job, status, RELEASED_SQLSTATE "%.5s%s: %s", state, where, sentence);
+    job->cause.op = in_statement ? job->done + 1 : 0;
+    snprintf(job->cause.sqlstate, sizeof job->cause.sqlstate, "%.5s", state);
+    return false;
 }
 
 void job_problem(struct job *job, const char *format, ...)
@@ -114,10 +167,9 @@ bool job_value(struct job *job, assent_type type, struct bytes data)
         sql_value_write(&job->values, type, data);
     return (data.len <= ROWS_BYTES_MAX &&
             job->found.len + job->values.len + job->types.len <= ROWS_BYTES_MAX) ||
-           job_fail(job, ASSENT_TOO_LARGE,
-                    "statement %u: one database may return at most 1 MiB of rows per transaction: "
-                    "select less data",
-                    job->done + 1);
+           job_fail_at(job, job->done + 1, ASSENT_TOO_LARGE,
+                       "one database may return at most 1 MiB of rows per transaction: "
+                       "select less data");
 }
 
 bool job_column(struct job *job, const char *name, enum sql_column type)
@@ -136,9 +188,9 @@ void job_statement_done(struct job *job, uint64_t count)
     struct writer rows = {0};
     int64_t expected = job->statement[job->done++].expect_rows;
     if (expected != ASSENT_ANY_ROWS && (uint64_t)expected != count)
-        job_fail(job, ASSENT_CHECK_FAILED,
-                 "statement %u: expected %" PRId64 " row%s, found %" PRIu64, job->done, expected,
-                 expected == 1 ? "" : "s", count);
+        job_fail_at(job, job->done, ASSENT_CHECK_FAILED,
+                    "expected %" PRId64 " row%s, found %" PRIu64, expected,
+                    expected == 1 ? "" : "s", count);
     sql_rows_write(&rows, count, job->columns, writer_view(&job->values));
     writer_bytes(&job->found, writer_view(&rows));
     writer_bytes(&job->found, job->types.len > 0 ? writer_view(&job->types) : bytes_of_text("-"));

@@ -139,6 +139,7 @@ struct job {
     uint32_t repeats; /* How often a driver has asked for that. */
 
     assent_status status;
+    struct abort_cause cause;
     char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
     bool prepared;                     /* RUN, ADOPT: it is, or may be, whatever the status */
     bool absent;                       /* ADOPT has failed because nothing has that name yet. */
@@ -161,6 +162,14 @@ const char *job_name(enum job_kind kind);
 /* Only the first failure counts. The sentence becomes one line. Returns false. */
 __attribute__((format(printf, 3, 4))) bool job_fail(struct job *job, assent_status status,
                                                     const char *format, ...);
+/* The same for a statement or branch, counting from 1. Unless that is 0, the message names it. */
+__attribute__((format(printf, 4, 5))) bool
+job_fail_at(struct job *job, uint32_t op, assent_status status, const char *format, ...);
+/* The same with the status, cause and message of another job, which has failed. */
+bool job_fail_like(struct job *job, uint32_t op, const struct job *failed);
+/* These two fail with the causes ABORT_TOO_SLOW and ABORT_UNCOMBINABLE. */
+bool job_too_slow(struct job *job);
+bool job_uncombinable(struct job *job, uint32_t op);
 /* The same for an error of the server. `in_statement`: in the program's statement that runs. */
 bool job_server_error(struct job *job, assent_status status, const char *state,
                       const char *sentence, bool in_statement);

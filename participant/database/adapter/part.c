@@ -128,8 +128,7 @@ bool part_cut(struct liaison *l, struct part *p)
 
 bool part_fail(struct part *p, uint32_t op, assent_status status, const char *why)
 {
-    return p->group ? job_fail(p->job, status, "statement %u: %s", op + 1, why)
-                    : job_fail(p->job, status, "%s", why);
+    return job_fail_at(p->job, p->group ? op + 1 : 0, status, "%s", why);
 }
 
 struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts)
@@ -318,6 +317,7 @@ static void refuse(struct liaison *l, struct part *p)
                                         .stored = {.kind = p->held->record.kind,
                                                    .txid = p->head.txid,
                                                    .status = p->job->status,
+                                                   .cause = p->job->cause,
                                                    .detail = detail}});
     blob_unref(detail);
     effect_free(p->held);

@@ -139,7 +139,7 @@ bool successor_admits(const struct liaison *l, struct job *job)
     if (l->surveyed == NULL)
         return job_fail(job, ASSENT_TIMED_OUT, "the database did not accept a connection in time");
     if (l->surveyed->status != ASSENT_OK)
-        return job_fail(job, l->surveyed->status, "%s", l->surveyed->detail);
+        return job_fail_like(job, 0, l->surveyed);
     return job_fail(job, ASSENT_UNREACHABLE,
                     "the participant is still finishing the transactions of its predecessor");
 }

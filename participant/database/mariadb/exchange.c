@@ -210,9 +210,8 @@ static void begin_rows(struct mariadb *m, struct job *run)
     if (!fits)
         maria_fail(m, run, true);
     else if (run->columns > 0)
-        fits = job_fail(run, ASSENT_SQL_FAILED,
-                        "statement %u returns several result sets, but only one is supported",
-                        run->done + 1);
+        fits = job_fail_at(run, run->done + 1, ASSENT_SQL_FAILED,
+                           "it returns several result sets, but only one is supported");
     for (unsigned i = 0; fits && i < mysql_num_fields(m->rows); i++) {
         const MYSQL_FIELD *column = mysql_fetch_field_direct(m->rows, i);
         fits = job_column(run, column->name, maria_column_of(column));

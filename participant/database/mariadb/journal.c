@@ -43,7 +43,7 @@ void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *
     if (rows != NULL)
         witness_found(w, row == NULL ? "" : row[0]);
     else if (aside.status != ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
-        job_fail(survey, aside.status, "%s", aside.detail);
+        job_fail_like(survey, 0, &aside);
     mysql_free_result(rows);
 }
 

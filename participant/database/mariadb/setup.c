@@ -140,7 +140,7 @@ void maria_identify(struct connection *c, struct job *job, struct identity *out)
     if (row != NULL && row[0] != NULL)
         snprintf(out->token, sizeof out->token, "%s", row[0]);
     if (aside.status != ASSENT_OK && aside.status != ASSENT_SQL_FAILED)
-        job_fail(job, aside.status, "%s", aside.detail);
+        job_fail_like(job, 0, &aside);
     mysql_free_result(rows);
 }
 

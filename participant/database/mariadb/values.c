@@ -124,7 +124,7 @@ void maria_append_statement(struct mariadb *m, struct job *job, uint32_t index)
     else
         append_execute(m, &job->statement[index]);
     if (why != NULL)
-        job_fail(job, ASSENT_SQL_FAILED, "statement %u: %s", index + 1, why);
+        job_fail_at(job, index + 1, ASSENT_SQL_FAILED, "%s", why);
 }
 
 assent_type maria_type_of(const MYSQL_FIELD *column)

@@ -36,7 +36,7 @@ static bool record(struct postgresql *pg, const struct adoptions *all, const cha
     writer_free(&rows);
     /* A lock on the journal must not delay the commit, for which its holder may be waiting. */
     if (pg->c.broken)
-        job_fail(query, aside.status, "%s", aside.detail);
+        job_fail_like(query, 0, &aside);
     return aside.status == ASSENT_OK;
 }
 
@@ -70,7 +70,7 @@ PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *t
     if (aside.status == ASSENT_SQL_FAILED && !pg->c.broken)
         job->journaled = false;
     else if (result == NULL)
-        job_fail(job, aside.status, "%s", aside.detail);
+        job_fail_like(job, 0, &aside);
     return result;
 }
 

@@ -52,6 +52,7 @@ void kv_store_check(struct kv_store *kv, struct sqlite3 *db, const struct txid *
         kv_pending_reserve(&kv->pending, txid, &ops);
     } else {
         out->detail = kv_said(&c.say);
+        out->op = c.op;
     }
     kv_reads_free(&c.reads);
     ops_free(&ops);

@@ -592,7 +592,6 @@ static void a_missing_client_name_has_a_cause_until_the_next_error(void **state)
     assert_int_equal(admin_error_cause(), ADMIN_CAUSE_NONE);
 }
 
-/* The text is spelled out because released coordinators send exactly these bytes. */
 static void answer_never_seen(struct fake *at, const struct peer *peer, struct msg *m)
 {
     if (m->type != MSG_OUTCOME) {
@@ -601,7 +600,7 @@ static void answer_never_seen(struct fake *at, const struct peer *peer, struct m
     }
     struct msg *r = msg_new(MSG_RESULT, &m->head);
     r->result.status = ASSENT_RECOVERED;
-    r->result.detail = blob_new(bytes_of_text("no node had ever seen it"));
+    r->result.cause.kind = ABORT_NEVER_SEEN;
     reply(at, peer, r);
 }
 
@@ -630,7 +629,8 @@ static void a_node_that_refuses_differs_from_one_that_is_down(void **state)
     assert_status(assent_nodes(db, 0, &nodes, &n), ASSENT_OK);
     assert_int_equal(n, FAKES);
     for (size_t i = 0; i < n; i++)
-        assert_int_equal(admin_node_refused(nodes, n, i), strcmp(nodes[i].name, "cb") != 0);
+        assert_int_equal(admin_node_cause(nodes, n, i),
+                         strcmp(nodes[i].name, "cb") != 0 ? CONNECT_DISOWNED : CONNECT_OTHER);
     assent_nodes_free(nodes);
     assent_close(db);
 }

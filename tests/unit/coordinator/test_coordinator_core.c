@@ -14,6 +14,7 @@
 
 #include "coordinator/core/core.h"
 #include "coordinator/core/record.h"
+#include "lib/protocol/released.h"
 
 #define SECOND       UINT64_C(1000000)
 #define BASE_MS      UINT64_C(1700000000000) /* the wall clock at now_us = 0 */
@@ -842,7 +843,8 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     struct txid t = id(1), u = id(2), alone = routed(P1);
     for (int i = 0; i < 2; i++) { /* the second time it is known, as what was asked about */
         ask_to_the_end(&t);
-        assert_string_equal(detail(), DETAIL_NEVER_SEEN);
+        assert_string_equal(detail(), RELEASED_NEVER_SEEN);
+        assert_int_equal(sent(MSG_RESULT, 0)->result.cause.kind, ABORT_NEVER_SEEN);
         clear();
     }
     receive(P1, vote_msg(&u, SELF, &two, prepared(1000)));
@@ -851,7 +853,7 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     clear();
     receive(0, outcome_msg(&alone, 0, 1000));
     receive(P1, result_msg(&alone, 0, ASSENT_RECOVERED));
-    assert_string_equal(detail(), DETAIL_NEVER_SEEN);
+    assert_string_equal(detail(), RELEASED_NEVER_SEEN);
 }
 
 static void an_abort_without_a_reason_is_never_told_as_ok(void **state)

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/network/admission.h"
+#include "lib/protocol/released.h"
 
 static struct cluster_node nodes[] = {
     {.id = 1, .name = "a0", .role = ROLE_COORDINATOR, .key = {{1}}, .keys = 1},
@@ -28,7 +29,11 @@ static bool admitted(const struct hello *self, struct hello peer, uint8_t key)
 {
     uint8_t whole[NOISE_KEY_BYTES] = {key};
     why[0] = '\0';
-    return admission_check(&cluster, self, &peer, whole, why, sizeof why);
+    bool disowns;
+    const bool admits = admission_check(&cluster, self, &peer, whole, why, sizeof why, &disowns);
+    /* A released peer must find the same cause in the text. */
+    assert_int_equal(disowns, released_connect_cause(bytes_of_text(why)) == CONNECT_DISOWNED);
+    return admits;
 }
 
 static void refused(const struct hello *self, struct hello peer, uint8_t key, const char *words)

@@ -51,6 +51,26 @@ static void a_prefix_can_have_any_bytes(void **state)
     assert_true(bytes_equal(bytes_of(loss.prefix, loss.prefix_len), prefix[1]));
 }
 
+static void the_record_and_the_released_sentence_each_give_the_loss(void **state)
+{
+    const struct bytes prefix = bytes_of("a'%41\n\0\xff", 8);
+    struct writer lines = {0};
+    struct bytes sentence;
+    (void)state;
+    loss_write(&lines, &prefix, 1, FROM_MS);
+    struct bytes rest = writer_view(&lines);
+    assert_true(map_text_next_sentence(&rest, &sentence));
+    const struct bytes text[] = {sentence, rest};
+    assert_false(map_text_next_sentence(&rest, &sentence));
+    for (int i = 0; i < 2; i++) {
+        const struct map_change change = {.number = 2, .cause = MAP_AGAIN, .text = text[i]};
+        const struct loss loss = last_of(with(NULL, change), 1);
+        assert_true(loss.exact && loss.from_ms == FROM_MS);
+        assert_true(bytes_equal(bytes_of(loss.prefix, loss.prefix_len), prefix));
+    }
+    writer_free(&lines);
+}
+
 static void prefixes_that_do_not_fit_are_widened(void **state)
 {
     static const uint8_t zeros[KEY_BYTES_MAX];
@@ -97,6 +117,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_prefix_can_have_any_bytes),
+        cmocka_unit_test(the_record_and_the_released_sentence_each_give_the_loss),
         cmocka_unit_test(prefixes_that_do_not_fit_are_widened),
         cmocka_unit_test(a_rescue_and_a_released_failover_may_have_lost_anything),
         cmocka_unit_test(other_changes_do_not_push_a_loss_out_of_the_history),

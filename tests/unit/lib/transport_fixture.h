@@ -243,9 +243,10 @@ static inline void party_message(void *arg, const struct peer *peer, struct msg 
         transport_close(p->t, 0, party_closed, p);
 }
 
-static inline void party_unreachable(void *arg, node_id node, bool refused, const char *why)
+static inline void party_unreachable(void *arg, node_id node, enum connect_cause cause,
+                                     const char *why)
 {
-    (void)refused;
+    (void)cause;
     struct party *p = arg;
     (void)node;
     p->unreachables++;

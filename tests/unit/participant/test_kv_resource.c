@@ -116,7 +116,7 @@ static enum claim_state claim_blob(struct rig *r, uint64_t priority_ms, struct b
     struct tx_head head = {.txid = txid_make(priority_ms, 0, 1), .epoch = r->epoch};
     r->prepare.priority_ms = priority_ms;
     r->prepare.ops = ops;
-    r->refusal = (struct refusal){ASSENT_OK, NULL};
+    r->refusal = (struct refusal){.status = ASSENT_OK};
     return r->resource.claim(r->resource.arg, &head, &r->prepare, owner, out, &r->refusal);
 }
 
@@ -135,7 +135,7 @@ static enum claim_state claim_read(struct rig *r, uint64_t clock_ms, const struc
     struct client_name client;
     struct msg_read m = {.ts = hlc_from_ms(clock_ms), .ops = ops_encode(op, n)};
     memcpy(&client, &r->prepare.client, sizeof client);
-    r->refusal = (struct refusal){ASSENT_OK, NULL};
+    r->refusal = (struct refusal){.status = ASSENT_OK};
     enum claim_state state =
         r->resource.claim_read(r->resource.arg, &client, &m, owner, out, &r->refusal);
     blob_unref(m.ops);

@@ -50,7 +50,7 @@ static enum claim_state claim(void *arg, const struct tx_head *head, const struc
     (void)m;
     (void)owner;
     if (r.locked || r.misplaced) {
-        *refusal = (struct refusal){r.locked ? ASSENT_CONFLICT : ASSENT_MAP_CHANGED, NULL};
+        *refusal = (struct refusal){.status = r.locked ? ASSENT_CONFLICT : ASSENT_MAP_CHANGED};
         return CLAIM_REFUSED;
     }
     *out = xcalloc(1, sizeof **out);

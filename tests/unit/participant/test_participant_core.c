@@ -54,7 +54,7 @@ static struct claim *claim_new(void *owner)
 static enum claim_state take(void *owner, struct claim **out, struct refusal *refusal)
 {
     if (r.next == CLAIM_REFUSED)
-        *refusal = (struct refusal){r.refusal, blob_new(bytes_of_text("no"))};
+        *refusal = (struct refusal){r.refusal, blob_new(bytes_of_text("no")), 0};
     else
         *out = claim_new(owner);
     return r.next;

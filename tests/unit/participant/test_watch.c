@@ -71,7 +71,7 @@ static enum claim_state claim_read(void *arg, const struct client_name *client,
 {
     (void)arg;
     (void)client;
-    *refusal = (struct refusal){ASSENT_DENIED, NULL};
+    *refusal = (struct refusal){.status = ASSENT_DENIED};
     *out = r.denies ? NULL : claim_new(m->ops, owner, false);
     return r.denies ? CLAIM_REFUSED : CLAIM_HELD;
 }

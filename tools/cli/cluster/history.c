@@ -5,6 +5,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/protocol/map_history.h"
+#include "lib/protocol/released.h"
 
 static struct blob *fetch_history(const struct change *c)
 {
@@ -18,14 +19,8 @@ static bool mentions(const struct blob *history, uint32_t after, const char *wor
     struct map_change change;
     bool found = false;
     struct reader r = reader_of(blob_bytes(history));
-    const size_t len = strlen(word);
-    while (!found && map_history_next(&r, &change)) {
-        const uint8_t *text = change.text.data;
-        for (size_t i = 0; change.number > after && i + len <= change.text.len; i++)
-            found |= memcmp(text + i, word, len) == 0 &&
-                     (i == 0 || strchr(" \n", text[i - 1]) != NULL) &&
-                     (i + len == change.text.len || strchr(" ,:\n", text[i + len]) != NULL);
-    }
+    while (!found && map_history_next(&r, &change))
+        found = change.number > after && released_mentions(change.text, word);
     return found;
 }
 

@@ -3,6 +3,7 @@
 
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
+#include "lib/protocol/released.h"
 #include "tools/cli/cluster/apply_wait.h"
 #include "tools/cli/cluster/step.h"
 #include "tools/cli/tasks/task.h"
@@ -32,7 +33,7 @@ static assent_status order(struct change *c, const struct blob *text)
 static int explain(const struct change *c, assent_status status)
 {
     /* This command has parsed the file, so the coordinator's parser is the older one. */
-    if (strstr(assent_error(), "Unexpected key: writes") != NULL)
+    if (released_lacks_majority(bytes_of_text(assent_error())))
         return command_fail_status(c->call, status,
                                    "upgrade all nodes first: a coordinator runs a version of "
                                    "Assent that does not know the setting writes");

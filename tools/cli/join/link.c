@@ -116,16 +116,15 @@ static json_t *receive_json(struct link *l)
 
 static enum link_result finish(struct link *l, bool good)
 {
-    const enum channel_mismatch mismatch =
-        l->channel == NULL ? CHANNEL_MISMATCH_NONE : channel_mismatch(l->channel);
+    const enum connect_cause cause = l->channel == NULL ? CONNECT_OTHER : channel_cause(l->channel);
     channel_free(l->channel);
     if (l->fd >= 0)
         close(l->fd);
     if (good)
         return LINK_OK;
-    return mismatch == CHANNEL_MISMATCH_KEY       ? LINK_OTHER_TOKEN
-           : mismatch == CHANNEL_MISMATCH_CLUSTER ? LINK_NODE
-                                                  : LINK_FAILED;
+    return cause == CONNECT_OTHER_KEY       ? LINK_OTHER_TOKEN
+           : cause == CONNECT_OTHER_CLUSTER ? LINK_NODE
+                                            : LINK_FAILED;
 }
 
 static bool connect_to(struct link *l, const struct addrinfo *a)

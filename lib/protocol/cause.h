@@ -1,0 +1,50 @@
+/* The typed causes of refusals. Code decides by these fields; the message next to them is only for
+ * people. */
+#ifndef LIB_PROTOCOL_CAUSE_H
+#define LIB_PROTOCOL_CAUSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define SQLSTATE_BYTES 5
+
+/* These numbers are on the wire. A receiver treats an unknown one as ABORT_OTHER. */
+enum abort_kind {
+    ABORT_OTHER = 0,        /* The status says all that is known. */
+    ABORT_NEVER_SEEN = 1,   /* A query has aborted a transaction that no node had seen. */
+    ABORT_TOO_SLOW = 2,     /* The database was still working at the deadline. */
+    ABORT_UNCOMBINABLE = 3, /* The statement's table is not known to be safe for a group. */
+    ABORT_KINDS,
+};
+
+/* This refines the status of an abort. It is all zero if nothing more is known. */
+struct abort_cause {
+    enum abort_kind kind;
+    /* The refused operation among those of its participant, counting from 1, or 0. A database
+     * counts only statements or branches. */
+    uint32_t op;
+    char sqlstate[SQLSTATE_BYTES + 1]; /* It is empty unless the server reported the error. */
+};
+
+static inline bool abort_cause_is_known(const struct abort_cause *cause)
+{
+    return cause->kind != ABORT_OTHER || cause->op != 0 || cause->sqlstate[0] != '\0';
+}
+
+/* Why a connection was not established. Only the last two are authenticated. */
+enum connect_cause {
+    CONNECT_OTHER, /* For example, nothing has answered. */
+    CONNECT_NOT_ASSENT,
+    CONNECT_OTHER_VERSION,
+    CONNECT_OTHER_CLUSTER,
+    CONNECT_OTHER_KEY, /* The responder does not have the key that the initiator expects. */
+    CONNECT_DISOWNED,  /* The responder's cluster file lacks the initiator or its key. */
+    CONNECT_REFUSED,   /* The responder has another reason not to admit the initiator. */
+};
+
+static inline bool connect_was_refused(enum connect_cause cause)
+{
+    return cause == CONNECT_DISOWNED || cause == CONNECT_REFUSED;
+}
+
+#endif

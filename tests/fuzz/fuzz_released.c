@@ -1,0 +1,43 @@
+/* The readers of the texts that released versions wrote. */
+#include <stdlib.h>
+
+#include "lib/protocol/released.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_all(struct bytes text)
+{
+    struct released_suspension s;
+    struct released_loss loss;
+    struct bytes subject;
+    released_connect_cause(text);
+    released_lacks_majority(text);
+    released_mentions(text, "p1");
+    released_review(text, &(uint32_t){0});
+    released_history_line(text, &subject);
+    if (subject.len > text.len || released_abort_cause(text).sqlstate[SQLSTATE_BYTES] != '\0')
+        abort();
+    if (released_loss(text, &loss) && loss.prefix_len > sizeof loss.prefix)
+        abort();
+    if (released_suspension(text, &s) &&
+        (s.prefix_len > sizeof s.prefix || s.members > REPLICAS_MAX || s.followers > REPLICAS_MAX))
+        abort();
+}
+
+/* The input continues each valid text from the point that its first byte selects. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const char *const valid[] = {
+        RELEASED_STATEMENT "2: " RELEASED_SQLSTATE "23505 in statement 1",
+        RELEASED_LOSS_EXACT "2027-01-15T08:00:00.123Z" RELEASED_LOSS_TO "a%27",
+        RELEASED_SUSPENSION "612f" RELEASED_MEMBERS "1,2," RELEASED_FOLLOWERS "3,",
+        RELEASED_REVIEW "17.",
+    };
+    for (size_t i = 0; size > 0 && i < sizeof valid / sizeof valid[0]; i++) {
+        struct blob *text = blob_join(bytes_of(valid[i], data[0] % (strlen(valid[i]) + 1)),
+                                      bytes_of(data + 1, size - 1));
+        read_all(blob_bytes(text));
+        blob_unref(text);
+    }
+    return 0;
+}
