@@ -73,6 +73,9 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
                          "\"%.32s\" is neither a participant nor a datacenter of the cluster file",
                          where);
     const struct map_placement *p = view_replicas(v, placement);
+    struct map_placement masters;
+    if (placement->merge)
+        p = masters_in_order(v, p, &masters);
     config->merge = placement->merge;
     config->of_primary = p->majority.active && config->level == READ_STRONG && where == NULL &&
                          !config->watch.on &&

@@ -115,7 +115,7 @@ static int replica_index(const struct read *r, node_id node)
 }
 
 /* The replica to try next, or -1: full before others, not failing before failing, then the nearer
- * one. */
+ * one. Masters that respond keep their order instead, which is that of writes. */
 static int read_next(const struct read *r, const struct roster *roster)
 {
     int best = -1;
@@ -130,7 +130,9 @@ static int read_next(const struct read *r, const struct roster *roster)
         bool a_full = (r->config.not_full >> i & 1) == 0;
         bool b_full = (r->config.not_full >> best & 1) == 0;
         bool a_fails = roster->node[a].failing, b_fails = roster->node[b].failing;
-        if (a_full != b_full ? a_full : a_fails != b_fails ? b_fails : roster_nearer(roster, a, b))
+        bool better = r->config.merge ? roster->node[b].silent && !roster->node[a].silent
+                                      : roster_nearer(roster, a, b);
+        if (a_full != b_full ? a_full : a_fails != b_fails ? b_fails : better)
             best = i;
     }
     return best;

@@ -64,22 +64,41 @@ static bool is_away(const assent_txn *t, node_id node)
     return t->away_us != NULL && clock_now_us() < atomic_load(&t->away_us[node]);
 }
 
+static int rank_of(const struct view *v, const struct map_replica *r, bool away)
+{
+    const struct cluster_node *n = cluster_node(v->cluster, r->node);
+    const bool near = n != NULL && n->datacenter == v->datacenter;
+    const bool stays = r->state == REPLICA_FULL && !r->going;
+    return (stays ? 4 : 0) + (away ? 0 : 2) + near;
+}
+
 node_id masters_choose(const assent_txn *t, const struct placement *p)
 {
     const struct map_placement *r = view_replicas(t->view, p);
     node_id best = r->replica[0].node;
     int best_rank = -1;
     for (int i = 0; i < r->replicas; i++) {
-        const struct cluster_node *n = cluster_node(t->view->cluster, r->replica[i].node);
-        bool near = n != NULL && n->datacenter == t->view->datacenter;
-        bool stays = r->replica[i].state == REPLICA_FULL && !r->replica[i].going;
-        int rank = (stays ? 4 : 0) + (is_away(t, r->replica[i].node) ? 0 : 2) + near;
+        const int rank = rank_of(t->view, &r->replica[i], is_away(t, r->replica[i].node));
         if (rank > best_rank) {
             best_rank = rank;
             best = r->replica[i].node;
         }
     }
     return best;
+}
+
+const struct map_placement *masters_in_order(const struct view *v, const struct map_placement *p,
+                                             struct map_placement *out)
+{
+    *out = *p;
+    for (int i = 1; i < p->replicas; i++) {
+        const int rank = rank_of(v, &p->replica[i], false);
+        int at = i;
+        for (; at > 0 && rank_of(v, &out->replica[at - 1], false) < rank; at--)
+            out->replica[at] = out->replica[at - 1];
+        out->replica[at] = p->replica[i];
+    }
+    return out;
 }
 
 static bool holds(const assent_txn *t, const struct placement *p, node_id node)

@@ -15,6 +15,10 @@ assent_status masters_check_read(const struct placement *p, const struct read_co
 /* The master for the writes of a transaction: the one in the client's datacenter, else the first;
  * those that it could not reach only if there is no other. */
 node_id masters_choose(const assent_txn *t, const struct placement *p);
+/* Copies the masters to *out in the order in which writes prefer them, and returns `out`. Reads use
+ * that order too, so that a session sees its own writes. */
+const struct map_placement *masters_in_order(const struct view *v, const struct map_placement *p,
+                                             struct map_placement *out);
 /* The commit ended with this status, and nothing was committed. True: it was for a master that is
  * away, and another one can take its place. */
 bool masters_avoid(assent_txn *t, assent_status status);

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "clients/c/place.h"
 #include "clients/c/request/views.h"
 #include "clients/c/txn/txn.h"
 #include "lib/protocol/map.h"
@@ -146,6 +147,47 @@ static void expect_refused(assent_status status, const char *why)
     assert_int_equal(status, ASSENT_INVALID);
     assert_non_null(strstr(assent_error(), "m/x has several masters"));
     assert_non_null(strstr(assent_error(), why));
+}
+
+/* All masters are connected, and the last one has the shortest round trip. */
+static node_id master_of_a_read(const struct view *v)
+{
+    static struct roster roster;
+    const struct op op = {.kind = OP_READ_KEY, .key = bytes_of_text("m/x")};
+    struct read_config config = {.level = READ_SESSION, .deadline_us = 1000000};
+    struct read read;
+    struct read_effects out;
+    for (node_id id = 11; id <= 13; id++)
+        roster.node[id] = (struct roster_node){.role = ROLE_PARTICIPANT,
+                                               .near = id == 11 + v->datacenter,
+                                               .up = true,
+                                               .rtt_us = 100u - id};
+    assert_int_equal(place_read(v, &op, NULL, &config), ASSENT_OK);
+    read_init(&read, &config);
+    read_step(&read, &(struct call_event){.kind = CALL_EVENT_BEGIN, .roster = &roster}, &out);
+    msg_unref(out.msg);
+    read_free(&read);
+    return out.to;
+}
+
+static void reads_and_writes_choose_the_same_master(void **state)
+{
+    const struct placement *p = cluster_place(cluster, bytes_of_text("m/x"));
+    struct view v = *views[0].newest;
+    struct map *map = map_copy(v.map);
+    (void)state;
+    v.map = map;
+    for (int going = 0; going < 2; going++) {
+        map->placement[p - cluster->placement].replica[0].going = going;
+        for (v.datacenter = -1; v.datacenter < 3; v.datacenter++) {
+            assent_txn *t = txn_new(NULL, &v);
+            assert_int_equal(assent_put(t, K("m/x"), K("v")), ASSENT_OK);
+            seal(t);
+            assert_participants(t, 1, master_of_a_read(&v));
+            assent_txn_free(t);
+        }
+    }
+    map_free(map);
 }
 
 static void what_needs_all_masters_is_refused_with_what_to_do(void **state)
@@ -559,6 +601,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lost_results_are_reported_and_not_shown_as_none),
         cmocka_unit_test(a_write_goes_to_the_nearest_of_several_masters),
+        cmocka_unit_test(reads_and_writes_choose_the_same_master),
         cmocka_unit_test(what_needs_all_masters_is_refused_with_what_to_do),
         cmocka_unit_test(a_write_goes_to_every_replica),
         cmocka_unit_test(a_read_goes_to_the_replica_in_the_own_datacenter),
