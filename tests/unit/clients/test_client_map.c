@@ -189,6 +189,22 @@ static void what_cannot_be_placed_anew_is_built_again(void **state)
     assent_close(db);
 }
 
+static void a_rollback_gives_up_the_id_so_the_commit_follows_the_map(void **state)
+{
+    (void)state;
+    answer_with(answer_by_map, ASSENT_OK);
+    assent *db = open_app();
+    assent_txn *t = assent_txn_new(db);
+    assert_status(build_told(t, &(int){0}), ASSENT_OK);
+    assert_status(assent_rollback(t), ASSENT_OK);
+    assert_status(assent_put(t, K("a/x"), K("v")), ASSENT_OK);
+    change_map();
+    assert_status(assent_commit(t, 0, NULL), ASSENT_OK);
+    assert_by_new_map(db);
+    assent_txn_free(t);
+    assent_close(db);
+}
+
 static void a_range_that_the_new_file_parts_is_split(void **state)
 {
     (void)state;
@@ -385,6 +401,7 @@ int main(void)
         MAP_TEST(a_transaction_goes_where_the_new_file_has_its_keys),
         MAP_TEST(a_key_that_was_not_where_it_was_sought_is_placed_anew),
         MAP_TEST(what_cannot_be_placed_anew_is_built_again),
+        MAP_TEST(a_rollback_gives_up_the_id_so_the_commit_follows_the_map),
         MAP_TEST(a_range_that_the_new_file_parts_is_split),
         MAP_TEST(a_read_follows_its_keys),
         MAP_TEST(a_watch_follows_its_keys),
