@@ -21,6 +21,7 @@ static void send_as_sealed(assent_txn *t, struct pursuit_config *config)
     config->head.epoch = t->view->map->number;
     config->placement_hash = t->view->cluster->placement_hash;
     config->priority_ms = t->priority_ms;
+    config->has_results = txn_has_results(t);
     config->databases = t->no_wait ? 0 : t->databases;
     txn_context_attempt(t, config);
 }

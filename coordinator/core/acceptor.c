@@ -128,6 +128,9 @@ void acceptor_vote(struct coordinator *c, const struct event *e, struct txn *t)
             send_decide(c, t, e->from.node);
         return;
     }
+    /* Even if this vote comes too late to be accepted here, a recovery or a map may commit it. */
+    if (t->lead != NULL && t->lead->part[i].results == NULL)
+        t->lead->part[i].results = blob_ref(v->results);
     names_take(c, t, blob_bytes(e->msg->manifest));
     if (maps_freeze(c, t) || maps_closed(c, t))
         return; /* the map decides it; who is in doubt asks */

@@ -398,7 +398,6 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
     uint32_t all = elapsed_us(p->asked_us, c->now_us);
     suspects_hear(c, t->participants.id[i], &v->vote, all);
     p->vote = v->vote;
-    p->results = blob_ref(v->results);
     p->breakdown = (struct breakdown){all > there ? all - there : 0, v->lock_wait_us, v->sync_us};
     t->lead->last_vote_us = c->now_us;
     if (v->vote.kind == VOTE_ABORTED) { /* the first one decides */

@@ -201,6 +201,7 @@ static assent_status build_group(struct group *g, struct attempt *a, struct purs
     config->deadline_us = g->deadline_us;
     config->decide_by_us = g->decide_by_us;
     config->participants = &t->participants;
+    config->has_results = txn_has_results(t);
     config->ops = t->encoded;
     config->standbys = &t->standbys;
     t->context = first->context;

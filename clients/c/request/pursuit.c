@@ -9,6 +9,7 @@
 #include "clients/c/request/pursuit.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/mutant.h"
 #include "lib/protocol/sm.h"
@@ -27,14 +28,17 @@
 /* A recommended home may have failed since it was recommended. After this long without its answer,
  * the nearest coordinator is asked for the outcome too. */
 #define DETOUR_PATIENCE_US 1000000u
+/* How long a transaction that is known to have committed waits for its results. */
+#define RESULTS_PATIENCE_US 1000000u
 
 static const struct sm_state pursuit_states[] = {
     [PURSUIT_START] = {"start", SM_TO(PURSUIT_SENT) | SM_TO(PURSUIT_ASKING) | SM_TO(PURSUIT_DONE)},
     [PURSUIT_SENT] = {"sent", SM_TO(PURSUIT_START) | SM_TO(PURSUIT_ASKING) | SM_TO(PURSUIT_DONE)},
-    [PURSUIT_ASKING] = {"asking", SM_TO(PURSUIT_DONE)},
+    [PURSUIT_ASKING] = {"asking", SM_TO(PURSUIT_COMMITTED) | SM_TO(PURSUIT_DONE)},
+    [PURSUIT_COMMITTED] = {"committed", SM_TO(PURSUIT_DONE)},
     [PURSUIT_DONE] = {"done", 0},
 };
-static const struct sm_table pursuit_table = {"pursuit", 4, pursuit_states};
+static const struct sm_table pursuit_table = {"pursuit", 5, pursuit_states};
 
 static void pursuit_move(struct pursuit *s, enum pursuit_state to)
 {
@@ -182,7 +186,7 @@ static void pursuit_commit(struct pursuit *s, const struct call_event *e, struct
     const struct roster_node *node = &e->roster->node[home];
     uint32_t timeout_ms = time_for_node(e->now_us, decide_by_us(s), node->rtt_us);
     s->config.head.home = (struct home){home, node->incarnation};
-    s->may_have_left = true;
+    s->may_have_left = s->home_owes = true;
     s->asked_round = UINT64_C(1) << number;
     /* half of what is left after the leader's time is for its answer, half for asking another */
     uint64_t leader_end_us = e->now_us + timeout_ms * UINT64_C(1000);
@@ -251,7 +255,29 @@ static void pursuit_take_result(struct pursuit *s, node_id from, const struct ms
         if (!s->config.question && r->results[i] != NULL)
             s->results[i] = blob_ref(r->results[i]);
     }
-    pursuit_finish(s, r->status);
+}
+
+/* Only the home has the results, and the answer of another coordinator can overtake its own. */
+static bool results_may_come(const struct pursuit *s, const struct call_event *e)
+{
+    return s->config.has_results && s->home_owes &&
+           !e->roster->node[s->config.head.home.node].silent && e->now_us < s->config.deadline_us;
+}
+
+/* Half of the remaining time is left for the databases to confirm the commit. */
+static void pursuit_await_results(struct pursuit *s, uint64_t now_us)
+{
+    pursuit_move(s, PURSUIT_COMMITTED);
+    s->wake_us = now_us + MIN(RESULTS_PATIENCE_US, (s->config.deadline_us - now_us) / 2);
+}
+
+/* COMMITTED: the outcome stands, however the wait ends. */
+static void pursuit_committed(struct pursuit *s, const struct call_event *e)
+{
+    if (e->kind == CALL_EVENT_RESULT && e->result->result.status == ASSENT_OK && !s->home_owes)
+        pursuit_take_result(s, e->node, &e->result->result);
+    if (!results_may_come(s, e) || e->now_us >= s->wake_us || e->kind == CALL_EVENT_CLOSE)
+        pursuit_finish(s, ASSENT_OK);
 }
 
 static void pursuit_result(struct pursuit *s, const struct call_event *e)
@@ -265,6 +291,11 @@ static void pursuit_result(struct pursuit *s, const struct call_event *e)
                            roster_follow_detour(e->roster, home, &s->config.head.txid,
                                                 s->config.participants, e->now_us) != home;
         pursuit_take_result(s, e->node, r);
+        if (s->state == PURSUIT_ASKING && r->status == ASSENT_OK && r->participants.n == 0 &&
+            results_may_come(s, e))
+            pursuit_await_results(s, e->now_us);
+        else
+            pursuit_finish(s, r->status);
         return;
     }
     s->pending = r->status == ASSENT_PENDING;
@@ -344,6 +375,7 @@ static void pursuit_tick(struct pursuit *s, const struct call_event *e, struct c
         s->attempt += s->asked != 0;
         pursuit_ask(s, e, out);
         break;
+    case PURSUIT_COMMITTED:
     case PURSUIT_DONE:
         break;
     }
@@ -361,11 +393,26 @@ static void pursuit_begin(struct pursuit *s, const struct call_event *e, struct 
     }
 }
 
+/* Returns whether the home has answered the COMMIT, or no longer can. While ASKING, a PENDING may
+ * answer only a question. */
+static bool ends_commit_request(const struct pursuit *s, const struct call_event *e)
+{
+    const bool answers = e->kind == CALL_EVENT_RESULT &&
+                         (s->state == PURSUIT_SENT || e->result->result.status != ASSENT_PENDING);
+    return e->node == s->config.head.home.node && (answers || e->kind == CALL_EVENT_DOWN);
+}
+
 void pursuit_step(struct pursuit *s, const struct call_event *e, struct call_effects *out)
 {
     *out = (struct call_effects){0};
     if (s->state == PURSUIT_DONE)
         return;
+    if (ends_commit_request(s, e))
+        s->home_owes = false;
+    if (s->state == PURSUIT_COMMITTED) {
+        pursuit_committed(s, e);
+        return;
+    }
     switch (e->kind) {
     case CALL_EVENT_BEGIN:
         pursuit_begin(s, e, out);

@@ -15,6 +15,7 @@
  *     SENT --> START     it could not be queued
  *     SENT --> ASKING    the connection is lost, or the answer is PENDING, UNKNOWN or silence
  *     ASKING --> ASKING  likewise: the next coordinator is asked
+ *     ASKING --> COMMITTED  another coordinator reports the commit, but the home has the results
  *     any --> DONE       the outcome, the deadline, the end of the handle */
 #ifndef CLIENTS_C_REQUEST_PURSUIT_H
 #define CLIENTS_C_REQUEST_PURSUIT_H
@@ -24,7 +25,7 @@
 #include "lib/protocol/msg.h"
 #include "lib/base/prng.h"
 
-enum pursuit_state { PURSUIT_START, PURSUIT_SENT, PURSUIT_ASKING, PURSUIT_DONE };
+enum pursuit_state { PURSUIT_START, PURSUIT_SENT, PURSUIT_ASKING, PURSUIT_COMMITTED, PURSUIT_DONE };
 
 struct pursuit_config {
     struct tx_head head; /* the home is the pursuit's to set; of a question: unknown, node 0 */
@@ -33,6 +34,7 @@ struct pursuit_config {
     uint64_t deadline_us;
     uint64_t seed; /* of the back-off */
     /* of a commit */
+    bool has_results; /* It reads keys, runs statements or calls a service. */
     uint64_t priority_ms;
     uint64_t placement_hash;
     const struct participants *participants; /* borrowed, as ops, until the pursuit is done */
@@ -76,7 +78,8 @@ struct pursuit {
     enum pursuit_state state;
     struct pursuit_config config;
     struct prng prng;
-    bool may_have_left;     /* COMMIT was queued for the home */
+    bool may_have_left; /* COMMIT was queued for the home */
+    bool home_owes;     /* The home has not answered, and the connection of the COMMIT is open. */
     uint64_t near_until_us; /* START: until then it waits for the own datacenter's coordinator */
     node_id avoid;          /* START: could not take the COMMIT just now */
     node_id asked;          /* ASKING: the question is there; 0: nowhere */

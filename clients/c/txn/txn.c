@@ -742,6 +742,14 @@ assent_status assent_txn_id(assent_txn *t, assent_txid *out)
 
 /* ---- results ---- */
 
+bool txn_has_results(const assent_txn *t)
+{
+    for (int i = 0; i < t->parts; i++)
+        if (t->part[i].reads)
+            return true;
+    return false;
+}
+
 void txn_take_results(assent_txn *t, struct blob *results[PARTICIPANTS_MAX])
 {
     for (int i = 0; i < PARTICIPANTS_MAX; i++) {

@@ -139,6 +139,8 @@ void txn_append(assent_txn *group, const assent_txn *member);
 bool txn_place_anew(assent_txn *t, const struct view *view);
 /* Returns whether it has a part that no database participant of this view can take. */
 bool txn_is_outdated(const assent_txn *t, const struct view *view);
+/* Returns whether a participant of the sealed transaction returns results. */
+bool txn_has_results(const assent_txn *t);
 /* Keeps what the reads gave, by participant; NULL: nothing came from it. Takes over the references.
  */
 void txn_take_results(assent_txn *t, struct blob *results[PARTICIPANTS_MAX]);

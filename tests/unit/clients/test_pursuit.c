@@ -167,6 +167,51 @@ static void commit_goes_to_the_own_datacenter_and_names_it_as_home(void **state)
     assert_ptr_equal(m->commit.ops[0], w->ops[0]);
 }
 
+/* The home is slow, so coordinator 2 is asked. */
+static void start_overtaken(struct world *w)
+{
+    start_sent(w);
+    w->pursuit.config.has_results = true;
+    tick(w, 10 * SECOND);
+    assert_sent(w, 2, MSG_OUTCOME);
+}
+
+static void results_survive_a_faster_answer_of_another_coordinator(void **state)
+{
+    struct world *w = *state;
+    start_overtaken(w);
+    result(w, 1, ASSENT_PENDING);
+    result(w, 2, ASSENT_OK);
+    struct msg *m = msg_new(MSG_RESULT, &w->pursuit.config.head);
+    m->result.participants = w->participants;
+    m->result.results[0] = blob_new(bytes_of_text("rows"));
+    step(w, (struct call_event){.kind = CALL_EVENT_RESULT, .node = 1, .result = m});
+    msg_unref(m);
+    assert_done(w, ASSENT_OK);
+    assert_non_null(w->pursuit.results[0]);
+}
+
+static void a_commit_stands_if_its_results_never_come(void **state)
+{
+    struct world *w = *state;
+    const enum call_event_kind end[] = {CALL_EVENT_TICK, CALL_EVENT_DOWN, CALL_EVENT_CLOSE};
+    for (int i = 0; i < 3; i++) {
+        start_overtaken(w);
+        result(w, 2, ASSENT_OK);
+        assert_int_equal(w->pursuit.state, PURSUIT_COMMITTED);
+        if (end[i] == CALL_EVENT_TICK)
+            tick(w, SECOND);
+        else
+            step_kind(w, end[i], 1);
+        assert_done(w, ASSENT_OK);
+        assert_int_equal(w->pursuit.commit_ts, 4711);
+    }
+    start_overtaken(w);
+    w->roster.node[1].silent = true;
+    result(w, 2, ASSENT_OK);
+    assert_done(w, ASSENT_OK);
+}
+
 static void each_coordinator_without_a_quorum_is_tried_once(void **state)
 {
     struct world *w = *state;
@@ -1058,6 +1103,8 @@ int main(void)
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, make_world, free_world)
     const struct CMUnitTest tests[] = {
         IN_WORLD(commit_goes_to_the_own_datacenter_and_names_it_as_home),
+        IN_WORLD(results_survive_a_faster_answer_of_another_coordinator),
+        IN_WORLD(a_commit_stands_if_its_results_never_come),
         IN_WORLD(each_coordinator_without_a_quorum_is_tried_once),
         IN_WORLD(without_the_own_datacenter_commit_goes_to_the_shortest_round_trip),
         IN_WORLD(who_is_silent_is_asked_only_if_all_are),

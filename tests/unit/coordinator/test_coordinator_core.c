@@ -610,6 +610,22 @@ static void one_of_several_participants_cannot_tell_an_outcome(void **state)
     assert_string_equal(state_of(&u), "ONE_PHASE");
 }
 
+static void a_vote_that_comes_after_a_promise_still_gives_its_results(void **state)
+{
+    (void)state;
+    begin(3);
+    struct txid t = id(1);
+    receive(0, commit_msg(&t, &two));
+    receive(2, ask_msg(&t, (struct ballot){1, 2, 1}));
+    store_all();
+    struct msg *late = vote_msg(&t, SELF, &two, prepared(2000));
+    late->vote.results = blob_new(bytes_of_text("rows"));
+    receive(P2, late);
+    receive(2, decide_msg(&t, committed(2000), &two));
+    assert_int_equal(answered(), ASSENT_OK);
+    assert_non_null(sent(MSG_RESULT, 0)->result.results[1]);
+}
+
 static void accepted_counts_only_from_coordinators_about_the_same_participants(void **state)
 {
     (void)state;
@@ -1585,6 +1601,7 @@ int main(void)
         TEST(a_participant_that_returns_after_the_deadline_has_no_time_left),
         TEST(votes_that_no_participant_casts_are_dropped),
         TEST(one_of_several_participants_cannot_tell_an_outcome),
+        TEST(a_vote_that_comes_after_a_promise_still_gives_its_results),
         TEST(accepted_counts_only_from_coordinators_about_the_same_participants),
         TEST(the_outcome_of_one_phase_told_again_is_dropped),
         TEST(the_only_participant_may_have_aborted_before_it_is_asked_to_prepare),
