@@ -14,7 +14,7 @@
 #include "coordinator/planning.h"
 #include "coordinator/core/core.h"
 #include "coordinator/store.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 struct coordinator_node {
     struct coordinator *core;

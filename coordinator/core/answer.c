@@ -27,7 +27,7 @@
 
 #include <stdlib.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 /* Whether it was aborted only because somebody asked: no acceptor had a vote, or its only
  * participant did not know it, and nobody has told this coordinator who takes part. */

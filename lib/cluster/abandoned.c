@@ -2,7 +2,7 @@
 
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/system/utc.h"
 
 void abandoned_describe(const struct cluster *c, int placement, const struct map_replica *r,

@@ -4,7 +4,7 @@
 #include <sys/param.h>
 
 #include "lib/cluster/write.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/system/utc.h"
 #include "lib/wire/armor.h"
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "lib/cluster/older.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 /* Descriptors for clients and handshakes: with fewer a node would mostly refuse. */
 #define ROOM_MIN  8u

@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 static void change_write(struct writer *w, const struct map_change *c)
 {

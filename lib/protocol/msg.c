@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \

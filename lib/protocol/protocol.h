@@ -6,7 +6,7 @@
 #include <assent/status.h>
 
 #include "lib/base/bytes.h"
-#include "lib/protocol/cause.h"
+#include "lib/protocol/causes/cause.h"
 #include "lib/protocol/hlc.h"
 #include "lib/base/limits.h"
 #include "lib/protocol/txid.h"

@@ -25,7 +25,7 @@
 
 #include <sodium.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/wire/codec.h"
 #include "lib/base/text.h"
 

@@ -666,8 +666,8 @@ static const char *add_failure(assent_status status)
 }
 
 /* An add is the only operation that looks at a value without the right to read it. The storage
- * thread does not know the grants, so its message is replaced here. If the operation is not known, any
- * unreadable key hides the values. */
+ * thread does not know the grants, so its message is replaced here. If the operation is not known,
+ * any unreadable key hides the values. */
 static struct blob *kv_redact(void *arg, const struct claim *claim,
                               const struct client_name *client, const struct refusal *refusal)
 {

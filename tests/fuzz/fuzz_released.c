@@ -1,7 +1,7 @@
 /* The readers of the texts that released versions wrote. */
 #include <stdlib.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

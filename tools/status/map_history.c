@@ -3,7 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/hlc.h"
 #include "lib/protocol/map_history.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "tools/common/show.h"
 
 const char *map_cause_text(enum map_cause cause)

@@ -3,7 +3,7 @@
 #include "lib/cluster/change/suspension.h"
 
 #include "lib/cluster/draft.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 static void write_ids(struct writer *out, const char *label, const node_id *id, int n)
 {

@@ -5,7 +5,7 @@
 #include "lib/cluster/draft.h"
 #include "lib/cluster/change/suspension.h"
 #include "lib/cluster/write.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/wire/armor.h"
 
 #define WORD "assent-target-1:"

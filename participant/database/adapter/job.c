@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/base/text.h"
 

@@ -8,7 +8,10 @@
 . "$(dirname "$0")/builds.sh"
 
 all_commit() { members_await '.status == "committed" and .way == "'{statements,own,python-old,python-new}'"'; }
-upgrades() { stop "$1" && start "$1" && connected && all_commit; }
+has_cause() { grep -q '"sqlstate": *"22012"' <<<"$("$1" txn -o json --dc "$2" sql ledger 'SELECT 1 / 0')"; }
+# The two clients and the two leaders give each mix of versions with the participant.
+causes_arrive() { has_cause "$ASSENT" dc1 && has_cause "$ASSENT" dc2 && has_cause "$old/assent" dc2; }
+upgrades() { stop "$1" && start "$1" && connected && all_commit && eventually causes_arrive; }
 gateway_from() { gateway_stop && BUILD=$1 gateway_start --listen "$address"; }
 sets_always() {
     sed 's/^    database: .*/&\n    combine: always/' "$ASSENT_CLUSTER" >"$WORK/next.yaml"

@@ -199,7 +199,7 @@ static void a_rollback_gives_up_the_id_so_the_commit_follows_the_map(void **stat
     assert_status(assent_rollback(t), ASSENT_OK);
     assert_status(assent_put(t, K("a/x"), K("v")), ASSENT_OK);
     change_map();
-    assert_status(assent_commit(t, 0, NULL), ASSENT_OK);
+    assert_status(assent_commit(t, NULL), ASSENT_OK);
     assert_by_new_map(db);
     assent_txn_free(t);
     assent_close(db);

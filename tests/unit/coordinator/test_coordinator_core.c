@@ -14,7 +14,7 @@
 
 #include "coordinator/core/core.h"
 #include "coordinator/core/record.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 #define SECOND       UINT64_C(1000000)
 #define BASE_MS      UINT64_C(1700000000000) /* the wall clock at now_us = 0 */

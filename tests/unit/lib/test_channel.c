@@ -711,6 +711,33 @@ static void a_hello_whose_role_is_not_the_prefaces_is_refused(void **state)
     hand_free(&h);
 }
 
+static void only_a_released_greeting_has_its_cause_in_the_text(void **state)
+{
+    char greeting[] = "?client 'x' is not in this node's cluster file";
+    const struct {
+        char first;
+        size_t len;
+        enum connect_cause cause;
+    } cases[] = {
+        {0, sizeof greeting - 1, CONNECT_DISOWNED},
+        {0, 1, CONNECT_REFUSED},
+        {2, sizeof greeting - 1, CONNECT_REFUSED},
+        {3, 1, CONNECT_DISOWNED},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct hand h;
+        struct pair p;
+        struct channel *c = hand_accept(&h, &p, CHANNEL_VERSION);
+        greeting[0] = cases[i].first;
+        hand_record(&h, bytes_of(greeting, cases[i].len));
+        hand_deliver(&h, c);
+        assert_int_equal(channel_cause(c), cases[i].cause);
+        channel_free(c);
+        hand_free(&h);
+    }
+}
+
 static void malformed_greetings_are_refused_and_refusals_cleaned(void **state)
 {
     (void)state;
@@ -725,7 +752,7 @@ static void malformed_greetings_are_refused_and_refusals_cleaned(void **state)
     } cases[] = {
         {bytes_of(cut, sizeof cut - 1), "hello is malformed"},
         {bytes_of(high, sizeof high), "hello is malformed"},
-        {bytes_of("\x02", 1), "hello is malformed"},
+        {bytes_of("\x04", 1), "hello is malformed"},
         {bytes_of("\0no\x1b[2Jway", 10), "the peer refused: no?[2Jway"},
         {bytes_of("\0", 1), "the peer refused without a reason"},
     };
@@ -1122,6 +1149,7 @@ int main(void)
         cmocka_unit_test(handshake_messages_of_other_lengths_fail_at_their_length),
         cmocka_unit_test(malformed_hellos_are_refused),
         cmocka_unit_test(a_hello_whose_role_is_not_the_prefaces_is_refused),
+        cmocka_unit_test(only_a_released_greeting_has_its_cause_in_the_text),
         cmocka_unit_test(malformed_greetings_are_refused_and_refusals_cleaned),
         cmocka_unit_test(what_comes_before_admission_is_kept_up_to_a_bound),
         cmocka_unit_test(frames_of_all_sizes_arrive_through_random_pieces),

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/protocol/msg.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "lib/system/utc.h"
 
 #define T(text) bytes_of_text(text)

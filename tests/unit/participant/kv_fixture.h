@@ -17,6 +17,7 @@
 
 #include "lib/base/limits.h"
 #include "lib/base/prng.h"
+#include "participant/kv/kv_say.h"
 #include "participant/kv/store.h"
 #include "participant/core/record.h"
 #include "lib/wire/ops_codec.h"
@@ -174,6 +175,15 @@ static inline assent_status rig_check(struct rig *r, const struct txid *txid, co
     assert_non_null(ops);
     kv_store_check(r->kv, r->db, txid, ops, out);
     blob_unref(ops);
+    /* The right to read this operation's key decides whether a client sees the values. */
+    if (out->status == ASSENT_OUT_OF_BOUNDS || out->status == ASSENT_OVERFLOW ||
+        out->status == ASSENT_NOT_INTEGER) {
+        char key[KV_QUOTED_BYTES];
+        assert_in_range(out->op, 1, n);
+        assert_int_equal(op[out->op - 1].kind, OP_ADD);
+        kv_quote(op[out->op - 1].key, key);
+        assert_non_null(memmem(out->detail->data, out->detail->len, key, strlen(key)));
+    }
     assert_true((out->status == ASSENT_OK) == (out->detail == NULL));
     return out->status;
 }

@@ -399,6 +399,7 @@ static void adds_of_many_transactions_hold_one_key_together(void **state)
     struct claim *c;
     assert_int_equal(claim(&r, 70, checked, 2, &r, &c), CLAIM_REFUSED);
     assert_refusal(&r, ASSENT_CONFLICT, WORDS("'counter'"));
+    assert_int_equal(r.refusal.op, 1);
     release(&r, one);
     release(&r, two);
     rig_close(&r);

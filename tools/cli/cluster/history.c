@@ -5,7 +5,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/protocol/map_history.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 static struct blob *fetch_history(const struct change *c)
 {

@@ -3,7 +3,7 @@
 
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 #include "tools/cli/cluster/apply_wait.h"
 #include "tools/cli/cluster/step.h"
 #include "tools/cli/tasks/task.h"

@@ -1,7 +1,7 @@
 /* The typed causes of refusals. Code decides by these fields; the message next to them is only for
  * people. */
-#ifndef LIB_PROTOCOL_CAUSE_H
-#define LIB_PROTOCOL_CAUSE_H
+#ifndef LIB_PROTOCOL_CAUSES_CAUSE_H
+#define LIB_PROTOCOL_CAUSES_CAUSE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "lib/protocol/released.h"
+#include "lib/protocol/causes/released.h"
 
 /* Each take function removes what it has read from the front of *rest. */
 

@@ -3,8 +3,8 @@
  *
  * Every function accepts any bytes and allocates nothing. Released programs search for the phrases
  * below, so current writers still include them. Never reword one. */
-#ifndef LIB_PROTOCOL_RELEASED_H
-#define LIB_PROTOCOL_RELEASED_H
+#ifndef LIB_PROTOCOL_CAUSES_RELEASED_H
+#define LIB_PROTOCOL_CAUSES_RELEASED_H
 
 #include "lib/protocol/protocol.h"
 
