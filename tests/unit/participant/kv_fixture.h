@@ -180,7 +180,7 @@ static inline assent_status rig_check(struct rig *r, const struct txid *txid, co
         out->status == ASSENT_NOT_INTEGER) {
         char key[KV_QUOTED_BYTES];
         assert_in_range(out->op, 1, n);
-        assert_int_equal(op[out->op - 1].kind, OP_ADD);
+        assert_true(op[out->op - 1].kind == OP_ADD || op[out->op - 1].kind == OP_CHECK_AT_LEAST);
         kv_quote(op[out->op - 1].key, key);
         assert_non_null(memmem(out->detail->data, out->detail->len, key, strlen(key)));
     }

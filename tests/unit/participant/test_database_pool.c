@@ -124,12 +124,15 @@ static void turn(struct pool *p)
         pool_poll(p);
 }
 
+static struct abort_cause last_cause;
+
 static assent_status next_status(struct pool *p)
 {
     struct job *job;
     while ((job = pool_done(p)) == NULL)
         turn(p);
     const assent_status status = job->status;
+    last_cause = job->cause;
     job_free(job);
     return status;
 }
@@ -187,7 +190,9 @@ static void a_job_that_is_cut_times_out_and_its_session_is_ended(void **state)
     pool_cut(p, waiting);
     pool_cut(p, sent);
     assert_int_equal(next_status(p), ASSENT_TIMED_OUT);
+    assert_int_equal(last_cause.kind, ABORT_OTHER);
     assert_int_equal(next_status(p), ASSENT_TIMED_OUT);
+    assert_int_equal(last_cause.kind, ABORT_TOO_SLOW);
     while (sessions_ended == 0)
         turn(p);
     pool_free(p);
