@@ -30,7 +30,7 @@ struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 struct sql_key sql_key_mark(struct sql_key key, const char *mark);
 bool sql_key_has(struct bytes key, const char *mark);
 
-/* Only tools/gateway/api/once.c still searches for this. It can use admin_txn_cause(). */
+/* Only the gateway still searches for this. It can use admin_txn_cause(). */
 #define SQL_TOO_SLOW "the database took too long, and its work was cancelled"
 /* The message for SET TRANSACTION after another statement. */
 #define SQL_ISOLATION_LATE "SET TRANSACTION must be the first statement in its database"
