@@ -73,12 +73,15 @@ struct txid load_submit(struct node *home, struct transfer *t, const struct sql_
     return txid;
 }
 
+/* The ledger alone has to refuse a repeated id. Its journal has no row for a part that was rolled
+ * back by hand, so in such a run the shop gets the id too, as it would from a gateway. */
 static void submit(struct world *w, const struct action *a)
 {
     struct node *home = any_coordinator(w);
     const struct sql_id id = load_id(a->transfer->id, "b0d1");
+    const struct sql_id *sent = a->transfer->is_branch ? &id : NULL;
     if (home->running)
-        load_submit(home, a->transfer, a->transfer->is_branch ? &id : NULL, NULL);
+        load_submit(home, a->transfer, sent, w->sabotages ? sent : NULL);
 }
 
 static void prepare(struct world *w, const struct action *a)

@@ -14,6 +14,7 @@
 
 #include "coordinator/core/core.h"
 #include "coordinator/core/record.h"
+#include "lib/protocol/causes/released.h"
 
 #define SECOND       UINT64_C(1000000)
 #define BASE_MS      UINT64_C(1700000000000) /* the wall clock at now_us = 0 */
@@ -609,6 +610,22 @@ static void one_of_several_participants_cannot_tell_an_outcome(void **state)
     assert_string_equal(state_of(&u), "ONE_PHASE");
 }
 
+static void a_vote_that_comes_after_a_promise_still_gives_its_results(void **state)
+{
+    (void)state;
+    begin(3);
+    struct txid t = id(1);
+    receive(0, commit_msg(&t, &two));
+    receive(2, ask_msg(&t, (struct ballot){1, 2, 1}));
+    store_all();
+    struct msg *late = vote_msg(&t, SELF, &two, prepared(2000));
+    late->vote.results = blob_new(bytes_of_text("rows"));
+    receive(P2, late);
+    receive(2, decide_msg(&t, committed(2000), &two));
+    assert_int_equal(answered(), ASSENT_OK);
+    assert_non_null(sent(MSG_RESULT, 0)->result.results[1]);
+}
+
 static void accepted_counts_only_from_coordinators_about_the_same_participants(void **state)
 {
     (void)state;
@@ -842,7 +859,8 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     struct txid t = id(1), u = id(2), alone = routed(P1);
     for (int i = 0; i < 2; i++) { /* the second time it is known, as what was asked about */
         ask_to_the_end(&t);
-        assert_string_equal(detail(), DETAIL_NEVER_SEEN);
+        assert_string_equal(detail(), RELEASED_NEVER_SEEN);
+        assert_int_equal(sent(MSG_RESULT, 0)->result.cause.kind, ABORT_NEVER_SEEN);
         clear();
     }
     receive(P1, vote_msg(&u, SELF, &two, prepared(1000)));
@@ -851,7 +869,7 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     clear();
     receive(0, outcome_msg(&alone, 0, 1000));
     receive(P1, result_msg(&alone, 0, ASSENT_RECOVERED));
-    assert_string_equal(detail(), DETAIL_NEVER_SEEN);
+    assert_string_equal(detail(), RELEASED_NEVER_SEEN);
 }
 
 static void an_abort_without_a_reason_is_never_told_as_ok(void **state)
@@ -1583,6 +1601,7 @@ int main(void)
         TEST(a_participant_that_returns_after_the_deadline_has_no_time_left),
         TEST(votes_that_no_participant_casts_are_dropped),
         TEST(one_of_several_participants_cannot_tell_an_outcome),
+        TEST(a_vote_that_comes_after_a_promise_still_gives_its_results),
         TEST(accepted_counts_only_from_coordinators_about_the_same_participants),
         TEST(the_outcome_of_one_phase_told_again_is_dropped),
         TEST(the_only_participant_may_have_aborted_before_it_is_asked_to_prepare),

@@ -108,7 +108,7 @@ static enum claim_state claim_blob(struct rig *r, uint64_t priority_ms, struct b
     struct tx_head head = {.txid = txid_make(priority_ms, 0, 1), .epoch = r->epoch};
     r->prepare.priority_ms = priority_ms;
     r->prepare.ops = ops;
-    r->refusal = (struct refusal){ASSENT_OK, NULL};
+    r->refusal = (struct refusal){.status = ASSENT_OK};
     return r->resource.claim(r->resource.arg, &head, &r->prepare, owner, out, &r->refusal);
 }
 
@@ -125,7 +125,7 @@ static enum claim_state claim_read(struct rig *r, uint64_t clock_ms, const struc
                                    uint32_t n, void *owner, struct claim **out)
 {
     struct msg_read m = {.ts = hlc_from_ms(clock_ms), .ops = ops_encode(op, n)};
-    r->refusal = (struct refusal){ASSENT_OK, NULL};
+    r->refusal = (struct refusal){.status = ASSENT_OK};
     enum claim_state state = r->resource.claim_read(r->resource.arg, &m, owner, out, &r->refusal);
     blob_unref(m.ops);
     return state;
@@ -388,6 +388,7 @@ static void adds_of_many_transactions_hold_one_key_together(void **state)
     struct claim *c;
     assert_int_equal(claim(&r, 70, checked, 2, &r, &c), CLAIM_REFUSED);
     assert_refusal(&r, ASSENT_CONFLICT, WORDS("'counter'"));
+    assert_int_equal(r.refusal.op, 1);
     release(&r, one);
     release(&r, two);
     rig_close(&r);

@@ -69,7 +69,7 @@ static enum claim_state claim_read(void *arg, const struct msg_read *m, void *ow
                                    struct claim **out, struct refusal *refusal)
 {
     (void)arg;
-    *refusal = (struct refusal){ASSENT_DENIED, NULL};
+    *refusal = (struct refusal){.status = ASSENT_DENIED};
     *out = r.denies ? NULL : claim_new(m->ops, owner, false);
     return r.denies ? CLAIM_REFUSED : CLAIM_HELD;
 }

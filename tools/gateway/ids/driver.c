@@ -36,7 +36,8 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
         note_error(&o->attempt, status, why);
         o->attempt.txid = info->txid;
         snprintf(o->attempt.sqlstate, sizeof o->attempt.sqlstate, "%s", assent_txn_sqlstate(t));
-        r.attempt.too_slow = strstr(why, SQL_TOO_SLOW) != NULL || *o->attempt.sqlstate != '\0';
+        r.attempt.too_slow =
+            admin_txn_cause(t).kind == ABORT_TOO_SLOW || *o->attempt.sqlstate != '\0';
     } else if (r.of == ID_COMMITTING) {
         preferences_report(&o->preferences, t, o->request);
         o->results = results_wanted(&o->plan) ? results_of(&o->plan, t) : NULL;

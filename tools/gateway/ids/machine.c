@@ -64,7 +64,7 @@ static void judge(struct id_machine *m, const struct id_context *now)
     answer(m, ID_JUDGED);
 }
 
-/* The receipt was written before the participants committed, so only they know of a mixed outcome. */
+/* The receipt precedes the commits of the participants, so only they know of a mixed outcome. */
 static void confirm(struct id_machine *m, const struct id_context *now)
 {
     m->may_be_forced =
