@@ -178,10 +178,10 @@ static inline assent_status rig_check(struct rig *r, const struct txid *txid, co
     /* The right to read this operation's key decides whether a client sees the values. */
     if (out->status == ASSENT_OUT_OF_BOUNDS || out->status == ASSENT_OVERFLOW ||
         out->status == ASSENT_NOT_INTEGER) {
-        char key[KV_QUOTED_BYTES];
+        char key[QUOTED_BYTES];
         assert_in_range(out->op, 1, n);
         assert_true(op[out->op - 1].kind == OP_ADD || op[out->op - 1].kind == OP_CHECK_AT_LEAST);
-        kv_quote(op[out->op - 1].key, key);
+        quote_bytes(op[out->op - 1].key, key);
         assert_non_null(memmem(out->detail->data, out->detail->len, key, strlen(key)));
     }
     assert_true((out->status == ASSENT_OK) == (out->detail == NULL));
