@@ -716,7 +716,7 @@ static void only_a_released_greeting_has_its_cause_in_the_text(void **state)
     char greeting[] = "?client 'x' is not in this node's cluster file";
     const struct {
         char first;
-        size_t len;
+        uint8_t len;
         enum connect_cause cause;
     } cases[] = {
         {0, sizeof greeting - 1, CONNECT_DISOWNED},
