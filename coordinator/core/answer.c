@@ -39,6 +39,8 @@ static bool never_seen(const struct txn *t)
 
 static void answer(struct coordinator *c, const struct txn *t, struct addr to, assent_status status)
 {
+    if (rows_are_awaited(c, &t->head.txid, to))
+        return;
     struct msg *m = msg_new(MSG_RESULT, &t->head);
     m->result.status = status;
     if (never_seen(t)) {
@@ -174,7 +176,7 @@ static void answer_client(struct coordinator *c, struct txn *t)
         if (r->status == ASSENT_OK)
             r->results[i] = blob_ref(lead->part[i].results);
     }
-    effect_send(c->effects, (struct addr){0, lead->conn}, m);
+    rows_answer(c, (struct addr){0, lead->conn}, m);
     c->stats.answered++;
 }
 

@@ -206,6 +206,7 @@ void coordinator_free(struct coordinator *c)
         return;
     TAILQ_FOREACH_SAFE (t, &c->txns, all_link, next)
         txn_remove(c, t);
+    rows_forget(c);
     index_free(&c->by_txid);
     stash_free(&c->past.stash);
     maps_free(c);
@@ -448,6 +449,7 @@ static void on_txn_message(struct coordinator *c, const struct event *e, struct 
     int from = e->from.node == 0 ? -1 : coordinator_index(c, e->from.node);
     switch (m->type) {
     case MSG_VOTE:
+        rows_take_vote(c, e);
         acceptor_vote(c, e, t);
         break;
     case MSG_ACCEPTED:
@@ -744,7 +746,8 @@ static bool waits_for_map(const struct coordinator *c)
 static void on_timer(struct coordinator *c, struct timer *timer)
 {
     struct txn *t = timer->owner;
-    if (!c->member && timer->kind != TIMER_MAP) { /* others see to what is open */
+    if (!c->member && timer->kind != TIMER_MAP && timer->kind != TIMER_ROWS) {
+        /* others see to what is open */
         if (timer->kind == TIMER_SECOND) {
             quarantine_review(c);
             timer_set(&c->timers, &c->second, c->now_us + SECOND_US);
@@ -770,6 +773,9 @@ static void on_timer(struct coordinator *c, struct timer *timer)
     case TIMER_MAP:
         health_tick(c);
         maps_timer(c);
+        break;
+    case TIMER_ROWS:
+        rows_release(c, timer->owner);
         break;
     case TIMER_WAITER:
         answer_pending(c, timer->owner);

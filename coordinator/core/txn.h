@@ -8,6 +8,7 @@
  *   recovery.c  asking the home; a ballot of one's own
  *   settle.c    decided: DECIDE until every participant has settled, FINISHED
  *   answer.c    what clients and coordinators are told who ask for an outcome
+ *   rows.c      the answer to a commit whose rows have not arrived yet
  *   forget.c    FORGET: the coordinators tell each other what is finished
  *   overdue.c   records that nobody has finished
  *   members.c   who the coordinators are
@@ -151,7 +152,7 @@ struct txn {
     TAILQ_HEAD(, waiter) waiters;
 };
 
-enum core_timer { TIMER_TXN = 1, TIMER_WAITER, TIMER_SECOND, TIMER_FORGET, TIMER_MAP };
+enum core_timer { TIMER_TXN = 1, TIMER_WAITER, TIMER_SECOND, TIMER_FORGET, TIMER_MAP, TIMER_ROWS };
 
 struct coordinator {
     struct coordinator_config config;
@@ -188,6 +189,7 @@ struct coordinator {
     struct health health;
     struct rollbacks rollbacks;
     struct inquests inquests;
+    struct held_answer *held_answers;
     struct names names;
     struct forget_entry forget[FORGET_MAX];
     uint16_t forget_n;
@@ -321,6 +323,13 @@ bool settle_gone(struct coordinator *c, struct txn *t);
 void settle_finish(struct coordinator *c, struct txn *t);
 /* Below W: forgets a record, although its outcome may never have been learnt here. */
 void settle_finish_old(struct coordinator *c, struct txn *t);
+
+/* rows.c: the first sends a leader's RESULT now or soon, and takes over its reference. */
+void rows_answer(struct coordinator *c, struct addr client, struct msg *result);
+bool rows_are_awaited(const struct coordinator *c, const struct txid *txid, struct addr client);
+void rows_take_vote(struct coordinator *c, const struct event *e);
+void rows_release(struct coordinator *c, struct held_answer *held);
+void rows_forget(struct coordinator *c);
 
 /* answer.c */
 /* A question about a transaction of which nothing is known here, and which is not to be remembered

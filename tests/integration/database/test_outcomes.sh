@@ -48,7 +48,7 @@ timeout=2
 build_program outcome
 servers_make
 leases=1 cluster_make c --database "ledger=$LEDGER"
-echo '  - {prefix: "_txn/", participants: [dc1-p]}' >>"$ASSENT_CLUSTER"
+receipts_get_follower
 ok 'the cluster starts' start_all || finish
 gateway_start --dc dc1 --timeout "${DEADLINE}s"
 
@@ -99,6 +99,16 @@ for node in dc{2,3}-c; do start "$node"; done
 agree 'the others report the restore' discarded keys_lost
 eventually put discarded "$KEY"
 is 'a repeat names its keys, and so learns that they are lost' "$(jq -r .status "$WORK/discarded.json")" mixed
+
+receipts_lag
+eventually put unlisted "$ROW"
+before=$(balance ledger alice)
+receipts_fail_over
+start dc1-p
+agree 'a failover discards the receipt' unlisted keys_lost
+eventually put unlisted "$ROW"
+is 'a repeat has no keys, and so is whole' \
+    "$(value_of _txn/unlisted) $(jq -r '.warning // .status' "$WORK/unlisted.json") $(balance ledger alice)" "- committed $before"
 is "no node has dropped a restarted coordinator's reply" "$(grep -rl --include='*.log' peer.other_epoch "$WORK")" ''
 
 gateway_stop

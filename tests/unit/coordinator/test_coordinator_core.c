@@ -31,6 +31,7 @@ static struct {
     struct effects effects; /* since clear() */
     uint64_t now_us;
     uint64_t back_ms; /* by how much the wall clock was set back */
+    struct node_set databases;
 } r;
 
 static const struct participants two = {.n = 2, .id = {P1, P2}};
@@ -139,6 +140,8 @@ static void create(int coordinators)
     for (int i = 0; i < PARTICIPANTS_MAX; i++)
         participant[i] = (node_id)(P1 + i);
     config.participant = participant;
+    config.databases = r.databases;
+    r.databases = (struct node_set){0};
     r.c = coordinator_new(&config);
     effects_init(&r.effects);
     r.now_us = SECOND;
@@ -624,6 +627,28 @@ static void a_vote_that_comes_after_a_promise_still_gives_its_results(void **sta
     receive(2, decide_msg(&t, committed(2000), &two));
     assert_int_equal(answered(), ASSENT_OK);
     assert_non_null(sent(MSG_RESULT, 0)->result.results[1]);
+}
+
+static void a_decision_that_overtakes_a_vote_waits_briefly_for_its_rows(void **state)
+{
+    (void)state;
+    node_set_add(&r.databases, P2);
+    begin(3);
+    struct txid t = id(1), u = id(2);
+    receive(0, commit_msg(&t, &two));
+    receive(2, decide_msg(&t, committed(2000), &two));
+    assert_int_equal((MSG_RESULT, 0), 0);
+    struct msg *late = vote_msg(&t, SELF, &two, prepared(2000));
+    late->vote.results = blob_new(bytes_of_text("rows"));
+    receive(P2, late);
+    assert_int_equal(answered(), ASSENT_OK);
+    assert_non_null(sent(MSG_RESULT, 0)->result.results[1]);
+    clear();
+    receive(0, commit_msg(&u, &two));
+    receive(2, decide_msg(&u, committed(2000), &two));
+    assert_int_equal((MSG_RESULT, 0), 0);
+    wait_us(SECOND / 2);
+    assert_int_equal(answered(), ASSENT_OK);
 }
 
 static void accepted_counts_only_from_coordinators_about_the_same_participants(void **state)
@@ -1602,6 +1627,7 @@ int main(void)
         TEST(votes_that_no_participant_casts_are_dropped),
         TEST(one_of_several_participants_cannot_tell_an_outcome),
         TEST(a_vote_that_comes_after_a_promise_still_gives_its_results),
+        TEST(a_decision_that_overtakes_a_vote_waits_briefly_for_its_rows),
         TEST(accepted_counts_only_from_coordinators_about_the_same_participants),
         TEST(the_outcome_of_one_phase_told_again_is_dropped),
         TEST(the_only_participant_may_have_aborted_before_it_is_asked_to_prepare),
