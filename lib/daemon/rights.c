@@ -40,6 +40,7 @@ enum action {
     ORDER_HISTORY,
     ADD_READING,
     LEFT_FORGET,
+    FINISHED_TXID,
     UNREADABLE = 15, /* The handler uses the same decoder, and answers MALFORMED. */
     ACTIONS,
 };
@@ -106,6 +107,7 @@ static const struct rule rules[ANSWER(DISCLOSURES)][ACTIONS] = {
     [OPERATION(OP_GUARD)][PLAIN]               = {DATABASE, NULL},
     [OPERATION(OP_CALL)][PLAIN]                = {DATABASE, NULL},
     [OPERATION(OP_FINISHED)][PLAIN]            = {DATABASE, ""},
+    [OPERATION(OP_FINISHED)][FINISHED_TXID]    = {CONNECT, NULL},
     [OPERATION(OP_UNCONFIRMED)][PLAIN]         = {DATABASE | OR_ADMIN, ""},
     [OPERATION(OP_MENDED)][PLAIN]              = {ADMIN, needs_admin},
     [OPERATION(OP_ABANDON)][PLAIN]             = {ADMIN, needs_admin},
@@ -161,6 +163,10 @@ static unsigned action_of_operation(const struct op *op)
         return add_reads(op) ? ADD_READING : PLAIN;
     case OP_READ_LEFT: /* With a limit of 0, it deletes the divergent writes of all prefixes. */
         return op->limit == 0 ? LEFT_FORGET : PLAIN;
+    case OP_FINISHED: /* Without a txid, it asks for the evidence of an id. */
+        return op->value.len == TXID_BYTES && txid_valid((const struct txid *)op->value.data)
+                   ? FINISHED_TXID
+                   : PLAIN;
     case OP_POINT:
         return point_request_read(op->value, &point) ? (unsigned)point.step : UNREADABLE;
     default:

@@ -57,6 +57,9 @@ struct resource {
      * not read. Borrows the refusal and returns a new reference. May be NULL. */
     struct blob *(*redact)(void *arg, const struct claim *claim, const struct client_name *client,
                            const struct refusal *refusal);
+    /* Returns why the client may no longer make this read, as a new reference, or NULL if it still
+     * may. The function may be NULL. */
+    struct blob *(*revoked)(void *arg, const struct client_name *client, struct blob *ops);
     /* Whether the key is one of those that the read asks for. */
     bool (*covers)(void *arg, const struct claim *read, struct bytes key);
     /* Whether another participant writes some of its keys, too. */

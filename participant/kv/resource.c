@@ -599,6 +599,20 @@ static const char *add_failure(assent_status status)
                                             : NULL;
 }
 
+static struct blob *kv_revoked(void *arg, const struct client_name *client, struct blob *encoded)
+{
+    const struct kv_policy *policy = &((const struct kv_resource *)arg)->policy;
+    char why[DETAIL_BYTES_MAX];
+    bool allowed = true;
+    struct ops ops;
+    if (ops_decode(encoded, &ops, why, sizeof why) != ASSENT_OK)
+        return NULL;
+    for (uint32_t i = 0; allowed && i < ops.n; i++)
+        allowed = policy->allows(policy->arg, client->text, &ops.op[i], why);
+    ops_free(&ops);
+    return allowed ? NULL : blob_new(bytes_of_text(why));
+}
+
 /* An add is the only operation that looks at a value without the right to read it. The storage
  * thread does not know the grants, so its message is replaced here. If the operation is not known,
  * any unreadable key hides the values. */
@@ -833,6 +847,7 @@ struct resource kv_resource_ops(struct kv_resource *r)
                              .written = kv_written,
                              .locked = kv_locked,
                              .redact = kv_redact,
+                             .revoked = kv_revoked,
                              .covers = kv_covers,
                              .shared = kv_shared,
                              .placed = kv_placed,

@@ -109,7 +109,7 @@ static void ask_parts(struct judging *j, const struct doubts *d)
             took_part |= d->txn->part[k].node == node->id;
         if (silent || (took_part && cluster_holds_keys(node)))
             j->facts.keys = KEYS_UNKNOWN;
-        if (silent)
+        if (silent && (took_part || d->txn->participants.n == 0))
             verdict_add_report(&j->facts, node->id, REPORT_MISSING);
         /* The owner has the warnings of a former one that cannot say whether it took part. */
         if (silent ? map_is_standby(engine_view(j->engine)->map, node->id)

@@ -290,11 +290,16 @@ void watch_read_done(struct participant *p, const struct event_read_done *d)
 void watch_map_came(struct participant *p)
 {
     struct watch *w, *next;
-    TAILQ_FOREACH_SAFE (w, &p->watches.list, link, next)
-        if (!p->resource->placed(p->resource->arg, w->claim, NULL, 0))
+    TAILQ_FOREACH_SAFE (w, &p->watches.list, link, next) {
+        const struct resource *r = p->resource;
+        struct blob *denial = r->revoked == NULL ? NULL : r->revoked(r->arg, &w->client, w->asked);
+        if (denial != NULL)
+            watch_refuse(p, w, ASSENT_DENIED, denial);
+        else if (!p->resource->placed(p->resource->arg, w->claim, NULL, 0))
             watch_refuse(p, w, ASSENT_MAP_CHANGED,
                          blob_new(bytes_of_text(
                              "this replica was taken out of the prefix: ask another one")));
+    }
 }
 
 /* ---- changes ---- */
@@ -391,6 +396,7 @@ static struct watch *watch_new(struct participant *p, const struct event *e)
     w->owner = OWNER_WATCH;
     w->token = ++p->read_token;
     w->from = e->from;
+    w->client = *e->client;
     w->request = m->request;
     w->asked = blob_ref(m->ops);
     w->since = m->since;

@@ -11,6 +11,7 @@ struct watch {
     TAILQ_ENTRY(watch) link;
     uint64_t token;
     struct addr from;
+    struct client_name client;
     uint64_t request;
     struct claim *claim; /* holds nothing */
     struct blob *asked;  /* the operations of the request */

@@ -16,6 +16,7 @@ declare -A table=(
     [mixed]='500 mixed | MIXED | mixed 4 | mixed'
     [part_lost]='504 unknown | EXPIRED | expired 2 | expired'
     [keys_lost]='200 committed warning | EXPIRED | expired 2 | expired'
+    [receipt_lost]='200 committed unconfirmed warning | EXPIRED | expired 2 | expired'
     [unknown]='503 unknown | UNKNOWN | unknown 2 | unknown'
 )
 
@@ -66,6 +67,9 @@ ledger "ROLLBACK PREPARED '$(ledger 'SELECT gid FROM pg_prepared_xacts')'"
 kill -CONT "${pid[ledger]}"
 wait $!
 agree 'a part is rolled back by hand' undone mixed
+ends_with() { "${@:2}"; [ $? = "$1" ]; }
+ok 'assent resolve says so' eventually ends_with 4 "$ASSENT" resolve "$(txid_of undone)"
+ok '  and assent explain' eventually prints '"warning".*ledger' "$ASSENT" explain -o json undone
 stop ledger && start ledger
 
 server_copy ledger earlier
@@ -105,11 +109,15 @@ eventually put unlisted "$ROW"
 before=$(balance ledger alice)
 receipts_fail_over
 start dc1-p
-agree 'a failover discards the receipt' unlisted keys_lost
+agree 'a failover discards the receipt' unlisted receipt_lost
 eventually put unlisted "$ROW"
 is 'a repeat has no keys, and so is whole' \
     "$(value_of _txn/unlisted) $(jq -r '.warning // .status' "$WORK/unlisted.json") $(balance ledger alice)" "- committed $before"
 is "no node has dropped a restarted coordinator's reply" "$(grep -rl --include='*.log' peer.other_epoch "$WORK")" ''
+
+"$ASSENT" client add reader --read dc3/ --save "$WORK/reader" --yes >/dev/null 2>&1
+ok 'a client without rights to the database learns of the mixed outcome' \
+    eventually ends_with 4 "$ASSENT" outcome --cluster "$WORK/reader" "$(txid_of undone)"
 
 gateway_stop
 ok 'all stop cleanly' stop_all

@@ -75,6 +75,16 @@ fails 'a mistyped name is no repetition' 64 "no client 'report'" assent client r
 assent client grant old --read dc1/ --yes >/dev/null 2>&1 && assent client revoke old --admin --yes >/dev/null 2>&1
 ok "an admin's grant applies after its demotion" reads old.credentials
 fails 'and no other right does' 1 DENIED assent put dc1/a 2 --cluster old.credentials
+assent watch dc1/watched --cluster old.credentials >watched 2>&1 &
+children+=($!)
+is_watching() { assent put dc1/watched public >/dev/null && grep -q public watched; }
+is_denied() { ! reads old.credentials; }
+eventually is_watching
+assent client revoke old --read dc1/ --yes >/dev/null 2>&1
+eventually is_denied
+eventually assent put dc1/watched secret >/dev/null
+eventually grep -q DENIED watched
+is 'a revocation ends a waiting watch before the next write' "$(grep -c secret watched) $(grep -c DENIED watched)" '0 1'
 private_copy old.credentials stolen
 assent client remove old --yes >/dev/null 2>&1 && assent client add old --read dc1/ --yes >/dev/null 2>&1
 ok 'a client that is added again works' reads old.credentials

@@ -637,7 +637,7 @@ static void a_decision_that_overtakes_a_vote_waits_briefly_for_its_rows(void **s
     struct txid t = id(1), u = id(2);
     receive(0, commit_msg(&t, &two));
     receive(2, decide_msg(&t, committed(2000), &two));
-    assert_int_equal((MSG_RESULT, 0), 0);
+    assert_int_equal(sent_n(MSG_RESULT, 0), 0);
     struct msg *late = vote_msg(&t, SELF, &two, prepared(2000));
     late->vote.results = blob_new(bytes_of_text("rows"));
     receive(P2, late);
@@ -646,7 +646,7 @@ static void a_decision_that_overtakes_a_vote_waits_briefly_for_its_rows(void **s
     clear();
     receive(0, commit_msg(&u, &two));
     receive(2, decide_msg(&u, committed(2000), &two));
-    assert_int_equal((MSG_RESULT, 0), 0);
+    assert_int_equal(sent_n(MSG_RESULT, 0), 0);
     wait_us(SECOND / 2);
     assert_int_equal(answered(), ASSENT_OK);
 }

@@ -71,6 +71,7 @@ static const struct expectation {
     {" SQL BRANCH GUARD CALL ", &service, "afs",
      "client o may not call this service; an admin can give it the right 'call' for the prefix "
      "service:svc/"},
+    {" FINISHED/txid ", &database, EVERYONE, ""},
     {" FINISHED ", &database, "afdn", ""},
     {" FINISHED ", &service, "afs", ""},
     {" UNCONFIRMED ", &database, "a@fdn", ""},
@@ -366,6 +367,10 @@ static void each_operation_is_allowed_for_the_expected_clients(void **state)
     check_operations("ADD/testing", &store, &op[3], 1);
     op[4].key = bytes_of_text("other/a");
     check_operations("READ_KEY/two", &store, &op[4], 2);
+    const struct txid txid = txid_make(1, 0, 1);
+    op[0] = op_of(OP_FINISHED);
+    op[0].value = bytes_of(txid.b, TXID_BYTES);
+    check_operations("FINISHED/txid", &database, &op[0], 1);
 }
 
 static void each_step_of_a_point_is_allowed_for_the_expected_clients(void **state)

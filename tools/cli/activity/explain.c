@@ -4,6 +4,7 @@
 #include "tools/cli/activity/query.h"
 #include "tools/cli/activity/screen.h"
 #include "tools/cli/data/name.h"
+#include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/receipt.h"
 #include "tools/status/activity/explanation.h"
@@ -174,6 +175,10 @@ static int show(const struct command_call *call, assent *db, const struct record
     records_free(&earlier);
     if (json == NULL)
         return command_fail(EXIT_FAILURE, "explain: " EXPLANATION_MISSING);
+    const char *status, *txid;
+    if (json_unpack(json, "{s:s, s:s}", "status", &status, "txid", &txid) == 0 &&
+        strcmp(status, "committed") == 0 && txid_parse(txid, &query.txid))
+        doubt_warn_unless_whole(db, &query.txid, call->output == OUTPUT_JSON ? json : NULL);
     if (call->output == OUTPUT_JSON)
         command_json_print(json_incref(json));
     else

@@ -294,3 +294,19 @@ json_t *doubt_json_all(const struct doubts *d, bool keys)
     return json_pack("{s:o, s:b, s:o}", "transactions", all, "more", d->more, "not_answering",
                      silent);
 }
+
+bool doubt_warn_unless_whole(assent *db, const struct txid *txid, json_t *json)
+{
+    const uint32_t timeout_ms = 2000;
+    assent_txid id;
+    memcpy(id.bytes, txid->b, TXID_BYTES);
+    const assent_status status = assent_outcome(db, &id, timeout_ms, NULL);
+    const char *why = assent_error();
+    if (status != ASSENT_MIXED && status != ASSENT_EXPIRED)
+        return false;
+    if (json != NULL)
+        json_object_set_new(json, "warning", json_string(why));
+    else
+        fprintf(stderr, "warning: %s\n", why);
+    return status == ASSENT_MIXED;
+}

@@ -33,5 +33,8 @@ json_t *doubt_json_lock(const struct doubt_lock *lock);
 json_t *doubt_json(const struct doubts *d, const struct evidence *e, bool keys);
 /* {"transactions", "more", "not_answering"} */
 json_t *doubt_json_all(const struct doubts *d, bool keys);
+/* For a transaction that has committed. If it may not be whole, this prints a warning, or adds it
+ * to `json` unless that is NULL. Returns whether the transaction is mixed. */
+bool doubt_warn_unless_whole(assent *db, const struct txid *txid, json_t *json);
 
 #endif

@@ -32,11 +32,14 @@ static int pursue(const struct command_call *call, assent *db, struct doubts_que
     }
 }
 
-static int conclude(const struct command_call *call, const struct doubts *d)
+static int conclude(const struct command_call *call, assent *db, const struct doubts *d)
 {
     const struct evidence *e = d->txn;
-    if (call->output == OUTPUT_JSON)
-        command_json_print(doubt_json(d, e, true));
+    json_t *json = call->output == OUTPUT_JSON ? doubt_json(d, e, true) : NULL;
+    const bool mixed = e->in_doubt == 0 && e->outcome.kind == OUTCOME_COMMITTED &&
+                       doubt_warn_unless_whole(db, &e->head.txid, json);
+    if (json != NULL)
+        command_json_print(json);
     else
         doubt_print(d, e);
     command_output_flush();
@@ -50,7 +53,7 @@ static int conclude(const struct command_call *call, const struct doubts *d)
         return command_fail(EXIT_MAYBE,
                             "resolve: no node that responded has the transaction in doubt or knows "
                             "its outcome: check the id, or run 'assent outcome'");
-    return 0;
+    return mixed ? EXIT_MIXED : 0;
 }
 
 static int run(struct command_call *call)
@@ -65,7 +68,7 @@ static int run(struct command_call *call)
         return rc;
     rc = pursue(call, db, query, &d);
     if (rc == 0)
-        rc = conclude(call, &d);
+        rc = conclude(call, db, &d);
     admin_doubts_free(&d);
     assent_close(db);
     return rc;
@@ -77,9 +80,10 @@ const struct command command_resolve = {
     .words_min = 1,
     .words_max = 1,
     .summary = "Ask the coordinators to decide an in-doubt transaction",
-    .detail = "This command is always safe. The exit status is 0 if the transaction is committed "
-              "or aborted at every participant that responds, 2 if it is still in doubt or "
-              "unknown, and 69 if the coordinators cannot decide it.",
+    .detail =
+        "This command is always safe. The exit status is 0 if the transaction is committed "
+        "or aborted at every participant that responds, 2 if it is still in doubt or "
+        "unknown, 4 if it has committed only in part, and 69 if the coordinators cannot decide it.",
     .connects = true,
     .run = run,
 };
