@@ -157,6 +157,8 @@ void ownership_follow(struct liaison *l)
     list_peers(l, self, term != o->term);
     if (o->peers > 0)
         timer_set(&l->timers, &o->timer, l->now_us);
+    if (!is_owner(l) && l->witnesses.n > 0) /* It had stopped before their removal was stored. */
+        witnesses_pass_on(l);
     if (term == o->term)
         return;
     o->term = term;
