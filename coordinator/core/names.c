@@ -174,6 +174,25 @@ static bool may_commit(const struct txn *t)
     return t->accepted != NULL;
 }
 
+/* An abort is otherwise durable only when all participants have settled. If one is dead, a restart
+ * after the retention time would leave its vote, and no way to recover the outcome. */
+void names_store_abort(struct coordinator *c, struct txn *t)
+{
+    struct vote votes[PARTICIPANTS_MAX] = {0};
+    bool lacks_vote = false;
+    if (t->outcome.kind != OUTCOME_ABORTED || !t->has_record || t->manifest == NULL ||
+        t->accepted == NULL)
+        return;
+    for (int i = 0; i < t->participants.n; i++) {
+        if (t->accepted[i].vote.kind == VOTE_NONE) {
+            votes[i] = (struct vote){VOTE_ABORTED, 0, t->outcome.reason};
+            lacks_vote = true;
+        }
+    }
+    if (lacks_vote)
+        acceptor_accept0(c, t, votes);
+}
+
 /* Returns whether this acceptor has the vote of participant i without its manifest. */
 static bool lacks_manifest(const struct coordinator *c, const struct txn *t, int i)
 {

@@ -56,5 +56,7 @@ void names_take_bound(struct coordinator *c, const struct event *e);
 
 void names_ask(struct coordinator *c, const struct event *e);
 void names_loaded(struct coordinator *c, const struct event_loaded *loaded);
+/* If an unfinished transaction has aborted, this stores an abort for each vote that it lacks. */
+void names_store_abort(struct coordinator *c, struct txn *t);
 
 #endif

@@ -59,6 +59,8 @@ void overdue_look(struct coordinator *c)
             txn_drop_if_empty(c, t);
             continue;
         }
+        if (t->state == TXN_DECIDED && (t->overdue_us <= c->now_us || t->overdue_n > 0))
+            names_store_abort(c, t);
         if (t->overdue_us > c->now_us || below_watermark(c, &t->head.txid) ||
             txid_route(&t->head.txid) != 0)
             continue;
