@@ -68,6 +68,11 @@ bench-databases: all ## bench: commits in PostgreSQL, MariaDB and MySQL, compare
 	bench/peers $(BUILD) --databases "$(or $(IN),postgres mariadb mysql)" --participants 2 --clients "$(or $(CLIENTS),1 64)" \
 	  --seconds $(or $(SECONDS),3) $(call pass,ROUNDS,--rounds)
 
+.PHONY: bench-overload
+bench-overload: with-servers ## bench: commits and refusals at up to ten times the capacity, with a plot; SECONDS FACTORS ONLY
+	@$(call install-missing,gnuplot-nox jq)
+	bench/overload/run $(BUILD) '$(SECONDS)' '$(FACTORS)' '$(ONLY)'
+
 .PHONY: bench-points
 bench-points: with-servers ## bench: the cost of one consistent point per second; ROUNDS SECONDS
 	@$(call install-missing,python3-psycopg2)

@@ -139,6 +139,14 @@ static struct node_set databases_of(const struct cluster *cluster)
     return databases;
 }
 
+static struct node_set services_of(const struct cluster *cluster)
+{
+    struct node_set services = {0};
+    for (const struct cluster_node *n = cluster->node; n < cluster->node + cluster->nodes; n++)
+        node_set_put(&services, n->id, n->database.dialect == SQL_SERVICE);
+    return services;
+}
+
 static bool describe(void *arg, struct coordinator *core, const struct map *map, char *why,
                      size_t why_size)
 {
@@ -155,6 +163,7 @@ static bool describe(void *arg, struct coordinator *core, const struct map *map,
                                                 .participants = participants_of(next, participant),
                                                 .participant = participant,
                                                 .databases = databases_of(next),
+                                                .services = services_of(next),
                                                 .retention_ms = next->retention_ms,
                                                 .lease_ms = next->lease_ms,
                                                 .slow_replica_ms = next->slow_replica_ms,
@@ -253,6 +262,7 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     config.participants = participants_of(cluster, participant);
     config.participant = participant;
     config.databases = databases_of(cluster);
+    config.services = services_of(cluster);
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
@@ -484,6 +494,7 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
                   (unsigned long long)s.votes_asked);
     if (rollback(arg)->stage != ROLLBACK_OVER) /* It listens to no other node. */
         return;
+    refusals_status(coordinator_refusals(((struct coordinator_node *)arg)->core), now_us, text);
     say_abandoned(arg, text);
     say_change(arg, text);
     say_silent(arg, now_us, text);

@@ -142,7 +142,7 @@ void admin_txn_each_read(const assent_txn *t,
 /* ---- retries ---- */
 
 /* Begins the retries of one commit. A timeout_ms of 0 means the handle's timeout. */
-void admin_retry_begin(const assent *db, enum retry_policy policy, uint32_t timeout_ms,
+void admin_retry_begin(assent *db, enum retry_policy policy, uint32_t timeout_ms,
                        struct retry *out);
 /* Like assent_txn_new(), for the next attempt of that commit. `retry` must outlive the attempt. */
 assent_txn *admin_retry_txn(assent *db, struct retry *retry);

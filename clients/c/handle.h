@@ -8,6 +8,7 @@
 
 #include "clients/c/group/groups.h"
 #include "clients/c/key_watch.h"
+#include "lib/protocol/retry.h"
 #include "lib/wire/hash.h"
 
 struct worker;
@@ -25,6 +26,7 @@ struct assent {
     atomic_bool knows_owners; /* It has asked for the map before naming a branch. */
     struct engine *engine;
     struct groups groups;
+    struct retry_budget retry_budget;
     struct host_clock clock;
     _Atomic hlc_ts heard; /* the greatest timestamp of any answer, and of the tokens it was given */
     _Atomic hlc_ts given; /* the greatest that assent_now() gave */

@@ -7,11 +7,11 @@
 
 /* ---- the loop ---- */
 
-void admin_retry_begin(const assent *db, enum retry_policy policy, uint32_t timeout_ms,
-                       struct retry *out)
+void admin_retry_begin(assent *db, enum retry_policy policy, uint32_t timeout_ms, struct retry *out)
 {
     retry_begin(out, policy, timeout_ms == 0 ? db->timeout_ms : timeout_ms, clock_now_us(),
                 clock_cluster_ms(&db->clock), random_bits());
+    out->budget = &db->retry_budget;
 }
 
 assent_txn *admin_retry_txn(assent *db, struct retry *retry)
@@ -52,15 +52,18 @@ static assent_status attempt_all(assent *db, const struct admin_run *run, struct
         if (*t == NULL)
             return ASSENT_NO_MEMORY;
         const struct admin_attempt attempt = attempt_once(run, retry, *t, info);
-        if (attempt.status == ASSENT_OK)
+        if (attempt.status == ASSENT_OK) {
+            retry_earn(retry, clock_now_us());
             return ASSENT_OK;
+        }
         const enum admin_verdict verdict = run->judge(&attempt, run->arg);
         if (verdict == ADMIN_AGAIN_AT_ONCE)
             continue;
         if ((*t)->databases != 0)
             retry_spare(retry,
                         attempt.status == ASSENT_TIMED_OUT ? clock_now_us() - attempt.began_us : 0);
-        if (verdict == ADMIN_GIVE_UP || !retry_again(retry, clock_now_us(), &wait_us))
+        if (verdict == ADMIN_GIVE_UP || !retry_again(retry, clock_now_us(), &wait_us) ||
+            !retry_afford(retry, attempt.status, (*t)->cause.overload, clock_now_us(), &wait_us))
             return attempt.status;
         if (run->pausing != NULL)
             run->pausing(&attempt, run->arg);

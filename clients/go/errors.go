@@ -12,7 +12,8 @@ var (
 	ErrAborted = errors.New("aborted")
 	// ErrRefused means that the call had no effect, and that the call or the configuration must be changed.
 	ErrRefused = errors.New("refused")
-	// ErrUnavailable means that the call had no effect, because it got no answer in time. It can be repeated.
+	// ErrUnavailable means that the call had no effect, because it got no answer in time or met an overload.
+	// It can be repeated.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrUnknown means that the transaction may have committed, or may still commit. Pass its id to
 	// [Client.Cancel] to get a final outcome. A one-phase commit has no id, so check its tables instead.
@@ -32,7 +33,11 @@ type Error struct {
 	SQLState string // set if a database has reported an error code
 	Cause    error  // the error of the driver, the network or the context, if there is one
 
-	retryAt time.Time
+	// RetryAfter is the pause after a refusal under overload, and otherwise zero.
+	RetryAfter time.Duration
+
+	retryAt   time.Time
+	sustained bool
 }
 
 func (e *Error) Error() string {

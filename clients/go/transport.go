@@ -83,6 +83,15 @@ func (r *retry) isFinal(c *Client, index int32, failure *Error) bool {
 	return failure.Kind != ErrUnavailable
 }
 
+// awaitQueue reports whether a queue that was too long for one attempt can be expected to drain before the deadline.
+// It then holds back the attempts at all gateways.
+func (r *retry) awaitQueue(c *Client, refusal *Error) bool {
+	for index := range int32(len(c.gateways)) {
+		r.holds[index] = time.Now().Add(refusal.RetryAfter)
+	}
+	return !refusal.sustained && 2*refusal.RetryAfter < time.Until(r.end)
+}
+
 // retryTime returns the time that the header Retry-After names, or the zero time.
 func retryTime(response *http.Response) time.Time {
 	value := response.Header.Get("Retry-After")
@@ -194,7 +203,11 @@ func isTLSFailure(err error) bool {
 // failureOf interprets a response other than a success. One that is not a gateway's gets the reason HTTP.
 func failureOf(response *http.Response, body []byte) *Error {
 	status := response.StatusCode
-	var answer struct{ Status, Reason, Message, TxID, SQLState string }
+	var answer struct {
+		Status, Reason, Message, TxID, SQLState string
+		Sustained                               bool
+		RetryAfter                              uint32 `json:"retry_after"`
+	}
 	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" || status == http.StatusOK ||
 		!slices.Contains([]string{"aborted", "refused", "unknown", "mixed"}, answer.Status) {
 		answer.Status, answer.Reason, answer.Message = "", "HTTP", fmt.Sprintf("status %d: %.200q", status, body)
@@ -208,6 +221,8 @@ func failureOf(response *http.Response, body []byte) *Error {
 		e.Kind = ErrMixed
 	case answer.Reason == "FORGOTTEN":
 		e.Kind = ErrUnknown
+	case answer.Status == "refused" && answer.RetryAfter > 0:
+		e.Kind, e.RetryAfter, e.sustained = ErrUnavailable, time.Duration(answer.RetryAfter)*time.Second, answer.Sustained
 	case status >= 500 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests:
 		e.Kind = ErrUnavailable
 	}
@@ -229,7 +244,7 @@ func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time
 		if failure.Reason == "HTTP" && (r.decides() && !r.inDoubt || response.StatusCode == http.StatusOK) {
 			failure.Kind = ErrUnavailable // A proxy may have forwarded the request.
 		}
-		r.inDoubt = r.inDoubt || failure.Kind == ErrUnavailable
+		r.inDoubt = r.inDoubt || failure.Kind == ErrUnavailable && failure.RetryAfter == 0
 		return failure
 	}
 	if err == nil {
@@ -269,7 +284,7 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 		if failure = c.attempt(ctx, c.gateways[index], r, limit, answer); failure == nil {
 			return nil
 		}
-		if tries.isFinal(c, index, failure) {
+		if tries.isFinal(c, index, failure) || failure.RetryAfter > 0 && !(r.decides() && tries.awaitQueue(c, failure)) {
 			break
 		}
 		tries.holds[index] = failure.retryAt

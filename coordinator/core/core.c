@@ -177,6 +177,7 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
                                                 .participants = config->participants,
                                                 .participant = config->participant,
                                                 .databases = config->databases,
+                                                .services = config->services,
                                                 .retention_ms = config->retention_ms,
                                                 .lease_ms = config->lease_ms,
                                                 .slow_replica_ms = config->slow_replica_ms,
@@ -190,6 +191,7 @@ struct coordinator *coordinator_new(const struct coordinator_config *config)
     TAILQ_INIT(&c->txns);
     TAILQ_INIT(&c->finished);
     names_init(c);
+    admission_review(c);
     c->second.kind = TIMER_SECOND;
     c->forget_timer.kind = TIMER_FORGET;
     struct map *bare = map_new(0);
@@ -206,6 +208,7 @@ void coordinator_free(struct coordinator *c)
         return;
     TAILQ_FOREACH_SAFE (t, &c->txns, all_link, next)
         txn_remove(c, t);
+    admission_free(c);
     rows_forget(c);
     index_free(&c->by_txid);
     stash_free(&c->past.stash);
@@ -413,6 +416,11 @@ static bool must_look_up(struct coordinator *c, const struct event *e)
 static void again(void *arg, const struct event *e)
 {
     on_message(arg, e, true);
+}
+
+void coordinator_receive(struct coordinator *c, const struct event *e)
+{
+    on_message(c, e, false);
 }
 
 static void on_loaded(struct coordinator *c, const struct event *e)
@@ -765,6 +773,7 @@ static void on_timer(struct coordinator *c, struct timer *timer)
         evict(c, EVICT_MAX);
         overdue_ask_participants(c);
         overdue_look(c);
+        admission_review(c);
         timer_set(&c->timers, &c->second, c->now_us + SECOND_US);
         break;
     case TIMER_FORGET:
@@ -776,6 +785,9 @@ static void on_timer(struct coordinator *c, struct timer *timer)
         break;
     case TIMER_ROWS:
         rows_release(c, timer->owner);
+        break;
+    case TIMER_APPLICANT:
+        admission_timer(c, timer->owner);
         break;
     case TIMER_WAITER:
         answer_pending(c, timer->owner);
@@ -825,6 +837,7 @@ void coordinator_step(struct coordinator *c, const struct event *e, struct effec
     struct timer *timer;
     while ((timer = timers_pop(&c->timers, c->now_us)) != NULL)
         on_timer(c, timer);
+    admission_resume(c);
     evict(c, EVICT_EACH);
     c->effects = NULL;
 }
@@ -850,6 +863,11 @@ void coordinator_stats(const struct coordinator *c, struct coordinator_stats *ou
         out->unsettled += t->state == TXN_DECIDED;
         out->unaddressed += t->state == TXN_DECIDED && t->participants.n == 0;
     }
+}
+
+const struct refusals *coordinator_refusals(const struct coordinator *c)
+{
+    return &c->admission.refusals;
 }
 
 const struct map *coordinator_map(const struct coordinator *c)

@@ -5,6 +5,7 @@
 #ifndef COORDINATOR_CORE_CORE_H
 #define COORDINATOR_CORE_CORE_H
 
+#include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/effects.h"
 #include "lib/protocol/map.h"
 
@@ -67,6 +68,8 @@ struct coordinator_config {
     int participants;
     const node_id *participant; /* every participant of the cluster; copied */
     struct node_set databases;  /* The votes of these participants have manifests. */
+    struct node_set services;
+    uint32_t places; /* A simulator can set the size of the node's queue. Otherwise it is 0. */
     uint32_t retention_ms;
     uint32_t txid_skew_ms;
     uint32_t clock_ahead_ms;
@@ -103,7 +106,7 @@ struct coordinator_members {
     const node_id *coordinator; /* ascending; copied */
     int participants;
     const node_id *participant; /* copied */
-    struct node_set databases;
+    struct node_set databases, services;
     uint32_t txid_skew_ms, clock_ahead_ms, retention_ms, lease_ms, slow_replica_ms;
 };
 void coordinator_members(struct coordinator *c, const struct coordinator_members *m);
@@ -116,6 +119,9 @@ void coordinator_restored_until(struct coordinator *c, uint64_t newest_txid_ms);
 /* Begins: with one coordinator, decisions that were durable are sent again. */
 void coordinator_start(struct coordinator *c, uint64_t now_us, uint64_t wall_ms,
                        struct effects *effects);
+
+/* Lends the counts of the COMMITs that its queues have refused. */
+const struct refusals *coordinator_refusals(const struct coordinator *c);
 
 /* From now on refuses new transactions (STOPPING) and goes on deciding. */
 void coordinator_stop(struct coordinator *c);

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 
 #define WAIT_FOR_DECIDE_US 500000u
-#define BACKLOG_RELAXATION 16u /* The admitted backlog grows by one second in this many. */
 
 static struct msg *prepare_msg(const struct coordinator *c, const struct txn *t, int i)
 {
@@ -127,15 +126,6 @@ static uint64_t timeout_us(const struct msg_commit *m)
     return (ms < TXN_TIMEOUT_MS_MAX ? ms : TXN_TIMEOUT_MS_MAX) * UINT64_C(1000);
 }
 
-/* A commit after its deadline shows that clients give up while their transactions are queued. A
- * backlog alone does not, because it may consist of transactions that wait for one hung service. */
-static bool backlog_outlasts(const struct coordinator *c, const struct msg_commit *m)
-{
-    return c->late_commit_us != 0 &&
-           backlog_wait_us(c->leading) >
-               timeout_us(m) / 2 + (c->now_us - c->late_commit_us) / BACKLOG_RELAXATION;
-}
-
 /* Whether a COMMIT that this home sees for the first time may be led; answers it if not. */
 static bool admit(struct coordinator *c, const struct event *e)
 {
@@ -167,11 +157,6 @@ static bool admit(struct coordinator *c, const struct event *e)
     }
     if (c->stopping) {
         refuse(c, e, ASSENT_STOPPING, 0, "this coordinator is shutting down: use another one");
-        return false;
-    }
-    if (c->leading >= LED_MAX || backlog_outlasts(c, m)) {
-        refuse(c, e, ASSENT_OVERLOADED, 0, "this coordinator already leads %u transactions",
-               c->leading);
         return false;
     }
     return true;
@@ -249,15 +234,17 @@ static bool admit_standbys(struct coordinator *c, const struct event *e)
     return false;
 }
 
-static struct lead *lead_new(struct coordinator *c, const struct event *e)
+static struct lead *lead_new(struct coordinator *c, const struct event *e,
+                             struct applicant *applicant)
 {
     const struct msg_commit *m = &e->msg->commit;
     struct lead *lead = xcalloc(1, sizeof *lead + m->participants.n * sizeof lead->part[0]);
     uint64_t ms = txid_ms(&e->msg->head.txid);
     uint64_t oldest = ms > PRIORITY_AGE_MS_MAX ? ms - PRIORITY_AGE_MS_MAX : 0;
     lead->conn = e->from.conn;
-    lead->received_us = c->now_us;
-    lead->deadline_us = c->now_us + timeout_us(m);
+    lead->applicant = applicant;
+    lead->received_us = applicant->pass.limit.arrived_us;
+    lead->deadline_us = applicant->pass.limit.deadline_us;
     lead->priority_ms = m->priority_ms < oldest ? oldest
                         : m->priority_ms > ms   ? ms
                                                 : m->priority_ms;
@@ -346,12 +333,13 @@ void leader_commit(struct coordinator *c, const struct event *e, struct txn *t)
     bool enough = admit_quorum(c, e);
     if (MUTANT(REFUSED_THOUGH_SENT))
         enough = true;
-    if (!enough)
+    struct applicant *applicant = enough ? admission_enter(c, e, timeout_us(&m->commit)) : NULL;
+    if (applicant == NULL)
         return;
     t = txn_add(c, &m->head);
     t->head.epoch = c->maps.map->number;
     txn_participants(t, &m->commit.participants);
-    t->lead = lead_new(c, e);
+    t->lead = lead_new(c, e, applicant);
     c->leading++;
     if (txid_ms(&m->head.txid) + 1 > c->led_floor_ms)
         c->led_floor_ms = txid_ms(&m->head.txid) + 1;
@@ -396,7 +384,7 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
     struct lead_part *p = &t->lead->part[i];
     uint32_t there = v->lock_wait_us + v->sync_us;
     uint32_t all = elapsed_us(p->asked_us, c->now_us);
-    suspects_hear(c, t->participants.id[i], &v->vote, all);
+    suspects_hear(c, t->participants.id[i], v, all);
     p->vote = v->vote;
     p->breakdown = (struct breakdown){all > there ? all - there : 0, v->lock_wait_us, v->sync_us};
     t->lead->last_vote_us = c->now_us;
@@ -406,6 +394,7 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
         t->lead->detail = blob_ref(v->detail);
         t->lead->cause = v->cause;
     }
+    admission_hears(c, t, i);
 }
 
 static void count_own_accept(struct coordinator *c, struct txn *t)
@@ -539,6 +528,7 @@ void lead_free(struct coordinator *c, struct txn *t)
     }
     blob_unref(t->lead->detail);
     msg_unref(t->lead->commit);
+    admission_leave(c, t->lead->applicant);
     free(t->lead);
     t->lead = NULL;
     c->leading--;

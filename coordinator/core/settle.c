@@ -83,8 +83,6 @@ void txn_decided(struct coordinator *c, struct txn *t, struct outcome outcome, b
     timer_clear(&c->timers, &t->timer);
     c->stats.committed += outcome.kind == OUTCOME_COMMITTED;
     c->stats.aborted += outcome.kind == OUTCOME_ABORTED;
-    if (outcome.kind == OUTCOME_COMMITTED && t->lead != NULL && c->now_us >= t->lead->deadline_us)
-        c->late_commit_us = c->now_us;
     answer_decided(c, t);
     standbys_decide(c, t);
     if (outcome.kind == OUTCOME_COMMITTED && t->lead != NULL && t->lead->commit != NULL)

@@ -32,13 +32,14 @@
 #define COORDINATOR_CORE_TXN_H
 
 #include "lib/base/index.h"
-#include "lib/protocol/backlog.h"
+#include "lib/protocol/admission/backlog.h"
 #include "lib/protocol/inquest.h"
 #include "lib/base/mutant.h"
 #include "lib/protocol/past.h"
 #include "lib/base/prng.h"
 #include "lib/protocol/sm.h"
 #include "lib/base/timers.h"
+#include "coordinator/core/admission.h"
 #include "coordinator/core/core.h"
 #include "coordinator/core/health/health.h"
 #include "coordinator/core/map/maps.h"
@@ -73,6 +74,7 @@ struct lead_part {
 };
 
 struct lead {
+    struct applicant *applicant;
     uint64_t conn; /* the client */
     uint64_t received_us;
     uint64_t deadline_us;
@@ -152,7 +154,15 @@ struct txn {
     TAILQ_HEAD(, waiter) waiters;
 };
 
-enum core_timer { TIMER_TXN = 1, TIMER_WAITER, TIMER_SECOND, TIMER_FORGET, TIMER_MAP, TIMER_ROWS };
+enum core_timer {
+    TIMER_TXN = 1,
+    TIMER_WAITER,
+    TIMER_SECOND,
+    TIMER_FORGET,
+    TIMER_MAP,
+    TIMER_ROWS,
+    TIMER_APPLICANT
+};
 
 struct coordinator {
     struct coordinator_config config;
@@ -191,12 +201,12 @@ struct coordinator {
     struct inquests inquests;
     struct held_answer *held_answers;
     struct names names;
+    struct admission admission;
     struct forget_entry forget[FORGET_MAX];
     uint16_t forget_n;
     uint32_t leading;
     uint32_t open_n;
-    uint64_t late_commit_us; /* When a transaction last committed after its deadline, or 0. */
-    uint32_t round_removed;  /* greatest of what left memory and may come back: no ballot twice */
+    uint32_t round_removed; /* greatest of what left memory and may come back: no ballot twice */
     bool stopping;
     bool seated; /* It has not been replaced, and knows its place if it replaces another one. */
     bool member; /* It takes part: it is seated, and not in quarantine. */
@@ -230,6 +240,8 @@ static inline uint32_t elapsed_us(uint64_t from_us, uint64_t to_us)
 }
 
 /* core.c */
+/* Handles a message as if it had just arrived. */
+void coordinator_receive(struct coordinator *c, const struct event *e);
 void txn_move(struct txn *t, enum txn_state to);
 struct txn *txn_find(struct coordinator *c, const struct txid *txid);
 /* The transaction of a message: t, or a new one if it is not known here (t is NULL) and the message
@@ -276,7 +288,7 @@ void lead_free(struct coordinator *c, struct txn *t);
 /* suspects.c */
 /* Returns a bit for each participant that must wait for the votes of the others. */
 uint64_t suspects_withheld(const struct coordinator *c, const struct participants *participants);
-void suspects_hear(struct coordinator *c, node_id node, const struct vote *vote, uint64_t took_us);
+void suspects_hear(struct coordinator *c, node_id node, const struct msg_vote *v, uint64_t took_us);
 bool suspects_have_prepared(const struct txn *t);
 
 /* acceptor.c */

@@ -404,6 +404,7 @@
     X(ID_RUNS_WITHOUT_PROOF, "an old request runs although no database has proof") \
     X(ID_KEYS_WRITTEN_AGAIN, "keys that have outlived their receipt are written again") \
     X(ID_LOST_ABORT_COMMITS, "an id commits after the loss of its abort") \
+    X(ID_REPEAT_TURNED_AWAY, "a repeat is told that nothing was done, although a copy can commit") \
     X(ID_NEW_IDS_SUSPECTED, "an id that is younger than a loss is reported as forgotten") \
     X(ID_SUCCESSOR_CONFIRMS, "a replacement confirms its predecessor's parts without the journal") \
     X(VERDICT_SILENCE_CONFIRMS, "a missing answer counts as an applied part") \
@@ -416,6 +417,26 @@
     X(VERDICT_ANY_PREFIX, "a loss counts for keys outside its prefix") \
     X(VERDICT_POSSIBLE_IS_MIXED, "a possible loss counts as a certain one") \
     X(VERDICT_RESCUE_HARMLESS, "a rescue that has discarded a receipt is taken to spare its keys")
+
+/* tests/sim/overload must find these. */
+#define OVERLOAD_MUTANT_MAP(X) \
+    X(LOAD_WAIT_NOT_PREDICTED, "a request is queued although the queue outlasts its deadline") \
+    X(LOAD_WORK_NOT_COUNTED, "work starts although it cannot end in time") \
+    X(LOAD_NEVER_SUSTAINED, "a queue stays long for as long as the overload lasts") \
+    X(LOAD_BURST_IS_SUSTAINED, "one burst counts as sustained overload") \
+    X(LOAD_STAYS_SUSTAINED, "a queue stays short after the overload has ended") \
+    X(LOAD_STALL_SETS_PACE, "one stall is taken for the pace of a queue") \
+    X(LOAD_TAIL_STAYS, "a request is not judged again after it has been queued") \
+    X(LOAD_ONE_FLOW, "all clients share one queue") \
+    X(LOAD_NO_RESERVE, "one flow may take all places") \
+    X(LOAD_ALL_SLOTS, "a participant ignores its server's limit of prepared transactions") \
+    X(LOAD_FOREIGN_SLOTS, "the prepared transactions of other programs are not counted") \
+    X(LOAD_NO_KEY_QUEUE, "the writers of a hot key only conflict and retry") \
+    X(LOAD_PREPARES_TOGETHER, "a transaction holds locks while it queues for another database") \
+    X(LOAD_ENTRANCE_OPEN, "the client sends what a bottleneck has just refused") \
+    X(LOAD_ENTRANCE_STAYS_CLOSED, "the client never asks a bottleneck again") \
+    X(LOAD_REFUSAL_RETRIED, "the refusal of a queue is retried") \
+    X(LOAD_NO_RETRY_BUDGET, "conflicts are retried at any rate")
 
 /* These rules apply only to questions about a txid. test_verdict must find them. */
 #define TXID_MUTANT_MAP(X) \
@@ -454,7 +475,7 @@ enum mutant {
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
         POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM) ID_MUTANT_MAP(MUTANT_ENUM)
-            TXID_MUTANT_MAP(MUTANT_ENUM)
+            TXID_MUTANT_MAP(MUTANT_ENUM) OVERLOAD_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

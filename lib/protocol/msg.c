@@ -352,15 +352,19 @@ uint32_t msg_needs_of(const struct msg *m)
 bool msg_for_older(const struct msg *m, uint32_t understands, struct msg *bare)
 {
     const bool manifest = m->manifest != NULL && (understands & UNDERSTANDS_NAMES) == 0;
-    const bool cause =
-        (m->type == MSG_VOTE || m->type == MSG_RESULT) && (understands & UNDERSTANDS_CAUSES) == 0;
+    const bool cause = (m->type == MSG_VOTE || m->type == MSG_RESULT) &&
+                       (~understands & (UNDERSTANDS_CAUSES | UNDERSTANDS_OVERLOAD)) != 0;
     if (!manifest && !cause)
         return false;
     memcpy(bare, m, msg_size(m->type));
     if (manifest)
         bare->manifest = NULL;
-    if (cause)
-        *(m->type == MSG_VOTE ? &bare->vote.cause : &bare->result.cause) = (struct abort_cause){0};
+    if (!cause)
+        return true;
+    struct abort_cause *own = m->type == MSG_VOTE ? &bare->vote.cause : &bare->result.cause;
+    own->overload = (struct overload){0};
+    if ((understands & UNDERSTANDS_CAUSES) == 0)
+        *own = (struct abort_cause){0};
     return true;
 }
 

@@ -1,14 +1,26 @@
 #include "lib/protocol/retry.h"
 
+#include <stdatomic.h>
+#include <sys/param.h>
+
+#include "lib/base/mutant.h"
+
 #define RETRY_US_MIN  1000u
 #define RETRY_US_BASE 4000u
 #define RETRY_US_MAX  500000u
+
+/* The budget allows 250 retries a second and four for each commit, and can save up 1,000. */
+#define BUDGET_RETRY_US  UINT64_C(4000)
+#define BUDGET_COMMIT_US (4 * BUDGET_RETRY_US)
+#define BUDGET_SAVED_US  (1000 * BUDGET_RETRY_US)
+#define BUDGET_WAIT_US   UINT64_C(1000000) /* No retry waits longer for it. */
 
 void retry_begin(struct retry *r, enum retry_policy policy, uint32_t timeout_ms, uint64_t now_us,
                  uint64_t priority_ms, uint64_t seed)
 {
     const uint64_t timeout_us = timeout_ms * UINT64_C(1000);
     *r = (struct retry){
+        .policy = policy,
         .began_us = now_us,
         .deadline_us = now_us + timeout_us,
         .spare_us = policy == RETRY_SPARE_END ? timeout_us / 8 : 0,
@@ -39,4 +51,48 @@ bool retry_again(struct retry *r, uint64_t now_us, uint64_t *wait_us)
 bool retry_next(struct retry *r, assent_status status, uint64_t now_us, uint64_t *wait_us)
 {
     return assent_retryable(status) && retry_again(r, now_us, wait_us);
+}
+
+/* After any other status, the attempt has met a fault, and has cost the cluster next to nothing. */
+static bool is_contention(assent_status status)
+{
+    return status == ASSENT_CONFLICT || status == ASSENT_CHANGED || status == ASSENT_TIMED_OUT ||
+           status == ASSENT_OVERLOADED;
+}
+
+static bool spend(struct retry *r, uint64_t now_us, uint64_t *wait_us)
+{
+    const uint64_t empty_us = now_us + BUDGET_SAVED_US;
+    uint64_t seen_us = atomic_load(&r->budget->spent_until_us), owed_us;
+    if (MUTANT(LOAD_NO_RETRY_BUDGET))
+        return true;
+    do {
+        owed_us = MAX(seen_us, empty_us) - empty_us;
+        if (owed_us > BUDGET_WAIT_US || now_us + owed_us + r->spare_us >= r->deadline_us)
+            return false;
+    } while (!atomic_compare_exchange_weak(&r->budget->spent_until_us, &seen_us,
+                                           MAX(seen_us, now_us) + BUDGET_RETRY_US));
+    *wait_us = MAX(*wait_us, owed_us);
+    return true;
+}
+
+bool retry_afford(struct retry *r, assent_status status, struct overload overload, uint64_t now_us,
+                  uint64_t *wait_us)
+{
+    if (r->policy == RETRY_UNTIL_DEADLINE)
+        return true;
+    if (!MUTANT(LOAD_REFUSAL_RETRIED))
+        r->overload = overload;
+    if (r->overload.at != BOTTLENECK_NONE)
+        return false;
+    if (r->budget == NULL || !is_contention(status) || spend(r, now_us, wait_us))
+        return true;
+    r->overload = (struct overload){BOTTLENECK_RETRIES, BUDGET_WAIT_US / 1000, true};
+    return false;
+}
+
+void retry_earn(struct retry *r, uint64_t now_us)
+{
+    if (r->budget != NULL && atomic_load(&r->budget->spent_until_us) > now_us + BUDGET_COMMIT_US)
+        atomic_fetch_sub(&r->budget->spent_until_us, BUDGET_COMMIT_US);
 }

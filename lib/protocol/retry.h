@@ -12,16 +12,26 @@
 
 #include "lib/base/prng.h"
 #include "lib/protocol/activity/attempts.h"
+#include "lib/protocol/causes/cause.h"
 
 enum retry_policy {
     /* No attempt begins in the last eighth of the time. Such an attempt could time out, which turns
      * a certain failure into an unknown outcome. */
     RETRY_SPARE_END,
-    /* Attempts begin until the deadline. */
+    /* Attempts begin until the deadline, even under overload. This is for the CLI, which limits
+     * its own concurrency. */
     RETRY_UNTIL_DEADLINE,
 };
 
+/* Paces the retries of all commits of a handle. It begins as zeros, and any thread may use it. */
+struct retry_budget {
+    _Atomic uint64_t spent_until_us;
+};
+
 struct retry {
+    struct retry_budget *budget; /* The caller may set it after retry_begin(). It is borrowed. */
+    enum retry_policy policy;
+    struct overload overload; /* It is set if retry_afford() has returned false. */
     struct prng prng;
     struct attempt_history history;
     uint32_t attempt;
@@ -44,5 +54,12 @@ bool retry_next(struct retry *r, assent_status status, uint64_t now_us, uint64_t
 void retry_spare(struct retry *r, uint64_t attempt_us);
 /* Does the same as retry_next() when the caller already knows that another attempt is safe. */
 bool retry_again(struct retry *r, uint64_t now_us, uint64_t *wait_us);
+/* Applies rule A7 to a retry that one of the functions above has allowed: the refusal of a queue is
+ * not retried, and a retry after contention waits for the budget, which can raise *wait_us. Returns
+ * false if the retry must not be made. */
+bool retry_afford(struct retry *r, assent_status status, struct overload overload, uint64_t now_us,
+                  uint64_t *wait_us);
+/* Reports a commit, which pays for some retries. */
+void retry_earn(struct retry *r, uint64_t now_us);
 
 #endif

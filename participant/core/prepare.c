@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "lib/protocol/backlog.h"
+#include "lib/protocol/admission/backlog.h"
 #include "participant/core/decide.h"
 #include "participant/core/participant.h"
 

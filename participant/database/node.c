@@ -59,6 +59,11 @@ static void waits(const struct txid *txid, enum stage stage, const struct txid *
         recorder_stage(node.recorder, txid, stage);
 }
 
+static const char *label(const struct txid *txid)
+{
+    return recorder_label(node.recorder, txid);
+}
+
 static void report_job(const struct job *job, enum stage stage)
 {
     const struct txid *txid = backend_txid_of(&job->name);
@@ -145,7 +150,8 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       warn,
                                       node.backend->is_payload,
                                       participant_node_core,
-                                      waits};
+                                      waits,
+                                      label};
     struct liaison_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,

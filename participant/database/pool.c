@@ -177,7 +177,8 @@ static bool tables_are_safe(const struct pool *p, struct job *job)
 static uint32_t room_for_statements(const struct pool *p)
 {
     const struct job *first = TAILQ_FIRST(&p->statements);
-    const uint32_t room = MIN(p->waiting_statements, p->connections - p->running);
+    const uint32_t room =
+        MIN(p->waiting_statements, p->connections - MIN(p->running, p->connections));
     return first != NULL && first->group ? MIN(room, GROUPS_MAX - p->running_groups) : room;
 }
 
@@ -229,8 +230,9 @@ static struct job *next_finish(struct pool *p)
 {
     if (!TAILQ_EMPTY(&p->finishes))
         return take(p, TAILQ_FIRST(&p->finishes));
-    const bool grows = p->in_state[SLOT_OPENING] > 0 ||
-                       (p->in_state[SLOT_CLOSED] > 0 && p->now_us >= p->refused_until_us);
+    const bool grows =
+        p->in_state[SLOT_OPENING] > 0 ||
+        (p->slots - p->in_state[SLOT_CLOSED] < p->allowed && p->now_us >= p->refused_until_us);
     const bool spares = grows && p->in_state[SLOT_IDLE] <= 3 && p->in_state[SLOT_BUSY] > 0;
     return spares ? NULL : take(p, TAILQ_FIRST(&p->cleanups));
 }
@@ -268,6 +270,7 @@ static void open_more(struct pool *p)
     const uint32_t open = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY];
     if (open > 0 && open < warm_connections(p))
         wanted = MAX(wanted, warm_connections(p) - open);
+    wanted = MIN(wanted, p->allowed - MIN(open, p->allowed));
     if (!p->alone || p->now_us < p->refused_until_us)
         wanted = p->in_state[SLOT_CLOSED] == p->slots ? MIN(wanted, 1) : 0;
     for (struct slot *s = p->slot; p->in_state[SLOT_OPENING] < wanted && s < p->slot + p->slots;
@@ -417,7 +420,7 @@ struct pool *pool_new(const struct server *server, const struct setup *setup, ui
     p->server = server;
     p->setup = *setup;
     p->connections = connections;
-    p->in_state[SLOT_CLOSED] = p->slots = slots;
+    p->in_state[SLOT_CLOSED] = p->allowed = p->slots = slots;
     TAILQ_INIT(&p->statements);
     TAILQ_INIT(&p->finishes);
     TAILQ_INIT(&p->cleanups);

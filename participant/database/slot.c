@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -66,7 +67,9 @@ void slot_cut(struct slot *s)
 
 static void rest(struct slot *s)
 {
-    if (s->errand.connection->broken || s->cut || s->retired) {
+    const struct pool *p = s->pool;
+    const bool surplus = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY] > p->allowed;
+    if (s->errand.connection->broken || s->cut || s->retired || surplus) {
         slot_close(s, s->errand.connection->broken || s->cut);
         return;
     }
@@ -91,6 +94,20 @@ static void take_mark(struct pool *p, const struct job *survey)
         return;
     p->behind = survey->mark->behind;
     p->mark = survey->mark->known;
+}
+
+/* An eighth of the server's connections stays free. Other participants may be growing too, so the
+ * pool takes only half of the rest until the next survey. It may always have an eighth itself. */
+static void take_room(struct pool *p, struct server_room *room)
+{
+    if (room->connections == 0)
+        return;
+    const int64_t spare = room->connections / 8,
+                  open = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY];
+    const int64_t unused = room->connections - spare - room->connections_taken;
+    const int64_t least = MAX(spare, SQL_CONNECTIONS_SPARE + 2);
+    p->allowed = (uint32_t)MIN(MAX(open + unused / 2, least), p->slots);
+    room->statements = p->connections = p->allowed - SQL_CONNECTIONS_SPARE;
 }
 
 /* ---- opening ---- */
@@ -313,6 +330,7 @@ void slot_errand_done(struct slot *s)
     case ERRAND_SURVEY:
         take_facts(s, s->errand.connection->job);
         take_mark(s->pool, s->errand.connection->job);
+        take_room(s->pool, &s->errand.connection->job->room);
         jobs_end(s);
         break;
     case ERRAND_ADOPT:

@@ -7,7 +7,7 @@
 #include "lib/wire/sql_id.h"
 #include "lib/protocol/sql/point.h"
 #include "lib/protocol/sql/sql_text.h"
-#include "participant/database/adapter/row_key.h"
+#include "lib/protocol/sql/row_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,6 +5,7 @@
 
 #include <assent/uv.h>
 
+#include "lib/protocol/causes/cause.h"
 #include "tools/gateway/ids/machine.h"
 #include "tools/gateway/options.h"
 
@@ -12,6 +13,7 @@
 
 struct gateway_counts {
     uint64_t answers[GATEWAY_CODES]; /* by HTTP status, since the start */
+    uint64_t overloads[BOTTLENECK_KINDS];
     uint32_t watchers;
     size_t unsent_bytes; /* of all streams */
     size_t answer_bytes; /* of all other responses that are being built or sent */
@@ -36,6 +38,7 @@ struct gateway {
     bool probing;               /* A readiness probe is asking the nodes. */
     struct known_losses losses;
     struct liveness *liveness;
+    struct slots *slots;
     struct server *server;
     struct sweeper *sweeper;
     struct verifier *verifier;

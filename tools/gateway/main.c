@@ -3,6 +3,7 @@
 
 #include "clients/c/admin.h"
 #include "tools/gateway/api/liveness.h"
+#include "tools/gateway/api/slots.h"
 #include "tools/gateway/monitor/health.h"
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/monitor/verifier.h"
@@ -97,6 +98,7 @@ static int start(struct gateway *g)
         return fd < 0 ? -fd : EX_OSERR;
     }
     g->liveness = liveness_new(g);
+    g->slots = slots_new(g);
     start_parts(g);
     for (size_t i = 0; i < SIGNALS; i++) {
         uv_signal_init(g->loop, &signals[i]);
@@ -123,6 +125,7 @@ int main(int argc, char **argv)
     uv_loop_close(g.loop);
     exporter_stop(g.exporter);
     liveness_free(g.liveness);
+    slots_free(g.slots);
     free(g.access);
     free(g.losses.recorded.loss);
     tls_free();

@@ -27,6 +27,9 @@ struct node_row {
         struct {
             uint64_t count, network_us, locks_us, sync_us;
         } votes;
+        struct {
+            uint64_t refused, age_ms, wait_ms;
+        } bottleneck;
     };
     char *text; /* This is what follows the numbers. */
 };

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/base/version.h"
+#include "tools/status/bottlenecks.h"
 #include "tools/status/databases.h"
 
 /* Older kernel headers lack these numbers. */
@@ -273,6 +274,15 @@ static void look_at_standbys(const struct patient *p)
                          d.standby[i].node->name, d.name, d.standby[i].obstacle);
 }
 
+static void look_at_load(json_t *all, const struct cluster_state *state)
+{
+    json_t *bottlenecks = bottlenecks_json(state);
+    for (size_t i = 0; i < json_array_size(bottlenecks); i++)
+        findings_add(all, true, "load", "%s",
+                     json_string_value(json_object_get(json_array_get(bottlenecks, i), "text")));
+    json_decref(bottlenecks);
+}
+
 void findings_of_nodes(json_t *all, const struct cluster_state *state,
                        const struct impairments *reported)
 {
@@ -295,5 +305,6 @@ void findings_of_nodes(json_t *all, const struct cluster_state *state,
     }
     if (lead_ms > 0)
         findings_add(all, true, "clocks", FINDINGS_TIMESTAMPS_AHEAD, (double)lead_ms / 1000);
+    look_at_load(all, state);
     look_at_layout(all, cluster);
 }

@@ -24,6 +24,8 @@
     X(database_held_us)                                                                            \
     X(database_owner)                                                                              \
     X(database_points)                                                                             \
+    X(database_slots)                                                                              \
+    X(database_slots_taken)                                                                        \
     X(database_up)                                                                                 \
     X(database_warnings)                                                                           \
     X(deciding)                                                                                    \
@@ -108,6 +110,7 @@
 
 /* Lines of the form "NAME.KEY NUMBER... TEXT", with the kind of key and the count of numbers. */
 #define NODE_LISTS(X)                                                                              \
+    X(bottleneck, ROW_BY_NAME, 3)                                                                  \
     X(client, ROW_BY_NAME, 1)                                                                      \
     X(copying, ROW_BY_PREFIX, 2)                                                                   \
     X(database_warning, ROW_BY_NAME, 0)                                                            \

@@ -203,6 +203,7 @@ static assent_status build_group(struct group *g, struct attempt *a, struct purs
     config->participants = &t->participants;
     config->has_results = txn_has_results(t);
     config->ops = t->encoded;
+    config->txn = t;
     config->standbys = &t->standbys;
     t->context = first->context;
     t->context.members = g->n;

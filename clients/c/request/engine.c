@@ -12,6 +12,7 @@
 #include "clients/c/request/finishing.h"
 #include "clients/c/request/outcome.h"
 #include "clients/c/request/views.h"
+#include "clients/c/txn/closures.h"
 #include "clients/c/txn/context.h"
 #include "lib/cluster/keys.h"
 #include "lib/protocol/clocks.h"
@@ -38,6 +39,7 @@ struct topic {
 };
 
 struct engine {
+    struct entrance entrance;
     uv_loop_t *loop;
     struct views views;
     uint32_t epoch;    /* of the file as opened, as the hello says; */
@@ -688,6 +690,8 @@ void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
         full.head.epoch = e->epoch;
     full.head.set_hash = e->set_hash;
     full.seed = prng_u64(&e->prng);
+    if (full.txn != NULL)
+        full.closure = closures_find(&e->entrance, full.txn, engine_time_us(e));
     pursuit_init(&c->pursuit, &full);
     c->unfinished = full.databases;
     c->undone = 0;
@@ -808,6 +812,12 @@ static void engine_transport_closed(void *arg)
     uv_close((uv_handle_t *)&e->round, engine_handle_closed);
 }
 
+static void engine_note_overload(struct engine *e, const struct pursuit *s)
+{
+    if (s->cause.overload.sustained && s->config.closure == NULL && s->config.txn != NULL)
+        closures_hear(&e->entrance, s->config.txn, s->culprit, &s->cause, engine_time_us(e));
+}
+
 /* What finishes meanwhile is for the next turn. */
 static void engine_turn(uv_idle_t *turn)
 {
@@ -820,6 +830,8 @@ static void engine_turn(uv_idle_t *turn)
         TAILQ_REMOVE(&finished, call, link);
         struct pursuit_call *c =
             call->kind == CALL_PURSUIT && !e->closing ? (struct pursuit_call *)call : NULL;
+        if (c != NULL)
+            engine_note_overload(e, &c->pursuit);
         if (c != NULL && call->status == ASSENT_OK && c->unfinished != 0)
             finishing_start(e, c);
         else if (c != NULL && c->pursuit.config.judged &&

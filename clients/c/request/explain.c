@@ -80,7 +80,8 @@ void explain_pursuit(const struct explain *x, const struct pursuit *s, char out[
 {
     char id[TXID_TEXT_BYTES], nodes[600], more[600];
     txid_text(&s->config.head.txid, id);
-    explain_coordinators(x, nodes, sizeof nodes);
+    if (s->status == ASSENT_NOT_SENT || s->status == ASSENT_UNKNOWN)
+        explain_coordinators(x, nodes, sizeof nodes);
     const char *text = assent_status_text(s->status);
     switch (s->status) {
     case ASSENT_OK:

@@ -8,10 +8,12 @@
  * RESULT that are no outcome are never believed as one. */
 #include "clients/c/request/pursuit.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/mutant.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/sm.h"
 
 /* How long an asked coordinator may take to say PENDING, and how long beyond that it may be silent.
@@ -385,6 +387,11 @@ static void pursuit_begin(struct pursuit *s, const struct call_event *e, struct 
 {
     if (e->now_us >= s->config.deadline_us) {
         pursuit_tick(s, e, out);
+    } else if (s->config.closure != NULL) {
+        s->culprit = s->config.closure->culprit;
+        s->cause.overload = s->config.closure->overload;
+        snprintf(s->detail, sizeof s->detail, "%s", overload_describe(s->cause.overload).text);
+        pursuit_finish(s, ASSENT_OVERLOADED);
     } else if (s->config.question) {
         pursuit_move(s, PURSUIT_ASKING);
         pursuit_ask(s, e, out);

@@ -22,6 +22,7 @@
 
 #include "clients/c/request/roster.h"
 #include "clients/c/txn/standbys.h"
+#include "lib/protocol/admission/entrance.h"
 #include "lib/protocol/msg.h"
 #include "lib/base/prng.h"
 
@@ -42,9 +43,10 @@ struct pursuit_config {
     const struct txn_standbys *standbys; /* borrowed likewise; may be NULL */
     uint64_t databases;     /* mask of the participants that are waited for (finishing.h) */
     uint64_t decide_by_us;  /* If not 0, it is sent and decided by then, or not at all. */
-    struct assent_txn *txn; /* It is borrowed, and only groups_start() uses it. */
+    struct assent_txn *txn; /* It is borrowed, and may be NULL. The pursuit does not use it. */
     const struct txn_context *context; /* It is borrowed like ops, and may be NULL. */
     uint64_t submitted_us;             /* When the attempt began, by clock_now_us(). */
+    const struct closure *closure;     /* If it is not NULL at the beginning, nothing is sent. */
 };
 
 enum call_event_kind {

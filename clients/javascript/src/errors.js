@@ -1,4 +1,6 @@
-/** @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string}} Failure */
+/**
+ * @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string, retry_after?: number}} Failure
+ */
 
 export class AssentError extends Error {
   /** @param {Failure} failure @param {{cause?: unknown}} [options] */
@@ -10,13 +12,15 @@ export class AssentError extends Error {
     this.id = failure.id;
     this.txid = failure.txid;
     this.sqlstate = failure.sqlstate;
+    /** The pause in seconds after a refusal under overload. */
+    this.retryAfter = failure.retry_after;
   }
 }
 
 /** The transaction did not commit, and never will under this id. */
 export class Aborted extends AssentError {}
 
-/** The call did nothing, and must be changed. */
+/** The call did nothing. It must be changed, unless `retryAfter` says when you can repeat it. */
 export class Refused extends AssentError {}
 
 /** No answer in time. A transaction may have committed: commit it again under `id`, or cancel that. */

@@ -38,6 +38,11 @@ class Holds {
     return response;
   }
 
+  /** @param {string[]} urls @param {number} ms */
+  noteAll(urls, ms) {
+    for (const url of urls) this.#until.set(url, performance.now() + ms);
+  }
+
   /** @param {string} url */
   has(url) {
     return performance.now() < (this.#until.get(url) ?? 0);
@@ -102,6 +107,14 @@ function mayHaveArrived(error) {
 /** @param {number} status */
 function isPassing(status) {
   return status >= 500 || status === 408 || status === 429;
+}
+
+/**
+ * Whether a queue that was too long for one attempt can be expected to drain within the call's timeout.
+ * @param {{sustained: boolean, retry_after: number}} refusal @param {number} leftMs
+ */
+function isWorthRepeating(refusal, leftMs) {
+  return !refusal.sustained && 2000 * refusal.retry_after < leftMs;
 }
 
 /**
@@ -180,11 +193,18 @@ export class Transport {
       if (json.reason === "TLS" && !repeated && tried.size === this.urls.length) throw new Refused({ ...json, id });
       failure = json;
       if (json.reason === "FORGOTTEN") break;
+      if (json.status === "refused" && json.retry_after && !repeated) {
+        delivery.possible = false;
+        if (!decides || !isWorthRepeating(json, first + this.timeoutMs - performance.now())) break;
+        holds.noteAll(this.urls, 1000 * json.retry_after);
+        continue;
+      }
       const mayBeForwarded = json.reason === "HTTP" && (status === 200 || (decides && !repeated));
       if (isPassing(status) || mayBeForwarded) this.#passOver(url);
       else if (repeated && json.reason !== "ID_REUSED") break; // an earlier copy may have committed
       else throw new Refused(json);
     }
+    if (failure?.retry_after && !delivery.possible) throw new Refused(failure);
     throw new Unknown({ ...failure, id });
   }
 

@@ -13,6 +13,7 @@ class Error(Exception):
         self.id: str | None = failure.get("id")
         self.txid: str | None = failure.get("txid")
         self.sqlstate: str | None = failure.get("sqlstate")
+        self.retry_after: int | None = failure.get("retry_after")  # In seconds, after a refusal under overload.
         self._repeated = bool(failure.get("repeated"))  # An earlier copy of the request may have reached a gateway.
 
     def __str__(self) -> str:
@@ -24,7 +25,7 @@ class Aborted(Error):
 
 
 class Refused(Error):
-    """The call did nothing, and must be changed."""
+    """The call did nothing. It must be changed, unless `retry_after` says when you can repeat it."""
 
 
 class Unknown(Error):

@@ -86,6 +86,9 @@ class Holds:
             elif date := parsedate_tz(value):
                 self._until[url] = time.monotonic() + mktime_tz(date) - time.time()
 
+    def note_all(self, urls: Sequence[str], seconds: float) -> None:
+        self._until = dict.fromkeys(urls, time.monotonic() + seconds)
+
     def __contains__(self, url: str) -> bool:
         return time.monotonic() < self._until.get(url, 0)
 
@@ -111,6 +114,11 @@ def is_tls_refusal(error: BaseException) -> bool:
 
 def is_passing(status: int) -> bool:
     return status >= 500 or status in (408, 429)
+
+
+def is_worth_repeating(refusal: Json, seconds_left: float) -> bool:
+    """Whether a queue that was too long for one attempt can be expected to drain within the call's timeout."""
+    return not refusal.get("sustained") and 2 * refusal["retry_after"] < seconds_left
 
 
 class Transport:
@@ -215,13 +223,19 @@ class Transport:
                 raise Mixed(failure)
             if reason == "FORGOTTEN":
                 break
-            if is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):
+            if failure.get("status") == "refused" and "retry_after" in failure and not (repeated and decides):
+                if not is_worth_repeating(failure, first + self.timeout - time.monotonic()) or not decides:
+                    raise Refused(failure)
+                holds.note_all(self.urls, failure["retry_after"])
+            elif is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):
                 self.pass_over(url)
                 repeated = True
             elif repeated and decides and reason != "ID_REUSED":
                 break  # this copy did nothing, but an earlier one may have committed
             else:
                 raise Refused(failure)
+        if "retry_after" in failure and not repeated:
+            raise Refused(failure)
         raise Unknown({**failure, "id": id})
 
     def call_id(self, method: str, id: str, body: bytes | None = None, headers: dict[str, str] | None = None) -> Json:

@@ -57,6 +57,10 @@ static void sit(struct coordinator *c, const struct coordinator_members *m, cons
 
 void coordinator_members(struct coordinator *c, const struct coordinator_members *m)
 {
+    c->admission.external = m->databases;
+    for (int i = 0; i < m->participants; i++)
+        if (node_set_has(&m->services, m->participant[i]))
+            node_set_add(&c->admission.external, m->participant[i]);
     int from[COORDINATORS_MAX];
     if (coordinators_moved(c->config.coordinator, c->config.coordinators, m->coordinator,
                            m->coordinators, from))

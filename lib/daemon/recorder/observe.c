@@ -253,6 +253,12 @@ struct traceparent recorder_traceparent(const struct recorder *r, const struct t
     return x == NULL ? (struct traceparent){0} : x->activity.context.parent;
 }
 
+const char *recorder_label(const struct recorder *r, const struct txid *txid)
+{
+    const struct entry *x = entry_find(r, txid);
+    return x == NULL ? "" : x->activity.context.label;
+}
+
 /* ---- steps ---- */
 
 void recorder_read_clocks(struct recorder *r)

@@ -40,5 +40,7 @@ void recorder_sampled(struct recorder *r, const struct txid *txid, const char *s
                       const struct txid *holder);
 /* Returns the transaction's place in a trace, or zeros. */
 struct traceparent recorder_traceparent(const struct recorder *r, const struct txid *txid);
+/* Lends the label of the transaction until the next call, or returns "". */
+const char *recorder_label(const struct recorder *r, const struct txid *txid);
 
 #endif

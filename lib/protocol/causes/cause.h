@@ -17,6 +17,26 @@ enum abort_kind {
     ABORT_KINDS,
 };
 
+/* These numbers are on the wire too. A receiver treats an unknown one as BOTTLENECK_NODE. */
+enum bottleneck_kind {
+    BOTTLENECK_NONE = 0,
+    BOTTLENECK_NODE = 1,
+    BOTTLENECK_KEY = 2,
+    BOTTLENECK_ROW = 3,
+    BOTTLENECK_CONNECTIONS = 4,
+    BOTTLENECK_PREPARED = 5,
+    BOTTLENECK_SERVICE = 6,
+    BOTTLENECK_RETRIES = 7, /* This one is in the client. */
+    BOTTLENECK_KINDS,
+};
+
+/* A queue has refused the transaction with ASSENT_OVERLOADED, unless `at` is BOTTLENECK_NONE. */
+struct overload {
+    enum bottleneck_kind at;
+    uint32_t wait_ms; /* The time that the queue needs for its present work. */
+    bool sustained;   /* A longer timeout would not have helped. */
+};
+
 /* This refines the status of an abort. It is all zero if nothing more is known. */
 struct abort_cause {
     enum abort_kind kind;
@@ -24,11 +44,13 @@ struct abort_cause {
      * counts only statements or branches. */
     uint32_t op;
     char sqlstate[SQLSTATE_BYTES + 1]; /* It is empty unless the server reported the error. */
+    struct overload overload;
 };
 
 static inline bool abort_cause_is_known(const struct abort_cause *cause)
 {
-    return cause->kind != ABORT_OTHER || cause->op != 0 || cause->sqlstate[0] != '\0';
+    return cause->kind != ABORT_OTHER || cause->op != 0 || cause->sqlstate[0] != '\0' ||
+           cause->overload.at != BOTTLENECK_NONE;
 }
 
 /* Why a connection was not established. Only the last two are authenticated. */

@@ -134,11 +134,19 @@ void prepare_unpack(struct unpack *u, struct msg *m)
         unpack_fail(u, ASSENT_MALFORMED, "has_standbys", "false, or with one phase");
 }
 
-/* A cause ends its message, and is left out if it is empty. */
-#define CAUSE_FIELDS 3u
+/* A cause ends its message, and is left out if it is empty. So is an overload within it. */
+#define CAUSE_FIELDS    3u
+#define OVERLOAD_FIELDS 3u
+
+static bool cause_follows(const struct unpack *u)
+{
+    return u->left == CAUSE_FIELDS || u->left == CAUSE_FIELDS + OVERLOAD_FIELDS;
+}
 
 static uint32_t cause_fields(const struct abort_cause *cause)
 {
+    if (cause->overload.at != BOTTLENECK_NONE)
+        return CAUSE_FIELDS + OVERLOAD_FIELDS;
     return abort_cause_is_known(cause) ? CAUSE_FIELDS : 0;
 }
 
@@ -149,12 +157,17 @@ static void cause_pack(struct pack *p, const struct abort_cause *cause)
     pack_uint(p, cause->kind);
     pack_uint(p, cause->op);
     pack_text(p, bytes_of_text(cause->sqlstate), SQLSTATE_BYTES, false);
+    if (cause->overload.at == BOTTLENECK_NONE)
+        return;
+    pack_uint(p, cause->overload.at);
+    pack_uint(p, cause->overload.wait_ms);
+    pack_bool(p, cause->overload.sustained);
 }
 
 static struct abort_cause cause_unpack(struct unpack *u)
 {
     struct abort_cause cause = {0};
-    if (u->left != CAUSE_FIELDS)
+    if (!cause_follows(u))
         return cause;
     const uint32_t kind = u32_unpack(u, "cause");
     cause.kind = kind < ABORT_KINDS ? (enum abort_kind)kind : ABORT_OTHER;
@@ -162,6 +175,13 @@ static struct abort_cause cause_unpack(struct unpack *u)
     const struct bytes sqlstate = unpack_text(u, SQLSTATE_BYTES, false, "sqlstate");
     if (sqlstate.len > 0)
         memcpy(cause.sqlstate, sqlstate.data, sqlstate.len);
+    if (u->left != OVERLOAD_FIELDS)
+        return cause;
+    const uint32_t at = u32_unpack(u, "bottleneck");
+    cause.overload.at =
+        at > 0 && at < BOTTLENECK_KINDS ? (enum bottleneck_kind)at : BOTTLENECK_NODE;
+    cause.overload.wait_ms = u32_unpack(u, "wait_ms");
+    cause.overload.sustained = unpack_bool(u, "sustained");
     return cause;
 }
 
@@ -191,7 +211,7 @@ void vote_message_unpack(struct unpack *u, struct msg *m)
     c->results = unpack_blob_or_nil(u, RESULTS_BYTES_MAX, "results");
     c->lock_wait_us = u32_unpack(u, "lock_wait_us");
     c->sync_us = u32_unpack(u, "sync_us");
-    if (u->left > 0 && u->left != CAUSE_FIELDS)
+    if (u->left > 0 && !cause_follows(u))
         c->needs = needs_unpack(u);
     c->cause = cause_unpack(u);
 }

@@ -78,6 +78,8 @@ static void begin(struct liaison *l, struct part *p)
 static void status(const struct liaison *l, struct writer *text)
 {
     int warnings = 0;
+    writer_format(text, "database_slots %u\ndatabase_slots_taken %u\n", l->places.places,
+                  l->places.taken);
     fitness_status(l, text);
     hold_status(l, text);
     fence_status(l, text, &warnings);

@@ -253,6 +253,7 @@ void finish_piece(struct liaison *l, struct piece *piece)
 
 static void finished(struct liaison *l, struct part *p)
 {
+    fair_queue_leave(&l->places, &p->pass, l->now_us);
     intent_erase(l, p);
     if (p->held == NULL) { /* it had not voted */
         if (p->abandoned)

@@ -33,7 +33,7 @@ void intent_write(struct liaison *l, struct part *p)
     finish_release(l); /* They share the sync. */
     persist(l, l->effects, p->intent, blob_ref(p->held->record.body))->refusable = true;
     if (MUTANT(SERVICE_CALLED_BEFORE_INTENT))
-        part_run(l, p);
+        places_join(l, p);
     else
         part_move(p, PART_INTENDING);
 }
@@ -50,7 +50,7 @@ void intent_stored(struct liaison *l, uint32_t id, assent_status status)
         status = ASSENT_OK;
     if (status == ASSENT_OK) {
         p->queued_us = l->now_us; /* The time until now was that of the disk. */
-        part_run(l, p);
+        places_join(l, p);
         return;
     }
     intent->part = NULL;

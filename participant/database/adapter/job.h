@@ -62,6 +62,14 @@ struct session_work {
     bool found;   /* One is connected to the same database, as the same user. */
 };
 
+/* The limits that a SURVEY has found. Each is 0 if it is not known, or if there is none. */
+struct server_room {
+    bool wanted;
+    uint32_t slots;                          /* For prepared transactions. */
+    uint32_t connections, connections_taken; /* Those of all ordinary users. */
+    uint32_t statements;                     /* The pool can run so many at a time. */
+};
+
 /* The other participants whose rows of the journal can have the mark. */
 struct mark_rows {
     uint32_t n;
@@ -128,6 +136,7 @@ struct job {
     struct witness *witness;
     struct id_page page;
     struct session_work sessions;
+    struct server_room room;
     struct mark_work *mark; /* SURVEY; it is NULL before the first restore point. */
     bool restamped;         /* RUN: its proof no longer follows from the timestamp of its record. */
     bool samples; /* SURVEY: it only lists lock waits, for participant/database/sampler.h. */

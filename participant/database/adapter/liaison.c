@@ -28,6 +28,7 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     effects_init(&l->asked);
     effects_init(&l->lingering);
     timers_init(&l->timers);
+    places_start(l);
     TAILQ_INIT(&l->decided);
     TAILQ_INIT(&l->ids.recalls);
     l->witnesses.stored_ms = l->witnesses.storing_ms = UINT64_MAX;
@@ -280,6 +281,8 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         fitness_report(l);
     else if (p->state == PART_QUEUED)
         turns_timer(l, p);
+    else if (p->state == PART_WAITING)
+        places_timer(l, p);
     else if (p->state == PART_AWAITING)
         l->kind->resume(l, p);
     else if (!part_cut(l, p))
@@ -347,7 +350,9 @@ static void take_effects(struct liaison *l)
 
 static void step_ends(struct liaison *l)
 {
-    take_effects(l);
+    do
+        take_effects(l);
+    while (places_advance(l));
     finish_note(l);
     l->effects = NULL;
 }
@@ -414,5 +419,6 @@ void liaison_status(const struct liaison *l, struct writer *text)
                   server.n, server.us, recent_total(&l->votes.sync, l->now_us).us);
     writer_format(text, "breaker_open %d\nbreaker_refused %" PRIu64 "\n", breaker_is_open(l),
                   l->breaker.refused);
+    refusals_status(&l->refusals, l->now_us, text);
     l->kind->status(l, text);
 }

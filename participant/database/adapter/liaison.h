@@ -31,6 +31,8 @@ struct liaison_host {
     /* Reports a wait that is not a job. `ahead` is the transaction that has the row, or NULL. The
      * function may be NULL. */
     void (*waits)(const struct txid *txid, enum stage stage, const struct txid *ahead);
+    /* Lends the transaction's label, or "". The function may be NULL. */
+    const char *(*label)(const struct txid *txid);
 };
 
 struct liaison_config {

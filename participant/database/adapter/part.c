@@ -11,14 +11,15 @@
 #define GRACE_US 1500000u
 
 static const struct sm_state part_states[] = {
-    [PART_NEW] = {"NEW", SM_TO(PART_QUEUED) | SM_TO(PART_LOOKING) | SM_TO(PART_RUNNING) |
+    [PART_NEW] = {"NEW", SM_TO(PART_QUEUED) | SM_TO(PART_LOOKING) | SM_TO(PART_WAITING) |
                              SM_TO(PART_INTENDING) | SM_TO(PART_PREPARED) | SM_TO(PART_FINISHING)},
-    [PART_INTENDING] = {"INTENDING", SM_TO(PART_RUNNING)},
-    [PART_QUEUED] = {"QUEUED", SM_TO(PART_RUNNING)},
+    [PART_INTENDING] = {"INTENDING", SM_TO(PART_WAITING)},
+    [PART_QUEUED] = {"QUEUED", SM_TO(PART_WAITING)},
+    [PART_WAITING] = {"WAITING", SM_TO(PART_RUNNING) | SM_TO(PART_FINISHING)},
     [PART_LOOKING] = {"LOOKING", SM_TO(PART_RUNNING)},
     [PART_RUNNING] = {"RUNNING", SM_TO(PART_AWAITING) | SM_TO(PART_RECALLING) | SM_TO(PART_HELD) |
                                      SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
-    [PART_AWAITING] = {"AWAITING", SM_TO(PART_RUNNING)},
+    [PART_AWAITING] = {"AWAITING", SM_TO(PART_WAITING) | SM_TO(PART_RUNNING)},
     [PART_RECALLING] = {"RECALLING",
                         SM_TO(PART_HELD) | SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
     [PART_HELD] = {"HELD", SM_TO(PART_STORING) | SM_TO(PART_FINISHING)},
@@ -62,6 +63,8 @@ static void part_add(struct liaison *l, struct part *p)
     }
     if (p->job == NULL || p->job->status == ASSENT_OK)
         ids_hold(l, p);
+    if (p->job == NULL || p->job->branch)
+        places_hold(l, p);
     l->newest = p->prepare_ts > l->newest ? p->prepare_ts : l->newest;
 }
 
@@ -86,6 +89,7 @@ void part_remove(struct liaison *l, struct part *p)
 {
     breaker_forgets(l, p);
     turns_leave(l, p);
+    fair_queue_leave(&l->places, &p->pass, l->now_us);
     turns_set_undoing(l, p, false);
     TAILQ_CONCAT(&l->asked, &p->successors, link);
     ids_release(l, p);
@@ -194,6 +198,7 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     struct part *p = xcalloc(1, sizeof *p + pieces * sizeof p->piece[0]);
     p->job = job;
     p->head = r->head;
+    p->client = r->client;
     p->participants = r->participants;
     p->prepare_ts = prepare_ts;
     p->timer = (struct timer){.kind = TIMER_PART, .owner = p};
@@ -225,8 +230,7 @@ static bool admit(struct liaison *l, struct part *p)
     if (!successor_admits(l, job))
         return false;
     if (HASH_COUNT(l->parts) >= SQL_PARTS_MAX)
-        return job_fail(job, ASSENT_OVERLOADED, "%u transactions are waiting for this %s",
-                        SQL_PARTS_MAX, l->kind->noun);
+        return part_overloaded(l, p, (struct overload){.at = l->places.without_turn}, 0);
     for (uint32_t i = 0; i < EARLY_ABORTS && p->group; i++)
         if (txid_equal(&l->early_abort[i], &p->head.txid))
             return job_fail(job, ASSENT_CONFLICT, "its group has aborted");
@@ -309,8 +313,18 @@ struct part *part_intended(struct liaison *l, struct bytes body)
 
 /* ---- to the vote ---- */
 
-/* As the storage would: no record, and the core votes *aborted*. */
-static void refuse(struct liaison *l, struct part *p)
+bool part_overloaded(struct liaison *l, struct part *p, struct overload overload,
+                     uint32_t statement)
+{
+    if (p->job->status != ASSENT_OK)
+        return false;
+    job_fail_at(p->job, statement, ASSENT_OVERLOADED, "%s", overload_describe(overload).text);
+    p->job->cause.overload = overload;
+    refusals_count(&l->refusals, overload, &p->client, l->now_us);
+    return false;
+}
+
+void part_refuse(struct liaison *l, struct part *p)
 {
     struct blob *detail = blob_new(bytes_of_text(p->job->detail));
     liaison_tell_core(l, (struct event){.kind = EVENT_STORED,
@@ -329,19 +343,13 @@ static void refuse(struct liaison *l, struct part *p)
 void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why)
 {
     job_fail(p->job, status, "%s", why);
-    refuse(l, p);
+    part_refuse(l, p);
     part_remove(l, p);
-}
-
-static bool waits_for_connection(const struct liaison *l, const struct part *p)
-{
-    return p->state == PART_RUNNING && l->kind->has_pool && !p->job->branch &&
-           p->job->connection == 0;
 }
 
 bool part_has_time(struct liaison *l, struct part *p)
 {
-    uint64_t until_us = waits_for_connection(l, p) ? p->begin_by_us : p->held->deadline_us;
+    uint64_t until_us = p->held->deadline_us;
     if (p->job->connection == 0)
         p->unbegun_us = l->now_us;
     if (p->group)
@@ -352,11 +360,8 @@ bool part_has_time(struct liaison *l, struct part *p)
     return until_us > l->now_us;
 }
 
-/* Statements must begin in the first three quarters of their time. Behind a long queue, all of them
- * would otherwise begin just before their deadlines, and be cut off with their connections. */
-void part_run(struct liaison *l, struct part *p)
+void part_submit(struct liaison *l, struct part *p)
 {
-    p->begin_by_us = l->now_us + (MAX(p->held->deadline_us, l->now_us) - l->now_us) / 4 * 3;
     part_move(p, PART_RUNNING);
     if (!part_has_time(l, p))
         timer_set(&l->timers, &p->timer, l->now_us);
@@ -396,8 +401,9 @@ void part_prepare(struct liaison *l, struct effect *prepare)
         return;
     }
     p->held = prepare;
+    p->pass = (struct pass){.owner = p, .limit = {l->now_us, MAX(l->now_us, prepare->deadline_us)}};
     if (!admit(l, p) || !breaker_admits(l, p)) {
-        refuse(l, p);
+        part_refuse(l, p);
         part_free(p);
         return;
     }
@@ -409,11 +415,7 @@ void part_prepare(struct liaison *l, struct effect *prepare)
 /* The members of a group come back at once, so their ids have to be free. */
 void part_not_needed(struct liaison *l, struct part *p)
 {
-    const bool delays_others =
-        waits_for_connection(l, p) && HASH_COUNT(l->parts) > l->config.connections;
     p->aborted = true;
-    if (delays_others)
-        p->begin_by_us = 0;
     if (p->group) {
         ids_release(l, p);
         turns_set_undoing(l, p, p->state != PART_FINISHED);
@@ -422,7 +424,7 @@ void part_not_needed(struct liaison *l, struct part *p)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
     else if (p->state == PART_HELD)
         part_vote(l, p);
-    else if ((p->state == PART_AWAITING && !p->job->branch) || delays_others)
+    else if ((p->state == PART_AWAITING && !p->job->branch) || p->state == PART_WAITING)
         timer_set(&l->timers, &p->timer, l->now_us);
     else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
         timer_set(&l->timers, &p->timer, l->now_us + GRACE_US);
@@ -443,6 +445,7 @@ static struct blob *results_of_branches(const struct part *p)
 void part_ran(struct liaison *l, struct part *p)
 {
     timer_clear(&l->timers, &p->timer);
+    fair_queue_ran(&l->places, &p->pass, l->now_us);
     if (MUTANT(SERVICE_RETRY_FORGETS_CALL))
         p->piece[0].prepared = false;
     p->piece[0].prepared |= p->job->prepared;
@@ -464,7 +467,7 @@ void part_vote(struct liaison *l, struct part *p)
     if (p->aborted && l->holds.n > 0)
         job_fail(p->job, ASSENT_CONFLICT, "it was aborted while it waited for a point");
     if (p->job->status != ASSENT_OK) {
-        refuse(l, p);
+        part_refuse(l, p);
         finish_unvoted(l, p);
         return;
     }

@@ -114,7 +114,7 @@ static void service_retry(struct liaison *l, struct part *p)
     }
     p->retries++;
     job_rewind(p->job);
-    part_run(l, p);
+    places_join(l, p);
 }
 
 static bool is_unconfirmed(const struct part *p)

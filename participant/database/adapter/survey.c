@@ -243,6 +243,7 @@ void survey_timer(struct liaison *l)
         l->survey->proof = liaison_journal_key(l, l->swept = from);
     if (sweeps)
         l->survey->page = ids_next_page(l);
+    l->survey->room.wanted = !is_taking_over(l);
     fitness_ask(l, l->survey);
     witnesses_ask(l, l->survey);
     fence_ask(l, l->survey);
@@ -284,6 +285,7 @@ static void say_news(struct liaison *l, const struct job *before, const struct j
 static void take_survey(struct liaison *l)
 {
     struct stray *s, *next;
+    uint32_t foreign = 0;
     say_news(l, l->surveyed, l->survey);
     job_free(l->surveyed);
     l->surveyed = l->survey;
@@ -311,9 +313,14 @@ static void take_survey(struct liaison *l)
         struct txid id;
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
         const bool here = reader_u8(&r) != 0;
-        if (sql_name_read(l->config.cluster, name, &node, &id))
+        const bool named = sql_name_read(l->config.cluster, name, &node, &id);
+        if (named)
             seen(l, node, &id, here);
+        foreign += !named || node != l->config.self;
     }
+    for (s = l->strays; s != NULL; s = s->hh.next) /* These have been seen more than once. */
+        foreign += s->node == l->config.self && s->survey == l->surveys && s->since_us < l->now_us;
+    places_surveyed(l, l->surveyed, foreign);
     HASH_ITER (hh, l->strays, s, next)
         if (s->survey != l->surveys && s->state != STRAY_LOOKING && s->job == NULL)
             stray_remove(l, s);

@@ -109,12 +109,26 @@ void maria_find_fate(struct mariadb *m, struct job *job)
     job->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
+static void find_room(struct mariadb *m, struct job *job)
+{
+    MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
+    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    if (row != NULL && row[1] != NULL) {
+        job->room.connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
+        job->room.connections =
+            (uint32_t)maria_number(maria_query(m, job, "SELECT @@max_connections"));
+    }
+    mysql_free_result(rows);
+}
+
 void maria_survey(struct connection *c, struct job *job)
 {
     if (maria_is_primary(maria_of(c), job))
         list_prepared(maria_of(c), job);
     for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
         maria_check_witness(maria_of(c), job, &job->witness[i]);
+    if (job->room.wanted && job->status == ASSENT_OK)
+        find_room(maria_of(c), job);
     if (job->status == ASSENT_OK)
         maria_sweep(maria_of(c), job);
 }

@@ -104,6 +104,24 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
     return fate;
 }
 
+/* The setting reserved_connections exists from PostgreSQL 16 on. */
+static void find_room(struct postgresql *pg, struct job *job)
+{
+    PGresult *found = pg_query(pg, job,
+                               "SELECT current_setting('max_prepared_transactions'), "
+                               "current_setting('max_connections')::int - "
+                               "current_setting('superuser_reserved_connections')::int - "
+                               "coalesce(current_setting('reserved_connections', true), '0')::int, "
+                               "sum(pg_stat_get_db_numbackends(oid)) FROM pg_database",
+                               NULL);
+    if (found == NULL)
+        return;
+    job->room.slots = (uint32_t)strtoul(PQgetvalue(found, 0, 0), NULL, 10);
+    job->room.connections = (uint32_t)strtoul(PQgetvalue(found, 0, 1), NULL, 10);
+    job->room.connections_taken = (uint32_t)strtoul(PQgetvalue(found, 0, 2), NULL, 10);
+    PQclear(found);
+}
+
 void pg_survey(struct connection *c, struct job *job)
 {
     PGresult *found = pg_query(
@@ -116,5 +134,7 @@ void pg_survey(struct connection *c, struct job *job)
     if (job->sessions.found &&
         job->journaled) /* A standby has time for this, unlike a new owner. */
         pg_parse_recall(pg_of(c), &(struct job){0});
+    if (job->room.wanted && job->status == ASSENT_OK)
+        find_room(pg_of(c), job);
     pg_sweep(pg_of(c), job);
 }

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/system/file.h"
-#include "participant/database/adapter/row_key.h"
+#include "lib/protocol/sql/row_key.h"
 #include "participant/database/option_file.h"
 
 static struct row_key key_of(enum sql_dialect dialect, const char *text, const char *first,

@@ -10,10 +10,12 @@
 #include "tools/cli/activity/screen.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
+#include "tools/status/bottlenecks.h"
 
 #define LIMIT        10
 #define LIMIT_MAX    100
 #define WIDE_COLUMNS 100
+#define STATUS_MS    500 /* The first query has already waited for silent nodes. */
 #define CLEAR_SCREEN "\033[H\033[J"
 
 enum { OPTION_LIMIT = 'n', OPTION_ONCE = 0x100 };
@@ -68,6 +70,11 @@ static void print_silent(struct screen *s, const json_t *row)
     screen_line(s, 2, "%s: %s", field_text(row, "node", ""), field_text(row, "why", ""));
 }
 
+static void print_bottleneck(struct screen *s, const json_t *row)
+{
+    screen_line(s, 2, "%s", field_text(row, "text", ""));
+}
+
 static const struct section {
     const char *name, *title;
     const char *head; /* If it is NULL, an empty section is left out. */
@@ -75,6 +82,7 @@ static const struct section {
     void (*print)(struct screen *s, const json_t *row);
 } sections[] = {
     {"silent", "Nodes without an answer", NULL, 18, print_silent},
+    {"overloaded", "Overloaded", NULL, 15, print_bottleneck},
     {"waiting", "Waiting now", "     AGE  TRANSACTION", 11, print_waiting},
     {"keys", "Contended keys, last minute", " BLOCKED ABORTED   WAITED  KEY", 6, print_key},
     {"participants", "Slowest participants, last minute", "    MEAN     MAX    VOTES  NODE", 0,
@@ -99,11 +107,14 @@ static void print_section(struct screen *s, const struct section *section, const
     }
 }
 
-static void show(const struct command_call *call, struct records *records, bool live)
+static void show(const struct command_call *call, assent *db, struct records *records, bool live)
 {
     const struct top_call *own = call->own;
     char time[UTC_TEXT];
     json_t *json = top_json(records, own->limit == 0 ? LIMIT : (size_t)own->limit);
+    struct cluster_state *state = cluster_state_ask(db, STATUS_MS);
+    json_object_set_new(json, "overloaded", bottlenecks_json(state));
+    cluster_state_free(state);
     if (call->output == OUTPUT_JSON) {
         command_json_print(json);
         return;
@@ -133,7 +144,7 @@ static int run(struct command_call *call)
         query_nodes(call, db, (struct activity_query){.topic = ACTIVITY_TOP}, &records);
         rc = live ? 0 : query_check_answered(call, &records);
         if (rc == 0)
-            show(call, &records, live);
+            show(call, db, &records, live);
         if (!live || !command_output_flush())
             break;
     }

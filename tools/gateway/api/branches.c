@@ -1,8 +1,11 @@
 #include "tools/gateway/api/branches.h"
 
+#include <sys/param.h>
+
 #include "clients/c/admin.h"
 #include "tools/common/branch.h"
 #include "tools/gateway/api/liveness.h"
+#include "tools/gateway/api/slots.h"
 
 #define NAMES_MAX 256
 
@@ -10,11 +13,9 @@ static bool choose(const struct request *r, char name[ASSENT_BRANCH_TEXT], struc
 {
     const char *database = (const char *)r->rest.data;
     uint32_t within_ms = 0;
-    uint32_t timeout_ms; /* clients send one with every request; this one has a limit of its own */
     if (strlen(database) != r->rest.len)
         return refuse_invalid(no, "the database name must not contain a zero byte");
-    if (!target_time(&r->target, "timeout", REQUEST_TIMEOUT_MS_MAX, &timeout_ms, no) ||
-        !target_time(&r->target, "within", SQL_BRANCH_MS_MAX, &within_ms, no))
+    if (!target_time(&r->target, "within", SQL_BRANCH_MS_MAX, &within_ms, no))
         return false;
     assent_status status = assent_branch_name_within(r->gateway->db, database, within_ms, name);
     return status == ASSENT_OK || refuse_status(no, status, assent_error());
@@ -52,7 +53,7 @@ static void add_prepare_with_id(const struct request *r, json_t *answer, const c
     writer_free(&insert);
 }
 
-static void give_names(struct request *r)
+static void give_names(struct request *r, uint32_t most)
 {
     char name[ASSENT_BRANCH_TEXT];
     struct refusal no;
@@ -63,7 +64,7 @@ static void give_names(struct request *r)
     }
     json_t *answer = command_json_branch(r->gateway->db, (const char *)r->rest.data, name);
     add_prepare_with_id(r, answer, name);
-    if (count == 1 || add_more(r, answer, count - 1, &no)) {
+    if (count == 1 || add_more(r, answer, MIN(count, most) - 1, &no)) {
         request_answer_json(r, 200, answer);
         return;
     }
@@ -71,17 +72,38 @@ static void give_names(struct request *r)
     request_refuse(r, &no);
 }
 
-void branches_name(struct request *r)
+/* Returns the present owner of the database, or 0 after refusing the request. */
+static node_id check(struct request *r, uint32_t *timeout_ms)
 {
     char name[ASSENT_BRANCH_TEXT];
     struct refusal no;
     uint64_t count;
-    node_id participant;
+    node_id participant = 0;
     struct txid id;
-    if (!target_number(&r->target, "count", NAMES_MAX, &count, &no) || !choose(r, name, &no)) {
+    *timeout_ms = r->gateway->options.client.timeout_ms;
+    if (target_number(&r->target, "count", NAMES_MAX, &count, &no) &&
+        target_time(&r->target, "timeout", REQUEST_TIMEOUT_MS_MAX, timeout_ms, &no) &&
+        choose(r, name, &no))
+        sql_name_read(admin_view(r->gateway->db)->cluster->id, bytes_of_text(name), &participant,
+                      &id);
+    else
         request_refuse(r, &no);
-        return;
-    }
-    sql_name_read(admin_view(r->gateway->db)->cluster->id, bytes_of_text(name), &participant, &id);
-    liveness_require(r, participant, give_names);
+    return participant;
+}
+
+static void await_slot(struct request *r)
+{
+    uint32_t timeout_ms;
+    const node_id participant = check(r, &timeout_ms);
+    if (participant != 0)
+        slots_require(r, participant, timeout_ms != 0 ? timeout_ms : TXN_TIMEOUT_MS_DEFAULT,
+                      give_names);
+}
+
+void branches_name(struct request *r)
+{
+    uint32_t timeout_ms;
+    const node_id participant = check(r, &timeout_ms);
+    if (participant != 0)
+        liveness_require(r, participant, await_slot);
 }

@@ -3,6 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/sql/candidate.h"
 #include "lib/system/clock.h"
+#include "tools/gateway/api/slots.h"
 #include "tools/status/cluster_state.h"
 
 /* While the connection is alive, a good answer is renewed in the background after the first of
@@ -91,6 +92,9 @@ static void judge(struct probe *p, struct node_answers *answers)
     const uint64_t now_us = clock_now_us();
     answers->node = NULL;
     p->works = node->answered && node->database_up != 0 && !stands_by;
+    if (node->has.database_slots)
+        slots_report(p->all->gateway->slots, p->node, (uint32_t)node->database_slots,
+                     (uint32_t)node->database_slots_taken);
     p->failed_us = p->failed ? p->failed_us : now_us;
     p->failed = !p->works;
     p->worked_us = p->works ? now_us : p->worked_us;

@@ -59,8 +59,11 @@ static void respond(struct request *r, unsigned code, const char *content_type,
         MHD_add_response_header(response, "Content-Type", content_type);
     MHD_add_response_header(response, "Cache-Control", "no-store");
     MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
-    if (code == 503 || code == 504)
-        MHD_add_response_header(response, "Retry-After", "1");
+    if (code == 503 || code == 504) {
+        char seconds[16];
+        snprintf(seconds, sizeof seconds, "%u", r->retry_after_s == 0 ? 1 : r->retry_after_s);
+        MHD_add_response_header(response, "Retry-After", seconds);
+    }
     for (size_t at = 0; at < x->headers.len;) {
         const char *name = (const char *)x->headers.data + at, *value = name + strlen(name) + 1;
         MHD_add_response_header(response, name, value);

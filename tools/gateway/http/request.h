@@ -13,6 +13,7 @@
 #define REQUEST_TIMEOUT_MS_MAX 300000u
 
 struct request {
+    uint32_t retry_after_s; /* For a response with status 503 or 504. With 0, it is one second. */
     struct gateway *gateway;
     struct head head;
     struct target target; /* with the headers Assent-NAME as parameters */

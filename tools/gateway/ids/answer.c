@@ -3,6 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/losses.h"
+#include "tools/gateway/api/overload.h"
 #include "tools/gateway/api/render.h"
 #include "tools/gateway/api/results.h"
 
@@ -20,6 +21,7 @@ static void on_closed(uv_handle_t *pause)
 static void answer(struct once *o, unsigned code, json_t *json)
 {
     json_object_set_new(json, "id", json_string((const char *)o->request->rest.data));
+    slots_release(o->slots);
     commit_trace_end(&o->trace, json);
     request_answer_json(o->request, code, json);
     uv_close((uv_handle_t *)&o->pause, on_closed);
@@ -233,7 +235,10 @@ static void answer_later(struct once *o)
 
 void answer_machine(struct once *o, const struct id_context *now)
 {
+    const struct id_machine *m = &o->machine;
     struct refusal no;
+    o->request->gateway->counts
+        .overloads[m->overload.at != BOTTLENECK_NONE ? m->overload.at : m->retry.overload.at]++;
     switch (o->machine.answer) {
     case ID_JUDGED:
         answer_verdict(o);
@@ -265,6 +270,9 @@ void answer_machine(struct once *o, const struct id_context *now)
         break;
     case ID_FAILED:
         answer_error(o, o->attempt.status, o->attempt.why);
+        break;
+    case ID_TURNED_AWAY:
+        answer(o, 503, overload_answer(o->request, o->machine.retry.overload, o->attempt.why));
         break;
     case ID_UNREADABLE:
         if (o->read.status == ASSENT_DENIED || o->read.status == ASSENT_MALFORMED)

@@ -4,6 +4,7 @@
 
 #include "tools/gateway/api/plan.h"
 #include "tools/gateway/api/preferences.h"
+#include "tools/gateway/api/slots.h"
 #include "tools/gateway/ids/machine.h"
 #include "tools/gateway/tracing/commit_trace.h"
 
@@ -31,6 +32,7 @@ struct once {
     struct loss_text loss;           /* That of the verdict. */
     int questions;                   /* So many participants have yet to answer. */
     bool forced;                     /* As in struct id_result. */
+    struct slot_claim *slots;
     uv_timer_t pause;
 };
 

@@ -36,6 +36,7 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
         note_error(&o->attempt, status, why);
         o->attempt.txid = info->txid;
         snprintf(o->attempt.sqlstate, sizeof o->attempt.sqlstate, "%s", assent_txn_sqlstate(t));
+        r.attempt.overload = admin_txn_cause(t).overload;
         r.attempt.too_slow =
             admin_txn_cause(t).kind == ABORT_TOO_SLOW || *o->attempt.sqlstate != '\0';
     } else if (r.of == ID_COMMITTING) {

@@ -126,11 +126,22 @@ static void replay(struct id_machine *m, const struct id_context *now, bool same
 
 /* ---- an id without a receipt ---- */
 
+static bool is_only_copy(const struct id_request *request)
+{
+    if (MUTANT(ID_REPEAT_TURNED_AWAY))
+        return true;
+    return !request->may_be_repeat && !request->forwarded;
+}
+
 bool id_is_refused(const struct id_machine *m, const struct id_context *now)
 {
     switch (m->failure) {
     case ASSENT_CONFLICT: /* That abort rolls a branch back. */
         return m->request.has_branch;
+    case ASSENT_OVERLOADED:
+        return m->overload.at != BOTTLENECK_NONE &&
+               (m->request.has_branch ||
+                (!is_only_copy(&m->request) && m->request.made_ms != UINT64_MAX));
     case ASSENT_MAP_CHANGED:
         return now->outdated_branch;
     case ASSENT_TIMED_OUT:
@@ -157,13 +168,19 @@ static void attempt(struct id_machine *m)
     move(m, m->abort == ID_ABORT_NONE ? ID_COMMITTING : ID_ABORTING);
 }
 
-static void pause_or_answer(struct id_machine *m, const struct id_context *now,
-                            assent_status obstacle, enum id_answer otherwise)
+static void retry_failure(struct id_machine *m, const struct id_context *now)
 {
-    if (!now->stopping && retry_next(&m->retry, obstacle, now->now_us, &m->pause_us))
+    const bool has_time =
+        !now->stopping && retry_next(&m->retry, m->failure, now->now_us, &m->pause_us);
+    if (!has_time)
+        m->retry.overload = m->overload;
+    if (has_time && retry_afford(&m->retry, m->failure, m->overload, now->now_us, &m->pause_us))
         move(m, ID_PAUSING);
+    else if (m->retry.overload.at != BOTTLENECK_NONE && m->abort == ID_ABORT_NONE &&
+             !m->request.has_branch && is_only_copy(&m->request))
+        answer(m, ID_TURNED_AWAY);
     else
-        answer(m, otherwise);
+        answer(m, ID_FAILED);
 }
 
 static void use_id(struct id_machine *m, const struct id_context *now)
@@ -180,7 +197,7 @@ static void use_id(struct id_machine *m, const struct id_context *now)
         m->abort = ID_ABORT_REFUSED;
         attempt(m);
     } else {
-        pause_or_answer(m, now, m->failure, ID_FAILED);
+        retry_failure(m, now);
     }
 }
 
@@ -204,7 +221,10 @@ static void conclude(struct id_machine *m, const struct id_context *now)
     case INQUIRY_NO_HISTORY:
     case INQUIRY_NO_ANSWER:
     case INQUIRY_PART_PENDING:
-        pause_or_answer(m, now, ASSENT_UNREACHABLE, ID_UNRESOLVED);
+        if (!now->stopping && retry_again(&m->retry, now->now_us, &m->pause_us))
+            move(m, ID_PAUSING);
+        else
+            answer(m, ID_UNRESOLVED);
     }
 }
 
@@ -264,8 +284,11 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
 {
     m->failure = r->status;
     m->too_slow = r->attempt.too_slow;
+    m->overload = r->attempt.overload;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
+    else if (m->overload.sustained && m->has_read && m->abort == ID_ABORT_NONE)
+        inquire(m, now); /* A refusal has to be cheap. */
     else if (is_new_block(&m->request) &&
              (r->status == ASSENT_MAP_CHANGED || r->status == ASSENT_STOPPING))
         inquire(m, now); /* During a takeover, the read would wait for about half a second. */
@@ -277,6 +300,7 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
 static void on_written(struct id_machine *m, const struct id_context *now,
                        const struct id_result *r)
 {
+    retry_earn(&m->retry, now->now_us);
     take_receipt(m, r, m->state == ID_COMMITTING);
     if (r->attempt.undone == 0) {
         judge(m, now);
@@ -351,6 +375,7 @@ void id_step(struct id_machine *m, const struct id_context *now, const struct id
         (result->status == ASSENT_OK ? on_written : on_failed)(m, now, result);
         break;
     case ID_READING:
+        m->has_read = true;
         on_read(m, now, result);
         break;
     case ID_FETCHING:
@@ -364,6 +389,7 @@ void id_step(struct id_machine *m, const struct id_context *now, const struct id
         judge(m, now);
         break;
     case ID_PAUSING:
+        m->has_read = false;
         if (m->finding == INQUIRY_UNUSED)
             attempt(m);
         else

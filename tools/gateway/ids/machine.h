@@ -8,6 +8,8 @@
  * 2. An abort is reported only after it has been stored under rule 1. Otherwise a copy of the
  *    request that is still on its way could commit.
  * 3. A loss can discard a receipt, so an inquiry decides what a missing one means.
+ * 4. Under overload, a request that can have no earlier copy is turned away without an outcome.
+ *    For any other one, an abort is stored, unless that would use up an id that the caller chose.
  *
  *     COMMITTING, ABORTING --success--> (CONFIRMING) --> DONE
  *       ^    | failure                        ^
@@ -42,13 +44,14 @@ enum id_state {
 };
 
 enum id_answer {
-    ID_JUDGED,     /* `verdict` has the outcome. */
-    ID_NO_OUTCOME, /* An ID_GET has found none. */
-    ID_REUSED,     /* Another body has the outcome in facts.decision. */
-    ID_EXISTS,     /* The id has committed, and the request has `only_if_absent`. */
-    ID_UNRESOLVED, /* The receipt is missing, and `finding` says why nothing follows from that. */
-    ID_FAILED,     /* The last attempt has failed with `failure`, and no outcome is stored. */
-    ID_UNREADABLE, /* The receipt could not be read. */
+    ID_JUDGED,      /* `verdict` has the outcome. */
+    ID_NO_OUTCOME,  /* An ID_GET has found none. */
+    ID_REUSED,      /* Another body has the outcome in facts.decision. */
+    ID_EXISTS,      /* The id has committed, and the request has `only_if_absent`. */
+    ID_UNRESOLVED,  /* The receipt is missing, and `finding` says why nothing follows from that. */
+    ID_FAILED,      /* The last attempt has failed with `failure`, and no outcome is stored. */
+    ID_TURNED_AWAY, /* The same, but nothing was done, and retry.overload says why (rule 4). */
+    ID_UNREADABLE,  /* The receipt could not be read. */
 };
 
 enum id_abort {
@@ -87,6 +90,7 @@ struct id_result {
         bool finished; /* All of `databases` have applied their parts. */
         node_id undone;
         bool grouped;
+        struct overload overload;
     } attempt;
     struct {
         bool committed;
@@ -105,6 +109,8 @@ struct id_machine {
     enum id_abort abort;
     assent_status failure; /* That of the last attempt that has failed, or ASSENT_OK. */
     bool too_slow;
+    struct overload overload;
+    bool has_read;        /* It has looked for the receipt since its last pause. */
     uint64_t inquired_ms; /* The Unix time of the last inquiry. At first, that of the request. */
     uint64_t pause_us;
     struct inquiry inquiry;

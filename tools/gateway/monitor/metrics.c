@@ -5,6 +5,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
 #include "tools/gateway/monitor/majority_metrics.h"
+#include "tools/status/bottlenecks.h"
 #include "tools/status/databases.h"
 #include "tools/status/failovers.h"
 
@@ -319,6 +320,23 @@ static void write_failovers(struct exposition *x, const struct cluster_state *c)
         exposition_sample(x, LABELS("state", failover_review_state_name(s)), in_state[s]);
 }
 
+static void write_bottlenecks(struct exposition *x, const struct cluster_state *c)
+{
+    exposition_family(x, "overload_refusals_total",
+                      "Transactions that a queue of the node has refused.");
+    EACH_NODE (n, c)
+        EACH_ROW (row, &n->bottleneck)
+            exposition_sample(x, LABELS("node", n->name, "bottleneck", row->key),
+                              (double)row->bottleneck.refused);
+    exposition_family(x, "overload_wait_seconds",
+                      "Wait in a queue that is refusing transactions, or 0.");
+    EACH_NODE (n, c)
+        EACH_ROW (row, &n->bottleneck)
+            exposition_sample(x, LABELS("node", n->name, "bottleneck", row->key),
+                              bottleneck_is_refusing(row) ? (double)row->bottleneck.wait_ms * MS
+                                                          : 0);
+}
+
 void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct writer *out)
 {
     struct exposition x = {.out = out};
@@ -330,6 +348,7 @@ void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct write
     write_replicas(&x, c);
     write_failovers(&x, c);
     write_databases(&x, c);
+    write_bottlenecks(&x, c);
     majority_metrics_write(&x, c);
     impairment_metrics_write(&x, c);
 }

@@ -6,6 +6,7 @@
 #include "tools/gateway/monitor/monitor.h"
 
 #include "clients/c/admin.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/group_metrics.h"
@@ -75,6 +76,11 @@ static void write_own_metrics(const struct gateway_counts *counts, struct writer
         if (counts->answers[code] > 0 || code == 503 || code == 504)
             exposition_sample(&x, LABELS("code", text), (double)counts->answers[code]);
     }
+    exposition_family(&x, "gateway_overload_refusals_total",
+                      "Requests to this gateway that a queue has refused.");
+    for (enum bottleneck_kind kind = BOTTLENECK_NODE; kind < BOTTLENECK_KINDS; kind++)
+        exposition_sample(&x, LABELS("bottleneck", bottleneck_name(kind)),
+                          (double)counts->overloads[kind]);
     exposition_family(&x, "gateway_watchers", "Watch streams open at this gateway.");
     exposition_sample(&x, NULL, counts->watchers);
     exposition_family(&x, "gateway_unsent_bytes",

@@ -1,6 +1,7 @@
 package assent.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
 import java.util.Optional;
 
 /** A failed call. The subclass tells whether the transaction has committed. */
@@ -13,6 +14,7 @@ public abstract sealed class AssentException extends RuntimeException
     private final String txid;
     private final String sqlState;
     private final boolean repeated;
+    private final int retryAfterSeconds;
 
     AssentException(JsonNode failure, String id) {
         super(failure.path("reason").asText() + ": " + failure.path("message").asText()
@@ -22,6 +24,7 @@ public abstract sealed class AssentException extends RuntimeException
         this.txid = failure.path("txid").textValue();
         this.sqlState = failure.path("sqlstate").textValue();
         this.repeated = failure.path("repeated").asBoolean();
+        this.retryAfterSeconds = failure.path("retry_after").asInt();
     }
 
     /** Returns whether this is the answer to a retry, after an attempt that may have reached a gateway. */
@@ -42,6 +45,11 @@ public abstract sealed class AssentException extends RuntimeException
     /** Returns the identifier that the cluster's logs use for the attempt. */
     public Optional<String> txid() {
         return Optional.ofNullable(txid);
+    }
+
+    /** Returns the pause after which you can repeat a call that was refused under overload. */
+    public Optional<Duration> retryAfter() {
+        return retryAfterSeconds > 0 ? Optional.of(Duration.ofSeconds(retryAfterSeconds)) : Optional.empty();
     }
 
     /** Returns the SQLSTATE, if a database reported the error. */

@@ -1,5 +1,6 @@
 package assent.client;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
@@ -36,6 +37,16 @@ final class Attempts {
         } catch (DateTimeParseException e) {
             // A malformed header asks for no pause.
         }
+    }
+
+    /**
+     * Returns whether a queue that was too long for one attempt can be expected to drain before the deadline. It then
+     * holds back the attempts at all gateways.
+     */
+    boolean awaitQueue(Transport transport, JsonNode refusal) {
+        int seconds = refusal.path("retry_after").asInt();
+        transport.urls.forEach(url -> holds.put(url, Instant.now().plusSeconds(seconds)));
+        return !refusal.path("sustained").asBoolean() && 2000L * seconds < millisLeft();
     }
 
     /** Notes a failed TLS handshake, and returns whether the handshake has now failed with every gateway. */

@@ -2,7 +2,7 @@ package assent.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** The request had no effect. Change the request or the configuration before you repeat it. */
+/** The request had no effect. Unless {@link #retryAfter} is present, change the request or the configuration. */
 public final class RefusedException extends AssentException {
     private static final long serialVersionUID = 1;
 

@@ -181,6 +181,11 @@ final class Transport {
                     throw new MixedException(failure, id);
                 } else if (reason.equals("FORGOTTEN")) {
                     break;
+                } else if (isTurnedAway(answer) && !mayHaveDecided) {
+                    if (decides && attempts.awaitQueue(this, answer)) {
+                        continue;
+                    }
+                    break;
                 } else if (status != 200 && !isTemporary(status) && !mayBeForwarded) {
                     // ID_REUSED also rules out an earlier attempt, because the id belongs to a different body.
                     throw mayHaveDecided && !reason.equals("ID_REUSED") ? new UnknownException(failure, id)
@@ -209,7 +214,12 @@ final class Transport {
             }
             passOver(base);
         } while ((persists || --untried > 0) && attempts.pauseFor(this));
-        throw new UnknownException(failure, id);
+        throw isTurnedAway(failure) && !mayHaveDecided ? new RefusedException(failure, id)
+                : new UnknownException(failure, id);
+    }
+
+    private static boolean isTurnedAway(JsonNode answer) {
+        return answer.path("status").asText().equals("refused") && answer.has("retry_after");
     }
 
     private Response exchange(String base, String method, String path, Map<String, String> headers, byte[] body,

@@ -1,7 +1,7 @@
 /* Guesses from the text of a statement which row it locks. A wrong guess changes only the order in
  * which statements reach the database, never their effect. */
-#ifndef PARTICIPANT_DATABASE_ADAPTER_ROW_KEY_H
-#define PARTICIPANT_DATABASE_ADAPTER_ROW_KEY_H
+#ifndef LIB_PROTOCOL_SQL_ROW_KEY_H
+#define LIB_PROTOCOL_SQL_ROW_KEY_H
 
 #include "lib/protocol/sql/sql.h"
 
@@ -16,5 +16,7 @@ struct row_key {
 };
 
 struct row_key row_key_of(enum sql_dialect dialect, const struct sql_statement *s);
+/* Returns a hash of the text that ignores the values of its literals. */
+uint64_t row_key_shape(enum sql_dialect dialect, struct bytes text);
 
 #endif

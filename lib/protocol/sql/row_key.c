@@ -1,4 +1,4 @@
-#include "participant/database/adapter/row_key.h"
+#include "lib/protocol/sql/row_key.h"
 
 #include "lib/protocol/sql/sql_lexer.h"
 
@@ -119,4 +119,14 @@ struct row_key row_key_of(enum sql_dialect dialect, const struct sql_statement *
         key.loose = mix(bytes_hash(s->text),
                         s->parameters == 0 ? 0 : hash_of_value(sql_value_bytes(s->parameter)));
     return key;
+}
+
+uint64_t row_key_shape(enum sql_dialect dialect, struct bytes text)
+{
+    struct sql_lexer lexer = sql_lexer_of(dialect, text);
+    uint64_t shape = 0;
+    for (struct sql_token token; (token = sql_lexer_next(&lexer)).kind != TOKEN_END;)
+        if (token.kind == TOKEN_NAME || (token.kind == TOKEN_WORD && token.text.data[0] > '9'))
+            shape = mix(shape, sql_token_hash(token));
+    return shape;
 }

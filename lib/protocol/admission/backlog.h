@@ -1,6 +1,6 @@
 /* How timeouts grow with a node's backlog (docs/internals/commit-protocol.md, "Overload"). */
-#ifndef LIB_PROTOCOL_BACKLOG_H
-#define LIB_PROTOCOL_BACKLOG_H
+#ifndef LIB_PROTOCOL_ADMISSION_BACKLOG_H
+#define LIB_PROTOCOL_ADMISSION_BACKLOG_H
 
 #include <stdint.h>
 

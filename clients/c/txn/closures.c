@@ -1,0 +1,70 @@
+#include "clients/c/txn/closures.h"
+
+#include "lib/protocol/admission/fair_queue.h"
+#include "lib/protocol/sql/row_key.h"
+
+struct op_keys {
+    uint64_t lock, shape;
+};
+
+static struct op_keys keys_of(const assent_txn *t, const struct txn_op *op)
+{
+    if (op->op.kind != OP_SQL)
+        return (struct op_keys){flow_key(op->op.kind, op->op.key.data, op->op.key.len), 0};
+    const struct cluster_node *node = cluster_node(t->view->cluster, op->database);
+    struct sql_statement s = {0};
+    struct op_keys keys = {0};
+    if (node != NULL && sql_statement_read(op->op.value, &s)) {
+        const struct row_key row = row_key_of(node->database.dialect, &s);
+        keys.lock = flow_key(row.exact != 0 ? row.exact : row.loose, &node->id, sizeof node->id);
+        keys.shape = row_key_shape(node->database.dialect, s.text);
+    }
+    free(s.parameter);
+    return keys;
+}
+
+/* It separates at least the transactions that the nodes put into different flows. */
+static uint64_t flow_of(const assent_txn *t)
+{
+    uint64_t key = flow_key(0, t->participants.id, t->participants.n * sizeof(node_id));
+    for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
+        key += op->op.kind == OP_SQL ? keys_of(t, op).shape : 0;
+    return flow_key(key, t->context.label, strlen(t->context.label));
+}
+
+/* Returns the operation that the cause names, or NULL. For a row, only statements count. */
+static const struct txn_op *refused_op(const assent_txn *t, node_id culprit,
+                                       const struct abort_cause *cause)
+{
+    const int part = participants_index(&t->participants, culprit);
+    uint32_t number = 0;
+    for (uint32_t i = 0; part >= 0 && i < t->part[part].n; i++) {
+        const struct txn_op *op = &t->op[t->part[part].op[i]];
+        if ((cause->overload.at == BOTTLENECK_KEY || op->op.kind == OP_SQL) &&
+            ++number == cause->op)
+            return op;
+    }
+    return NULL;
+}
+
+void closures_hear(struct entrance *e, const assent_txn *t, node_id culprit,
+                   const struct abort_cause *cause, uint64_t now_us)
+{
+    const struct txn_op *op = refused_op(t, culprit, cause);
+    entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t), culprit, cause->overload,
+                   now_us);
+}
+
+const struct closure *closures_find(const struct entrance *e, const assent_txn *t, uint64_t now_us)
+{
+    if (now_us >= e->until_us)
+        return NULL;
+    const struct closure *found = entrance_closure(e, flow_of(t), now_us);
+    for (const struct txn_op *op = t->op; op < t->op + t->n; op++) {
+        if (op->op.kind == OP_BRANCH)
+            return NULL;
+        if (found == NULL)
+            found = entrance_closure(e, keys_of(t, op).lock, now_us);
+    }
+    return found;
+}

@@ -1,0 +1,60 @@
+/* The queues in which a COMMIT waits before the leader sends anything (docs/internals/admission.md).
+ * To the protocol, such a wait is only a delay of that message. */
+#ifndef COORDINATOR_CORE_ADMISSION_H
+#define COORDINATOR_CORE_ADMISSION_H
+
+#include "lib/base/timers.h"
+#include "lib/protocol/admission/fair_queue.h"
+#include "lib/protocol/admission/refusals.h"
+#include "lib/protocol/effects.h"
+
+#define HOT_KEYS_MAX 64
+
+struct coordinator;
+struct txn;
+
+/* One COMMIT, from its arrival until it is no longer led. */
+struct applicant {
+    struct pass pass;
+    struct fair_queue *queue; /* It is NULL if only its participants queue it. */
+    struct hot_key *key;      /* If that is the queue of a key, the next two say where it is. */
+    node_id participant;
+    uint32_t op;
+    bool has_branch;
+    /* The remaining fields are set while it waits. */
+    LIST_ENTRY(applicant) link;
+    struct timer timer;
+    struct addr from;
+    struct client_name client;
+    struct msg *commit;
+};
+
+struct admission {
+    struct fair_queue node;
+    uint32_t hot_keys;
+    struct hot_key *hot_key[HOT_KEYS_MAX];
+    uint32_t waiting;
+    LIST_HEAD(, applicant) applicants; /* Those that wait. */
+    struct applicant *resumed;         /* Its COMMIT is being handled for the second time. */
+    bool moved;                        /* A place has become free in this step. */
+    struct node_set external;          /* The participants with a database or a service. */
+    uint32_t rtt_us[NODES_MAX + 1];    /* The least time of a vote in the network, or 0. */
+    struct refusals refusals;
+};
+
+/* Sets the limits, and forgets keys that have cooled down. Call it at first, and once a second. */
+void admission_review(struct coordinator *c);
+/* Call it after all leads have been freed. */
+void admission_free(struct coordinator *c);
+/* Returns NULL if the COMMIT has been refused, or will be handled again later. Otherwise the caller
+ * leads it, and then passes the result to admission_leave(). */
+struct applicant *admission_enter(struct coordinator *c, const struct event *e,
+                                  uint64_t timeout_us);
+void admission_leave(struct coordinator *c, struct applicant *a);
+/* Takes the first vote of participant number `i`, which is in t->lead by now. */
+void admission_hears(struct coordinator *c, const struct txn *t, int i);
+void admission_timer(struct coordinator *c, struct applicant *a);
+/* Handles the COMMITs whose wait is over. Call it at the end of each step. */
+void admission_resume(struct coordinator *c);
+
+#endif

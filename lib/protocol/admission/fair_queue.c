@@ -1,0 +1,204 @@
+#include "lib/protocol/admission/fair_queue.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#include "lib/base/mutant.h"
+
+/* Further flows are merged into one. A flow for each request would never learn its pace. */
+#define FLOWS_MAX   32u
+#define MERGED_FLOW 0u
+
+struct flow {
+    TAILQ_ENTRY(flow) link;
+    uint64_t key;
+    uint32_t taken, running;
+    struct bottleneck bottleneck;
+    TAILQ_HEAD(pass_list, pass) queue;
+};
+
+static struct flow *flow_of(struct fair_queue *q, uint64_t key)
+{
+    struct flow *f, *merged = NULL;
+    if (MUTANT(LOAD_ONE_FLOW))
+        key = MERGED_FLOW;
+    if (q->flows == 0)
+        TAILQ_INIT(&q->flow);
+    TAILQ_FOREACH (f, &q->flow, link) {
+        if (f->key == key)
+            return f;
+        merged = f->key == MERGED_FLOW ? f : merged;
+    }
+    if (q->flows >= FLOWS_MAX && merged != NULL)
+        return merged;
+    f = xcalloc(1, sizeof *f);
+    f->key = q->flows++ < FLOWS_MAX ? key : MERGED_FLOW;
+    TAILQ_INIT(&f->queue);
+    TAILQ_INSERT_TAIL(&q->flow, f, link);
+    return f;
+}
+
+/* A5 */
+static bool has_room(uint32_t own, uint32_t all, uint32_t most)
+{
+    if (MUTANT(LOAD_NO_RESERVE))
+        own = 0;
+    return all < most && own / 3 < most - all;
+}
+
+static bool has_place(const struct fair_queue *q, const struct flow *f)
+{
+    return has_room(f->taken, q->taken, q->places);
+}
+
+/* Returns the flow whose first pass can start, or NULL (A4). */
+static struct flow *next_flow(const struct fair_queue *q)
+{
+    struct flow *f, *best = NULL;
+    if (q->waiting == 0 || q->running >= q->running_max)
+        return NULL;
+    TAILQ_FOREACH (f, &q->flow, link)
+        if (!TAILQ_EMPTY(&f->queue) && has_place(q, f) &&
+            (best == NULL || f->running < best->running))
+            best = f;
+    return best;
+}
+
+static void take_places(struct fair_queue *q, struct pass *p, uint32_t places)
+{
+    p->state = PASS_HOLDING;
+    p->places = places;
+    p->flow->taken += places;
+    q->taken += places;
+}
+
+static void start(struct fair_queue *q, struct pass *p, uint64_t now_us)
+{
+    take_places(q, p, 1);
+    p->state = PASS_RUNNING;
+    p->started_us = now_us;
+    p->flow->running++;
+    q->running++;
+}
+
+static void dequeue(struct fair_queue *q, struct pass *p, enum departure how, uint64_t now_us)
+{
+    assert(p->state == PASS_WAITING);
+    TAILQ_REMOVE(&p->flow->queue, p, link);
+    q->waiting--;
+    bottleneck_departs(&p->flow->bottleneck, how, p->flow->taken + 1, now_us);
+}
+
+static void detach(struct fair_queue *q, struct pass *p)
+{
+    struct flow *f = p->flow;
+    p->state = PASS_NONE;
+    p->flow = NULL;
+    if (f->taken > 0 || !TAILQ_EMPTY(&f->queue))
+        return;
+    TAILQ_REMOVE(&q->flow, f, link);
+    q->flows--;
+    free(f);
+}
+
+enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t key,
+                                 uint64_t now_us)
+{
+    assert(p->state == PASS_NONE);
+    struct flow *f = p->flow = flow_of(q, key);
+    p->refusal = (struct overload){0};
+    if (q->running < q->running_max && has_place(q, f) && next_flow(q) == NULL) {
+        start(q, p, now_us);
+        return p->state;
+    }
+    struct pass *ahead = TAILQ_LAST(&f->queue, pass_list);
+    const bool has_memory = has_room(f->bottleneck.waiting, q->waiting, q->waiting_max);
+    while (ahead != NULL && ahead->limit.arrived_us > p->limit.arrived_us)
+        ahead = TAILQ_PREV(ahead, pass_list, link);
+    const bool is_last = ahead == TAILQ_LAST(&f->queue, pass_list);
+    if (ahead == NULL)
+        TAILQ_INSERT_HEAD(&f->queue, p, link);
+    else
+        TAILQ_INSERT_AFTER(&f->queue, ahead, p, link);
+    p->state = PASS_WAITING;
+    q->waiting++;
+    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && is_last) || !has_memory)
+        fair_queue_refuse(q, p, now_us);
+    return p->state;
+}
+
+void fair_queue_hold(struct fair_queue *q, struct pass *p, uint64_t key, uint32_t places)
+{
+    assert(p->state == PASS_NONE && places > 0);
+    p->flow = flow_of(q, key);
+    take_places(q, p, places);
+}
+
+void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us)
+{
+    if (p->state != PASS_RUNNING)
+        return;
+    bottleneck_served(&p->flow->bottleneck, p->limit, p->started_us, now_us);
+    p->state = PASS_HOLDING;
+    p->flow->running--;
+    q->running--;
+}
+
+void fair_queue_leave(struct fair_queue *q, struct pass *p, uint64_t now_us)
+{
+    if (p->state == PASS_NONE)
+        return;
+    fair_queue_ran(q, p, now_us);
+    if (p->state == PASS_WAITING) {
+        dequeue(q, p, DEPARTS_WITHDRAWN, now_us);
+    } else {
+        p->flow->taken -= p->places;
+        q->taken -= p->places;
+    }
+    detach(q, p);
+}
+
+/* The last place or turn may have become free a moment ago, so the scarcer of the two is named. */
+void fair_queue_refuse(struct fair_queue *q, struct pass *p, uint64_t now_us)
+{
+    const bool lacks_turn = q->running + 1 >= q->running_max || 2 * (q->taken + 1) < q->places;
+    dequeue(q, p, DEPARTS_REFUSED, now_us);
+    p->refusal = bottleneck_refusal(&p->flow->bottleneck,
+                                    lacks_turn ? q->without_turn : q->without_place, now_us);
+    detach(q, p);
+}
+
+/* A3 */
+static struct pass *hopeless_tail(const struct fair_queue *q, uint64_t now_us)
+{
+    const struct flow *f;
+    TAILQ_FOREACH (f, &q->flow, link) {
+        struct pass *last = TAILQ_LAST(&f->queue, pass_list);
+        if (last != NULL && f->bottleneck.moved_us == now_us &&
+            !bottleneck_keeps(&f->bottleneck, f->bottleneck.waiting, last->limit, now_us))
+            return last;
+    }
+    return NULL;
+}
+
+struct pass *fair_queue_next(struct fair_queue *q, uint64_t now_us)
+{
+    if (q->waiting == 0)
+        return NULL;
+    struct flow *f = next_flow(q);
+    struct pass *p = f == NULL ? hopeless_tail(q, now_us) : TAILQ_FIRST(&f->queue);
+    if (f != NULL && bottleneck_keeps(&f->bottleneck, 0, p->limit, now_us)) {
+        dequeue(q, p, DEPARTS_STARTED, now_us);
+        start(q, p, now_us);
+        TAILQ_REMOVE(&q->flow, f, link); /* Flows with equal claims take turns. */
+        TAILQ_INSERT_TAIL(&q->flow, f, link);
+    } else if (p != NULL) {
+        fair_queue_refuse(q, p, now_us);
+    }
+    return p;
+}
+
+uint64_t pass_moved_us(const struct pass *p)
+{
+    return MAX(p->flow->bottleneck.moved_us, p->limit.arrived_us);
+}

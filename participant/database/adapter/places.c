@@ -1,0 +1,124 @@
+/* The queue of the parts that are ready to run (docs/internals/admission.md). A part needs a
+ * connection while it runs, and one of the server's slots until it has been finished there. */
+#include <sys/param.h>
+
+#include "lib/protocol/sql/row_key.h"
+#include "participant/database/adapter/part.h"
+
+void places_start(struct liaison *l)
+{
+    l->places = (struct fair_queue){
+        .places = 2 * SQL_PARTS_MAX, /* Nothing reaches this. */
+        .running_max = l->config.connections != 0 ? l->config.connections : SQL_PARTS_MAX,
+        .waiting_max = SQL_PARTS_MAX,
+        .without_place = l->kind->has_pool ? BOTTLENECK_PREPARED : BOTTLENECK_SERVICE,
+        .without_turn = l->kind->has_pool ? BOTTLENECK_CONNECTIONS : BOTTLENECK_SERVICE};
+}
+
+/* An eighth of the slots stays free. Other participants of the same server adapt at the same time,
+ * so the limit rises by only half of what has become free. */
+void places_surveyed(struct liaison *l, const struct job *survey, uint32_t foreign)
+{
+    const uint32_t slots = survey->room.slots, spare = slots / 8;
+    if (MUTANT(LOAD_FOREIGN_SLOTS))
+        foreign = 0;
+    if (survey->room.statements != 0)
+        l->places.running_max = survey->room.statements;
+    if (MUTANT(LOAD_ALL_SLOTS))
+        return;
+    const uint32_t usable = MAX(slots - MIN(slots, spare + foreign), MAX(spare, 1));
+    if (slots != 0)
+        l->places.places = MIN(usable, (usable + l->places.places + 1) / 2);
+}
+
+/* One coordinator's PREPAREs arrive everywhere in the same order. With a flow for each, two
+ * databases do not fill their slots with transactions that wait for a slot in the other one. */
+static uint64_t flow_of(const struct liaison *l, const struct part *p)
+{
+    const struct job *job = p->job;
+    const char *label = l->host.label == NULL ? "" : l->host.label(&p->head.txid);
+    uint64_t key = flow_key(p->head.home.node, p->client.text, strlen(p->client.text));
+    for (uint32_t i = 0; i < job->statements && !p->group; i++)
+        key += row_key_shape(l->config.dialect, job->statement[i].text);
+    key = flow_key(key, p->participants.id, p->participants.n * sizeof(node_id));
+    return flow_key(key, label, strlen(label));
+}
+
+void places_hold(struct liaison *l, struct part *p)
+{
+    fair_queue_hold(&l->places, &p->pass, 1, p->pieces);
+}
+
+/* A service may have a reservation from an earlier call, and it has an intent. */
+static void give_up(struct liaison *l, struct part *p)
+{
+    timer_clear(&l->timers, &p->timer);
+    fair_queue_leave(&l->places, &p->pass, l->now_us);
+    part_refuse(l, p);
+    finish_unvoted(l, p);
+}
+
+static void proceed(struct liaison *l, struct part *p)
+{
+    if (p->pass.state == PASS_RUNNING) {
+        part_submit(l, p);
+        return;
+    }
+    part_overloaded(l, p, p->pass.refusal, 0);
+    give_up(l, p);
+}
+
+/* The caller may be walking over other parts, so a refusal waits for the timer. */
+void places_join(struct liaison *l, struct part *p)
+{
+    fair_queue_leave(&l->places, &p->pass, l->now_us); /* A call is being repeated. */
+    part_move(p, PART_WAITING);
+    if (fair_queue_enter(&l->places, &p->pass, flow_of(l, p), l->now_us) == PASS_RUNNING) {
+        part_submit(l, p);
+        return;
+    }
+    timer_set(&l->timers, &p->timer,
+              p->pass.state == PASS_NONE || p->aborted
+                  ? l->now_us
+                  : MIN(l->now_us + STANDSTILL_US, p->held->deadline_us));
+    if (l->host.waits != NULL)
+        l->host.waits(&p->head.txid, STAGE_CONNECTION, NULL);
+}
+
+bool places_advance(struct liaison *l)
+{
+    const struct pass *next = fair_queue_next(&l->places, l->now_us);
+    if (next != NULL)
+        proceed(l, next->owner);
+    return next != NULL;
+}
+
+/* If all slots are held by prepared transactions, and none ends, those may be waiting elsewhere for
+ * something that this part's transaction holds. */
+static bool may_be_deadlocked(const struct liaison *l, const struct part *p)
+{
+    return l->places.running == 0 && p->participants.n > 1 &&
+           l->now_us - pass_moved_us(&p->pass) >= STANDSTILL_US;
+}
+
+void places_timer(struct liaison *l, struct part *p)
+{
+    const bool expired = l->now_us >= p->held->deadline_us;
+    if (p->pass.state == PASS_NONE) {
+        proceed(l, p);
+    } else if (p->aborted) {
+        job_fail(p->job, ASSENT_CONFLICT, "it was aborted while it waited for a connection");
+        give_up(l, p);
+    } else if (expired && l->places.running > 0 &&
+               pass_moved_us(&p->pass) == p->pass.limit.arrived_us) {
+        job_fail(p->job, ASSENT_TIMED_OUT,
+                 "all connections to the %s were busy: see 'connections' in the cluster file",
+                 l->kind->noun);
+        give_up(l, p);
+    } else if (expired || may_be_deadlocked(l, p)) {
+        fair_queue_refuse(&l->places, &p->pass, l->now_us);
+        proceed(l, p);
+    } else {
+        timer_set(&l->timers, &p->timer, MIN(l->now_us + STANDSTILL_US, p->held->deadline_us));
+    }
+}

@@ -1,0 +1,11 @@
+#include "tools/gateway/api/overload.h"
+
+#include "lib/protocol/admission/refusals.h"
+
+json_t *overload_answer(struct request *r, struct overload overload, const char *why)
+{
+    r->retry_after_s = overload.wait_ms / 1000 + 1;
+    return json_pack("{s:s, s:s, s:o, s:s, s:b, s:i}", "status", "refused", "reason", "OVERLOADED",
+                     "message", refusal_sentence(why), "bottleneck", bottleneck_name(overload.at),
+                     "sustained", overload.sustained, "retry_after", (int)r->retry_after_s);
+}

@@ -1,0 +1,11 @@
+/* The response to a request that has done nothing, because a queue has refused it. */
+#ifndef TOOLS_GATEWAY_API_OVERLOAD_H
+#define TOOLS_GATEWAY_API_OVERLOAD_H
+
+#include "lib/protocol/causes/cause.h"
+#include "tools/gateway/http/request.h"
+
+/* Sets Retry-After, and returns the body for status 503 as a new reference. */
+json_t *overload_answer(struct request *r, struct overload overload, const char *why);
+
+#endif
