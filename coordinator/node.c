@@ -17,6 +17,7 @@
 #include "lib/protocol/causes/released.h"
 
 struct coordinator_node {
+    uint32_t places;
     struct coordinator *core;
     struct coordinator_store *store;
     const struct cluster *cluster;   /* in force */
@@ -32,6 +33,11 @@ struct coordinator_node *coordinator_node_new(void)
     struct coordinator_node *n = xcalloc(1, sizeof *n);
     n->store = coordinator_store_new();
     return n;
+}
+
+void coordinator_node_set_places(struct coordinator_node *n, uint32_t places)
+{
+    n->places = places;
 }
 
 void coordinator_node_free(struct coordinator_node *n)
@@ -263,6 +269,7 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     config.participant = participant;
     config.databases = databases_of(cluster);
     config.services = services_of(cluster);
+    config.places = n->places;
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;

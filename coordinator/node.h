@@ -8,6 +8,8 @@ struct coordinator_node;
 
 struct coordinator_node *coordinator_node_new(void);
 void coordinator_node_free(struct coordinator_node *n);
+/* Sets `places` of struct coordinator_config, before the node opens. */
+void coordinator_node_set_places(struct coordinator_node *n, uint32_t places);
 /* Borrows n. */
 struct node_role coordinator_node_role(struct coordinator_node *n);
 

@@ -95,7 +95,8 @@ $(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*
 
 REPLACEMENT_SIM := $(BUILD)/tests/sim/replacement/sim
 $(REPLACEMENT_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/replacement/*.c participant/database/adapter/*.c) \
-                      $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c map/order.c) \
+                      $(wildcard tests/sim/overload/*.c lib/protocol/admission/*.c) lib/protocol/retry.c \
+                      $(addprefix coordinator/core/,names.c admission.c acceptor.c recovery.c leader.c map/owners.c map/order.c) \
                       $(addprefix tools/gateway/ids/,machine.c inquiry.c) lib/cluster/verdict.c \
                       $(addprefix clients/c/request/,order.c roster.c pursuit.c)) \
                     $(call archives,$(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))

@@ -10,12 +10,15 @@
 #define NODE_PLACES      1366u /* One flow gets 1,024 of them. */
 #define RTT_US_PER_PLACE 16u   /* Transactions that are on the wire are no backlog. */
 #define HOT_CONFLICTS    4u
+#define REST_US_MAX      100000u
 #define HOT_US           2000000u /* A key stays hot for this long after a conflict or a wait. */
 
 struct hot_key {
     uint64_t hash, until_us;
     node_id participant;
     uint32_t conflicts;
+    uint64_t vote_us;  /* How long the votes of recent turns have taken. */
+    struct timer rest; /* While it is set, nobody gets a turn. */
     struct fair_queue queue;
 };
 
@@ -44,6 +47,7 @@ void admission_review(struct coordinator *c)
     for (uint32_t i = all->hot_keys; i-- > 0;) {
         if (c->now_us < all->hot_key[i]->until_us || all->hot_key[i]->queue.flows > 0)
             continue;
+        timer_clear(&c->timers, &all->hot_key[i]->rest);
         free(all->hot_key[i]);
         all->hot_key[i] = all->hot_key[--all->hot_keys];
     }
@@ -104,7 +108,9 @@ static void count_conflict(struct coordinator *c, const struct op *op, node_id p
         return;
     if (key == NULL) {
         key = all->hot_key[all->hot_keys++] = xmalloc(sizeof *key);
-        *key = (struct hot_key){.hash = bytes_hash(op->key), .queue = queue_for(BOTTLENECK_KEY, 1)};
+        *key = (struct hot_key){.hash = bytes_hash(op->key),
+                                .rest = {.kind = TIMER_HOT_KEY, .owner = key},
+                                .queue = queue_for(BOTTLENECK_KEY, 1)};
     }
     key->participant = participant;
     key->conflicts = MIN(key->conflicts + 1, HOT_CONFLICTS);
@@ -120,6 +126,29 @@ static bool wants_turn(const struct coordinator *c, const struct txn *t)
     return wants;
 }
 
+/* If the holder of the turn meets a conflict, another coordinator has the key. The next in the queue
+ * would fail as quickly, so the queue rests for about as long as that one needs the key. */
+static void note_turn(struct coordinator *c, const struct txn *t, const struct vote *vote)
+{
+    const struct applicant *a = t->lead->applicant;
+    if (MUTANT(LOAD_KEY_NEVER_RESTS))
+        return;
+    if (a->key == NULL || a->pass.state != PASS_RUNNING || txid_route(&t->head.txid) != 0)
+        return;
+    if (vote->kind == VOTE_PREPARED) {
+        a->key->vote_us = MAX(c->now_us - a->pass.started_us, a->key->vote_us / 4 * 3);
+    } else if (vote->reason == ASSENT_CONFLICT) {
+        a->queue->running_max = 0;
+        timer_set(&c->timers, &a->key->rest, c->now_us + MIN(a->key->vote_us, REST_US_MAX));
+    }
+}
+
+void admission_rested(struct coordinator *c, struct hot_key *key)
+{
+    key->queue.running_max = 1;
+    c->admission.moved = true;
+}
+
 void admission_hears(struct coordinator *c, const struct txn *t, int i)
 {
     const struct lead_part *part = &t->lead->part[i];
@@ -127,13 +156,15 @@ void admission_hears(struct coordinator *c, const struct txn *t, int i)
     uint32_t *rtt_us = &c->admission.rtt_us[t->participants.id[i]];
     if (part->vote.kind == VOTE_PREPARED)
         *rtt_us = *rtt_us == 0 ? network_us : MIN(*rtt_us, network_us);
+    note_turn(c, t, &part->vote);
     if (MUTANT(LOAD_NO_KEY_QUEUE))
         return;
-    if (part->vote.reason != ASSENT_CONFLICT || number == 0 || !wants_turn(c, t))
+    if (part->vote.reason != ASSENT_CONFLICT || !wants_turn(c, t))
         return;
     struct ops ops = decoded(part->ops);
-    if (number <= ops.n && is_exclusive(&ops.op[number - 1]))
-        count_conflict(c, &ops.op[number - 1], t->participants.id[i]);
+    for (uint32_t k = 0; k < ops.n; k++) /* A database does not say which guard it was. */
+        if (number == 0 ? ops.op[k].kind == OP_GUARD : k + 1 == number && is_exclusive(&ops.op[k]))
+            count_conflict(c, &ops.op[k], t->participants.id[i]);
     ops_free(&ops);
 }
 
@@ -186,8 +217,9 @@ static void choose_queue(struct coordinator *c, struct applicant *a, const struc
     if (a->key != NULL) {
         a->queue = &a->key->queue;
         /* A one-phase commit holds its lock only for a sync, and the next can wait behind it. */
-        a->queue->running_max =
-            txid_route(&m->head.txid) == 0 ? 1 : 2 + all->rtt_us[a->participant] / 1000;
+        if (!a->key->rest.set)
+            a->queue->running_max =
+                txid_route(&m->head.txid) == 0 ? 1 : 2 + all->rtt_us[a->participant] / 1000;
         return;
     }
     a->queue = &all->node;
@@ -210,10 +242,16 @@ static void keep(struct coordinator *c, struct applicant *a, const struct event 
     a->commit = msg_ref(e->msg);
     a->timer = (struct timer){.kind = TIMER_APPLICANT, .owner = a};
     timer_set(&c->timers, &a->timer, patience_ends_us(a));
-    LIST_INSERT_HEAD(&c->admission.applicants, a, link);
-    c->admission.waiting++;
+    HASH_ADD_KEYPTR(hh, c->admission.waiting, &a->commit->head.txid, sizeof(struct txid), a);
     if (a->key != NULL)
         a->key->until_us = c->now_us + HOT_US;
+}
+
+bool admission_has_waiting(const struct coordinator *c, const struct txid *txid)
+{
+    const struct applicant *a;
+    HASH_FIND(hh, c->admission.waiting, txid, sizeof *txid, a);
+    return a != NULL;
 }
 
 static void refuse(struct coordinator *c, const struct applicant *a, const struct event *e)
@@ -232,7 +270,7 @@ static struct applicant *apply(struct coordinator *c, const struct event *e, uin
     const struct participants *participants = &e->msg->commit.participants;
     struct applicant *a = xmalloc(sizeof *a);
     *a = (struct applicant){.pass = {.owner = a, .limit = {c->now_us, c->now_us + timeout_us}}};
-    if (c->leading + c->admission.waiting >= LED_MAX) {
+    if (c->leading + HASH_COUNT(c->admission.waiting) >= LED_MAX) {
         a->pass.refusal.at = BOTTLENECK_NODE;
         return a;
     }
@@ -280,8 +318,7 @@ static void resume(struct coordinator *c, struct applicant *a)
                             .client = &client,
                             .msg = a->commit};
     timer_clear(&c->timers, &a->timer);
-    LIST_REMOVE(a, link);
-    c->admission.waiting--;
+    HASH_DELETE(hh, c->admission.waiting, a);
     c->admission.resumed = a;
     coordinator_receive(c, &e);
     if (c->admission.resumed != NULL)
@@ -315,7 +352,7 @@ static void resume_queue(struct coordinator *c, struct fair_queue *q)
 void admission_resume(struct coordinator *c)
 {
     struct admission *all = &c->admission;
-    if (all->waiting == 0 || !all->moved)
+    if (all->waiting == NULL || !all->moved)
         return;
     resume_queue(c, &all->node);
     for (uint32_t i = 0; i < all->hot_keys; i++)
@@ -325,12 +362,16 @@ void admission_resume(struct coordinator *c)
 
 void admission_free(struct coordinator *c)
 {
-    struct applicant *a, *next;
-    LIST_FOREACH_SAFE (a, &c->admission.applicants, link, next) {
+    struct applicant *a = c->admission.waiting, *next;
+    HASH_CLEAR(hh, c->admission.waiting);
+    for (; a != NULL; a = next) {
+        next = a->hh.next;
         timer_clear(&c->timers, &a->timer);
         msg_unref(a->commit);
         admission_leave(c, a);
     }
-    while (c->admission.hot_keys > 0)
-        free(c->admission.hot_key[--c->admission.hot_keys]);
+    for (uint32_t i = 0; i < c->admission.hot_keys; i++) {
+        timer_clear(&c->timers, &c->admission.hot_key[i]->rest);
+        free(c->admission.hot_key[i]);
+    }
 }

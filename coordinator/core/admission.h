@@ -3,6 +3,8 @@
 #ifndef COORDINATOR_CORE_ADMISSION_H
 #define COORDINATOR_CORE_ADMISSION_H
 
+#include <uthash.h>
+
 #include "lib/base/timers.h"
 #include "lib/protocol/admission/fair_queue.h"
 #include "lib/protocol/admission/refusals.h"
@@ -11,6 +13,7 @@
 #define HOT_KEYS_MAX 64
 
 struct coordinator;
+struct hot_key;
 struct txn;
 
 /* One COMMIT, from its arrival until it is no longer led. */
@@ -22,7 +25,7 @@ struct applicant {
     uint32_t op;
     bool has_branch;
     /* The remaining fields are set while it waits. */
-    LIST_ENTRY(applicant) link;
+    UT_hash_handle hh;
     struct timer timer;
     struct addr from;
     struct client_name client;
@@ -33,12 +36,11 @@ struct admission {
     struct fair_queue node;
     uint32_t hot_keys;
     struct hot_key *hot_key[HOT_KEYS_MAX];
-    uint32_t waiting;
-    LIST_HEAD(, applicant) applicants; /* Those that wait. */
-    struct applicant *resumed;         /* Its COMMIT is being handled for the second time. */
-    bool moved;                        /* A place has become free in this step. */
-    struct node_set external;          /* The participants with a database or a service. */
-    uint32_t rtt_us[NODES_MAX + 1];    /* The least time of a vote in the network, or 0. */
+    struct applicant *waiting;      /* By txid. */
+    struct applicant *resumed;      /* Its COMMIT is being handled for the second time. */
+    bool moved;                     /* A place has become free in this step. */
+    struct node_set external;       /* The participants with a database or a service. */
+    uint32_t rtt_us[NODES_MAX + 1]; /* The least time of a vote in the network, or 0. */
     struct refusals refusals;
 };
 
@@ -46,6 +48,7 @@ struct admission {
 void admission_review(struct coordinator *c);
 /* Call it after all leads have been freed. */
 void admission_free(struct coordinator *c);
+bool admission_has_waiting(const struct coordinator *c, const struct txid *txid);
 /* Returns NULL if the COMMIT has been refused, or will be handled again later. Otherwise the caller
  * leads it, and then passes the result to admission_leave(). */
 struct applicant *admission_enter(struct coordinator *c, const struct event *e,
@@ -54,6 +57,7 @@ void admission_leave(struct coordinator *c, struct applicant *a);
 /* Takes the first vote of participant number `i`, which is in t->lead by now. */
 void admission_hears(struct coordinator *c, const struct txn *t, int i);
 void admission_timer(struct coordinator *c, struct applicant *a);
+void admission_rested(struct coordinator *c, struct hot_key *key);
 /* Handles the COMMITs whose wait is over. Call it at the end of each step. */
 void admission_resume(struct coordinator *c);
 

@@ -789,6 +789,9 @@ static void on_timer(struct coordinator *c, struct timer *timer)
     case TIMER_APPLICANT:
         admission_timer(c, timer->owner);
         break;
+    case TIMER_HOT_KEY:
+        admission_rested(c, timer->owner);
+        break;
     case TIMER_WAITER:
         answer_pending(c, timer->owner);
         break;

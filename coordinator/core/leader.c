@@ -311,6 +311,8 @@ void leader_commit(struct coordinator *c, const struct event *e, struct txn *t)
             answer_outcome(c, t, e->from, m->commit.timeout_ms);
         return;
     }
+    if (admission_has_waiting(c, &m->head.txid)) /* A refusal of this copy might not hold. */
+        return;
     if (!fresh) {
         /* Without a record it has not committed; it may have been led and aborted. */
         refuse(c, e, ASSENT_STALE_TXID, 0,
@@ -384,7 +386,7 @@ static void take_vote(struct coordinator *c, struct txn *t, int i, const struct 
     struct lead_part *p = &t->lead->part[i];
     uint32_t there = v->lock_wait_us + v->sync_us;
     uint32_t all = elapsed_us(p->asked_us, c->now_us);
-    suspects_hear(c, t->participants.id[i], v, all);
+    suspects_hear(c, t->participants.id[i], &v->vote, all);
     p->vote = v->vote;
     p->breakdown = (struct breakdown){all > there ? all - there : 0, v->lock_wait_us, v->sync_us};
     t->lead->last_vote_us = c->now_us;

@@ -1,5 +1,4 @@
-/* A participant whose service, database or disk has just failed a transaction is a suspect, and so is
- * one whose connections are overloaded. It gets
+/* A participant whose service, database or disk has just failed a transaction is a suspect. It gets
  * PREPARE first, and the other participants get theirs only when it has voted *prepared*. A
  * transaction that it fails therefore takes no locks anywhere else.
  *
@@ -7,8 +6,6 @@
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
-
-#define OVERLOADED_US 2000000u
 
 uint64_t suspects_withheld(const struct coordinator *c, const struct participants *participants)
 {
@@ -21,10 +18,8 @@ uint64_t suspects_withheld(const struct coordinator *c, const struct participant
 
 /* A suspicion lasts at least as long as the failure took. A service that hangs for only some of its
  * calls thus stays suspected, whereas a quick failure costs one transaction a round trip. */
-void suspects_hear(struct coordinator *c, node_id node, const struct msg_vote *v, uint64_t took_us)
+void suspects_hear(struct coordinator *c, node_id node, const struct vote *vote, uint64_t took_us)
 {
-    const struct vote *vote = &v->vote;
-    const enum bottleneck_kind at = v->cause.overload.at;
     struct suspect *s = &c->suspect[node];
     if (vote->kind == VOTE_PREPARED) {
         s->is_suspected = c->now_us < s->until_us;
@@ -32,11 +27,6 @@ void suspects_hear(struct coordinator *c, node_id node, const struct msg_vote *v
                vote->reason == ASSENT_DISK_FULL) {
         s->is_suspected = true;
         s->until_us = MAX(s->until_us, c->now_us + took_us);
-    } else if (at == BOTTLENECK_CONNECTIONS || at == BOTTLENECK_SERVICE) {
-        /* A row or a slot would be held for longer in this order, and so would serve fewer. */
-        if (!MUTANT(LOAD_PREPARES_TOGETHER))
-            s->is_suspected = true;
-        s->until_us = MAX(s->until_us, c->now_us + OVERLOADED_US);
     }
 }
 

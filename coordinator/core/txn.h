@@ -161,7 +161,8 @@ enum core_timer {
     TIMER_FORGET,
     TIMER_MAP,
     TIMER_ROWS,
-    TIMER_APPLICANT
+    TIMER_APPLICANT,
+    TIMER_HOT_KEY
 };
 
 struct coordinator {
@@ -288,7 +289,7 @@ void lead_free(struct coordinator *c, struct txn *t);
 /* suspects.c */
 /* Returns a bit for each participant that must wait for the votes of the others. */
 uint64_t suspects_withheld(const struct coordinator *c, const struct participants *participants);
-void suspects_hear(struct coordinator *c, node_id node, const struct msg_vote *v, uint64_t took_us);
+void suspects_hear(struct coordinator *c, node_id node, const struct vote *vote, uint64_t took_us);
 bool suspects_have_prepared(const struct txn *t);
 
 /* acceptor.c */

@@ -432,7 +432,9 @@
     X(LOAD_ALL_SLOTS, "a participant ignores its server's limit of prepared transactions") \
     X(LOAD_FOREIGN_SLOTS, "the prepared transactions of other programs are not counted") \
     X(LOAD_NO_KEY_QUEUE, "the writers of a hot key only conflict and retry") \
-    X(LOAD_PREPARES_TOGETHER, "a transaction holds locks while it queues for another database") \
+    X(LOAD_NO_EXTRA_SLOT, "two databases give all slots to different transactions, and deadlock") \
+    X(LOAD_SLOTS_BY_ARRIVAL, "each database gives out its slots in another order") \
+    X(LOAD_KEY_NEVER_RESTS, "a key's queue runs empty through conflicts with another coordinator") \
     X(LOAD_ENTRANCE_OPEN, "the client sends what a bottleneck has just refused") \
     X(LOAD_ENTRANCE_STAYS_CLOSED, "the client never asks a bottleneck again") \
     X(LOAD_REFUSAL_RETRIED, "the refusal of a queue is retried") \

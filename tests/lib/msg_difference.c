@@ -19,7 +19,9 @@ static bool blob_same(const struct blob *a, const struct blob *b)
 
 static bool cause_same(const struct abort_cause *a, const struct abort_cause *b)
 {
-    return a->kind == b->kind && a->op == b->op && strcmp(a->sqlstate, b->sqlstate) == 0;
+    return a->kind == b->kind && a->op == b->op && strcmp(a->sqlstate, b->sqlstate) == 0 &&
+           a->overload.at == b->overload.at && a->overload.wait_ms == b->overload.wait_ms &&
+           a->overload.sustained == b->overload.sustained;
 }
 
 static bool vote_same(const struct vote *a, const struct vote *b)

@@ -165,6 +165,11 @@ static struct abort_cause cause(struct prng *p)
         return c;
     c.kind = (enum abort_kind)prng_below(p, ABORT_KINDS);
     c.op = number32(p);
+    c.overload.at = (enum bottleneck_kind)prng_below(p, coin(p) ? 1 : BOTTLENECK_KINDS);
+    if (c.overload.at != BOTTLENECK_NONE) {
+        c.overload.wait_ms = number32(p);
+        c.overload.sustained = coin(p);
+    }
     if (coin(p))
         memcpy(c.sqlstate, "40P01", sizeof c.sqlstate);
     return c;

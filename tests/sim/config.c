@@ -200,6 +200,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     if (!one_in(p, 4)) /* otherwise no batch comes between */
         c->apply_step = one_in(p, 3) ? 5 : 1;
     c->all_long = seed % 2 == 1;
+    c->places = seed % 7 == 3 ? 2 : 0;
     draw_majority(c, seed);
     draw_leases(c, seed);
     draw_orders(c, seed);

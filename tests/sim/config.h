@@ -38,6 +38,7 @@ struct sim_config {
     uint32_t sync_us;
     uint32_t apply_step; /* rows between two batches; 0: as many as in the daemons */
     bool all_long;       /* values are stored as long ones are */
+    uint32_t places;     /* As in struct coordinator_config. */
     uint32_t in_doubt_ms, retention_ms, txid_skew_ms;
     uint32_t lease_ms;       /* 0: replicas are never dropped */
     uint64_t order_every_us; /* on average somebody orders a cluster file; 0: nobody does */

@@ -413,6 +413,7 @@ static void node_new(struct machine *m)
 {
     if (machine_is_coordinator(m)) {
         m->coordinator = coordinator_node_new();
+        coordinator_node_set_places(m->coordinator, m->places);
         m->role = coordinator_node_role(m->coordinator);
     } else {
         m->participant = participant_node_new();

@@ -62,6 +62,7 @@ struct machine {
     bool dials_few;        /* as the daemon does; else all participants dial each other */
     uint32_t sync_us;      /* about how long a sync takes */
     uint32_t apply_step;   /* as in struct storage_host */
+    uint32_t places;       /* As in struct coordinator_config. */
     bool all_long;         /* kv_store_all_long */
     bool storage_busy;     /* a batch is on its way to the disk */
     bool storage_finished; /* and its jobs wait for the poll */

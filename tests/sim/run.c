@@ -70,6 +70,7 @@ static void add_machine(struct run *r, const struct cluster_node *self)
     m->sync_us = r->config.sync_us;
     m->apply_step = r->config.apply_step;
     m->all_long = r->config.all_long;
+    m->places = r->config.places;
 }
 
 static void begin(struct run *r)

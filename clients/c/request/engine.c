@@ -691,7 +691,7 @@ void engine_start_pursuit(struct engine *e, struct pursuit_call *c,
     full.head.set_hash = e->set_hash;
     full.seed = prng_u64(&e->prng);
     if (full.txn != NULL)
-        full.closure = closures_find(&e->entrance, full.txn, engine_time_us(e));
+        full.closure = closures_find(&e->entrance, full.txn, full.deadline_us, engine_time_us(e));
     pursuit_init(&c->pursuit, &full);
     c->unfinished = full.databases;
     c->undone = 0;
@@ -814,8 +814,11 @@ static void engine_transport_closed(void *arg)
 
 static void engine_note_overload(struct engine *e, const struct pursuit *s)
 {
-    if (s->cause.overload.sustained && s->config.closure == NULL && s->config.txn != NULL)
-        closures_hear(&e->entrance, s->config.txn, s->culprit, &s->cause, engine_time_us(e));
+    if (s->cause.overload.at != BOTTLENECK_NONE && s->config.closure == NULL &&
+        s->config.txn != NULL)
+        closures_hear(&e->entrance, s->config.txn, s->culprit, &s->cause,
+                      s->config.decide_by_us != 0 ? s->config.decide_by_us : s->config.deadline_us,
+                      engine_time_us(e));
 }
 
 /* What finishes meanwhile is for the next turn. */

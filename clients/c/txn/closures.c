@@ -48,23 +48,24 @@ static const struct txn_op *refused_op(const assent_txn *t, node_id culprit,
 }
 
 void closures_hear(struct entrance *e, const assent_txn *t, node_id culprit,
-                   const struct abort_cause *cause, uint64_t now_us)
+                   const struct abort_cause *cause, uint64_t deadline_us, uint64_t now_us)
 {
     const struct txn_op *op = refused_op(t, culprit, cause);
     entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t), culprit, cause->overload,
-                   now_us);
+                   deadline_us, now_us);
 }
 
-const struct closure *closures_find(const struct entrance *e, const assent_txn *t, uint64_t now_us)
+const struct closure *closures_find(const struct entrance *e, const assent_txn *t,
+                                    uint64_t deadline_us, uint64_t now_us)
 {
     if (now_us >= e->until_us)
         return NULL;
-    const struct closure *found = entrance_closure(e, flow_of(t), now_us);
+    const struct closure *found = entrance_closure(e, flow_of(t), deadline_us, now_us);
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++) {
         if (op->op.kind == OP_BRANCH)
             return NULL;
         if (found == NULL)
-            found = entrance_closure(e, keys_of(t, op).lock, now_us);
+            found = entrance_closure(e, keys_of(t, op).lock, deadline_us, now_us);
     }
     return found;
 }

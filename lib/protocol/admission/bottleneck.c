@@ -52,6 +52,8 @@ static bool fits_deadline(const struct bottleneck *b, uint32_t position, struct 
                           uint64_t now_us)
 {
     uint64_t wait_us = position * pace_us(b);
+    if (position > 0)
+        wait_us -= MIN(pace_us(b), now_us - b->moved_us);
     if (MUTANT(LOAD_WAIT_NOT_PREDICTED))
         wait_us = 0;
     return now_us + wait_us * 17 / 16 + work_us(b) * 5 / 4 +
@@ -69,7 +71,7 @@ static bool fits_load(const struct bottleneck *b, uint32_t position, struct time
 
 static void set_waiting(struct bottleneck *b, uint32_t waiting, uint64_t now_us)
 {
-    if (b->waiting > 0)
+    if (b->waiting > 0 || b->round.wanted)
         b->round.busy_us += now_us - b->changed_us;
     b->waiting = waiting;
     b->changed_us = now_us;
@@ -84,8 +86,11 @@ bool bottleneck_arrives(struct bottleneck *b, struct time_limit limit, uint64_t 
                                  .period.began_us = now_us};
     b->period.arrivals++;
     set_waiting(b, b->waiting + 1, now_us);
-    return pace_us(b) == 0 ||
-           (fits_deadline(b, b->waiting, limit, now_us) && fits_load(b, b->waiting, limit, now_us));
+    const bool fits = pace_us(b) == 0 || (fits_deadline(b, b->waiting, limit, now_us) &&
+                                          fits_load(b, b->waiting, limit, now_us));
+    b->period.refused |= !fits;
+    b->round.wanted |= !fits;
+    return fits;
 }
 
 /* A request that has already waited may stay in a queue that is twice as long. */
@@ -98,19 +103,23 @@ bool bottleneck_keeps(const struct bottleneck *b, uint32_t position, struct time
            (fits_deadline(b, position, limit, now_us) && fits_load(b, position / 2, limit, now_us));
 }
 
-/* Only a start ends a period, so a stall of any length counts once. */
+/* Only a start ends a period, so a stall of any length counts once. After a refusal, the entrances
+ * hide most of the demand. */
 static void end_period(struct bottleneck *b, uint64_t now_us)
 {
     const uint32_t arrivals = b->period.arrivals, departures = b->period.departures;
-    b->growth = arrivals > departures + departures / 8 ? MIN(b->growth + 1, SUSTAINED_GROWTH)
-                                                       : b->growth / 2;
+    b->growth = b->period.refused || arrivals > departures + departures / 8
+                    ? MIN(b->growth + 1, SUSTAINED_GROWTH)
+                    : b->growth / 2;
     b->excess = b->growth == 0 ? 0 : b->excess + arrivals - departures;
-    bool grows = b->growth == SUSTAINED_GROWTH && b->excess >= SUSTAINED_EXCESS;
+    bool grows = b->growth == SUSTAINED_GROWTH &&
+                 (b->period.refused ||
+                  (b->excess >= SUSTAINED_EXCESS && b->waiting * pace_us(b) > 2 * SHORT_WAIT_US));
     if (MUTANT(LOAD_NEVER_SUSTAINED))
         grows = false;
     if (MUTANT(LOAD_BURST_IS_SUSTAINED))
         grows = b->growth > 0;
-    if (grows && (b->period.refused || b->waiting * pace_us(b) > 2 * SHORT_WAIT_US))
+    if (grows)
         b->sustained_until_us = now_us + calm_us(b);
     b->period.began_us = now_us;
     b->period.arrivals = b->period.departures = 0;
@@ -122,13 +131,13 @@ void bottleneck_departs(struct bottleneck *b, enum departure how, uint32_t paral
 {
     assert(b->waiting > 0);
     set_waiting(b, b->waiting - 1, now_us);
-    b->period.refused |= how == DEPARTS_REFUSED;
     b->period.departures += how != DEPARTS_REFUSED;
     if (how == DEPARTS_REFUSED && is_sustained(b, now_us))
         b->sustained_until_us = now_us + calm_us(b);
     if (how != DEPARTS_STARTED)
         return;
     b->moved_us = now_us;
+    b->round.wanted = false;
     if (++b->round.starts >= MAX(parallel, 2) && b->round.busy_us >= ROUND_US) {
         measure(b->pace_us, b->round.busy_us / b->round.starts);
         b->round.busy_us = b->round.starts = 0;

@@ -29,7 +29,8 @@ struct bottleneck {
     struct {
         uint64_t busy_us;
         uint32_t starts;
-    } round; /* It yields the next pace, which is the mean time between two starts. */
+        bool wanted; /* A request has been refused since the last start, so it is still busy. */
+    } round;         /* It yields the next pace, which is the mean time between two starts. */
     struct {
         uint64_t began_us;
         uint32_t arrivals, departures;

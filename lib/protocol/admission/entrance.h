@@ -1,7 +1,7 @@
-/* A client's memory of sustained overload. It is pure, and begins as zeros.
+/* A client's memory of the queues that are full. It is pure, and begins as zeros.
  *
- *   A6  after a refusal under A2 (bottleneck.h), the client itself refuses requests for that queue,
- *       for a quarter of the queue's length. The queue cannot run empty in that time */
+ *   A6  after a refusal, the client itself refuses the requests that the queue would refuse too, for
+ *       a time in which the queue cannot run empty */
 #ifndef LIB_PROTOCOL_ADMISSION_ENTRANCE_H
 #define LIB_PROTOCOL_ADMISSION_ENTRANCE_H
 
@@ -12,6 +12,7 @@
 
 struct closure {
     uint64_t key, until_us; /* The key identifies a flow, a row or a key. */
+    uint64_t left_us;       /* A request that has more time than this is sent. */
     node_id culprit;
     struct overload overload;
 };
@@ -21,10 +22,11 @@ struct entrance {
     struct closure closure[ENTRANCE_CLOSURES];
 };
 
-/* Takes a node's refusal. It may displace another closure. */
+/* Takes a node's refusal of a request with this deadline. It may displace another closure. */
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
-                    uint64_t now_us);
+                    uint64_t deadline_us, uint64_t now_us);
 /* Returns NULL if a request with this key may be sent. */
-const struct closure *entrance_closure(const struct entrance *e, uint64_t key, uint64_t now_us);
+const struct closure *entrance_closure(const struct entrance *e, uint64_t key, uint64_t deadline_us,
+                                       uint64_t now_us);
 
 #endif

@@ -101,6 +101,12 @@ static void detach(struct fair_queue *q, struct pass *p)
     free(f);
 }
 
+static bool precedes(const struct pass *a, const struct pass *b)
+{
+    return a->rank != b->rank ? a->rank < b->rank : a->limit.arrived_us < b->limit.arrived_us;
+}
+
+/* A pass that has already waited elsewhere is not the last in its flow, so rule A3 judges it. */
 enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t key,
                                  uint64_t now_us)
 {
@@ -113,16 +119,15 @@ enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t 
     }
     struct pass *ahead = TAILQ_LAST(&f->queue, pass_list);
     const bool has_memory = has_room(f->bottleneck.waiting, q->waiting, q->waiting_max);
-    while (ahead != NULL && ahead->limit.arrived_us > p->limit.arrived_us)
+    while (ahead != NULL && precedes(p, ahead))
         ahead = TAILQ_PREV(ahead, pass_list, link);
-    const bool is_last = ahead == TAILQ_LAST(&f->queue, pass_list);
     if (ahead == NULL)
         TAILQ_INSERT_HEAD(&f->queue, p, link);
     else
         TAILQ_INSERT_AFTER(&f->queue, ahead, p, link);
     p->state = PASS_WAITING;
     q->waiting++;
-    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && is_last) || !has_memory)
+    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && p->limit.arrived_us == now_us) || !has_memory)
         fair_queue_refuse(q, p, now_us);
     return p->state;
 }
@@ -168,6 +173,19 @@ void fair_queue_refuse(struct fair_queue *q, struct pass *p, uint64_t now_us)
     detach(q, p);
 }
 
+void fair_queue_promote(struct fair_queue *q, struct pass *p, uint64_t now_us)
+{
+    struct flow *f = p->flow;
+    if (!bottleneck_keeps(&f->bottleneck, 0, p->limit, now_us)) {
+        fair_queue_refuse(q, p, now_us);
+        return;
+    }
+    dequeue(q, p, DEPARTS_STARTED, now_us);
+    start(q, p, now_us);
+    TAILQ_REMOVE(&q->flow, f, link); /* Flows with equal claims take turns. */
+    TAILQ_INSERT_TAIL(&q->flow, f, link);
+}
+
 /* A3 */
 static struct pass *hopeless_tail(const struct fair_queue *q, uint64_t now_us)
 {
@@ -187,18 +205,19 @@ struct pass *fair_queue_next(struct fair_queue *q, uint64_t now_us)
         return NULL;
     struct flow *f = next_flow(q);
     struct pass *p = f == NULL ? hopeless_tail(q, now_us) : TAILQ_FIRST(&f->queue);
-    if (f != NULL && bottleneck_keeps(&f->bottleneck, 0, p->limit, now_us)) {
-        dequeue(q, p, DEPARTS_STARTED, now_us);
-        start(q, p, now_us);
-        TAILQ_REMOVE(&q->flow, f, link); /* Flows with equal claims take turns. */
-        TAILQ_INSERT_TAIL(&q->flow, f, link);
-    } else if (p != NULL) {
+    if (f != NULL)
+        fair_queue_promote(q, p, now_us);
+    else if (p != NULL)
         fair_queue_refuse(q, p, now_us);
-    }
     return p;
 }
 
 uint64_t pass_moved_us(const struct pass *p)
 {
     return MAX(p->flow->bottleneck.moved_us, p->limit.arrived_us);
+}
+
+uint32_t pass_flow_running(const struct pass *p)
+{
+    return p->flow->running;
 }

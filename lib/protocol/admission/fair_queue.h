@@ -18,7 +18,9 @@ enum pass_state { PASS_NONE, PASS_WAITING, PASS_RUNNING, PASS_HOLDING };
 /* A request's standing in a queue. It is a member of its owner, and begins as zeros. */
 struct pass {
     void *owner;
-    struct time_limit limit; /* The owner sets it. A flow is ordered by the time of arrival. */
+    /* The owner sets these. A flow is ordered by rank, and then by the time of arrival. */
+    struct time_limit limit;
+    uint64_t rank;
 
     enum pass_state state;
     struct overload refusal; /* It is set if the queue has returned the pass to PASS_NONE. */
@@ -52,11 +54,15 @@ void fair_queue_hold(struct fair_queue *q, struct pass *p, uint64_t key, uint32_
 void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us);
 /* The pass may be in any state. A queue without passes owns no memory. */
 void fair_queue_leave(struct fair_queue *q, struct pass *p, uint64_t now_us);
+/* Ends the wait of a pass out of turn, and whatever the limits. It then runs, or is refused. */
+void fair_queue_promote(struct fair_queue *q, struct pass *p, uint64_t now_us);
 /* Refuses a waiting pass. */
 void fair_queue_refuse(struct fair_queue *q, struct pass *p, uint64_t now_us);
 /* Returns a pass whose wait has ended, because it now runs or is refused, or NULL. */
 struct pass *fair_queue_next(struct fair_queue *q, uint64_t now_us);
 /* Returns when the flow of a waiting pass last moved, or its own arrival if that was later. */
 uint64_t pass_moved_us(const struct pass *p);
+/* Returns how many passes of its flow are running. */
+uint32_t pass_flow_running(const struct pass *p);
 
 #endif

@@ -277,6 +277,8 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         hold_expire(l, l->now_us);
     else if (timer->kind == TIMER_SUCCESSOR)
         successor_review(l);
+    else if (timer->kind == TIMER_EXTRA_SLOT)
+        places_lend_extra(l);
     else if (timer->kind == TIMER_REPORT)
         fitness_report(l);
     else if (p->state == PART_QUEUED)

@@ -1,12 +1,21 @@
 /* The queue of the parts that are ready to run (docs/internals/admission.md). A part needs a
- * connection while it runs, and one of the server's slots until it has been finished there. */
+ * connection while it runs, and one of the server's slots until it has been finished there.
+ *
+ * Two databases can fill their slots with transactions that wait for a slot in the other one. To
+ * avoid that, all serve their queues in about the same order. To end it, each has one extra slot for
+ * its oldest waiting part. The oldest one of all gets that slot everywhere. */
 #include <sys/param.h>
 
 #include "lib/protocol/sql/row_key.h"
 #include "participant/database/adapter/part.h"
 
+#define RANKS_PER_MS 512u
+#define EXTRA_EVERY_US 10000u
+#define EXTRA_AFTER_US 100000u /* By then, all older parts have arrived. */
+
 void places_start(struct liaison *l)
 {
+    l->extra.timer.kind = TIMER_EXTRA_SLOT;
     l->places = (struct fair_queue){
         .places = 2 * SQL_PARTS_MAX, /* Nothing reaches this. */
         .running_max = l->config.connections != 0 ? l->config.connections : SQL_PARTS_MAX,
@@ -26,22 +35,43 @@ void places_surveyed(struct liaison *l, const struct job *survey, uint32_t forei
         l->places.running_max = survey->room.statements;
     if (MUTANT(LOAD_ALL_SLOTS))
         return;
-    const uint32_t usable = MAX(slots - MIN(slots, spare + foreign), MAX(spare, 1));
+    const uint32_t usable = MAX(slots - MIN(slots, spare + foreign + 1), MAX(spare, 1));
     if (slots != 0)
         l->places.places = MIN(usable, (usable + l->places.places + 1) / 2);
 }
 
-/* One coordinator's PREPAREs arrive everywhere in the same order. With a flow for each, two
- * databases do not fill their slots with transactions that wait for a slot in the other one. */
 static uint64_t flow_of(const struct liaison *l, const struct part *p)
 {
     const struct job *job = p->job;
     const char *label = l->host.label == NULL ? "" : l->host.label(&p->head.txid);
-    uint64_t key = flow_key(p->head.home.node, p->client.text, strlen(p->client.text));
+    uint64_t key = flow_key(0, p->client.text, strlen(p->client.text));
     for (uint32_t i = 0; i < job->statements && !p->group; i++)
         key += row_key_shape(l->config.dialect, job->statement[i].text);
     key = flow_key(key, p->participants.id, p->participants.n * sizeof(node_id));
     return flow_key(key, label, strlen(label));
+}
+
+static uint64_t rank_at(uint64_t ms, const struct part *p)
+{
+    return ms * RANKS_PER_MS * (NODES_MAX + 1) + p->head.home.node;
+}
+
+/* One leader's parts keep the order of their arrival, which is also that of the rows' queues. Within
+ * a millisecond, the leaders alternate. */
+uint64_t places_rank(struct liaison *l, const struct part *p)
+{
+    uint64_t *rank = &l->rank[p->head.home.node];
+    const uint64_t own = rank_at(MIN(txid_ms(&p->head.txid), l->wall_ms), p);
+    const bool clock_went_back = *rank > rank_at(l->wall_ms + 1000, p);
+    *rank = clock_went_back ? own : MAX(own, *rank + NODES_MAX + 1);
+    if (MUTANT(LOAD_SLOTS_BY_ARRIVAL))
+        return 0;
+    return *rank;
+}
+
+static bool is_older(const struct part *a, const struct part *b)
+{
+    return rank_at(txid_ms(&a->head.txid), a) < rank_at(txid_ms(&b->head.txid), b);
 }
 
 void places_hold(struct liaison *l, struct part *p)
@@ -81,6 +111,8 @@ void places_join(struct liaison *l, struct part *p)
               p->pass.state == PASS_NONE || p->aborted
                   ? l->now_us
                   : MIN(l->now_us + STANDSTILL_US, p->held->deadline_us));
+    if (!l->extra.timer.set)
+        timer_set(&l->timers, &l->extra.timer, l->now_us + EXTRA_AFTER_US);
     if (l->host.waits != NULL)
         l->host.waits(&p->head.txid, STAGE_CONNECTION, NULL);
 }
@@ -93,12 +125,35 @@ bool places_advance(struct liaison *l)
     return next != NULL;
 }
 
+void places_lend_extra(struct liaison *l)
+{
+    const struct part *holder = part_find(l, &l->extra.holder);
+    struct part *oldest = NULL;
+    if (MUTANT(LOAD_NO_EXTRA_SLOT))
+        return;
+    if (l->places.waiting == 0)
+        return;
+    timer_set(&l->timers, &l->extra.timer, l->now_us + EXTRA_EVERY_US);
+    if ((holder != NULL && holder->pass.state != PASS_NONE) ||
+        l->places.running >= l->places.running_max)
+        return;
+    for (struct part *p = l->parts; p != NULL; p = p->hh.next)
+        if (p->pass.state == PASS_WAITING &&
+            (oldest == NULL || is_older(p, oldest)))
+            oldest = p;
+    if (oldest == NULL || l->now_us - oldest->pass.limit.arrived_us < EXTRA_AFTER_US)
+        return;
+    l->extra.holder = oldest->head.txid;
+    fair_queue_promote(&l->places, &oldest->pass, l->now_us);
+    proceed(l, oldest);
+}
+
 /* If all slots are held by prepared transactions, and none ends, those may be waiting elsewhere for
- * something that this part's transaction holds. */
+ * a lock that this part's transaction holds. */
 static bool may_be_deadlocked(const struct liaison *l, const struct part *p)
 {
-    return l->places.running == 0 && p->participants.n > 1 &&
-           l->now_us - pass_moved_us(&p->pass) >= STANDSTILL_US;
+    return pass_flow_running(&p->pass) == 0 && l->places.running < l->places.running_max &&
+           p->participants.n > 1 && l->now_us - pass_moved_us(&p->pass) >= STANDSTILL_US;
 }
 
 void places_timer(struct liaison *l, struct part *p)

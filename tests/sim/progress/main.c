@@ -274,6 +274,10 @@ int main(int argc, char **argv)
     try_clock_jump(&s);
     try_two_maps_behind(&s);
     try_one_in_doubt(&s);
+    try(&s, "3/flooded-move",
+        (struct trial){
+            .datacenters = 3, .flooded = true, .longest_ms = PROMPT_MS, .any_latency = true},
+        true);
     try_graphs_of_three(&s);
     for (uint64_t i = 0; i < samples; i++, s.seed++)
         try_sample_of_five(&s);

@@ -7,6 +7,7 @@
 #include "lib/protocol/retry.h"
 #include "lib/wire/ops_codec.h"
 #include "tests/sim/config.h"
+#include "tests/sim/progress/flood.h"
 #include "tests/sim/trace.h"
 
 #define SECOND_US    UINT64_C(1000000)
@@ -395,8 +396,12 @@ static void begin(struct world *w)
     if (t->one_in_doubt)
         snprintf(config.workload.prefix[config.workload.prefixes++],
                  sizeof config.workload.prefix[0], "p%d/", t->datacenters);
+    if (t->flooded)
+        memcpy(config.workload.prefix[config.workload.prefixes++], FLOOD_PREFIX,
+               sizeof FLOOD_PREFIX);
     w->cluster = sim_config_cluster(&config);
     w->cluster->slow_replica_ms = t->slow_replica_ms;
+    w->cluster->client[0].admin |= t->flooded;
     for (int i = 0; t->min_replicas != 0 && i < w->cluster->placements; i++)
         w->cluster->placement[i].least = t->min_replicas;
     w->disks = disks_new(t->seed);
@@ -411,6 +416,7 @@ static void begin(struct world *w)
         machine_init(&w->machine[i], &w->sim, w->disks, &w->net, w->cluster, &w->cluster->node[i]);
         w->machine[i].watch = oracle_machine_watch(w->oracle);
         w->machine[i].steady = true;
+        w->machine[i].places = t->flooded ? FLOOD_PLACES : 0;
     }
     for (int i = 0; i < w->cluster->nodes; i++) {
         machine_start(&w->machine[i]);
@@ -510,6 +516,8 @@ void trial_run(const struct trial *trial, FILE *trace, struct trial_result *resu
         sim_fail(&w->sim, "mode", "the prefix did not become a majority prefix");
     if (trial->one_in_doubt)
         stay_in_doubt(w);
+    if (trial->flooded)
+        flood_run(&w->site[0].client, replica_in(w, 2)->self->id);
     while (!w->sim.failed && w->sim.now_us < w->fault_us + FAULT_US) {
         beat(w, true);
         if (trial->keeps_primary && replicas_of(w)->majority.term != term)

@@ -41,6 +41,7 @@ struct trial {
     bool ends_at_drop;  /* the fault ends with the first drop, and only the return is judged */
     bool majority;      /* The prefix is written at a majority, with the primary in d1. */
     bool one_in_doubt; /* One write also needs the last replica, for a prefix that only it holds. */
+    bool flooded;      /* The fault is an overload, during which its prefix moves (flood.h). */
     uint64_t seed;
 
     /* The requirements for clients in the healthy datacenters. No write or strong read may fail. */

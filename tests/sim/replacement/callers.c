@@ -200,6 +200,10 @@ void callers_hear(struct world *w, struct call *c)
                m->answer, m->verdict.kind, m->finding, p->has_key, p->in_ledger, p->in_shop,
                p->branch != NULL);
     callers_answers++;
+    require(w,
+            m->answer != ID_TURNED_AWAY || !m->request.may_be_repeat ||
+                (!p->committed && p->holder == NULL),
+            "a repeat is told that nothing was done while another copy commits");
     if (m->answer == ID_JUDGED)
         check_verdict(w, c);
     require(w, m->answer != ID_REUSED || c->other_body, "a repeat is refused as another body");

@@ -147,6 +147,12 @@ static void commit(struct world *w, struct call *c)
         later(w, c, is_outdated(c) ? 0 : SECOND_US / 4, deliver);
         return;
     }
+    if (p->branch == NULL && fault(w, 8)) {
+        c->result.status = ASSENT_OVERLOADED;
+        c->result.attempt.overload = (struct overload){BOTTLENECK_ROW, 1, below(w, 2) == 0};
+        later(w, c, sim_latency_us(w), deliver);
+        return;
+    }
     struct transfer *t = p->branch != NULL ? p->branch : &w->transfer[w->transfers++];
     t->payment = p;
     p->attempts++;

@@ -30,7 +30,9 @@ void net_send(struct node *from, struct addr to, struct msg *m)
 {
     struct world *w = from->w;
     struct link *link = &w->link[from->id][to.node];
-    if (to.node == 0 && (w->ids == NULL || !gateway_hears(from, m)))
+    if (to.node == 0 && w->peak != NULL)
+        peak_hears(w, m);
+    else if (to.node == 0 && (w->ids == NULL || !gateway_hears(from, m)))
         load_hears(from, m);
     else if (m->type == MSG_VOTE && fault(w, 25))
         net_cut(w, from->id, to.node, below(w, 3000000));
@@ -50,7 +52,8 @@ void net_send(struct node *from, struct addr to, struct msg *m)
         blob_unref(m->manifest);
         m->manifest = NULL;
     }
-    link->last_us = MAX(link->last_us, w->now_us + sim_latency_us(w));
+    const uint64_t arrival_us = w->now_us + sim_latency_us(w);
+    link->last_us = MAX(link->last_us, arrival_us);
     sim_after(w, link->last_us - w->now_us,
               (struct action){.run = deliver,
                               .node = &w->node[to.node],

@@ -1,5 +1,6 @@
 /* sim [SEEDS [FIRST]]: that many runs of world.h must pass, and each mutant must fail one.
- * A single seed prints its events instead of searching for mutants. */
+ * A single seed prints its events instead of searching for mutants. With --overload as the first
+ * argument, it runs the trials of tests/sim/overload. */
 #define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
 
 #include <stdio.h>
@@ -75,7 +76,7 @@ static void advance(struct world *w)
     action_free(a);
 }
 
-static void run_until(struct world *w, uint64_t until_us)
+void sim_run_until(struct world *w, uint64_t until_us)
 {
     while (w->now_us < until_us && w->violation == NULL)
         advance(w);
@@ -123,7 +124,17 @@ static void check(struct world *w, const struct transfer *t)
             "a branch commits without evidence of its id");
 }
 
-static void clean_up(struct world *w)
+void sim_begin(struct world *w)
+{
+    TAILQ_INIT(&w->actions);
+    for (node_id id = 1; id < NODES; id++)
+        w->node[id] = (struct node){.w = w, .id = id, .first_file = w->wanted};
+    for (node_id id = 1; id <= FIRST_OWNER; id++)
+        node_start(&w->node[id]);
+    sim_after(w, 0, (struct action){.run = net_tend});
+}
+
+void sim_end(struct world *w)
 {
     struct action *a, *next;
     for (node_id id = 1; id < NODES; id++)
@@ -180,26 +191,21 @@ static const char *run_seed(uint64_t seed)
     w.released = below(&w, 8) == 0 && !gateways;
     w.sabotages = gateways && below(&w, 4) == 0;
     w.loses_commits = gateways && below(&w, 4) == 0;
-    TAILQ_INIT(&w.actions);
-    for (node_id id = 1; id < NODES; id++)
-        w.node[id] = (struct node){.w = &w, .id = id, .first_file = w.wanted};
-    for (node_id id = 1; id <= FIRST_OWNER; id++)
-        node_start(&w.node[id]);
-    sim_after(&w, 0, (struct action){.run = net_tend});
+    sim_begin(&w);
     w.faults_until_us = (w.standbys ? takeovers_plan : operator_plan)(&w);
     if (gateways)
         callers_plan(&w);
     if (!suits_mutant(&w)) {
-        clean_up(&w);
+        sim_end(&w);
         return NULL;
     }
-    run_until(&w, w.faults_until_us + HEAL_US);
+    sim_run_until(&w, w.faults_until_us + HEAL_US);
     struct transfer *last = &w.transfer[w.transfers];
     load_begin(&w, NULL);
-    run_until(&w, w.now_us + LAST_US);
+    sim_run_until(&w, w.now_us + LAST_US);
     if (gateways) {
         callers_ask_last(&w);
-        run_until(&w, w.now_us + LAST_US);
+        sim_run_until(&w, w.now_us + LAST_US);
     }
     for (const struct transfer *t = w.transfer; t < w.transfer + w.transfers; t++)
         check(&w, t);
@@ -211,7 +217,7 @@ static const char *run_seed(uint64_t seed)
     if (sim_traces)
         describe(&w);
     points += w.confirmed_points;
-    clean_up(&w);
+    sim_end(&w);
     return w.violation;
 }
 
@@ -228,6 +234,9 @@ static bool is_found(enum mutant mutant, const char *name)
 
 int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "--overload") == 0)
+        return peak_main(argc > 2 ? strtoul(argv[2], NULL, 10) : 3,
+                         argc > 3 ? strtoul(argv[3], NULL, 10) : 1);
     unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : 1000, failed = 0, all = seeds;
     const unsigned long first = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
     sim_traces = seeds == 1;

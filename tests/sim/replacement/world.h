@@ -120,6 +120,7 @@ struct action {
     struct transfer *transfer;
     struct call *call; /* Unless it is NULL, `number` is its turn, whose end cancels the action. */
     struct msg *msg;   /* The action owns this reference. */
+    void *arg;
     struct job *job;
     struct job *copy; /* The action owns it. */
 };
@@ -140,6 +141,9 @@ struct world {
     bool loses_coordinator, restarts_all, owner_returns;
     int numbers, transfers;
     struct transfer transfer[TRANSFERS];
+
+    struct peak *peak; /* Unless it is NULL, tests/sim/overload has the servers and the clients. */
+    uint32_t connections; /* Those of the ledger's participants, or 0 for any number. */
 
     struct ids *ids;    /* It is NULL in a run without gateways. */
     bool loses_commits; /* The plan lets the ledger's server lose its last commits. */
@@ -206,6 +210,16 @@ extern bool sim_traces;
 void sim_trace(const struct node *n, const char *text);
 void sim_after(struct world *w, uint64_t delay_us, struct action a);
 uint64_t sim_latency_us(struct world *w);
+/* Starts the first nodes of a world that has its seed and its file. */
+void sim_begin(struct world *w);
+void sim_run_until(struct world *w, uint64_t until_us);
+void sim_end(struct world *w);
+
+/* tests/sim/overload. The first two replace server_submit() and load_hears(). */
+void peak_submit(void *node, struct job *job);
+void peak_hears(struct world *w, const struct msg *m);
+/* Runs each trial with these seeds, and then looks for the mutants. Returns the exit status. */
+int peak_main(unsigned long seeds, unsigned long first);
 
 /* net.c. The functions that send a message take over its reference. */
 void net_send(struct node *from, struct addr to, struct msg *m);

@@ -287,7 +287,7 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
     m->overload = r->attempt.overload;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
-    else if (m->overload.sustained && m->has_read && m->abort == ID_ABORT_NONE)
+    else if (m->overload.at != BOTTLENECK_NONE && m->has_read && m->abort == ID_ABORT_NONE)
         inquire(m, now); /* A refusal has to be cheap. */
     else if (is_new_block(&m->request) &&
              (r->status == ASSENT_MAP_CHANGED || r->status == ASSENT_STOPPING))

@@ -1,0 +1,326 @@
+/* The shapes of load, and what each of them demands. */
+#define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/base/mutant.h"
+#include "tests/sim/overload/peak.h"
+
+#define STREAMS_MAX  8
+#define MUTANT_SEEDS 3
+
+struct run {
+    struct world w;
+    struct peak peak;
+    uint64_t pace_us; /* The time between two commits at full capacity. */
+    uint64_t timeout_us;
+    int streams;
+    struct stream stream[STREAMS_MAX];
+};
+
+/* These count the requests of one stream that ended in some span of time. */
+struct tally {
+    uint64_t all, committed, slow, late_refusals, sent;
+};
+
+static bool verbose;
+
+static struct tally count(const struct run *r, const struct stream *s, uint64_t from_us)
+{
+    struct tally t = {0};
+    for (const struct request *q = r->peak.latest; q != NULL; q = q->earlier) {
+        if (q->stream != s || q->ended_us < MAX(from_us, 1))
+            continue;
+        const uint64_t took_us = q->ended_us - q->retry.began_us;
+        t.all++;
+        t.committed += q->status == ASSENT_OK;
+        t.slow += took_us > SECOND_US / 2;
+        t.late_refusals += q->status != ASSENT_OK && took_us > r->timeout_us / 10;
+        t.sent += q->sent;
+    }
+    if (verbose)
+        printf("    %5.1f s: %5d requests, %5d sent, %5d commits, %4d slow, %4d refused late\n",
+               (double)r->w.now_us / 1e6, (int)t.all, (int)t.sent, (int)t.committed, (int)t.slow,
+               (int)t.late_refusals);
+    return t;
+}
+
+static void pass(struct run *r, uint64_t us)
+{
+    sim_run_until(&r->w, r->w.now_us + us);
+}
+
+static struct stream *offer(struct run *r, uint64_t interval_us, uint64_t for_us, uint64_t clients)
+{
+    struct stream *s = &r->stream[r->streams++];
+    *s = (struct stream){.interval_us = interval_us, .until_us = r->w.now_us + for_us};
+    for (uint64_t i = 0; i < clients; i++)
+        sim_after(&r->w, i, (struct action){.run = peak_request, .arg = s});
+    return s;
+}
+
+static struct stream *offer_peak(struct run *r)
+{
+    return offer(r, r->pace_us / (2 + below(&r->w, 9)), FOREVER_US, 1);
+}
+
+static struct stream *offer_burst(struct run *r, uint64_t work_us)
+{
+    return offer(r, 0, work_us / r->pace_us, work_us / r->pace_us);
+}
+
+static struct tally watch(struct run *r, const struct stream *s, uint64_t for_us)
+{
+    const uint64_t from_us = r->w.now_us;
+    pass(r, for_us);
+    return count(r, s, from_us);
+}
+
+static struct tally demand_capacity(struct run *r, const struct stream *s)
+{
+    const uint64_t for_us = MAX(3 * SECOND_US, 50 * r->pace_us);
+    const struct tally t = watch(r, s, for_us);
+    require(&r->w, 10 * t.committed * r->pace_us >= 8 * for_us, "the rate falls under overload");
+    return t;
+}
+
+static void demand_all(struct run *r, const struct stream *s, const char *otherwise)
+{
+    const struct tally t = count(r, s, 0);
+    require(&r->w, t.all > 0 && t.committed >= t.all - t.all / 1000, otherwise);
+}
+
+/* ---- the shapes ---- */
+
+static void peak(struct run *r)
+{
+    struct stream *heavy = offer_peak(r), *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
+    light->light = true;
+    pass(r, 5 * SECOND_US);
+    const struct tally t = demand_capacity(r, heavy);
+    require(&r->w, 10 * t.late_refusals < t.all - t.committed, "refusals come late");
+    require(&r->w, t.sent < 3 * t.committed, "most refused requests reach the cluster");
+    heavy->until_us = 0;
+    offer(r, 0, FOREVER_US, 3); /* These keep the queue alive. */
+    pass(r, 3 * SECOND_US / 2);
+    const struct tally after = watch(r, offer(r, 0, SECOND_US, 1), 3 * SECOND_US / 2);
+    require(&r->w, after.committed == after.all && after.all > 0 && after.slow == 0,
+            "the latency stays high after the peak");
+    const struct stream *burst = offer_burst(r, r->timeout_us / 3);
+    pass(r, r->timeout_us);
+    demand_all(r, burst, "a burst that fits its deadlines is refused");
+    demand_all(r, light, "a light client starves");
+    require(&r->w, count(r, light, 0).slow == 0, "a light client waits for a heavy one");
+}
+
+static void steady(struct run *r)
+{
+    const struct stream *s = offer(r, r->pace_us * 5 / 4, FOREVER_US, 1);
+    pass(r, 2000 * r->pace_us);
+    demand_all(r, s, "requests are refused below the capacity");
+}
+
+/* A burst that does not fit is cut down as soon as the pace is known. */
+static void flood(struct run *r)
+{
+    const uint64_t clients = 3 * r->timeout_us / r->pace_us;
+    const struct stream *s = offer_burst(r, 3 * r->timeout_us);
+    require(&r->w, watch(r, s, r->timeout_us / 4).all > clients / 2,
+            "the excess of a burst waits in vain");
+    pass(r, r->timeout_us);
+    require(&r->w, count(r, s, 0).committed > clients / 6, "too little of a burst is served");
+}
+
+static void stall(struct run *r)
+{
+    const struct stream *s = offer(r, 2 * r->pace_us, FOREVER_US, 1);
+    pass(r, SECOND_US);
+    r->peak.stalled_until_us = r->w.now_us + r->timeout_us / 3;
+    pass(r, 2 * r->timeout_us);
+    demand_all(r, s, "requests are refused after a stall that they could outlast");
+}
+
+/* Only the rate and its cost are judged. */
+static void crush(struct run *r)
+{
+    const struct stream *s = offer_peak(r);
+    pass(r, MAX(5 * SECOND_US, 10 * r->pace_us));
+    const struct tally t = demand_capacity(r, s);
+    require(&r->w, t.sent < 8 * t.committed, "most attempts are in vain");
+}
+
+/* The heavy client's transactions keep their slots for long. */
+static void stuck(struct run *r)
+{
+    struct stream *light = offer(r, 0, 3 * SECOND_US, 1);
+    light->light = true;
+    offer_burst(r, r->timeout_us);
+    require(&r->w, watch(r, light, r->timeout_us).slow == 0, "a light client finds no slot");
+}
+
+static void storm(struct run *r)
+{
+    const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
+    pass(r, 2 * r->timeout_us);
+    const struct tally t = demand_capacity(r, s);
+    require(&r->w, t.sent < 4 * t.all, "retries multiply the load");
+}
+
+/* The server ends the statement of a dead participant, but not its prepared transactions. */
+static void takeover(struct run *r)
+{
+    struct world *w = &r->w;
+    const struct stream *s = offer_peak(r);
+    pass(r, SECOND_US + below(w, 4 * SECOND_US));
+    require(w, coordinator_owner(&w->node[1]) == FIRST_OWNER, "load alone causes a takeover");
+    operator_destroy(&w->node[FIRST_OWNER]);
+    if (r->peak.locker != NULL && r->peak.locker->state != PREPARED)
+        r->peak.locker = NULL;
+    pass(r, 5 * SECOND_US);
+    demand_capacity(r, s);
+}
+
+/* ---- the trials ---- */
+
+#define ROW(homes)                                                                                 \
+    {                                                                                              \
+        ON_ROW, 20, 0, 0, 1000, 0, 5000, homes                                                     \
+    }
+#define GUARD(homes)                                                                               \
+    {                                                                                              \
+        ON_GUARD, 20, 0, 0, 1000, 0, 5000, homes                                                   \
+    }
+#define POOL(homes)                                                                                \
+    {                                                                                              \
+        ON_NOTHING, 50, 0, 2, 100, 0, 5000, homes                                                  \
+    }
+#define SLOTS(homes)                                                                               \
+    {                                                                                              \
+        ON_NOTHING, 0, 100, 0, 16, 4, 5000, homes                                                  \
+    }
+
+static const struct trial {
+    const char *name;
+    void (*shape)(struct run *r);
+    struct limits limits;
+} trials[] = {
+    {"row/flood", flood, ROW(1)},
+    {"pool/flood", flood, POOL(1)},
+    {"pool/stall", stall, POOL(1)},
+    {"pool/peak", peak, POOL(1)},
+    {"slots/peak", peak, SLOTS(1)},
+    {"row/peak", peak, ROW(1)},
+    {"key/peak", peak, GUARD(1)},
+    {"slots/stuck", stuck, {ON_NOTHING, 0, 1500, 0, 16, 0, 5000, 1}},
+    {"row/long-work", crush, {ON_ROW, 700, 0, 0, 1000, 0, 2000, 1}},
+    {"pool/long-work", crush, {ON_NOTHING, 700, 0, 2, 1000, 0, 2000, 1}},
+    {"unseen-lock/storm", storm, {ON_UNSEEN_LOCK, 20, 0, 0, 1000, 0, 3000, 1}},
+    {"row/few-slots", crush, {ON_ROW, 20, 0, 0, 8, 0, 5000, 1}},
+    {"row/steady", steady, {ON_ROW, 100, 0, 0, 1000, 0, 5000, 1}},
+    {"key/steady", steady, GUARD(1)},
+    {"pool/steady", steady, POOL(1)},
+    {"slots/steady", steady, SLOTS(1)},
+    {"row/three-homes", crush, ROW(3)},
+    {"key/three-homes", crush, GUARD(3)},
+    {"pool/three-homes", crush, POOL(3)},
+    {"slots/three-homes", crush, SLOTS(3)},
+    {"slots/three-bursts", flood, {ON_NOTHING, 0, 50, 0, 8, 0, 5000, 3}},
+    {"row/takeover", takeover, ROW(1)},
+    {"key/takeover", takeover, GUARD(1)},
+    {"pool/takeover", takeover, POOL(1)},
+    {"slots/takeover", takeover, SLOTS(1)},
+};
+enum { TRIALS = sizeof trials / sizeof *trials };
+
+/* It uses one coordinator, and timeouts that no request reaches. */
+static void measure_capacity(struct run *r)
+{
+    const struct limits limits = r->peak.limits;
+    const uint64_t for_us =
+        MAX(3 * SECOND_US, UINT64_C(20000) * (limits.ledger_ms + limits.shop_ms));
+    r->peak.limits.homes = 1;
+    r->peak.limits.timeout_ms = 30000;
+    const struct stream *s = offer(r, 0, SECOND_US + for_us, limits.shop_ms > 0 ? 10 : 3);
+    pass(r, SECOND_US);
+    const uint64_t commits = watch(r, s, for_us).committed;
+    require(&r->w, commits > 0, "nothing commits");
+    r->pace_us = for_us / MAX(commits, 1);
+    pass(r, 4 * SECOND_US);
+    r->peak.limits = limits;
+}
+
+static void check_outcomes(struct run *r)
+{
+    for (int i = 0; i < r->streams; i++)
+        r->stream[i].until_us = 0;
+    pass(r, 2 * r->timeout_us);
+    require(&r->w, r->peak.prepared[0] + r->peak.prepared[1] == 0, "a part stays prepared");
+    for (const struct request *q = r->peak.latest; q != NULL; q = q->earlier) {
+        require(&r->w, q->status == ASSENT_OK || !assent_maybe_committed(q->status),
+                "an outcome is unknown");
+        require(&r->w, q->commits[0] == (q->status == ASSENT_OK) && q->commits[1] == q->commits[0],
+                "an answer is false");
+    }
+}
+
+/* Returns the first violation, or NULL. */
+static const char *run_trial(const struct trial *t, uint64_t seed)
+{
+    static struct run r;
+    struct world *w = &r.w;
+    r = (struct run){.w = {.now_us = 1,
+                           .wanted.seat[0] = FIRST_OWNER,
+                           .peak = &r.peak,
+                           .connections = t->limits.connections,
+                           .standbys = t->shape == takeover},
+                     .peak.limits = t->limits,
+                     .timeout_us = t->limits.timeout_ms * UINT64_C(1000)};
+    if (verbose)
+        puts(t->name);
+    prng_seed(&w->prng, seed * TRIALS + (uint64_t)(t - trials));
+    sim_begin(w);
+    pass(&r, 2 * SECOND_US);
+    if (w->standbys) {
+        w->wanted.seat[1] = FIRST_OWNER + 1;
+        operator_join(w, &w->node[FIRST_OWNER + 1]);
+        sim_after(w, 0, (struct action){.run = operator_order});
+        pass(&r, 2 * SECOND_US);
+    }
+    measure_capacity(&r);
+    t->shape(&r);
+    check_outcomes(&r);
+    sim_end(w);
+    peak_free(&r.peak);
+    return w->violation;
+}
+
+static bool is_found(enum mutant mutant, const char *name)
+{
+    mutant_active = mutant;
+    for (unsigned i = 0; i < MUTANT_SEEDS * TRIALS; i++) {
+        const char *violation = run_trial(&trials[i % TRIALS], 1 + i / TRIALS);
+        if (violation != NULL)
+            return printf("%-28s %s: %s\n", name, trials[i % TRIALS].name, violation) > 0;
+    }
+    printf("%-28s NOT FOUND\n", name);
+    return false;
+}
+
+int peak_main(unsigned long seeds, unsigned long first)
+{
+    unsigned long failed = 0, all = seeds * TRIALS;
+    verbose = seeds == 1;
+    for (unsigned long i = 0; i < all; i++) {
+        const char *violation = run_trial(&trials[i % TRIALS], first + i / TRIALS);
+        if (violation != NULL)
+            printf("%s, seed %lu: %s\n", trials[i % TRIALS].name, first + i / TRIALS, violation);
+        failed += violation != NULL;
+    }
+#define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
+    if (failed == 0 && !verbose) { /* Otherwise any mutant might seem to be found. */
+        OVERLOAD_MUTANT_MAP(FIND)
+    }
+    printf("%lu passed, %lu failed\n", all - failed, failed);
+    return failed != 0;
+}
