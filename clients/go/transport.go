@@ -214,6 +214,9 @@ func failureOf(response *http.Response, body []byte) *Error {
 	}
 	e := &Error{Kind: ErrRefused, Reason: answer.Reason, Message: answer.Message, TxID: answer.TxID,
 		SQLState: answer.SQLState, retryAt: retryTime(response)}
+	if answer.Status == "refused" || answer.Status == "aborted" {
+		e.RetryAfter, e.sustained = time.Duration(answer.RetryAfter)*time.Second, answer.Sustained
+	}
 	switch {
 	case status == http.StatusConflict && answer.Status == "aborted":
 		e.Kind = ErrAborted
@@ -221,8 +224,6 @@ func failureOf(response *http.Response, body []byte) *Error {
 		e.Kind = ErrMixed
 	case answer.Reason == "FORGOTTEN":
 		e.Kind = ErrUnknown
-	case answer.Status == "refused" && answer.RetryAfter > 0:
-		e.Kind, e.RetryAfter, e.sustained = ErrUnavailable, time.Duration(answer.RetryAfter)*time.Second, answer.Sustained
 	case status >= 500 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests:
 		e.Kind = ErrUnavailable
 	}

@@ -269,7 +269,11 @@ static struct applicant *apply(struct coordinator *c, const struct event *e, uin
 {
     const struct participants *participants = &e->msg->commit.participants;
     struct applicant *a = xmalloc(sizeof *a);
-    *a = (struct applicant){.pass = {.owner = a, .limit = {c->now_us, c->now_us + timeout_us}}};
+    /* The leader has checked that the txid is not stale yet, and will check it again. */
+    const uint64_t fresh_us =
+        (txid_ms(&e->msg->head.txid) + c->config.txid_skew_ms - c->wall_ms) * 1000;
+    *a = (struct applicant){
+        .pass = {.owner = a, .limit = {c->now_us, c->now_us + MIN(timeout_us, fresh_us)}}};
     if (c->leading + HASH_COUNT(c->admission.waiting) >= LED_MAX) {
         a->pass.refusal.at = BOTTLENECK_NODE;
         return a;

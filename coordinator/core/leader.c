@@ -244,7 +244,7 @@ static struct lead *lead_new(struct coordinator *c, const struct event *e,
     lead->conn = e->from.conn;
     lead->applicant = applicant;
     lead->received_us = applicant->pass.limit.arrived_us;
-    lead->deadline_us = applicant->pass.limit.deadline_us;
+    lead->deadline_us = lead->received_us + timeout_us(m);
     lead->priority_ms = m->priority_ms < oldest ? oldest
                         : m->priority_ms > ms   ? ms
                                                 : m->priority_ms;

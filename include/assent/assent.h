@@ -204,11 +204,15 @@ ASSENT_API size_t assent_txn_entries(const assent_txn *t);
 ASSENT_API assent_status assent_txn_read_status(const assent_txn *t);
 ASSENT_API assent_status assent_txn_entry(const assent_txn *t, size_t index, assent_entry *out);
 
+/* If a queue has refused the commit with ASSENT_OVERLOADED, returns for how many milliseconds you
+ * should pause before another attempt. Otherwise it returns 0. */
+ASSENT_API uint32_t assent_txn_retry_after_ms(const assent_txn *t);
+
 /* Calls build() on a new transaction and commits it. While the status is retryable, it repeats both
  * steps after a randomized backoff, with a new id and the same priority, for at most timeout_ms in
  * total (0: the handle's timeout). The commit validates everything that build() read with
  * assent_txn_get() and assent_txn_scan(). If build() adds a prepared branch, it must prepare a new
- * one in each attempt.
+ * one in each attempt. Under overload, the run ends early: see docs/guides/overload.md.
  *
  * If build() returns a status other than ASSENT_OK, the run ends with that status. The exception is
  * ASSENT_PRUNED from a read or from the commit: the next attempt then uses a new snapshot, unless

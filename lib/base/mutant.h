@@ -437,6 +437,7 @@
     X(LOAD_KEY_NEVER_RESTS, "a key's queue runs empty through conflicts with another coordinator") \
     X(LOAD_ENTRANCE_OPEN, "the client sends what a bottleneck has just refused") \
     X(LOAD_ENTRANCE_STAYS_CLOSED, "the client never asks a bottleneck again") \
+    X(LOAD_ENTRANCE_OPENS_WIDE, "a crowd rushes in whenever the entrance opens") \
     X(LOAD_REFUSAL_RETRIED, "the refusal of a queue is retried") \
     X(LOAD_NO_RETRY_BUDGET, "conflicts are retried at any rate")
 

@@ -87,7 +87,8 @@ bool retry_afford(struct retry *r, assent_status status, struct overload overloa
         return false;
     if (r->budget == NULL || !is_contention(status) || spend(r, now_us, wait_us))
         return true;
-    r->overload = (struct overload){BOTTLENECK_RETRIES, BUDGET_WAIT_US / 1000, true};
+    r->overload =
+        (struct overload){BOTTLENECK_RETRIES, BUDGET_WAIT_US / 1000, BUDGET_RETRY_US, true};
     return false;
 }
 

@@ -21,6 +21,7 @@ static bool cause_same(const struct abort_cause *a, const struct abort_cause *b)
 {
     return a->kind == b->kind && a->op == b->op && strcmp(a->sqlstate, b->sqlstate) == 0 &&
            a->overload.at == b->overload.at && a->overload.wait_ms == b->overload.wait_ms &&
+           a->overload.pace_us == b->overload.pace_us &&
            a->overload.sustained == b->overload.sustained;
 }
 

@@ -168,6 +168,7 @@ static struct abort_cause cause(struct prng *p)
     c.overload.at = (enum bottleneck_kind)prng_below(p, coin(p) ? 1 : BOTTLENECK_KINDS);
     if (c.overload.at != BOTTLENECK_NONE) {
         c.overload.wait_ms = number32(p);
+        c.overload.pace_us = number32(p);
         c.overload.sustained = coin(p);
     }
     if (coin(p))

@@ -1,6 +1,7 @@
 #include "clients/c/txn/closures.h"
 
 #include "lib/protocol/admission/fair_queue.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/sql/row_key.h"
 
 struct op_keys {
@@ -55,17 +56,24 @@ void closures_hear(struct entrance *e, const assent_txn *t, node_id culprit,
                    deadline_us, now_us);
 }
 
-const struct closure *closures_find(const struct entrance *e, const assent_txn *t,
-                                    uint64_t deadline_us, uint64_t now_us)
+const struct closure *closures_find(struct entrance *e, const assent_txn *t, uint64_t deadline_us,
+                                    uint64_t now_us)
 {
     if (now_us >= e->until_us)
         return NULL;
-    const struct closure *found = entrance_closure(e, flow_of(t), deadline_us, now_us);
+    const struct closure *found = NULL;
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++) {
         if (op->op.kind == OP_BRANCH)
             return NULL;
         if (found == NULL)
             found = entrance_closure(e, keys_of(t, op).lock, deadline_us, now_us);
     }
-    return found;
+    return found != NULL ? found : entrance_closure(e, flow_of(t), deadline_us, now_us);
+}
+
+uint32_t assent_txn_retry_after_ms(const assent_txn *t)
+{
+    return t == NULL || t->cause.overload.at == BOTTLENECK_NONE
+               ? 0
+               : 1000 * overload_retry_after_s(t->cause.overload);
 }

@@ -10,7 +10,7 @@ void closures_hear(struct entrance *e, const assent_txn *t, node_id culprit,
                    const struct abort_cause *cause, uint64_t deadline_us, uint64_t now_us);
 /* Returns NULL if the transaction may be sent. One with a prepared branch always may, because only
  * its participant would release the locks. */
-const struct closure *closures_find(const struct entrance *e, const assent_txn *t,
-                                    uint64_t deadline_us, uint64_t now_us);
+const struct closure *closures_find(struct entrance *e, const assent_txn *t, uint64_t deadline_us,
+                                    uint64_t now_us);
 
 #endif

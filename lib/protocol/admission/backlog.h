@@ -1,4 +1,4 @@
-/* How timeouts grow with a node's backlog (docs/internals/commit-protocol.md, "Overload"). */
+/* How timeouts grow with a node's backlog (docs/internals/admission.md, "Timeouts under load"). */
 #ifndef LIB_PROTOCOL_ADMISSION_BACKLOG_H
 #define LIB_PROTOCOL_ADMISSION_BACKLOG_H
 

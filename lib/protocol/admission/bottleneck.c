@@ -161,5 +161,6 @@ struct overload bottleneck_refusal(const struct bottleneck *b, enum bottleneck_k
                                    uint64_t now_us)
 {
     const uint64_t wait_ms = MAX(b->waiting * pace_us(b), work_us(b)) / 1000;
-    return (struct overload){at, (uint32_t)MIN(wait_ms, UINT32_MAX), is_sustained(b, now_us)};
+    return (struct overload){at, (uint32_t)MIN(wait_ms, UINT32_MAX),
+                             (uint32_t)MIN(pace_us(b), UINT32_MAX), is_sustained(b, now_us)};
 }

@@ -4,33 +4,62 @@
 
 #include "lib/base/mutant.h"
 
-#define WAIT_MS_MAX 500u /* Rule A2 can cut a longer queue to this at any time. */
+#define WAIT_MS_MAX     500u /* Rule A2 can cut a longer queue to this at any time. */
+#define PACE_US_UNKNOWN 1000u
+#define DOUBLING_US     500000u
+#define BURST_US        125000u  /* The requests of this time can be sent at once. */
+#define CALM_US         1000000u /* A closure ends after this time without a refusal. */
+
+static struct closure *find(struct entrance *e, uint64_t key, uint64_t deadline_us, uint64_t now_us)
+{
+    struct closure *c = &e->closure[key % ENTRANCE_CLOSURES];
+    return c->key == key && now_us < c->ends_us && MAX(deadline_us, now_us) - now_us <= c->left_us
+               ? c
+               : NULL;
+}
 
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
                     uint64_t deadline_us, uint64_t now_us)
 {
-    uint64_t until_us = now_us + MIN(overload.wait_ms, WAIT_MS_MAX) * UINT64_C(1000) / 4;
+    const struct closure *known = find(e, key, deadline_us, now_us);
     if (MUTANT(LOAD_ENTRANCE_OPEN))
         return;
-    if (MUTANT(LOAD_ENTRANCE_STAYS_CLOSED))
-        until_us = UINT64_MAX;
     /* The refusals of requests that were under way do not extend a closure. */
-    if (overload.at == BOTTLENECK_NONE || entrance_closure(e, key, deadline_us, now_us) != NULL)
+    if (overload.at == BOTTLENECK_NONE || (known != NULL && now_us < known->opens_us))
         return;
     /* The nodes keep about a third of a timeout as margins. */
-    const uint64_t left_us = overload.sustained ? UINT64_MAX
-                                                : MAX(overload.wait_ms * UINT64_C(1500),
-                                                      (MAX(deadline_us, now_us) - now_us) / 8 * 9);
-    e->closure[key % ENTRANCE_CLOSURES] =
-        (struct closure){key, until_us, left_us, culprit, overload};
-    e->until_us = MAX(e->until_us, until_us);
+    const uint64_t left_us =
+        MAX(overload.wait_ms * UINT64_C(1500), (MAX(deadline_us, now_us) - now_us) / 8 * 9);
+    e->until_us = now_us + CALM_US;
+    e->closure[key % ENTRANCE_CLOSURES] = (struct closure){
+        .key = key,
+        .opens_us = now_us + MIN(overload.wait_ms, WAIT_MS_MAX) * UINT64_C(1000) / 4,
+        .ends_us = e->until_us,
+        .due_us = known != NULL ? known->due_us : 0,
+        .left_us = overload.sustained ? UINT64_MAX : left_us,
+        .culprit = culprit,
+        .overload = overload};
 }
 
-const struct closure *entrance_closure(const struct entrance *e, uint64_t key, uint64_t deadline_us,
+static bool lets_pass(struct closure *c, uint64_t now_us)
+{
+    const uint64_t pace_us = c->overload.pace_us != 0 ? c->overload.pace_us : PACE_US_UNKNOWN;
+    if (MUTANT(LOAD_ENTRANCE_STAYS_CLOSED))
+        return false;
+    if (now_us < c->opens_us || c->due_us > now_us + MAX(BURST_US, 2 * pace_us))
+        return false;
+    if (!MUTANT(LOAD_ENTRANCE_OPENS_WIDE))
+        c->due_us =
+            MAX(c->due_us, now_us) + (pace_us >> MIN(1 + (now_us - c->opens_us) / DOUBLING_US, 32));
+    return true;
+}
+
+const struct closure *entrance_closure(struct entrance *e, uint64_t key, uint64_t deadline_us,
                                        uint64_t now_us)
 {
-    const struct closure *c = &e->closure[key % ENTRANCE_CLOSURES];
-    return c->key == key && now_us < c->until_us && MAX(deadline_us, now_us) - now_us <= c->left_us
-               ? c
-               : NULL;
+    struct closure *c = find(e, key, deadline_us, now_us);
+    if (c == NULL || lets_pass(c, now_us))
+        return NULL;
+    e->until_us = c->ends_us = now_us + CALM_US;
+    return c;
 }

@@ -127,7 +127,8 @@ enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t 
         TAILQ_INSERT_AFTER(&f->queue, ahead, p, link);
     p->state = PASS_WAITING;
     q->waiting++;
-    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && p->limit.arrived_us == now_us) || !has_memory)
+    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && p->limit.arrived_us == now_us) ||
+        !has_memory)
         fair_queue_refuse(q, p, now_us);
     return p->state;
 }

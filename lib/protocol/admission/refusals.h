@@ -21,6 +21,12 @@ struct overload_text {
 const char *bottleneck_name(enum bottleneck_kind kind);
 const char *bottleneck_subject(enum bottleneck_kind kind);
 const char *bottleneck_remedy(enum bottleneck_kind kind);
+/* Returns the pause that the client is asked to make, in whole seconds. */
+static inline uint32_t overload_retry_after_s(struct overload o)
+{
+    return (o.wait_ms < TXN_TIMEOUT_MS_MAX ? o.wait_ms : TXN_TIMEOUT_MS_MAX) / 1000 + 1;
+}
+
 /* Returns the error message for the client. */
 struct overload_text overload_describe(struct overload o);
 

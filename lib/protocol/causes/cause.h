@@ -34,6 +34,7 @@ enum bottleneck_kind {
 struct overload {
     enum bottleneck_kind at;
     uint32_t wait_ms; /* The time that the queue needs for its present work. */
+    uint32_t pace_us; /* The time between two of its starts, or 0 if that is not known. */
     bool sustained;   /* A longer timeout would not have helped. */
 };
 

@@ -136,7 +136,7 @@ void prepare_unpack(struct unpack *u, struct msg *m)
 
 /* A cause ends its message, and is left out if it is empty. So is an overload within it. */
 #define CAUSE_FIELDS    3u
-#define OVERLOAD_FIELDS 3u
+#define OVERLOAD_FIELDS 4u
 
 static bool cause_follows(const struct unpack *u)
 {
@@ -161,6 +161,7 @@ static void cause_pack(struct pack *p, const struct abort_cause *cause)
         return;
     pack_uint(p, cause->overload.at);
     pack_uint(p, cause->overload.wait_ms);
+    pack_uint(p, cause->overload.pace_us);
     pack_bool(p, cause->overload.sustained);
 }
 
@@ -181,6 +182,7 @@ static struct abort_cause cause_unpack(struct unpack *u)
     cause.overload.at =
         at > 0 && at < BOTTLENECK_KINDS ? (enum bottleneck_kind)at : BOTTLENECK_NODE;
     cause.overload.wait_ms = u32_unpack(u, "wait_ms");
+    cause.overload.pace_us = u32_unpack(u, "pace_us");
     cause.overload.sustained = unpack_bool(u, "sustained");
     return cause;
 }

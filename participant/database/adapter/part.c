@@ -401,7 +401,9 @@ void part_prepare(struct liaison *l, struct effect *prepare)
         return;
     }
     p->held = prepare;
-    p->pass = (struct pass){.owner = p, .rank = places_rank(l, p), .limit = {l->now_us, MAX(l->now_us, prepare->deadline_us)}};
+    p->pass = (struct pass){.owner = p,
+                            .rank = places_rank(l, p),
+                            .limit = {l->now_us, MAX(l->now_us, prepare->deadline_us)}};
     if (!admit(l, p) || !breaker_admits(l, p)) {
         part_refuse(l, p);
         part_free(p);

@@ -9,7 +9,7 @@
 #include "lib/protocol/sql/row_key.h"
 #include "participant/database/adapter/part.h"
 
-#define RANKS_PER_MS 512u
+#define RANKS_PER_MS   512u
 #define EXTRA_EVERY_US 10000u
 #define EXTRA_AFTER_US 100000u /* By then, all older parts have arrived. */
 
@@ -138,8 +138,7 @@ void places_lend_extra(struct liaison *l)
         l->places.running >= l->places.running_max)
         return;
     for (struct part *p = l->parts; p != NULL; p = p->hh.next)
-        if (p->pass.state == PASS_WAITING &&
-            (oldest == NULL || is_older(p, oldest)))
+        if (p->pass.state == PASS_WAITING && (oldest == NULL || is_older(p, oldest)))
             oldest = p;
     if (oldest == NULL || l->now_us - oldest->pass.limit.arrived_us < EXTRA_AFTER_US)
         return;

@@ -2,6 +2,9 @@
 
 It answers the first request for a path with 429 and Retry-After in seconds, and the second with 503 and a date. The
 third gets an abort, whose message says whether the client has waited, and quotes the payload.
+
+With the payload "sustained", the first request meets a full queue instead. With "burst", the second then gets the abort.
+With "doubt", the first has an unknown outcome, and all others meet a full queue.
 """
 
 import json
@@ -21,11 +24,21 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body.encode())
 
+    def turn_away(self, sustained: bool) -> None:
+        self.respond(503, "1", json.dumps({"status": "refused", "reason": "OVERLOADED", "message": "the queue is full",
+                                           "sustained": sustained, "retry_after": 1}))
+
     def do_PUT(self) -> None:
         body, now = self.rfile.read(int(self.headers["Content-Length"])).decode(), time.time()
         allowed = allowed_times.setdefault(self.path, [])
         early = bool(allowed) and now < allowed[-1] - 0.01
-        if early or len(allowed) == 2:
+        if "doubt" in body:
+            allowed.append(now)
+            self.turn_away(True) if len(allowed) > 1 else self.respond(504, "0")
+        elif not allowed and ("sustained" in body or "burst" in body):
+            allowed += [now, now + 1]
+            self.turn_away("sustained" in body)
+        elif early or len(allowed) == 2:
             message = "too early" if early else "waited with " + body.split("payload")[1].strip('": ')
             self.respond(409, "never", json.dumps({"status": "aborted", "reason": "CONFLICT", "message": message}))
         elif allowed:

@@ -194,7 +194,7 @@ static void start(struct run *r)
                                              .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
                                              .floor = r->floor},
                     &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
-                                           node_name, warn, is_payload, core_of, NULL});
+                                           node_name, warn, is_payload, core_of, NULL, NULL});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)

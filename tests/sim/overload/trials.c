@@ -159,6 +159,15 @@ static void stuck(struct run *r)
     require(&r->w, watch(r, light, r->timeout_us).slow == 0, "a light client finds no slot");
 }
 
+/* Refused clients return after 20 ms. */
+static void crowd(struct run *r)
+{
+    const struct stream *s = offer(r, 0, FOREVER_US, 150);
+    pass(r, 3 * SECOND_US);
+    const struct tally t = demand_capacity(r, s);
+    require(&r->w, t.sent < 3 * t.committed, "a crowd reaches the cluster");
+}
+
 static void storm(struct run *r)
 {
     const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
@@ -213,6 +222,7 @@ static const struct trial {
     {"row/peak", peak, ROW(1)},
     {"key/peak", peak, GUARD(1)},
     {"slots/stuck", stuck, {ON_NOTHING, 0, 1500, 0, 16, 0, 5000, 1}},
+    {"pool/crowd", crowd, {ON_NOTHING, 50, 0, 2, 100, 0, 1000, 1}},
     {"row/long-work", crush, {ON_ROW, 700, 0, 0, 1000, 0, 2000, 1}},
     {"pool/long-work", crush, {ON_NOTHING, 700, 0, 2, 1000, 0, 2000, 1}},
     {"unseen-lock/storm", storm, {ON_UNSEEN_LOCK, 20, 0, 0, 1000, 0, 3000, 1}},

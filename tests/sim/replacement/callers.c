@@ -25,6 +25,7 @@ static struct call *send_request(struct world *w, struct payment *p, enum id_ver
                             .made_ms = p->generated ? p->made_ms : UINT64_MAX,
                             .seen_ms = seen_ms,
                             .may_be_repeat = aged || seen_ms < wall_ms(w) - ID_REPEAT_MS,
+                            .may_have_copies = aged,
                             .has_parts = verb == ID_PUT && p->in_ledger,
                             .has_branch = has_branch,
                             .writes = verb == ID_PUT && p->has_key,
@@ -201,7 +202,7 @@ void callers_hear(struct world *w, struct call *c)
                p->branch != NULL);
     callers_answers++;
     require(w,
-            m->answer != ID_TURNED_AWAY || !m->request.may_be_repeat ||
+            m->answer != ID_TURNED_AWAY || !m->request.may_have_copies ||
                 (!p->committed && p->holder == NULL),
             "a repeat is told that nothing was done while another copy commits");
     if (m->answer == ID_JUDGED)

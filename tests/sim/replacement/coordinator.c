@@ -16,6 +16,12 @@ static struct node_set databases_of(const struct file *file)
     return databases;
 }
 
+/* A COMMIT cannot wait in a queue for longer than this. */
+static uint32_t skew_ms(const struct world *w)
+{
+    return w->peak != NULL ? RETENTION_MS / 2 : SKEW_MS;
+}
+
 static int participants_of(const struct file *file)
 {
     return 2 + (file->seat[1] != 0) + (file->seat[2] != 0);
@@ -79,7 +85,7 @@ static bool describe(void *arg, struct coordinator *c, const struct map *map, ch
                .participants = participants_of(&n->file),
                .participant = (node_id[]){SHOP, n->file.seat[0], n->file.seat[1], n->file.seat[2]},
                .databases = databases_of(&n->file),
-               .txid_skew_ms = SKEW_MS,
+               .txid_skew_ms = skew_ms(n->w),
                .clock_ahead_ms = 5000,
                .retention_ms = RETENTION_MS,
                .lease_ms = LEASE_MS});
@@ -127,7 +133,7 @@ void coordinator_open(struct node *n, struct effects *effects)
         .participant = (node_id[]){SHOP, n->file.seat[0], n->file.seat[1], n->file.seat[2]},
         .databases = databases_of(&n->file),
         .retention_ms = RETENTION_MS,
-        .txid_skew_ms = SKEW_MS,
+        .txid_skew_ms = skew_ms(n->w),
         .clock_ahead_ms = 5000,
         .lease_ms = LEASE_MS,
         .joins = n->generation > 0,

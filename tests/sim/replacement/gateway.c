@@ -149,7 +149,7 @@ static void commit(struct world *w, struct call *c)
     }
     if (p->branch == NULL && fault(w, 8)) {
         c->result.status = ASSENT_OVERLOADED;
-        c->result.attempt.overload = (struct overload){BOTTLENECK_ROW, 1, below(w, 2) == 0};
+        c->result.attempt.overload = (struct overload){BOTTLENECK_ROW, 1, 1, below(w, 2) == 0};
         later(w, c, sim_latency_us(w), deliver);
         return;
     }

@@ -347,7 +347,7 @@ static void client_later(struct bench_client *c, uint64_t ms)
     uv_timer_start(&c->timer, on_later, ms, 0);
 }
 
-static void warmed(struct bench_client *c, assent_status status, const char *why)
+static void warmed(struct bench_client *c, assent_status status, const char *why, uint32_t pause_ms)
 {
     struct bench_call *b = c->bench;
     const bool overdue = clock_now_us() >= b->warm_deadline_us;
@@ -355,7 +355,7 @@ static void warmed(struct bench_client *c, assent_status status, const char *why
         (!overdue || b->cold < b->config.clients)) {
         if (overdue) /* In an overloaded cluster, some clients may never get their turn. */
             start_measuring(b);
-        client_later(c, RETRY_MS);
+        client_later(c, pause_ms);
         return;
     }
     if (status != ASSENT_OK) {
@@ -375,18 +375,21 @@ static void on_commit(assent_txn *t, assent_status status, const assent_commit_i
     struct bench_client *c = arg;
     struct bench_call *b = c->bench;
     b->busy--;
+    const uint32_t asked_ms = assent_txn_retry_after_ms(t);
+    const uint32_t pause_ms =
+        RETRY_MS + (asked_ms == 0 ? 0 : (uint32_t)random_bits() % (2 * asked_ms));
     b->result.committed_all += status == ASSENT_OK;
     if (status == ASSENT_OK)
         b->result.attempts += 1.0 / assent_txn_group_size(t);
     assent_txn_free(t);
     switch (b->phase) {
     case BENCH_WARMING:
-        warmed(c, status, why);
+        warmed(c, status, why, pause_ms);
         return;
     case BENCH_RUNNING:
         bench_count(&b->result, status, info);
         if (status == ASSENT_OVERLOADED)
-            client_later(c, RETRY_MS);
+            client_later(c, pause_ms);
         else
             client_next(c);
         return;

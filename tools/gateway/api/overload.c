@@ -4,7 +4,7 @@
 
 json_t *overload_answer(struct request *r, struct overload overload, const char *why)
 {
-    r->retry_after_s = overload.wait_ms / 1000 + 1;
+    r->retry_after_s = overload_retry_after_s(overload);
     return json_pack("{s:s, s:s, s:o, s:s, s:b, s:i}", "status", "refused", "reason", "OVERLOADED",
                      "message", refusal_sentence(why), "bottleneck", bottleneck_name(overload.at),
                      "sustained", overload.sustained, "retry_after", (int)r->retry_after_s);

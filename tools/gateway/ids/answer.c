@@ -1,6 +1,7 @@
 #include "tools/gateway/ids/answer.h"
 
 #include "clients/c/admin.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/losses.h"
 #include "tools/gateway/api/overload.h"
@@ -160,6 +161,7 @@ static void answer_verdict(struct once *o)
 {
     const struct verdict *v = &o->machine.verdict;
     const struct receipt *r = &o->receipt;
+    const struct overload overload = o->machine.overload;
     struct refusal no;
     if (o->machine.replayed)
         request_set_header(o->request, "Assent-Replayed", "true");
@@ -168,9 +170,12 @@ static void answer_verdict(struct once *o)
     switch (v->kind) {
     case VERDICT_ABORTED:
         answer(o, 409,
-               json_pack("{s:s, s:s, s:o, s:s*, s:s*}", "status", "aborted", "reason", r->reason,
-                         "message", refusal_sentence(r->sentence), "txid", unless_none(r->txid),
-                         "sqlstate", unless_none(r->sqlstate)));
+               json_pack("{s:s, s:s, s:o, s:s*, s:s*, s:o*}", "status", "aborted", "reason",
+                         r->reason, "message", refusal_sentence(r->sentence), "txid",
+                         unless_none(r->txid), "sqlstate", unless_none(r->sqlstate), "retry_after",
+                         overload.at == BOTTLENECK_NONE
+                             ? NULL
+                             : json_integer(overload_retry_after_s(overload))));
         break;
     case VERDICT_UNKNOWN:
     case VERDICT_FORGOTTEN: /* No abort in a receipt is presumed, so this does not occur. */

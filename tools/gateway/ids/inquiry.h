@@ -18,7 +18,8 @@ struct id_request {
      * the request existed at `seen_ms`. */
     uint64_t made_ms, seen_ms;
     bool may_be_repeat; /* The caller says so, or the request is older than ID_REPEAT_MS. */
-    bool forwarded;     /* It has passed a proxy, which may have sent an earlier copy. */
+    /* The caller says that it has sent an earlier copy, or a proxy may have done so. */
+    bool may_have_copies;
     bool only_if_absent;
     bool has_parts; /* It has a statement, a branch or a call. */
     bool has_branch;

@@ -130,7 +130,7 @@ static bool is_only_copy(const struct id_request *request)
 {
     if (MUTANT(ID_REPEAT_TURNED_AWAY))
         return true;
-    return !request->may_be_repeat && !request->forwarded;
+    return !request->may_have_copies;
 }
 
 bool id_is_refused(const struct id_machine *m, const struct id_context *now)
@@ -168,6 +168,11 @@ static void attempt(struct id_machine *m)
     move(m, m->abort == ID_ABORT_NONE ? ID_COMMITTING : ID_ABORTING);
 }
 
+static bool can_turn_away(const struct id_machine *m)
+{
+    return m->abort == ID_ABORT_NONE && !m->request.has_branch && is_only_copy(&m->request);
+}
+
 static void retry_failure(struct id_machine *m, const struct id_context *now)
 {
     const bool has_time =
@@ -176,8 +181,7 @@ static void retry_failure(struct id_machine *m, const struct id_context *now)
         m->retry.overload = m->overload;
     if (has_time && retry_afford(&m->retry, m->failure, m->overload, now->now_us, &m->pause_us))
         move(m, ID_PAUSING);
-    else if (m->retry.overload.at != BOTTLENECK_NONE && m->abort == ID_ABORT_NONE &&
-             !m->request.has_branch && is_only_copy(&m->request))
+    else if (m->retry.overload.at != BOTTLENECK_NONE && can_turn_away(m))
         answer(m, ID_TURNED_AWAY);
     else
         answer(m, ID_FAILED);
@@ -287,8 +291,8 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
     m->overload = r->attempt.overload;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
-    else if (m->overload.at != BOTTLENECK_NONE && m->has_read && m->abort == ID_ABORT_NONE)
-        inquire(m, now); /* A refusal has to be cheap. */
+    else if (m->overload.at != BOTTLENECK_NONE && m->has_read && can_turn_away(m))
+        retry_failure(m, now); /* It stores nothing, so it needs no inquiry. */
     else if (is_new_block(&m->request) &&
              (r->status == ASSENT_MAP_CHANGED || r->status == ASSENT_STOPPING))
         inquire(m, now); /* During a takeover, the read would wait for about half a second. */

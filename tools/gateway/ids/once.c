@@ -85,6 +85,17 @@ static void list_steps(const struct plan *plan, struct id_request *out)
     }
 }
 
+static bool is_forwarded(const struct request *r)
+{
+    static const char *const headers[] = {"Forwarded",          "Via",
+                                          "X-Forwarded-For",    "X-Forwarded-Proto",
+                                          "X-Forwarded-Prefix", "X-Real-IP"};
+    bool found = r->head.is_http_1_0; /* Unless it is told otherwise, nginx uses HTTP/1.0. */
+    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++)
+        found |= request_header(r, headers[i]) != NULL;
+    return found;
+}
+
 static void date(const struct request *r, struct id_request *out)
 {
     const char *age = request_header(r, "Idempotency-Age");
@@ -97,18 +108,8 @@ static void date(const struct request *r, struct id_request *out)
     }
     for (size_t i = 0; i < out->branches; i++)
         out->seen_ms = MIN(out->seen_ms, txid_ms(&out->branch[i]));
+    out->may_have_copies = age != NULL || is_forwarded(r);
     out->may_be_repeat = age != NULL || out->seen_ms < now_ms - ID_REPEAT_MS;
-}
-
-static bool is_forwarded(const struct request *r)
-{
-    static const char *const headers[] = {"Forwarded",          "Via",
-                                          "X-Forwarded-For",    "X-Forwarded-Proto",
-                                          "X-Forwarded-Prefix", "X-Real-IP"};
-    bool found = r->head.is_http_1_0; /* Unless it is told otherwise, nginx uses HTTP/1.0. */
-    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++)
-        found |= request_header(r, headers[i]) != NULL;
-    return found;
 }
 
 static void start(struct once *o, enum id_verb verb)
@@ -123,7 +124,6 @@ static void start(struct once *o, enum id_verb verb)
                             .receipt_key = writer_view(&o->key),
                             .keep_ms = o->receipt.keep_ms,
                             .only_if_absent = verb != ID_GET && request_only_if_absent(o->request),
-                            .forwarded = is_forwarded(o->request),
                             .has_parts = o->plan.has_sql,
                             .has_branch = o->plan.has_branch};
     list_steps(&o->plan, request);

@@ -59,6 +59,21 @@ func checkAbort(sentence string, err error, reason, text string) {
 	check(sentence, "aborted "+reason+" true", e.Kind, e.Reason, strings.Contains(e.Message, text))
 }
 
+func checkOverload() {
+	commit := func(payload string) *assent.Error {
+		txn := must(assent.NewClient(os.Getenv("LIMITER"), assent.Config{Timeout: 90 * time.Second})).Txn()
+		txn.Call("rooms", payload)
+		_, err := txn.Commit(context.Background())
+		e := &assent.Error{}
+		errors.As(err, &e)
+		return e
+	}
+	refused := commit("sustained")
+	check("a client reports a sustained overload at once", "unavailable 1s", refused.Kind, refused.RetryAfter)
+	checkAbort("a client waits for a burst to pass", commit("burst"), "CONFLICT", "waited")
+	check("a refusal does not settle an earlier attempt", "outcome unknown", commit("doubt").Kind)
+}
+
 func checkClient(url string) {
 	client := must(assent.NewClient(url, assent.Config{Timeout: 90 * time.Second}))
 	book := func(flight string, room any) *assent.Txn {
@@ -96,6 +111,7 @@ func checkClient(url string) {
 	txn.Call("rooms", json.Number("123456789012345678901234567890.10"))
 	_, err = txn.Commit(ctx)
 	checkAbort("a client honors Retry-After, and keeps digits", err, "CONFLICT", "with 123456789012345678901234567890.10")
+	checkOverload()
 
 	ledger, _ := open("ledger")
 	databases := assent.Databases{"ledger": assent.DB(ledger)}

@@ -1,7 +1,9 @@
 import assent.client.AbortedException;
 import assent.client.AssentClient;
 import assent.client.Operations;
+import assent.client.RefusedException;
 import assent.client.Result;
+import assent.client.UnknownException;
 import assent.jta.AssentTransactionManager;
 import assent.service.Secrets;
 import assent.service.ServiceHandler;
@@ -69,6 +71,15 @@ final class CallChecks {
             AssentClient limited = AssentClient.builder(System.getenv("LIMITER")).timeout(PATIENT).build();
             Checks.fails(AbortedException.class, "waited with " + digits,
                     () -> limited.commit(new Operations().call("rooms", new BigDecimal(digits))));
+        });
+        Checks.check("a client repeats a refused transaction only after a burst", () -> {
+            AssentClient limited = AssentClient.builder(System.getenv("LIMITER")).timeout(PATIENT).build();
+            AssentClient hasty = AssentClient.builder(System.getenv("LIMITER")).timeout(Duration.ofMillis(300)).build();
+            Checks.equal(Checks.fails(RefusedException.class, "full",
+                    () -> limited.commit(new Operations().call("rooms", "sustained"))).retryAfter().orElseThrow(),
+                    Duration.ofSeconds(1));
+            Checks.fails(AbortedException.class, "waited", () -> limited.commit(new Operations().call("rooms", "burst")));
+            Checks.fails(UnknownException.class, "", () -> hasty.commit(new Operations().call("rooms", "doubt")));
         });
         Checks.check("a payload that cannot be encoded is refused", () -> {
             Checks.fails(IllegalArgumentException.class, "for the service rooms", () -> trip("AS101", new Object()));

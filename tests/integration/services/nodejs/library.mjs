@@ -98,6 +98,13 @@ test("a client honors Retry-After, and keeps digits", async () => {
   await assert.rejects(txn.commit(), /waited with -123456789012345678901234567890/);
 });
 
+test("a client repeats a refused transaction only after a burst", async () => {
+  const commit = (payload, timeoutMs = 90_000) => new Client(process.env.LIMITER, { timeoutMs }).txn().call("rooms", payload).commit();
+  await assert.rejects(commit("sustained"), { name: "Refused", retryAfter: 1 });
+  await assert.rejects(commit("burst"), /waited/);
+  await assert.rejects(commit("doubt", 300), { name: "Unknown" });
+});
+
 test("a payload must be JSON", () => {
   const txn = db.txn();
   for (const payload of [undefined, { value: NaN }, { value: Infinity }]) {

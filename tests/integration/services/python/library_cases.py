@@ -117,6 +117,15 @@ class Calls(unittest.TestCase):
             assent.Client(os.environ["LIMITER"], timeout=90).txn().call(
                 "rooms", Decimal("123456789012345678901234567890.10")).commit()
 
+    def test_a_client_repeats_a_refused_transaction_only_after_a_burst(self):
+        def commit(payload, timeout=90):
+            assent.Client(os.environ["LIMITER"], timeout=timeout).txn().call("rooms", payload).commit()
+        with self.assertRaises(assent.Refused) as refused:
+            commit("sustained")
+        self.assertEqual(refused.exception.retry_after, 1)
+        self.assertRaisesRegex(assent.Aborted, "waited", commit, "burst")
+        self.assertRaises(assent.Unknown, commit, "doubt", 0.3)
+
     def test_a_payload_must_be_JSON(self):
         txn = db.txn()
         for payload in (b"bytes", float("nan")):

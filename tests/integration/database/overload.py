@@ -1,0 +1,83 @@
+"""The checks of test_overload.sh. The ledger has eight prepared slots, and the shop takes 24 connections."""
+
+import os
+import subprocess
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import Gateway, eventually, fresh
+
+
+def sql(database, statement):
+    return {"op": "sql", "database": database, "statement": statement}
+
+
+def generated():
+    return f"{int(time.time() * 1000):012x}{os.urandom(8).hex()}"
+
+
+def assent(*words):
+    return subprocess.run([os.environ["ASSENT"], *words, "--client=app"], capture_output=True, text=True).stdout
+
+
+def at_once(count, call):
+    with ThreadPoolExecutor(count) as threads:
+        return list(threads.map(lambda _: call(), range(count)))
+
+
+ORDER = [sql("ledger", "UPDATE account SET balance = balance + 1 WHERE name = 'bob'"), sql("ledger", "SELECT pg_sleep(0.1)")]
+
+
+class Overload(unittest.TestCase):
+    def setUp(self):
+        self.gateway = Gateway()
+        self.addCleanup(self.gateway.stop)
+        for database in "ledger", "shop":
+            eventually(lambda: self.gateway.call("POST", f"/v1/branches/{database}").code == 200)
+
+    def put(self, id, ops, **headers):
+        return self.gateway.call("PUT", f"/v1/txn/{id}", ops, **headers)
+
+    def test_a_burst_commits_within_the_limits_of_the_servers(self):
+        ops = [sql("ledger", "SELECT 1"), sql("shop", "SELECT SLEEP(0.1)")]
+        self.assertEqual(at_once(40, lambda: self.put(fresh(), ops).code), [200] * 40)
+
+    def test_a_branch_gets_no_name_without_a_slot(self):
+        def name():
+            return self.gateway.call("POST", "/v1/branches/ledger?timeout=1ms")
+        refused = eventually(lambda: [answer for answer in at_once(20, name) if answer.code != 200])[0]
+        self.assertEqual((refused.code, refused.body["status"], refused.body["bottleneck"]), (503, "refused", "prepared"))
+        eventually(lambda: name().code == 200)
+
+    def test_a_hot_row_refuses_its_excess_and_the_tools_name_it(self):
+        over = threading.Event()
+
+        def refusal(new_id, **headers):
+            answer = self.put(new_id(), ORDER, Assent_Timeout="1s", **headers)
+            return answer.body.get("reason") == "OVERLOADED" and answer
+
+        def crowd():
+            while not over.wait(0.2):
+                self.put(fresh(), ORDER, Assent_Timeout="2s")
+
+        with ThreadPoolExecutor(30) as threads:
+            try:
+                for _ in range(30):
+                    threads.submit(crowd)
+                refused = eventually(lambda: refusal(fresh))
+                forwarded = eventually(lambda: refusal(generated, X_Forwarded_Proto="http"))
+                repeated = eventually(lambda: refusal(fresh, Idempotency_Age="5"))
+                for command in "top", "doctor":
+                    eventually(lambda: "ledger refuses transactions of the client app" in " ".join(assent(command).split()))
+                metrics = self.gateway.call("GET", "/metrics").body.decode()
+            finally:
+                over.set()
+        self.assertEqual((refused.code, refused.body["status"], refused.body["bottleneck"]), (503, "refused", "row"))
+        self.assertEqual(refused.headers["Retry-After"], str(refused.body["retry_after"]))
+        self.assertEqual((forwarded.code, repeated.code, repeated.body["status"]), (409, 503, "unknown"))
+        self.assertRegex(metrics, 'assent_overload_refusals_total{node="ledger",bottleneck="row"} [1-9]')
+        self.assertRegex(metrics, 'assent_gateway_overload_refusals_total{bottleneck="row"} [1-9]')
+        again = eventually(lambda: (answer := self.put(refused.body["id"], ORDER)).code != 503 and answer)
+        self.assertEqual((again.code, again.headers["Assent-Replayed"]), (200, None))
