@@ -93,14 +93,17 @@ bool bottleneck_arrives(struct bottleneck *b, struct time_limit limit, uint64_t 
     return fits;
 }
 
-/* A request that has already waited may stay in a queue that is twice as long. */
+/* A request that is queued may stay in a queue that is twice as long. For its deadline, that holds
+ * only at first, while a cold server may still become faster. */
 bool bottleneck_keeps(const struct bottleneck *b, uint32_t position, struct time_limit limit,
                       uint64_t now_us)
 {
     if (MUTANT(LOAD_TAIL_STAYS) && position > 0)
         return true;
+    const bool early = now_us - limit.arrived_us < (limit.deadline_us - limit.arrived_us) / 5;
     return (position > 0 && pace_us(b) == 0) ||
-           (fits_deadline(b, position, limit, now_us) && fits_load(b, position / 2, limit, now_us));
+           (fits_deadline(b, early ? (position + 1) / 2 : position, limit, now_us) &&
+            fits_load(b, position / 2, limit, now_us));
 }
 
 /* Only a start ends a period, so a stall of any length counts once. After a refusal, the entrances

@@ -132,6 +132,15 @@ static void flood(struct run *r)
     require(&r->w, count(r, s, 0).committed > clients / 6, "too little of a burst is served");
 }
 
+/* Each database hears of one coordinator's transactions first. */
+static void crossing(struct run *r)
+{
+    r->w.link[1][SHOP].last_us = r->w.link[2][FIRST_OWNER].last_us = r->w.now_us + SECOND_US / 20;
+    const struct stream *s = offer_burst(r, r->timeout_us / 8);
+    pass(r, r->timeout_us);
+    demand_all(r, s, "two databases deadlock on their slots");
+}
+
 static void stall(struct run *r)
 {
     const struct stream *s = offer(r, 2 * r->pace_us, FOREVER_US, 1);
@@ -216,6 +225,7 @@ static const struct trial {
 } trials[] = {
     {"row/flood", flood, ROW(1)},
     {"pool/flood", flood, POOL(1)},
+    {"slots/crossing", crossing, {ON_NOTHING, 0, 50, 0, 8, 0, 5000, 2}},
     {"pool/stall", stall, POOL(1)},
     {"pool/peak", peak, POOL(1)},
     {"slots/peak", peak, SLOTS(1)},

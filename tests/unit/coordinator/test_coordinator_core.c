@@ -32,6 +32,7 @@ static struct {
     uint64_t now_us;
     uint64_t back_ms; /* by how much the wall clock was set back */
     struct node_set databases;
+    uint32_t places;
 } r;
 
 static const struct participants two = {.n = 2, .id = {P1, P2}};
@@ -133,6 +134,7 @@ static void create(int coordinators)
                                         .coordinator = {1, 2, 3},
                                         .participants = PARTICIPANTS_MAX,
                                         .retention_ms = RETENTION_MS,
+                                        .places = r.places,
                                         .txid_skew_ms = 300000,
                                         .clock_ahead_ms = 5000,
                                         .seed = 1};
@@ -142,6 +144,7 @@ static void create(int coordinators)
     config.participant = participant;
     config.databases = r.databases;
     r.databases = (struct node_set){0};
+    r.places = 0;
     r.c = coordinator_new(&config);
     effects_init(&r.effects);
     r.now_us = SECOND;
@@ -512,6 +515,7 @@ static void a_commit_below_the_watermark_is_refused_although_the_clock_was_set_b
 static void over_the_bound_of_led_transactions_a_commit_is_refused(void **state)
 {
     (void)state;
+    r.places = 2 * LED_MAX;
     begin(3);
     for (uint32_t i = 0; i < LED_MAX; i++) {
         struct txid t = id(i);
@@ -974,6 +978,7 @@ static void lead_many(uint32_t n)
 static void a_backlog_delays_repeated_questions_until_it_is_gone(void **state)
 {
     (void)state;
+    r.places = 2 * LED_MAX;
     begin(3);
     const uint64_t began_ms = wall_ms();
     struct txid t = id(1), u = id(2), v = id(3);
@@ -1000,33 +1005,30 @@ static void a_backlog_delays_repeated_questions_until_it_is_gone(void **state)
     assert_string_equal(state_of(&v), "PROMISING");
 }
 
-static bool is_admitted(uint64_t n, uint32_t timeout_ms)
-{
-    struct txid t = id(n);
-    struct msg *m = commit_msg(&t, &two);
-    m->commit.timeout_ms = timeout_ms;
-    clear();
-    receive(0, m);
-    if (sent_n(MSG_PREPARE, P1) == 0)
-        assert_int_equal(answered(), ASSENT_OVERLOADED);
-    return sent_n(MSG_PREPARE, P1) == 1;
-}
-
-static void after_a_late_commit_a_backlog_that_outlasts_the_timeout_is_refused(void **state)
+static void a_queued_commit_is_led_once_and_only_if_it_is_still_undecided(void **state)
 {
     (void)state;
+    r.places = 1;
     begin(3);
-    struct txid t = id(1), u = id(2);
-    lead_many(5000);
-    assert_true(is_admitted(1, 1000) && is_admitted(2, 1000));
-    wait_us(2 * SECOND);
-    receive(2, decide_msg(&t, aborted(ASSENT_TIMED_OUT), &two));
-    assert_true(is_admitted(3, 1000));
-    receive(2, decide_msg(&u, committed(1000), &two));
-    assert_false(is_admitted(4, 1000));
-    assert_true(is_admitted(5, 10000));
-    wait_us(30 * SECOND);
-    assert_true(is_admitted(6, 1000));
+    struct txid t = id(1), u = id(2), v = id(3), hasty = id(4);
+    struct msg *m = commit_msg(&hasty, &two);
+    m->commit.timeout_ms = 100;
+    receive(0, commit_msg(&t, &two));
+    clear();
+    receive(0, commit_msg(&u, &two));
+    receive(0, commit_msg(&v, &two));
+    receive(0, m);
+    m = commit_msg(&v, &two);
+    m->commit.timeout_ms = 100;
+    receive(0, m);
+    wait_us(SECOND / 10);
+    assert_int_equal(sent_n(MSG_RESULT, 0), 1);
+    assert_int_equal(answered(), ASSENT_OVERLOADED);
+    assert_int_equal(sent_n(MSG_PREPARE, P1), 0);
+    receive(2, decide_msg(&u, aborted(ASSENT_RECOVERED), &two));
+    receive(2, decide_msg(&t, aborted(ASSENT_RECOVERED), &two));
+    assert_int_equal(sent_n(MSG_PREPARE, P1), 1);
+    assert_string_equal(state_of(&v), "COLLECTING");
 }
 
 static void a_home_that_is_silent_is_not_asked_whether_it_leads(void **state)
@@ -1644,7 +1646,7 @@ int main(void)
         TEST(recovery_ends_although_each_write_takes_five_seconds),
         TEST(ballots_that_nobody_answers_do_not_get_more_time),
         TEST(a_backlog_delays_repeated_questions_until_it_is_gone),
-        TEST(after_a_late_commit_a_backlog_that_outlasts_the_timeout_is_refused),
+        TEST(a_queued_commit_is_led_once_and_only_if_it_is_still_undecided),
         TEST(a_home_that_is_silent_is_not_asked_whether_it_leads),
         TEST(without_leases_a_question_for_an_outcome_keeps_its_epoch),
         TEST(only_coordinators_answer_who_leads_promise_and_accept),
