@@ -85,6 +85,7 @@ bool bottleneck_arrives(struct bottleneck *b, struct time_limit limit, uint64_t 
                                  .served_us = b->served_us,
                                  .period.began_us = now_us};
     b->period.arrivals++;
+    b->long_wait_us = MAX(2 * SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 4);
     set_waiting(b, b->waiting + 1, now_us);
     const bool fits = pace_us(b) == 0 || (fits_deadline(b, b->waiting, limit, now_us) &&
                                           fits_load(b, b->waiting, limit, now_us));
@@ -117,7 +118,7 @@ static void end_period(struct bottleneck *b, uint64_t now_us)
     b->excess = b->growth == 0 ? 0 : b->excess + arrivals - departures;
     bool grows = b->growth == SUSTAINED_GROWTH &&
                  (b->period.refused ||
-                  (b->excess >= SUSTAINED_EXCESS && b->waiting * pace_us(b) > 2 * SHORT_WAIT_US));
+                  (b->excess >= SUSTAINED_EXCESS && b->waiting * pace_us(b) > b->long_wait_us));
     if (MUTANT(LOAD_NEVER_SUSTAINED))
         grows = false;
     if (MUTANT(LOAD_BURST_IS_SUSTAINED))

@@ -36,8 +36,9 @@ struct bottleneck {
         uint32_t arrivals, departures;
         bool refused;
     } period;
-    uint32_t growth; /* It rises with each period in which demand has exceeded the pace. */
-    int64_t excess;  /* The number of requests by which it has done so. */
+    uint32_t growth;       /* It rises with each period in which demand has exceeded the pace. */
+    int64_t excess;        /* The number of requests by which it has done so. */
+    uint64_t long_wait_us; /* A shorter queue is no overload for the latest request. */
     uint64_t sustained_until_us;
 };
 

@@ -1,5 +1,6 @@
 #include "tools/gateway/monitor/metrics.h"
 
+#include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/figures.h"
 #include "lib/protocol/hlc.h"
 #include "tools/gateway/monitor/exposition.h"
@@ -320,21 +321,42 @@ static void write_failovers(struct exposition *x, const struct cluster_state *c)
         exposition_sample(x, LABELS("state", failover_review_state_name(s)), in_state[s]);
 }
 
+static bool has_queue(const struct cluster_node *node, enum bottleneck_kind kind)
+{
+    if (node->role == ROLE_COORDINATOR)
+        return kind == BOTTLENECK_NODE || kind == BOTTLENECK_KEY;
+    if (cluster_has_database(node))
+        return kind >= BOTTLENECK_ROW && kind <= BOTTLENECK_PREPARED;
+    return node->database.dialect == SQL_SERVICE && kind == BOTTLENECK_SERVICE;
+}
+
+/* Each series begins at 0, because rate() does not see its first value. */
+static void write_queues(struct exposition *x, const struct cluster_state *c, bool waits)
+{
+    EACH_NODE (n, c) {
+        for (enum bottleneck_kind kind = BOTTLENECK_NODE; n->answered && kind < BOTTLENECK_KINDS;
+             kind++) {
+            const struct node_row *row = node_row_named(&n->bottleneck, bottleneck_name(kind));
+            double value = 0;
+            if (row != NULL && !waits)
+                value = (double)row->bottleneck.refused;
+            else if (row != NULL && bottleneck_is_refusing(row))
+                value = (double)row->bottleneck.wait_ms * MS;
+            if (has_queue(cluster_node(c->view->cluster, n->id), kind))
+                exposition_sample(x, LABELS("node", n->name, "bottleneck", bottleneck_name(kind)),
+                                  value);
+        }
+    }
+}
+
 static void write_bottlenecks(struct exposition *x, const struct cluster_state *c)
 {
     exposition_family(x, "overload_refusals_total",
                       "Transactions that a queue of the node has refused.");
-    EACH_NODE (n, c)
-        EACH_ROW (row, &n->bottleneck)
-            exposition_sample(x, LABELS("node", n->name, "bottleneck", row->key),
-                              (double)row->bottleneck.refused);
+    write_queues(x, c, false);
     exposition_family(x, "overload_wait_seconds",
                       "Wait in a queue that is refusing transactions, or 0.");
-    EACH_NODE (n, c)
-        EACH_ROW (row, &n->bottleneck)
-            exposition_sample(x, LABELS("node", n->name, "bottleneck", row->key),
-                              bottleneck_is_refusing(row) ? (double)row->bottleneck.wait_ms * MS
-                                                          : 0);
+    write_queues(x, c, true);
 }
 
 void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct writer *out)
