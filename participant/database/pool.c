@@ -129,6 +129,7 @@ static void fail_waiting(struct pool *p, bool with_surveys, const struct job *fa
 void pool_opening_failed(struct pool *p, const struct job *opening)
 {
     p->refused_until_us = p->now_us + REFUSED_US;
+    p->granted = p->in_state[SLOT_IDLE] + p->in_state[SLOT_BUSY] + p->in_state[SLOT_OPENING];
     if (p->in_state[SLOT_CLOSED] == p->slots)
         fail_waiting(p, true, opening);
 }

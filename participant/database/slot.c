@@ -108,6 +108,11 @@ static void take_room(struct pool *p, struct server_room *room)
     const int64_t least = MAX(spare, SQL_CONNECTIONS_SPARE + 2);
     p->allowed = (uint32_t)MIN(MAX(open + unused / 2, least), p->slots);
     room->statements = p->connections = p->allowed - SQL_CONNECTIONS_SPARE;
+    if (p->granted == 0) /* A role or a pooler can have a lower limit than the server. */
+        return;
+    if (p->now_us >= p->refused_until_us)
+        p->granted = MIN(2 * p->granted, p->slots);
+    room->statements = MIN(room->statements, p->granted);
 }
 
 /* ---- opening ---- */
@@ -156,7 +161,7 @@ static void greeted(struct slot *s)
     job_free(s->errand.opening);
     s->errand.opening = NULL;
     if (s->pool->in_state[SLOT_IDLE] + s->pool->in_state[SLOT_BUSY] == 0)
-        s->pool->refused_until_us = 0; /* The server was away, not full. */
+        s->pool->refused_until_us = s->pool->granted = 0; /* The server was away, not full. */
     s->pool->alone = true;
     s->lost = false;
     s->number = ++s->pool->opened;

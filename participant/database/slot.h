@@ -36,6 +36,7 @@ struct pool {
     uint32_t connections, running; /* For statements: the limit, and how many are in use. */
     uint32_t running_groups;
     uint32_t allowed; /* The server has room for so many connections of this pool. */
+    uint32_t granted; /* It had so many when the server last refused one, or 0. This then rises. */
     uint32_t in_state[SLOT_STATES];
     uint64_t now_us;
     uint64_t opened; /* The number of the newest connection. */

@@ -347,9 +347,15 @@ void part_give_up(struct liaison *l, struct part *p, assent_status status, const
     part_remove(l, p);
 }
 
+static bool waits_for_connection(const struct liaison *l, const struct part *p)
+{
+    return p->state == PART_RUNNING && l->kind->has_pool && !p->job->branch &&
+           p->job->connection == 0;
+}
+
 bool part_has_time(struct liaison *l, struct part *p)
 {
-    uint64_t until_us = p->held->deadline_us;
+    uint64_t until_us = waits_for_connection(l, p) ? p->begin_by_us : p->held->deadline_us;
     if (p->job->connection == 0)
         p->unbegun_us = l->now_us;
     if (p->group)
@@ -360,8 +366,11 @@ bool part_has_time(struct liaison *l, struct part *p)
     return until_us > l->now_us;
 }
 
+/* The server can be slow to accept the connection. Statements that began just before their deadline
+ * would only be cut off, and lose it again. */
 void part_submit(struct liaison *l, struct part *p)
 {
+    p->begin_by_us = l->now_us + (MAX(p->held->deadline_us, l->now_us) - l->now_us) / 4 * 3;
     part_move(p, PART_RUNNING);
     if (!part_has_time(l, p))
         timer_set(&l->timers, &p->timer, l->now_us);
@@ -417,7 +426,11 @@ void part_prepare(struct liaison *l, struct effect *prepare)
 /* The members of a group come back at once, so their ids have to be free. */
 void part_not_needed(struct liaison *l, struct part *p)
 {
+    const bool delays_others =
+        waits_for_connection(l, p) && HASH_COUNT(l->parts) > l->config.connections;
     p->aborted = true;
+    if (delays_others)
+        p->begin_by_us = 0;
     if (p->group) {
         ids_release(l, p);
         turns_set_undoing(l, p, p->state != PART_FINISHED);
@@ -426,7 +439,8 @@ void part_not_needed(struct liaison *l, struct part *p)
         part_give_up(l, p, ASSENT_CONFLICT, "it was aborted while it waited for a row");
     else if (p->state == PART_HELD)
         part_vote(l, p);
-    else if ((p->state == PART_AWAITING && !p->job->branch) || p->state == PART_WAITING)
+    else if ((p->state == PART_AWAITING && !p->job->branch) || p->state == PART_WAITING ||
+             delays_others)
         timer_set(&l->timers, &p->timer, l->now_us);
     else if (p->state == PART_RUNNING && p->timer.set && p->timer.at_us > l->now_us + GRACE_US)
         timer_set(&l->timers, &p->timer, l->now_us + GRACE_US);

@@ -189,12 +189,13 @@ static void start(struct run *r)
         &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(r->resource);
     r->core = participant_new(&config, &resource);
-    r->liaison =
-        liaison_new(&(struct liaison_config){.self = SELF,
-                                             .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
-                                             .floor = r->floor},
-                    &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
-                                           node_name, warn, is_payload, core_of, NULL, NULL});
+    r->liaison = liaison_new(
+        &(struct liaison_config){.self = SELF,
+                                 .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
+                                 .floor = r->floor,
+                                 .connections = r->w.service && r->incarnation % 3 == 2},
+        &(struct liaison_host){r, core_step, server_submit, server_done, server_cut, node_name,
+                               warn, is_payload, core_of, NULL, NULL});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)

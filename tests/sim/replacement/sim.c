@@ -185,6 +185,7 @@ static const char *run_seed(uint64_t seed)
     w = (struct world){.now_us = 1,
                        .wanted.seat[0] = FIRST_OWNER,
                        .last_node = FIRST_OWNER,
+                       .connections = seed % 5 == 0,
                        .standbys = seed % 2 == 0};
     prng_seed(&w.prng, seed);
     const bool gateways = seed % 3 == 0;
