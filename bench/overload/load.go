@@ -13,7 +13,7 @@ import (
 
 const (
 	lightRate = 4.0
-	callsMax  = 10000 // Further calls are not made, and do not count as offered.
+	callsMax  = 10000 // Further calls wait, which lowers the offered load.
 )
 
 var queueName = regexp.MustCompile(`queue for (.*) (is too|gets more)`)

@@ -9,6 +9,8 @@ import (
 	"log"
 	"os"
 	"regexp"
+	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +51,8 @@ func main() {
 	if len(os.Args) < 4 {
 		log.Fatal("usage: overload SECONDS FACTORS DATA_FILE [PATTERN]")
 	}
+	runtime.GOMAXPROCS(1) // The cluster shares this machine, so the load must be cheap.
+	debug.SetGCPercent(400)
 	peak := onset + time.Duration(must(strconv.Atoi(os.Args[1])))*time.Second
 	data := must(os.Create(os.Args[3]))
 	chosen := must(regexp.Compile(strings.Join(os.Args[4:], "|")))

@@ -55,6 +55,10 @@ type application struct {
 
 func newApplication(name string) application {
 	config := assent.Config{Timeout: 3 * timeout, Token: os.Getenv(strings.ToUpper(name) + "_TOKEN")}
+	config.WrapTransport = func(t http.RoundTripper) http.RoundTripper {
+		t.(*http.Transport).MaxIdleConnsPerHost = callsMax
+		return t
+	}
 	return application{name, must(assent.NewClient(os.Getenv("GATEWAY"), config))}
 }
 
@@ -126,7 +130,7 @@ func scenarios() []scenario {
 		{"key, statements", 8, false, heavy.statements(hotKey, slowLedger), transfer},
 		{"fast key, statements", 8, true, heavy.statements(hotKey, ledger), transfer},
 		{"database, statements", 8, false, heavy.statements(nothing, slow, shop), light.statements(nothing, slow, shop)},
-		{"slots, statements", 6, false, heavy.statements(nothing, statement{"scarce", slowUpdate, anyRow}, shop),
+		{"slots, statements", 6, true, heavy.statements(nothing, statement{"scarce", slowUpdate, anyRow}, shop),
 			light.statements(nothing, scarce)},
 		{"service, statements", 8, false, heavy.statements(callService, shop), light.statements(callService, shop)},
 		{"processor, statements", 64, true, heavy.statements(nothing, ledger, shop), transfer},

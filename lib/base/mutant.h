@@ -427,6 +427,8 @@
     X(LOAD_STAYS_SUSTAINED, "a queue stays short after the overload has ended") \
     X(LOAD_STALL_SETS_PACE, "one stall is taken for the pace of a queue") \
     X(LOAD_TAIL_STAYS, "a request is not judged again after it has been queued") \
+    X(LOAD_BLOCKED_QUEUE_GROWS, "a queue that has never moved admits everything") \
+    X(LOAD_ROW_FLOODS_SERVER, "the whole queue of a blocked row goes to the server") \
     X(LOAD_ONE_FLOW, "all clients share one queue") \
     X(LOAD_NO_RESERVE, "one flow may take all places") \
     X(LOAD_ALL_SLOTS, "a participant ignores its server's limit of prepared transactions") \

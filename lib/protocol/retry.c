@@ -53,14 +53,14 @@ bool retry_next(struct retry *r, assent_status status, uint64_t now_us, uint64_t
     return assent_retryable(status) && retry_again(r, now_us, wait_us);
 }
 
-/* After any other status, the attempt has met a fault, and has cost the cluster next to nothing. */
+/* After any other status, the attempt has met a fault, which costs the cluster half as much. */
 static bool is_contention(assent_status status)
 {
     return status == ASSENT_CONFLICT || status == ASSENT_CHANGED || status == ASSENT_TIMED_OUT ||
            status == ASSENT_OVERLOADED;
 }
 
-static bool spend(struct retry *r, uint64_t now_us, uint64_t *wait_us)
+static bool spend(struct retry *r, uint64_t cost_us, uint64_t now_us, uint64_t *wait_us)
 {
     const uint64_t empty_us = now_us + BUDGET_SAVED_US;
     uint64_t seen_us = atomic_load(&r->budget->spent_until_us), owed_us;
@@ -71,7 +71,7 @@ static bool spend(struct retry *r, uint64_t now_us, uint64_t *wait_us)
         if (owed_us > BUDGET_WAIT_US || now_us + owed_us + r->spare_us >= r->deadline_us)
             return false;
     } while (!atomic_compare_exchange_weak(&r->budget->spent_until_us, &seen_us,
-                                           MAX(seen_us, now_us) + BUDGET_RETRY_US));
+                                           MAX(seen_us, now_us) + cost_us));
     *wait_us = MAX(*wait_us, owed_us);
     return true;
 }
@@ -85,7 +85,8 @@ bool retry_afford(struct retry *r, assent_status status, struct overload overloa
         r->overload = overload;
     if (r->overload.at != BOTTLENECK_NONE)
         return false;
-    if (r->budget == NULL || !is_contention(status) || spend(r, now_us, wait_us))
+    if (r->budget == NULL ||
+        spend(r, is_contention(status) ? BUDGET_RETRY_US : BUDGET_RETRY_US / 2, now_us, wait_us))
         return true;
     r->overload =
         (struct overload){BOTTLENECK_RETRIES, BUDGET_WAIT_US / 1000, BUDGET_RETRY_US, true};

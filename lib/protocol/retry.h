@@ -55,7 +55,7 @@ void retry_spare(struct retry *r, uint64_t attempt_us);
 /* Does the same as retry_next() when the caller already knows that another attempt is safe. */
 bool retry_again(struct retry *r, uint64_t now_us, uint64_t *wait_us);
 /* Applies rule A7 to a retry that one of the functions above has allowed: the refusal of a queue is
- * not retried, and a retry after contention waits for the budget, which can raise *wait_us. Returns
+ * not retried, and any other retry waits for the budget, which can raise *wait_us. Returns
  * false if the retry must not be made. */
 bool retry_afford(struct retry *r, assent_status status, struct overload overload, uint64_t now_us,
                   uint64_t *wait_us);

@@ -31,7 +31,8 @@ struct gateway {
     struct {
         uint64_t loaded, seen;
     } tokens, certificate;
-    bool revoked; /* It has logged that the cluster refuses its key. */
+    uint64_t overloaded_until_ms; /* By uv_now(). It has recently turned a request away. */
+    bool revoked;                 /* It has logged that the cluster refuses its key. */
     struct monitor *monitor;
     struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */
     struct exporter *exporter;  /* It is NULL unless spans are exported. */

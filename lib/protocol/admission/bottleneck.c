@@ -5,11 +5,12 @@
 
 #include "lib/base/mutant.h"
 
-#define ROUND_US      100000u
-#define PERIOD_US     500000u
-#define SHORT_WAIT_US UINT64_C(500000)
-#define SHORT_QUEUE   2u /* So many can wait under A2, which keeps a slow bottleneck busy. */
-#define CALM_US       UINT64_C(1000000) /* A2 ends after this time without a refusal. */
+#define ROUND_US         100000u
+#define PERIOD_US        500000u
+#define SHORT_WAIT_US    UINT64_C(500000)
+#define SHORT_QUEUE      2u   /* So many can wait under A2, which keeps a slow bottleneck busy. */
+#define UNMEASURED_QUEUE 256u /* So many can wait in a queue that is too slow to be measured. */
+#define CALM_US          UINT64_C(1000000) /* A2 ends after this time without a refusal. */
 /* Random arrivals below the capacity hardly ever reach both of these. */
 #define SUSTAINED_GROWTH 4u
 #define SUSTAINED_EXCESS 24
@@ -69,6 +70,13 @@ static bool fits_load(const struct bottleneck *b, uint32_t position, struct time
            position * pace_us(b) <= MIN(SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 4);
 }
 
+static bool is_blocked(const struct bottleneck *b)
+{
+    if (MUTANT(LOAD_BLOCKED_QUEUE_GROWS))
+        return false;
+    return b->waiting >= UNMEASURED_QUEUE && b->round.busy_us + b->pace_us[0] >= STANDSTILL_US;
+}
+
 static void set_waiting(struct bottleneck *b, uint32_t waiting, uint64_t now_us)
 {
     if (b->waiting > 0 || b->round.wanted)
@@ -87,8 +95,9 @@ bool bottleneck_arrives(struct bottleneck *b, struct time_limit limit, uint64_t 
     b->period.arrivals++;
     b->long_wait_us = MAX(2 * SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 4);
     set_waiting(b, b->waiting + 1, now_us);
-    const bool fits = pace_us(b) == 0 || (fits_deadline(b, b->waiting, limit, now_us) &&
-                                          fits_load(b, b->waiting, limit, now_us));
+    const bool fits = pace_us(b) == 0 ? !is_blocked(b)
+                                      : fits_deadline(b, b->waiting, limit, now_us) &&
+                                            fits_load(b, b->waiting, limit, now_us);
     b->period.refused |= !fits;
     b->round.wanted |= !fits;
     return fits;
@@ -164,7 +173,8 @@ void bottleneck_served(struct bottleneck *b, struct time_limit limit, uint64_t s
 struct overload bottleneck_refusal(const struct bottleneck *b, enum bottleneck_kind at,
                                    uint64_t now_us)
 {
-    const uint64_t wait_ms = MAX(b->waiting * pace_us(b), work_us(b)) / 1000;
+    const uint64_t each_us = pace_us(b) != 0 ? pace_us(b) : b->round.busy_us / (b->waiting + 1);
+    const uint64_t wait_ms = MAX(b->waiting * each_us, work_us(b)) / 1000;
     return (struct overload){at, (uint32_t)MIN(wait_ms, UINT32_MAX),
-                             (uint32_t)MIN(pace_us(b), UINT32_MAX), is_sustained(b, now_us)};
+                             (uint32_t)MIN(each_us, UINT32_MAX), is_sustained(b, now_us)};
 }

@@ -150,6 +150,23 @@ static void stall(struct run *r)
     demand_all(r, s, "requests are refused after a stall that they could outlast");
 }
 
+/* The peak begins while the row is locked. */
+static void blockade(struct run *r)
+{
+    static const struct remote stranger;
+    struct stream *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
+    const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
+    light->light = true;
+    r->peak.locker = &stranger;
+    pass(r, 2 * SECOND_US);
+    r->peak.locker = NULL;
+    require(&r->w, count(r, s, 0).all > 5 * SECOND_US / r->pace_us,
+            "requests pile up behind a lock");
+    pass(r, 4 * SECOND_US);
+    require(&r->w, count(r, light, 0).slow == 0, "a locked row delays other rows");
+    demand_capacity(r, s);
+}
+
 /* Only the rate and its cost are judged. */
 static void crush(struct run *r)
 {
@@ -226,6 +243,7 @@ static const struct trial {
     {"row/flood", flood, ROW(1)},
     {"pool/flood", flood, POOL(1)},
     {"slots/crossing", crossing, {ON_NOTHING, 0, 50, 0, 8, 0, 5000, 2}},
+    {"row/blockade", blockade, {ON_ROW, 20, 0, 20, 1000, 0, 5000, 1}},
     {"pool/stall", stall, POOL(1)},
     {"pool/peak", peak, POOL(1)},
     {"slots/peak", peak, SLOTS(1)},

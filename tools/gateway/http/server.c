@@ -15,13 +15,14 @@
 #define BODIES_BYTES_MAX  (256u << 20) /* of all requests together */
 #define DROPPED_BYTES_MAX (64u << 20)  /* read of a refused body, so its sender sees why */
 #define TICK_MS           250u
+#define GATHER_MS         5u
 
 struct server {
     struct gateway *gateway;
     struct MHD_Daemon *daemon;
     uv_poll_t poll;
     uv_idle_t work; /* active while libmicrohttpd has something to do */
-    uv_timer_t tick;
+    uv_timer_t tick, gather;
     /* libmicrohttpd does not watch a stream that waits for data, so it would not see the reader
      * leave. This epoll instance has the sockets of all streams. */
     int hangups_fd;
@@ -33,6 +34,7 @@ struct server {
 };
 
 static void on_work(uv_idle_t *work);
+static void on_ready(uv_poll_t *poll, int status, int events);
 
 static void on_connection(void *arg, struct MHD_Connection *connection, void **context,
                           enum MHD_ConnectionNotificationCode what)
@@ -223,13 +225,28 @@ static void on_closed(uv_handle_t *handle)
 
 static void finish(struct server *s)
 {
-    s->handles = 4;
+    s->handles = 5;
     uv_close((uv_handle_t *)&s->poll, on_closed);
     uv_close((uv_handle_t *)&s->hangups, on_closed);
     uv_close((uv_handle_t *)&s->work, on_closed);
     uv_close((uv_handle_t *)&s->tick, on_closed);
+    uv_close((uv_handle_t *)&s->gather, on_closed);
     MHD_stop_daemon(s->daemon);
     s->stopped(s->gateway);
+}
+
+static void on_gathered(uv_timer_t *gather)
+{
+    struct server *s = gather->data;
+    uv_poll_start(&s->poll, UV_READABLE, on_ready);
+    uv_idle_start(&s->work, on_work);
+}
+
+/* Under overload, requests are taken in batches, which leaves more processor time for commits. */
+static void gather_requests(struct server *s)
+{
+    uv_poll_stop(&s->poll);
+    uv_timer_start(&s->gather, on_gathered, GATHER_MS, 0);
 }
 
 static void on_work(uv_idle_t *work)
@@ -237,11 +254,15 @@ static void on_work(uv_idle_t *work)
     struct server *s = work->data;
     MHD_UNSIGNED_LONG_LONG wait_ms;
     uv_idle_stop(work);
+    if (uv_is_active((uv_handle_t *)&s->gather))
+        return;
     MHD_run(s->daemon);
     if (MHD_get_timeout(s->daemon, &wait_ms) == MHD_YES && wait_ms == 0)
         uv_idle_start(work, on_work);
     else if (s->stopped != NULL && s->callers.served + s->callers.spares == 0)
         finish(s);
+    else if (uv_now(work->loop) < s->gateway->overloaded_until_ms)
+        gather_requests(s);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -333,7 +354,8 @@ struct server *server_start(struct gateway *g, int fd)
     uv_poll_init(g->loop, &s->hangups, s->hangups_fd);
     uv_idle_init(g->loop, &s->work);
     uv_timer_init(g->loop, &s->tick);
-    s->poll.data = s->hangups.data = s->work.data = s->tick.data = s;
+    uv_timer_init(g->loop, &s->gather);
+    s->poll.data = s->hangups.data = s->work.data = s->tick.data = s->gather.data = s;
     uv_poll_start(&s->poll, UV_READABLE, on_ready);
     uv_poll_start(&s->hangups, UV_READABLE, on_hangups);
     uv_timer_start(&s->tick, on_tick, 0, TICK_MS);
