@@ -134,7 +134,7 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
     struct connection *c = e->connection;
     e->kind = kind;
     e->inspects = inspects;
-    e->stays |= kind == ERRAND_ADOPT;
+    errand_reap(e);
     if (!e->started) {
         sem_init(&e->begun, 0, 0);
         sem_init(&e->ended, 0, 0);
@@ -162,17 +162,21 @@ void errand_join(struct errand *e)
     if (e->busy)
         await(&e->ended);
     e->busy = false;
-    if (!e->stays)
-        errand_dismiss(e);
 }
 
 void errand_dismiss(struct errand *e)
 {
-    if (e->started) {
+    if (e->started && !e->dismissed)
         sem_post(&e->begun);
-        pthread_join(e->thread, NULL);
-        sem_destroy(&e->begun);
-        sem_destroy(&e->ended);
-    }
-    e->started = e->stays = false;
+    e->dismissed = e->started;
+}
+
+void errand_reap(struct errand *e)
+{
+    if (!e->dismissed)
+        return;
+    pthread_join(e->thread, NULL);
+    sem_destroy(&e->begun);
+    sem_destroy(&e->ended);
+    e->started = e->dismissed = false;
 }

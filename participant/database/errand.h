@@ -33,7 +33,7 @@ struct errand {
 
     pthread_t thread;
     bool started, busy;
-    bool stays; /* Adoptions are frequent, so their thread waits for the next errand. */
+    bool dismissed; /* The thread has been told to end, but has not been joined. */
     sem_t begun, ended;
 };
 
@@ -41,7 +41,10 @@ struct errand {
 void errand_start(struct errand *e, enum errand_kind kind, bool inspects);
 /* Waits for the end of the errand, if one is under way. */
 void errand_join(struct errand *e);
-/* Ends a thread that has stayed. No errand is under way. */
+/* Tells the thread to end, instead of waiting for the next errand. None may be under way. It does
+ * not wait, because on a busy machine that would stop the event loop. */
 void errand_dismiss(struct errand *e);
+/* Waits for the end of a dismissed thread, if there is one. */
+void errand_reap(struct errand *e);
 
 #endif

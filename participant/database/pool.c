@@ -453,6 +453,7 @@ void pool_free(struct pool *p)
             while (p->server->receive(s->errand.connection) != EXCHANGE_OVER)
                 continue;
         slot_close(s, false);
+        errand_reap(&s->errand);
         writer_free(&s->errand.facts.unsafe);
     }
     const int own[POOL_DESCRIPTORS] = {p->outer, p->inner,   p->chores, p->pause,

@@ -48,7 +48,8 @@ void slot_close(struct slot *s, bool lost)
     }
     if (c != NULL)
         s->pool->server->close(c);
-    errand_dismiss(&s->errand);
+    if (!lost) /* Otherwise the slot soon opens again. */
+        errand_dismiss(&s->errand);
     job_free(s->errand.opening);
     s->errand.opening = NULL;
     s->errand.connection = NULL;

@@ -123,7 +123,7 @@ static void end_period(struct bottleneck *b, uint64_t now_us)
     const uint32_t arrivals = b->period.arrivals, departures = b->period.departures;
     b->growth = b->period.refused || arrivals > departures + departures / 8
                     ? MIN(b->growth + 1, SUSTAINED_GROWTH)
-                    : b->growth / 2;
+                    : MAX(b->growth, 1) - 1;
     b->excess = b->growth == 0 ? 0 : b->excess + arrivals - departures;
     bool grows = b->growth == SUSTAINED_GROWTH &&
                  (b->period.refused ||

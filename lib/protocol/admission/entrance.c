@@ -36,6 +36,7 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
         .opens_us = now_us + MIN(overload.wait_ms, WAIT_MS_MAX) * UINT64_C(1000) / 4,
         .ends_us = e->until_us,
         .due_us = known != NULL ? known->due_us : 0,
+        .excess_us = known != NULL ? known->excess_us : 0,
         .left_us = overload.sustained ? UINT64_MAX : left_us,
         .culprit = culprit,
         .overload = overload};
@@ -60,6 +61,9 @@ const struct closure *entrance_closure(struct entrance *e, uint64_t key, uint64_
     struct closure *c = find(e, key, deadline_us, now_us);
     if (c == NULL || lets_pass(c, now_us))
         return NULL;
+    /* The packages repeat the requests of a burst, which helps only if those can be served soon. */
+    c->excess_us += c->overload.pace_us;
+    c->overload.sustained |= c->excess_us > c->left_us;
     e->until_us = c->ends_us = now_us + CALM_US;
     return c;
 }

@@ -14,8 +14,9 @@
 struct closure {
     uint64_t key; /* It identifies a flow, a row or a key. */
     uint64_t opens_us, ends_us;
-    uint64_t due_us;  /* The requests since it has opened have used up the time until then. */
-    uint64_t left_us; /* A request that has more time than this is sent. */
+    uint64_t due_us;    /* The requests since it has opened have used up the time until then. */
+    uint64_t left_us;   /* A request that has more time than this is sent. */
+    uint64_t excess_us; /* The queue would need this long for all that has been refused. */
     node_id culprit;
     struct overload overload;
 };

@@ -58,7 +58,7 @@ struct peak {
     struct retry_budget budget[COORDINATORS];
     uint32_t prepared[2];
     const struct remote *locker; /* It has the contended row. */
-    uint64_t stalled_until_us;   /* No statement ends in the ledger before then. */
+    uint64_t stalled_until_us;   /* No heavy statement ends in the ledger before then. */
 };
 
 /* Begins a request of the stream a->arg, and plans the next one. */

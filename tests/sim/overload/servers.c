@@ -46,7 +46,8 @@ static bool run(struct world *w, struct attempt *a, int server, struct job *job)
                !job_fail(job, ASSENT_CONFLICT, "the row is locked");
     peak->locker = locks ? part : peak->locker;
     part->began_us = part->began_us != 0 ? part->began_us : w->now_us;
-    if (w->now_us < part->began_us + work_us || (server == 0 && w->now_us < peak->stalled_until_us))
+    if (w->now_us < part->began_us + work_us ||
+        (server == 0 && heavy && w->now_us < peak->stalled_until_us))
         return false;
     require(w, ++peak->prepared[server] + limits->foreign < limits->slots || w->standbys,
             "a server has no slot left");

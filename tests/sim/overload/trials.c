@@ -21,7 +21,7 @@ struct run {
 
 /* These count the requests of one stream that ended in some span of time. */
 struct tally {
-    uint64_t all, committed, slow, late_refusals, sent;
+    uint64_t all, committed, slow, late_refusals, sent, longest_us;
 };
 
 static bool verbose;
@@ -37,6 +37,7 @@ static struct tally count(const struct run *r, const struct stream *s, uint64_t 
         t.committed += q->status == ASSENT_OK;
         t.slow += took_us > SECOND_US / 2;
         t.late_refusals += q->status != ASSENT_OK && took_us > r->timeout_us / 10;
+        t.longest_us = MAX(t.longest_us, took_us);
         t.sent += q->sent;
     }
     if (verbose)
@@ -153,17 +154,16 @@ static void stall(struct run *r)
 /* The peak begins while the row is locked. */
 static void blockade(struct run *r)
 {
-    static const struct remote stranger;
     struct stream *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
     const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
     light->light = true;
-    r->peak.locker = &stranger;
+    r->peak.stalled_until_us = r->w.now_us + 2 * SECOND_US;
     pass(r, 2 * SECOND_US);
-    r->peak.locker = NULL;
     require(&r->w, count(r, s, 0).all > 5 * SECOND_US / r->pace_us,
             "requests pile up behind a lock");
     pass(r, 4 * SECOND_US);
-    require(&r->w, count(r, light, 0).slow == 0, "a locked row delays other rows");
+    require(&r->w, count(r, light, 0).longest_us < SECOND_US / 10,
+            "a locked row delays other rows");
     demand_capacity(r, s);
 }
 
