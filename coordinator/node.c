@@ -15,6 +15,7 @@
 #include "coordinator/core/core.h"
 #include "coordinator/store.h"
 #include "lib/protocol/causes/released.h"
+#include "lib/wire/ops_codec.h"
 
 struct coordinator_node {
     uint32_t places;
@@ -270,6 +271,8 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     config.databases = databases_of(cluster);
     config.services = services_of(cluster);
     config.places = n->places;
+    config.decode = ops_decode;
+    config.free_ops = ops_free;
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;

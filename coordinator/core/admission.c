@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
-#include "lib/wire/ops_codec.h"
 
 #define NODE_PLACES      1366u /* One flow gets 1,024 of them. */
 #define RTT_US_PER_PLACE 16u   /* Transactions that are on the wire are no backlog. */
@@ -55,11 +54,11 @@ void admission_review(struct coordinator *c)
 
 /* ---- hot keys ---- */
 
-static struct ops decoded(struct blob *encoded)
+static struct ops decoded(const struct coordinator *c, struct blob *encoded)
 {
     struct ops ops = {0};
     char why[DETAIL_BYTES_MAX];
-    if (ops_decode(encoded, &ops, why, sizeof why) != ASSENT_OK)
+    if (c->config.decode(encoded, &ops, why, sizeof why) != ASSENT_OK)
         ops.n = 0; /* The participant refuses them. */
     return ops;
 }
@@ -68,9 +67,9 @@ static bool is_branch(const struct coordinator *c, node_id participant, struct b
 {
     if (!node_set_has(&c->admission.external, participant))
         return false;
-    struct ops ops = decoded(encoded);
+    struct ops ops = decoded(c, encoded);
     const bool found = ops.n > 0 && ops.op->kind == OP_BRANCH;
-    ops_free(&ops);
+    c->config.free_ops(&ops);
     return found;
 }
 
@@ -126,8 +125,8 @@ static bool wants_turn(const struct coordinator *c, const struct txn *t)
     return wants;
 }
 
-/* If the holder of the turn meets a conflict, another coordinator has the key. The next in the queue
- * would fail as quickly, so the queue rests for about as long as that one needs the key. */
+/* If the holder of the turn meets a conflict, another coordinator has the key. The next in the
+ * queue would fail as quickly, so the queue rests for about as long as that one needs the key. */
 static void note_turn(struct coordinator *c, const struct txn *t, const struct vote *vote)
 {
     const struct applicant *a = t->lead->applicant;
@@ -159,13 +158,13 @@ void admission_hears(struct coordinator *c, const struct txn *t, int i)
     note_turn(c, t, &part->vote);
     if (MUTANT(LOAD_NO_KEY_QUEUE))
         return;
-    if (part->vote.reason != ASSENT_CONFLICT || !wants_turn(c, t))
+    if (part->vote.reason != ASSENT_CONFLICT || c->config.decode == NULL || !wants_turn(c, t))
         return;
-    struct ops ops = decoded(part->ops);
+    struct ops ops = decoded(c, part->ops);
     for (uint32_t k = 0; k < ops.n; k++) /* A database does not say which guard it was. */
         if (number == 0 ? ops.op[k].kind == OP_GUARD : k + 1 == number && is_exclusive(&ops.op[k]))
             count_conflict(c, &ops.op[k], t->participants.id[i]);
-    ops_free(&ops);
+    c->config.free_ops(&ops);
 }
 
 static bool may_have_hot_key(const struct admission *all, const struct participants *participants)
@@ -178,15 +177,15 @@ static bool may_have_hot_key(const struct admission *all, const struct participa
 }
 
 /* Of several hot keys, the one with the longest queue counts. */
-static void choose_key(const struct admission *all, struct applicant *a, const struct msg_commit *m)
+static void choose_key(const struct coordinator *c, struct applicant *a, const struct msg_commit *m)
 {
     struct ops ops[PARTICIPANTS_MAX];
     struct bytes chosen = {0};
     for (int i = 0; i < m->participants.n; i++) {
-        ops[i] = decoded(m->ops[i]);
+        ops[i] = decoded(c, m->ops[i]);
         for (uint32_t k = 0; k < ops[i].n; k++) {
             const struct op *op = &ops[i].op[k];
-            struct hot_key *key = is_exclusive(op) ? hot_key_of(all, op) : NULL;
+            struct hot_key *key = is_exclusive(op) ? hot_key_of(&c->admission, op) : NULL;
             a->has_branch |= op->kind == OP_BRANCH;
             if (key == NULL || key->conflicts < HOT_CONFLICTS ||
                 (a->key != NULL && key->queue.waiting + key->queue.taken <=
@@ -201,7 +200,7 @@ static void choose_key(const struct admission *all, struct applicant *a, const s
     for (int i = 0; i < m->participants.n; i++) {
         if (a->key != NULL && expects_no_change(&ops[i], chosen))
             *a = (struct applicant){.pass = a->pass};
-        ops_free(&ops[i]);
+        c->config.free_ops(&ops[i]);
     }
 }
 
@@ -213,7 +212,7 @@ static void choose_queue(struct coordinator *c, struct applicant *a, const struc
     struct admission *all = &c->admission;
     const struct participants *participants = &m->commit.participants;
     if (may_have_hot_key(all, participants) && suspects_withheld(c, participants) == 0)
-        choose_key(all, a, &m->commit);
+        choose_key(c, a, &m->commit);
     if (a->key != NULL) {
         a->queue = &a->key->queue;
         /* A one-phase commit holds its lock only for a sync, and the next can wait behind it. */

@@ -1,5 +1,5 @@
-/* The queues in which a COMMIT waits before the leader sends anything (docs/internals/admission.md).
- * To the protocol, such a wait is only a delay of that message. */
+/* The queues in which a COMMIT waits before the leader sends anything
+ * (docs/internals/admission.md). To the protocol, such a wait is only a delay of that message. */
 #ifndef COORDINATOR_CORE_ADMISSION_H
 #define COORDINATOR_CORE_ADMISSION_H
 

@@ -8,6 +8,7 @@
 #include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/effects.h"
 #include "lib/protocol/map.h"
+#include "lib/protocol/ops.h"
 
 struct coordinator;
 struct observed;
@@ -69,6 +70,9 @@ struct coordinator_config {
     const node_id *participant; /* every participant of the cluster; copied */
     struct node_set databases;  /* The votes of these participants have manifests. */
     struct node_set services;
+    /* These are ops_decode() and ops_free(). If they are NULL, keys have no queues. */
+    assent_status (*decode)(struct blob *encoded, struct ops *out, char *why, size_t why_size);
+    void (*free_ops)(struct ops *ops);
     uint32_t places; /* A simulator can set the size of the node's queue. Otherwise it is 0. */
     uint32_t retention_ms;
     uint32_t txid_skew_ms;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/base/version.h"
-#include "tools/status/bottlenecks.h"
+#include "tools/status/activity/bottlenecks.h"
 #include "tools/status/databases.h"
 
 /* Older kernel headers lack these numbers. */

@@ -10,7 +10,9 @@ export function requireKnown(options: object, ...names: string[]): void;
  * @param {unknown} error @returns {never}
  */
 export function withoutEffect(error: unknown): never;
-/** @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string}} Failure */
+/**
+ * @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string, retry_after?: number}} Failure
+ */
 export class AssentError extends Error {
     /** @param {Failure} failure @param {{cause?: unknown}} [options] */
     constructor(failure: Failure, options?: {
@@ -21,11 +23,13 @@ export class AssentError extends Error {
     id: string | undefined;
     txid: string | undefined;
     sqlstate: string | undefined;
+    /** The pause in seconds after a refusal under overload. */
+    retryAfter: number | undefined;
 }
 /** The transaction did not commit, and never will under this id. */
 export class Aborted extends AssentError {
 }
-/** The call did nothing, and must be changed. */
+/** The call did nothing. It must be changed, unless `retryAfter` says when you can repeat it. */
 export class Refused extends AssentError {
 }
 /** No answer in time. A transaction may have committed: commit it again under `id`, or cancel that. */
@@ -40,4 +44,5 @@ export type Failure = {
     id?: string;
     txid?: string;
     sqlstate?: string;
+    retry_after?: number;
 };

@@ -1,7 +1,7 @@
 /* A client's memory of the queues that are full. It is pure, and begins as zeros.
  *
- *   A6  after a refusal, the client itself refuses the requests that the queue would refuse too, for
- *       a time in which the queue cannot run empty. It then sends them at no more than twice
+ *   A6  after a refusal, the client itself refuses the requests that the queue would refuse too,
+ *       for a time in which the queue cannot run empty. It then sends them at no more than twice
  *       the pace of the queue, and doubles that rate every half second */
 #ifndef LIB_PROTOCOL_ADMISSION_ENTRANCE_H
 #define LIB_PROTOCOL_ADMISSION_ENTRANCE_H

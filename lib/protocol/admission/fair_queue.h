@@ -1,5 +1,5 @@
-/* Shares a number of places among flows. A flow is the requests of one kind from one client, and has
- * its own queue and bottleneck.h. A request takes a place to run, and may hold it afterwards.
+/* Shares a number of places among flows. A flow is the requests of one kind from one client, and
+ * has its own queue and bottleneck.h. A request takes a place to run, and may hold it afterwards.
  *
  *   A4  the flow with the fewest running requests goes first
  *   A5  a flow leaves a quarter of the places that it could get to the flows that come later

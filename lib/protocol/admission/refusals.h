@@ -17,7 +17,8 @@ struct overload_text {
     char text[256];
 };
 
-/* These return constants: a word for metrics, a noun phrase, and an instruction for the operator. */
+/* These return constants: a word for metrics, a noun phrase, and an instruction for the
+ * operator. */
 const char *bottleneck_name(enum bottleneck_kind kind);
 const char *bottleneck_subject(enum bottleneck_kind kind);
 const char *bottleneck_remedy(enum bottleneck_kind kind);

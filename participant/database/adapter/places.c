@@ -2,8 +2,8 @@
  * connection while it runs, and one of the server's slots until it has been finished there.
  *
  * Two databases can fill their slots with transactions that wait for a slot in the other one. To
- * avoid that, all serve their queues in about the same order. To end it, each has one extra slot for
- * its oldest waiting part. The oldest one of all gets that slot everywhere. */
+ * avoid that, all serve their queues in about the same order. To end it, each has one extra slot
+ * for its oldest waiting part. The oldest one of all gets that slot everywhere. */
 #include <sys/param.h>
 
 #include "lib/protocol/sql/row_key.h"
@@ -56,8 +56,8 @@ static uint64_t rank_at(uint64_t ms, const struct part *p)
     return ms * RANKS_PER_MS * (NODES_MAX + 1) + p->head.home.node;
 }
 
-/* One leader's parts keep the order of their arrival, which is also that of the rows' queues. Within
- * a millisecond, the leaders alternate. */
+/* One leader's parts keep the order of their arrival, which is also that of the rows' queues.
+ * Within a millisecond, the leaders alternate. */
 uint64_t places_rank(struct liaison *l, const struct part *p)
 {
     uint64_t *rank = &l->rank[p->head.home.node];

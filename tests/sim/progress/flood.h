@@ -1,5 +1,5 @@
-/* A client that offers several times what the queue of its coordinator can take. It writes the prefix
- * FLOOD_PREFIX, which only the participant in the second datacenter holds at first. */
+/* A client that offers several times what the queue of its coordinator can take. It writes the
+ * prefix FLOOD_PREFIX, which only the participant in the second datacenter holds at first. */
 #ifndef TESTS_SIM_PROGRESS_FLOOD_H
 #define TESTS_SIM_PROGRESS_FLOOD_H
 

@@ -3,6 +3,7 @@
 
 #include "coordinator/core/record.h"
 #include "coordinator/name_table.h"
+#include "lib/wire/ops_codec.h"
 #include "tests/sim/replacement/world.h"
 
 static const node_id coordinators[COORDINATORS] = {1, 2, 3};
@@ -136,6 +137,8 @@ void coordinator_open(struct node *n, struct effects *effects)
         .txid_skew_ms = skew_ms(n->w),
         .clock_ahead_ms = 5000,
         .lease_ms = LEASE_MS,
+        .decode = ops_decode,
+        .free_ops = ops_free,
         .joins = n->generation > 0,
         .files = &n->coordinator_files,
         .seed = prng_u64(&w->prng)});

@@ -10,7 +10,7 @@
 #include "tools/cli/activity/screen.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
-#include "tools/status/bottlenecks.h"
+#include "tools/status/activity/bottlenecks.h"
 
 #define LIMIT        10
 #define LIMIT_MAX    100

@@ -1,5 +1,5 @@
-/* Keeps applications within their databases' slots for prepared transactions. A request for a branch
- * name waits for a place, which it holds until the commit request has been answered. */
+/* Keeps applications within their databases' slots for prepared transactions. A request for a
+ * branch name waits for a place, which it holds until the commit request has been answered. */
 #ifndef TOOLS_GATEWAY_API_SLOTS_H
 #define TOOLS_GATEWAY_API_SLOTS_H
 

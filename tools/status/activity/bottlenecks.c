@@ -1,4 +1,4 @@
-#include "tools/status/bottlenecks.h"
+#include "tools/status/activity/bottlenecks.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 /* The queues that are refusing transactions, for `assent top`, `assent doctor` and the metrics. */
-#ifndef TOOLS_STATUS_BOTTLENECKS_H
-#define TOOLS_STATUS_BOTTLENECKS_H
+#ifndef TOOLS_STATUS_ACTIVITY_BOTTLENECKS_H
+#define TOOLS_STATUS_ACTIVITY_BOTTLENECKS_H
 
 #include "tools/status/cluster_state.h"
 
