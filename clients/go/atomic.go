@@ -45,6 +45,8 @@ type Block struct {
 	conns map[string]BranchConn
 	over  atomic.Bool
 
+	routes routes
+
 	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
 	branches  map[string]*Branch
 	undecided []string // the databases that Atomic rolls back before it returns
@@ -150,7 +152,11 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		}
 		b.conns[name], b.undecided = conn, append(b.undecided, name)
 	}
-	if err := block(context.WithValue(ctx, insideBlock{}, b), b); err != nil {
+	b.routes = c.newRoutes(databases, func(name string) *route {
+		return &route{tx: b.Tx(name), xa: b.conns[name].(*sqlConn).xa, isolation: o.Isolation}
+	})
+	inside := context.WithValue(ctx, insideBlock{}, b)
+	if err := b.routes.serve(inside, func(ctx context.Context) error { return block(ctx, b) }); err != nil {
 		return nil, err
 	}
 	b.sealed = true
@@ -246,6 +252,9 @@ func checkBlock(ctx context.Context, databases Databases, names []string, o atom
 	for i, name := range names {
 		if databases[name] == nil {
 			return invalid("the database %s is nil", name)
+		}
+		if own, ok := databases[name].(sqlDatabase); ok && own.front != own.pool && own.front.Stats().MaxOpenConnections > 0 {
+			return invalid("the limit on %s could deadlock a block; configure the pool on assent.Connections(db) instead", name)
 		}
 		for _, earlier := range names[:i] {
 			if reflect.ValueOf(databases[name]).Comparable() && databases[name] == databases[earlier] {

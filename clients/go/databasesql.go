@@ -28,7 +28,7 @@ func DB(pool *sql.DB) Database {
 	if pool == nil {
 		return nil
 	}
-	return sqlDatabase{pool}
+	return sqlDatabase{Connections(pool), pool}
 }
 
 // Tx returns the block's transaction in a database. Do not call its Commit or Rollback method: either one makes
@@ -41,7 +41,10 @@ func (b *Block) Tx(database string) *sql.Tx {
 	return conn.tx
 }
 
-type sqlDatabase struct{ pool *sql.DB }
+type sqlDatabase struct {
+	pool  *sql.DB
+	front *sql.DB // The application's database differs from pool if it comes from OpenDB.
+}
 
 type sqlConn struct {
 	branch    Branch

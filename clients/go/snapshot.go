@@ -34,6 +34,7 @@ type Point struct {
 	Timestamp Timestamp
 	client    *Client
 	conns     map[string]SnapshotConn
+	routes    routes
 }
 
 // Conn returns the adapter's connection to a database. It panics if the snapshot has no such database.
@@ -91,7 +92,8 @@ func (c *Client) Snapshot(ctx context.Context, databases Databases, block func(c
 			return err
 		}
 	}
-	if err := block(ctx, p); err != nil {
+	p.routes = c.newRoutes(databases, func(name string) *route { return &route{tx: p.Tx(name), isSnapshot: true} })
+	if err := p.routes.serve(ctx, func(ctx context.Context) error { return block(ctx, p) }); err != nil {
 		return err
 	}
 	for name, conn := range p.conns {

@@ -1,4 +1,5 @@
 // Runs a block on the application's own connections, and commits it in all of them or in none.
+import { attached } from "./attach/index.js";
 import { currentScope, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { driverOf } from "./drivers.js";
@@ -56,6 +57,8 @@ export function driversOf(sources) {
     throw new TypeError("the first argument must be an object that maps the names of databases to connections");
   }
   const drivers = entries.map(([database, source]) => {
+    const library = attached.get(source);
+    if (library) return { database, orm: undefined, ...library(database) };
     const orm = ormOf(source);
     return orm ? { database, identity: source, orm } : { database, orm, ...driverOf(database, source) };
   });
@@ -113,7 +116,7 @@ async function begin(unit, driver, hasCompany, level) {
   const session = await driver.open();
   await unit.add(driver.database, driver.dialect, session).begin(unit.branches.get(driver.database), hasCompany, level);
   if (driver.dialect === postgresql && !session.release) unit.guard.watch(session.connection, unit.shared.onePhase);
-  return session.expose(unit.guard);
+  return session.expose(unit.guard, { level, patienceMs: unit.shared.transport.timeoutMs });
 }
 
 /**

@@ -8,7 +8,8 @@ import { checkRead } from "./reads.js";
  * @property {any} connection The driver's underlying connection, which emits "error".
  * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
- * @property {(guard: Guard) => Promise<{handle: any}>} expose Returns the object that the block receives.
+ * @property {(guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{handle: any}>} expose Returns
+ *   the object that the block receives.
  * @property {() => void} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
  *   checkRead().
  * @property {(failure?: {error: unknown}) => void} [settle] Reports the outcome to the driver.
@@ -68,6 +69,19 @@ async function pgPoolSession(pool) {
 async function mysqlPoolSession(pool) {
   const connection = await pool.getConnection();
   return { ...mysqlSession(connection), release: () => connection.release() };
+}
+
+/** @param {any} pool One of the driver mariadb, which Prisma uses. @returns {Promise<Session>} */
+async function mariadbPoolSession(pool) {
+  const connection = await pool.getConnection();
+  return {
+    connection,
+    query: async (sql) =>
+      Object.assign(await connection.query({ sql, metaAsArray: false }), { serverStatus: connection.info.status }),
+    expose: async (guard) => ({ handle: guard.wrap(connection) }),
+    release: () => void connection.release().catch(() => {}),
+    discard: () => connection.destroy(),
+  };
 }
 
 /** @param {any} client The `client` of a Knex instance. @returns {Set<string>} */
@@ -138,8 +152,11 @@ function knexDriver(database, knex) {
   return { dialect, identity: client.pool ?? client, open: () => knexSession(client, isPostgresql) };
 }
 
-/** @param {string} database @param {any} source @returns {Driver} */
-export function driverOf(database, source) {
+/** @param {string} database @param {any} source @param {boolean} [isAttached] @returns {Driver} */
+export function driverOf(database, source, isAttached = false) {
+  if (isAttached && has(source, "getConnection", "taskQueueSize")) {
+    return { dialect: mysql, identity: source, open: () => mariadbPoolSession(source) };
+  }
   if (typeof source === "function" && has(source.client, "acquireConnection")) return knexDriver(database, source);
   if (has(source, "query", "escapeIdentifier")) {
     return { dialect: postgresql, identity: source, open: async () => pgSession(source) };
@@ -154,7 +171,8 @@ export function driverOf(database, source) {
   if (has(promised, "execute", "beginTransaction") && promised.connection) {
     return { dialect: mysql, identity: promised.connection, open: async () => mysqlSession(promised) };
   }
-  const supported = "a pool or a connection of pg or mysql2, a Knex or Sequelize instance, or a TypeORM DataSource";
+  const supported =
+    "a pool or a connection of pg or mysql2, a Knex or Sequelize instance, a TypeORM DataSource, or a result of attach()";
   const hint = has(source, "then") ? "await it first" : `pass ${supported}`;
   throw new TypeError(`${database} is not a supported connection; ${hint}`);
 }

@@ -17,6 +17,8 @@ export class Guard {
   open = true;
   /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
   violation;
+  /** The number of connections on which a library is still at work. */
+  unfinished = 0;
   /** @type {string[]} The database of each inner transaction so far. */ joins = [];
   /** @type {Map<object, Map<string, number>>} For each connection, the number of joins before each savepoint. */
   #savepoints = new Map();

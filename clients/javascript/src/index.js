@@ -7,6 +7,7 @@ import { Transaction } from "./transaction.js";
 import { Transport, attempts, withQuery } from "./transport.js";
 import { changeOf, commitOf, entryOf } from "./values.js";
 
+export { attach } from "./attach/index.js";
 export { Aborted, AssentError, Mixed, Refused, Unknown } from "./errors.js";
 export { Entry, Reply, text } from "./values.js";
 export { Transaction };
@@ -82,7 +83,7 @@ export class Client {
    * @template {Record<string, object>} S
    * @template T
    * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, a Knex or Sequelize
-   *   instance, or a TypeORM DataSource.
+   *   instance, a TypeORM DataSource, or a result of attach().
    * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: Transaction) =>
    *   T | Promise<T>} block
    * @param {AtomicOptions} [options]

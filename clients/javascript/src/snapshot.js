@@ -77,12 +77,12 @@ class Reader {
     }
   }
 
-  /** @param {string} check @param {Guard} guard */
-  async expose(check, guard) {
+  /** @param {string} check @param {Guard} guard @param {number} patienceMs */
+  async expose(check, guard, patienceMs) {
     const result = await this.session.query(check);
     if ((result.rows ?? result).length === 0) throw this.#wrongServer();
     await this.session.query("SAVEPOINT assent_snapshot");
-    return this.session.expose(guard);
+    return this.session.expose(guard, { isSnapshot: true, patienceMs });
   }
 
   async verify() {
@@ -149,7 +149,8 @@ export async function snapshot(client, transport, sources, block, options) {
     }
     const { timestamp, databases } = await capture(transport, readers, options.limitMs);
     for (const reader of readers) {
-      connections[reader.database] = (await reader.expose(databases[reader.database].check, guard)).handle;
+      const { check } = databases[reader.database];
+      connections[reader.database] = (await reader.expose(check, guard, transport.timeoutMs)).handle;
     }
     /** @type {Snapshot} */
     const point = {

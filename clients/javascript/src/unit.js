@@ -141,7 +141,7 @@ export class Unit {
     };
     this.guard.open = false;
     check();
-    if (this.#innerRunning > 0) throw this.guard.forbidLate();
+    if (this.#innerRunning + this.guard.unfinished > 0) throw this.guard.forbidLate();
     for (const member of this.members.values()) await member.reachCommit();
     this.ending = true;
     if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();

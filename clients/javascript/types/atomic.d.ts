@@ -3,15 +3,15 @@
  * @param {object} sources
  */
 export function driversOf(sources: object): ({
-    database: string;
-    identity: any;
-    orm: import("./orm/index.js").Orm;
-} | {
     dialect: import("./dialects.js").Dialect;
     identity: object;
     open: () => Promise<import("./drivers.js").Session>;
     database: string;
     orm: undefined;
+} | {
+    database: string;
+    identity: any;
+    orm: import("./orm/index.js").Orm;
 })[];
 /**
  * Implements Client.atomic().

@@ -14,9 +14,10 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
      */
     isIdle?: (() => boolean) | undefined;
     /**
-     * Returns the object that the block receives.
+     * Returns
+     * the object that the block receives.
      */
-    expose: (guard: Guard) => Promise<{
+    expose: (guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{
         handle: any;
     }>;
     /**
@@ -35,8 +36,8 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
      */
     discard: () => void;
 };
-/** @param {string} database @param {any} source @returns {Driver} */
-export function driverOf(database: string, source: any): Driver;
+/** @param {string} database @param {any} source @param {boolean} [isAttached] @returns {Driver} */
+export function driverOf(database: string, source: any, isAttached?: boolean | undefined): Driver;
 export type Guard = import("./guard.js").Guard;
 /**
  * One connection for the duration of a block.
@@ -55,9 +56,10 @@ export type Session = {
      */
     isIdle?: (() => boolean) | undefined;
     /**
-     * Returns the object that the block receives.
+     * Returns
+     * the object that the block receives.
      */
-    expose: (guard: Guard) => Promise<{
+    expose: (guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{
         handle: any;
     }>;
     /**

@@ -5,6 +5,8 @@ export class Guard {
     open: boolean;
     /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
     violation: Error | undefined;
+    /** The number of connections on which a library is still at work. */
+    unfinished: number;
     /** @type {string[]} The database of each inner transaction so far. */ joins: string[];
     /**
      * Fails the transaction if it returns to a savepoint after which another database has joined, because that

@@ -1,3 +1,4 @@
+export { attach } from "./attach/index.js";
 export { Transaction };
 /** @typedef {import("./atomic.js").AtomicOptions} AtomicOptions */
 /** @typedef {import("./values.js").Commit} Commit */
@@ -45,7 +46,7 @@ export class Client {
      * @template {Record<string, object>} S
      * @template T
      * @param {S} databases For each participant's name, a pool or a connection of pg or mysql2, a Knex or Sequelize
-     *   instance, or a TypeORM DataSource.
+     *   instance, a TypeORM DataSource, or a result of attach().
      * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: Transaction) =>
      *   T | Promise<T>} block
      * @param {AtomicOptions} [options]

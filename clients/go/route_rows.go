@@ -1,0 +1,92 @@
+package assent
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"io"
+	"reflect"
+)
+
+type resultSet struct {
+	columns []*sql.ColumnType
+	rows    [][]any
+}
+
+// bufferedRows frees the block's connection at once. Code that was written for a pool may send other statements while
+// it reads a result.
+type bufferedRows struct {
+	resultSet
+	later []resultSet
+}
+
+func queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
+	rows, err := tx.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var sets []resultSet
+	for more := true; more; more = rows.NextResultSet() {
+		var set resultSet
+		if set.columns, err = rows.ColumnTypes(); err != nil {
+			return nil, err
+		}
+		targets := make([]any, len(set.columns))
+		for rows.Next() {
+			row := make([]any, len(targets))
+			for i := range row {
+				targets[i] = &row[i]
+			}
+			if err := rows.Scan(targets...); err != nil {
+				return nil, err
+			}
+			set.rows = append(set.rows, row)
+		}
+		if err := rows.Err(); err != nil {
+			return nil, err
+		}
+		sets = append(sets, set)
+	}
+	return &bufferedRows{sets[0], sets[1:]}, rows.Err()
+}
+
+func (b *bufferedRows) Columns() (names []string) {
+	for _, column := range b.columns {
+		names = append(names, column.Name())
+	}
+	return names
+}
+
+func (b *bufferedRows) Next(values []driver.Value) error {
+	if len(b.rows) == 0 {
+		return io.EOF
+	}
+	for i, value := range b.rows[0] {
+		values[i] = value
+	}
+	b.rows = b.rows[1:]
+	return nil
+}
+
+func (b *bufferedRows) NextResultSet() error {
+	if len(b.later) == 0 {
+		return io.EOF
+	}
+	b.resultSet, b.later = b.later[0], b.later[1:]
+	return nil
+}
+
+func (b *bufferedRows) Close() error                          { return nil }
+func (b *bufferedRows) HasNextResultSet() bool                { return len(b.later) > 0 }
+func (b *bufferedRows) ColumnTypeScanType(i int) reflect.Type { return b.columns[i].ScanType() }
+func (b *bufferedRows) ColumnTypeLength(i int) (int64, bool)  { return b.columns[i].Length() }
+func (b *bufferedRows) ColumnTypeNullable(i int) (bool, bool) { return b.columns[i].Nullable() }
+
+func (b *bufferedRows) ColumnTypeDatabaseTypeName(i int) string {
+	return b.columns[i].DatabaseTypeName()
+}
+
+func (b *bufferedRows) ColumnTypePrecisionScale(i int) (int64, int64, bool) {
+	return b.columns[i].DecimalSize()
+}
