@@ -36,6 +36,8 @@ DATABASE_SUITE = [
     ("handover", "database/test_sql_handover", "HANDOVERS=10000"),
     ("other_versions", "database/test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
     ("nodejs_oldest", "frameworks/test_nodejs", "OLDEST=1 PROGRAMS=100"),
+    *((name, "frameworks/test_libraries", f"LIBRARIES={name} STRIDE=1")
+      for name in ["prisma", "drizzle", "kysely", "gorm", "sqlx", "ent"]),
 ]
 
 

@@ -143,8 +143,9 @@ export async function atomic(client, shared, sources, block, options) {
     for (const driver of drivers) {
       connections[driver.database] = (await begin(unit, driver, drivers.length > 1, isolationLevel)).handle;
     }
+    // The innermost function is async, so that a lazy query that the block returns runs in its context.
     const result = await unlessAborted(signal, async () =>
-      runIn({ scope: { unit, inside: [] } }, () => withCls(connections, () => block(connections, unit.txn))),
+      runIn({ scope: { unit, inside: [] } }, () => withCls(connections, async () => block(connections, unit.txn))),
     );
     await unit.commit(signal);
     return result;

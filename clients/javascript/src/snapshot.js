@@ -159,7 +159,7 @@ export async function snapshot(client, transport, sources, block, options) {
       scan: (keys) => client.scan({ ...keys, timestamp }),
     };
     const snapshots = [...outer, ...(watched.size > 0 ? [{ guard, databases: watched }] : [])];
-    const result = await runIn({ snapshots }, () => withCls(connections, () => block(connections, point)));
+    const result = await runIn({ snapshots }, () => withCls(connections, async () => block(connections, point)));
     guard.open = false;
     for (const reader of readers) await reader.verify();
     return result;

@@ -32,7 +32,8 @@ conformance_tables() {
 conforms() {
     local verdict sentence why
     install_python_packages
-    conformance_tables
+    [ -n "${has_trial_tables-}" ] || conformance_tables
+    has_trial_tables=1
     # Without SSL_CERT_FILE, PyMySQL parses all trusted certificates for each connection.
     env PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$packages:$ROOT/clients/python" SERVERS="${databases[*]}" LEDGER="$LEDGER" \
         GATEWAY="$gateway_url" WORK="$WORK" DEADLINE="$DEADLINE" SSL_CERT_FILE=/dev/null no_proxy=127.0.0.1 \

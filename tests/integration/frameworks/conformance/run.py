@@ -57,6 +57,12 @@ DRIVERS = {
         "spring": "only-traits listen entity sequence replica read-only queried",
     },
 }
+# LIBRARIES selects some of these instead of the drivers.
+LIBRARIES = {"nodejs": dict.fromkeys(["prisma", "drizzle", "kysely"], f"{STRICT} cancel one-phase-kills nested shared"),
+             "go": dict.fromkeys(["gorm", "sqlx", "ent"], "cancel one-phase-kills nested shared")}
+if chosen := os.environ.get("LIBRARIES", "").split():
+    DRIVERS = {language: {name: traits for name, traits in each.items() if name in chosen}
+               for language, each in LIBRARIES.items()}
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
 PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
             "nodejs": "id probe one-phase quiet schema elsewhere xa-readers",

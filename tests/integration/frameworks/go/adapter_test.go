@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/lib/pq"
@@ -16,11 +17,12 @@ import (
 )
 
 // With this argument, the program is the adapter that ../conformance/README.md describes.
-func init() {
+func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == "adapter" {
 		adapt()
 		os.Exit(0)
 	}
+	m.Run()
 }
 
 var lines = bufio.NewScanner(os.Stdin)
@@ -61,6 +63,8 @@ func adapt() {
 		case "elsewhere":
 			a.close()
 			a = openIn("postgres", driver)
+		case "shared":
+			a.limit(2)
 		case "one-phase":
 			c = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
 			c.OnePhase = true
@@ -87,10 +91,16 @@ func (a *app) follow(ctx context.Context, cancel func(), b *assent.Block) (err e
 		switch fields := readFields(); fields[0] {
 		case "sql":
 			err = a.exec(ctx, b, fields[1], fields[2])
+		case "nested":
+			err = a.libraries[fields[1]].execInTransaction(ctx, fields[2])
+		case "stranger":
+			err = <-inGoroutine(func() error {
+				return a.libraries[fields[1]].execInTransaction(context.Background(), fields[2])
+			})
 		case "bypass":
 			_, err = assentpgx.Tx(b, fields[1]).Conn().Exec(ctx, fields[2])
 		case "call":
-			err = a.call(b, fields[1], fields[2])
+			err = a.call(ctx, b, fields[1], fields[2])
 		case "put":
 			b.Put(fields[1], nil)
 		case "check":
@@ -106,7 +116,7 @@ func (a *app) follow(ctx context.Context, cancel func(), b *assent.Block) (err e
 	}
 }
 
-func (a *app) call(b *assent.Block, name, method string) error {
+func (a *app) call(ctx context.Context, b *assent.Block, name, method string) error {
 	switch native := name == "ledger" && a.native != nil; {
 	case method == "ping":
 		return a.exec(ctx, b, name, "SELECT 1")
@@ -126,6 +136,8 @@ func (a *app) read(ctx context.Context, p *assent.Point) (err error) {
 		switch fields := readFields(); {
 		case fields[0] == "sql" && fields[1] == "ledger" && a.native != nil:
 			_, err = assentpgx.PointTx(p, fields[1]).Exec(ctx, fields[2])
+		case fields[0] == "sql" && len(a.libraries) > 0:
+			err = a.exec(ctx, nil, fields[1], fields[2])
 		case fields[0] == "sql":
 			_, err = p.Tx(fields[1]).ExecContext(ctx, fields[2])
 		case fields[0] == "get":

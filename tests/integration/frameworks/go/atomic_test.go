@@ -213,7 +213,7 @@ func TestCommit_or_Rollback_by_the_block_commits_nothing(t *testing.T) {
 		for _, name := range names {
 			for _, method := range []string{"commit", "rollback"} {
 				id, err := a.run(func(ctx context.Context, b *assent.Block) error {
-					_ = a.call(b, name, method)
+					_ = a.call(ctx, b, name, method)
 					return nil
 				})
 				fails(t, err, assent.ErrAborted, "PREPARE_FAILED")

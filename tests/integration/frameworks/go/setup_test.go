@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net"
@@ -52,6 +53,7 @@ type app struct {
 	pools     map[string]*sql.DB
 	native    *pgxpool.Pool
 	databases assent.Databases
+	libraries map[string]library
 	// hook is called before and after each message to a database or the gateway. Its error fails the message.
 	hook atomic.Pointer[func() error]
 }
@@ -97,21 +99,28 @@ func (a *app) DialTimeout(network, address string, _ time.Duration) (net.Conn, e
 }
 
 func (a *app) openMySQL(name, parameters string) *sql.DB {
+	return sql.OpenDB(a.mysqlConnector(name, parameters))
+}
+
+func (a *app) mysqlConnector(name, parameters string) driver.Connector {
 	config := must(mysql.ParseDSN(fmt.Sprintf("app:sesame@unix(%s/%s/socket)/bank?%s", os.Getenv("WORK"), name, parameters)))
 	config.DialFunc, config.Logger = a.dial, &mysql.NopLogger{}
-	return sql.OpenDB(must(mysql.NewConnector(config)))
+	return must(mysql.NewConnector(config))
 }
 
 func open(driver string, only ...string) *app { return openIn("bank", driver, only...) }
 
 // openIn connects to the given database in PostgreSQL.
 func openIn(database, driver string, only ...string) *app {
-	a := &app{pools: map[string]*sql.DB{}, databases: assent.Databases{}}
+	a := &app{pools: map[string]*sql.DB{}, databases: assent.Databases{}, libraries: map[string]library{}}
 	config := must(pgxpool.ParseConfig(os.Getenv("LEDGER")))
 	config.MaxConns, config.ConnConfig.DialFunc, config.ConnConfig.Database = 1, a.dial, database
 	for _, name := range names {
 		switch {
 		case only != nil && !slices.Contains(only, name):
+			continue
+		case libraries[driver] != nil:
+			a.openLibrary(driver, name, stdlib.GetConnector(*config.ConnConfig))
 			continue
 		case name != "ledger":
 			a.pools[name] = a.openMySQL(name, "")
@@ -155,7 +164,9 @@ func intercepted(f func(*http.Request, http.RoundTripper) (*http.Response, error
 }
 
 func (a *app) exec(ctx context.Context, b *assent.Block, name, statement string) (err error) {
-	if name == "ledger" && a.native != nil {
+	if library, ok := a.libraries[name]; ok {
+		err = library.exec(ctx, statement)
+	} else if name == "ledger" && a.native != nil {
 		_, err = assentpgx.Tx(b, name).Exec(ctx, statement)
 	} else {
 		_, err = b.Tx(name).ExecContext(ctx, statement)

@@ -3,6 +3,7 @@ import { AsyncResource } from "node:async_hooks";
 import { createInterface } from "node:readline";
 
 import { afterCommit, close, nested, newClient, open, sql, subscribe, withNamespace } from "./harness.mjs";
+import { libraryOf } from "./libraries.mjs";
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const read = async () => (await lines.next()).value?.replaceAll("\\n", "\n").split("\t");
@@ -15,6 +16,7 @@ const heard = [];
 const inOtherRequest = AsyncResource.bind((work) => work());
 
 function inSavepoint(handle, work) {
+  if (libraryOf(handle)) return libraryOf(handle).transaction(handle, work);
   return handle.afterCommit ? handle.sequelize.transaction({ transaction: handle }, work) : handle.transaction(work);
 }
 
@@ -28,7 +30,7 @@ async function block(controller, connections, txn) {
   const steps = {
     sql: (name, statement) => (mode === "ambient" ? sources[name].query(statement) : sql(connections[name], statement)),
     nested: (name, statement) => inSavepoint(connections[name], (handle) => sql(handle, statement)),
-    stranger: (name, statement) => inOtherRequest(() => sources[name].transaction((handle) => sql(handle, statement))),
+    stranger: (name, statement) => inOtherRequest(() => inSavepoint(sources[name], (handle) => sql(handle, statement))),
     listen(name) {
       subscribe(connections[name], "afterTransactionCommit", () => heard.push("commit"));
       subscribe(connections[name], "afterTransactionRollback", () => heard.push("rollback"));

@@ -5,7 +5,9 @@ import { Client } from "assent-client";
 import mysql from "mysql2";
 import pg from "pg";
 
-export const NAMES = ["ledger", "shop", "depot"];
+import { LIBRARIES, libraryOf, openLibrary, poolOf } from "./libraries.mjs";
+
+export const NAMES = (process.env.DATABASES ?? "ledger shop depot").split(" ");
 export const PATIENT_MS = 1000 * process.env.DEADLINE;
 export const newClient = (onePhase) => new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase });
 export const db = newClient(false);
@@ -36,6 +38,7 @@ async function dataSource(module, isPostgresql, { user, ...given }) {
 
 // Each pool has one connection, so a connection that is not released, or is released in a transaction, fails a test.
 const OPENERS = {
+  ...Object.fromEntries(Object.keys(LIBRARIES).map((kind) => [kind, openLibrary.bind(null, kind)])),
   pools: (isPostgresql, given) =>
     isPostgresql ? new pg.Pool({ ...given, max: 1 }) : mysql.createPool({ ...given, connectionLimit: 1 }).promise(),
   clients: (isPostgresql, given) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
@@ -70,12 +73,15 @@ export async function open(kind, changes = () => ({})) {
 
 export async function close(sources) {
   await Promise.all(
-    Object.values(sources).map((source) => (source.end ?? source.close ?? source.destroy).call(source)),
+    Object.values(sources)
+      .map((source) => poolOf.get(source) ?? source)
+      .map((source) => (source.end ?? source.close ?? source.destroy).call(source)),
   );
 }
 
 /** Returns the rows of a statement, with any driver. */
 export async function sql(connection, statement) {
+  if (libraryOf(connection)) return libraryOf(connection).sql(connection, statement);
   if (connection.getRepository) return connection.query(statement);
   if (connection.afterCommit) return (await connection.sequelize.query(statement, { transaction: connection }))[0];
   const result = await (connection.raw ? connection.raw(statement) : connection.query(statement));

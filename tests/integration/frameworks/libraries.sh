@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# Installs the libraries in $LIBRARIES, with their examples and tests, in $WORK/app and $WORK/go. Sourced after lib.sh.
+
+LIBRARY_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent
+uses() { [[ " $LIBRARIES " =~ \ ($1)\  ]]; }
+
+install_nodejs_libraries() {
+    local wanted cache unused=assent
+    uses prisma || unused+='|prisma|mariadb'
+    uses drizzle || unused+='|drizzle'
+    mapfile -t wanted < <({
+        jq -r '.dependencies | to_entries[] | "\(.key)@\(.value)"' examples/libraries/nodejs/package.json
+        printf '%s\n' pg-cursor@2.22.1 drizzle-kit@0.31.11 \
+            @prisma/schema-engine-wasm@8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8
+    } | grep -vE "$unused")
+    cache=$LIBRARY_CACHE/nodejs-$(cksum <<<"${wanted[*]}" | cut -d' ' -f1)
+    mkdir -p "$cache" "$WORK/app/node_modules" || return
+    [ -e "$cache/installed" ] || flock "$cache" npm install --no-audit --no-fund --no-update-notifier --ignore-scripts \
+        --prefix "$cache" "${wanted[@]}" || return
+    touch "$cache/installed" && ln -s "$cache/node_modules" "$WORK/node_modules" &&
+        cp -r clients/javascript "$WORK/app/node_modules/assent-client" &&
+        cp examples/libraries/nodejs/*.* tests/integration/frameworks/nodejs/* "$WORK/app" || return
+    # The variables keep Prisma from reporting its use, and from downloading an engine that this command does not need.
+    ! uses prisma || env -C "$WORK/app" CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/false \
+        npm --no-update-notifier run generate
+}
+
+install_go_libraries() (
+    export GOMODCACHE=$LIBRARY_CACHE/go/modules GOCACHE=$LIBRARY_CACHE/go/build GOTOOLCHAIN=local GOWORK=off \
+        GOFLAGS='-mod=mod -modcacherw -trimpath -buildvcs=false' CGO_ENABLED=0
+    PATH=$(packaging/current-go):$PATH || exit
+    cp -r examples/libraries/go "$WORK/go" && cp -r tests/integration/frameworks/go "$WORK/go/suite" || exit
+    cd "$WORK/go" && cat suite/go.sum >>go.sum && grep '^.[^ ]*\(lib/pq\|assentpgx\) v' suite/go.mod |
+        sed 's/^/require/' >>go.mod && rm suite/go.{mod,sum} || exit
+    go mod edit -replace "assent.example/assent=$ROOT/clients/go" \
+        -replace "assent.example/assent/assentpgx=$ROOT/clients/go/assentpgx" || exit
+    ! uses ent || go generate ./ent || exit
+    for library in gorm sqlx ent; do
+        ! uses $library || go build -tags generated -ldflags=-s -o $library/example ./$library || exit
+    done
+    go test -c -vet=off -tags "with_${LIBRARIES// /,with_}" -ldflags=-s -o suite/suite ./suite
+)
