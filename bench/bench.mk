@@ -86,6 +86,10 @@ bench-managers: with-servers ## bench: Java transfers, compared with Narayana an
 bench-django: with-servers ## bench: Django's transactions in one database, with and without Assent; SECONDS
 	bench/django/run "$(SECONDS)"
 
+.PHONY: bench-libraries
+bench-libraries: all with-servers ## bench: queries outside a block in libraries for Node.js and Go; SECONDS, LIBRARIES
+	bench/libraries/run $(BUILD) "$(SECONDS)"
+
 bench-spring: with-servers ## bench: Spring's transactions in one database, with and without Assent; SECONDS
 	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
 	bench/spring/run $(SECONDS)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"fmt"
 	"os"
 	"testing"
@@ -204,4 +205,10 @@ func TestConnector_works_with_pq_and_closes_statements(t *testing.T) {
 		return db.QueryRowContext(ctx, "SELECT $1::int", sql.NullInt16{Int16: 7, Valid: true}).Scan(&n)
 	}))
 	equal(t, n, 7)
+	conn := must(assent.Connections(db).Conn(ctx))
+	defer conn.Close()
+	must(0, conn.Raw(func(raw any) error {
+		equal(t, fmt.Sprintf("%T", raw.(interface{ Unwrap() driver.Conn }).Unwrap()), "*pq.conn")
+		return nil
+	}))
 }

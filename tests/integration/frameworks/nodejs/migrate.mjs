@@ -9,6 +9,29 @@ import { openLibrary, poolOf } from "./libraries.mjs";
 const [kind, name] = process.argv.slice(2);
 const instance = await openLibrary(kind, name === "ledger", settings(name));
 
+/** Prisma's adapter for pg does not know the types "char" and name[], which the engine reads from the catalog. */
+async function catalogAdapter(pool) {
+  const { PrismaPg } = await import("@prisma/adapter-pg");
+  const { ColumnTypeEnum, bindMigrationAwareSqlAdapterFactory } = await import("@prisma/driver-adapter-utils");
+  const [CHAR, TEXT, NAMES, TEXTS] = [18, 25, 1003, 1009];
+  const asText = (type) => ({ [CHAR]: TEXT, [NAMES]: TEXTS })[type] ?? type;
+  const factory = new PrismaPg(pool);
+  const adapter = await factory.connect();
+  const [query, queryRaw, fieldsOf] = [pool.query.bind(pool), adapter.queryRaw.bind(adapter), new WeakMap()];
+  pool.query = async (config) => {
+    const getTypeParser = (type, format) => config.types.getTypeParser(asText(type), format);
+    const result = await query(config.types ? { ...config, types: { getTypeParser } } : config);
+    fieldsOf.set(result.rows, result.fields);
+    return { ...result, fields: result.fields.map((field) => ({ ...field, dataTypeID: asText(field.dataTypeID) })) };
+  };
+  adapter.queryRaw = async (statement) => {
+    const result = await queryRaw(statement);
+    const restore = (type, n) => (fieldsOf.get(result.rows)[n].dataTypeID === CHAR ? ColumnTypeEnum.Character : type);
+    return { ...result, columnTypes: result.columnTypes.map(restore) };
+  };
+  return bindMigrationAwareSqlAdapterFactory(Object.assign(factory, { connect: async () => adapter }));
+}
+
 const tools = {
   async kysely() {
     const { Migrator } = await import("kysely");
@@ -33,20 +56,8 @@ const tools = {
   // Prisma's command downloads its engine from outside npm. This is the same engine in WebAssembly.
   async prisma() {
     const { SchemaEngine } = await import("@prisma/schema-engine-wasm");
-    const { PrismaPg } = await import("@prisma/adapter-pg");
-    const { bindMigrationAwareSqlAdapterFactory: bind } = await import("@prisma/driver-adapter-utils");
     const content = readFileSync("ledger.prisma", "utf8").replace("account", "made_by_prisma");
-    const pool = poolOf.get(instance);
-    const query = pool.query.bind(pool);
-    // The adapter does not know the catalog's types "char" and name[], so it gets them as text and text[].
-    pool.query = async (config) => {
-      const asText = (type) => ({ 18: 25, 1003: 1009 })[type] ?? type;
-      const getTypeParser = (type, format) => config.types.getTypeParser(asText(type), format);
-      const result = await query(config.types ? { ...config, types: { getTypeParser } } : config);
-      for (const field of result.fields ?? []) field.dataTypeID = asText(field.dataTypeID);
-      return result;
-    };
-    const adapter = bind(new PrismaPg(pool));
+    const adapter = await catalogAdapter(poolOf.get(instance));
     const engine = await SchemaEngine.new({ datamodels: [["schema", content]] }, () => {}, adapter);
     const filters = { externalTables: ["public.assent_journal"], externalEnums: [] };
     await engine.schemaPush({ force: true, schema: { files: [{ path: "schema", content }] }, filters });
