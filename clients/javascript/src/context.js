@@ -17,6 +17,16 @@ const CONTEXT = Symbol("assent context");
 /** @type {any} The module async_hooks, once the hook is enabled. */ let hooks;
 /** @type {Promise<void> | undefined} */ let tracking;
 let isTracking = false;
+/** @type {{enable(): void, disable(): void}} */ let hook;
+/** The number of running blocks. The hook is off without any, unless it is permanent. */
+let running = 0;
+let isPermanent = false;
+
+/** An ORM's transaction can join implicitly, so a task must keep its scope even after its block has failed. */
+export function trackPermanently() {
+  isPermanent = true;
+  hook?.enable();
+}
 
 /**
  * Loads a module of Node.js late, because the package also runs in browsers.
@@ -66,11 +76,22 @@ async function track() {
     // Snapshots also follow a timeout, because they can only refuse a read, and never take over its work.
     if (context) resource[CONTEXT] = follows ? context : { snapshots: context.snapshots };
   };
-  hooks.createHook({ init }).enable();
+  hook = hooks.createHook({ init }).enable();
   const probe = {};
   isTracking = (await enter(probe, () => Promise.resolve().then(current))) === probe;
   if (isTracking) return;
   throw new TypeError("this runtime has no working async_hooks; use Node.js, or a client with the option strict: true");
+}
+
+/** @template T @param {() => T | Promise<T>} run @returns {Promise<T>} */
+async function withHook(run) {
+  if (!isTracking) await (tracking ??= track());
+  if (running++ === 0) hook.enable();
+  try {
+    return await run();
+  } finally {
+    if (--running === 0 && !isPermanent) hook.disable();
+  }
 }
 
 /**
@@ -80,5 +101,5 @@ async function track() {
 export function runIn({ scope, snapshots }, work) {
   if (scope?.unit.shared.strict) scope = undefined;
   const run = () => enter({ scope, snapshots }, work);
-  return !isTracking && (scope || snapshots?.length) ? (tracking ??= track()).then(run) : run();
+  return (scope || snapshots?.length) && !(isTracking && isPermanent) ? withHook(run) : run();
 }

@@ -1,3 +1,5 @@
+/** An ORM's transaction can join implicitly, so a task must keep its scope even after its block has failed. */
+export function trackPermanently(): void;
 /**
  * Loads a module of Node.js late, because the package also runs in browsers.
  * @param {string} name @returns {Promise<any>}

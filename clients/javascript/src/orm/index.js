@@ -1,5 +1,5 @@
 // Decides to which unit each transaction of TypeORM or Sequelize belongs.
-import { currentScope, currentSnapshots, interruptedScope, runIn } from "../context.js";
+import { currentScope, currentSnapshots, interruptedScope, runIn, trackPermanently } from "../context.js";
 import { invalid, requireKnown } from "../errors.js";
 import { Unit, units } from "../unit.js";
 import { Link, hookFailed, links } from "./link.js";
@@ -64,6 +64,7 @@ export function ormOf(source) {
   };
   /** @type {Orm} */ const orm = adapter(source, hooks);
   orms.set(source, orm);
+  trackPermanently();
   return orm;
 }
 

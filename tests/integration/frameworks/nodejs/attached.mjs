@@ -112,6 +112,12 @@ each("the original instance is refused in a block and in a snapshot", async (t) 
   await t.stored();
 }, { poolSize: 2 });
 
+each("the end of one block leaves another protected", async ({ block, root, add, stored }) => {
+  const work = () => inOtherRequest(() => block((other) => add(other, 0))).then(() => ignore(() => add(root, 1)));
+  await assert.rejects(block(work), /outside the block/);
+  await stored(0);
+}, { poolSize: 2 });
+
 each("a handle works without the asynchronous context", async ({ block, add, stored }) => {
   await assert.rejects(block((handle) => inOtherRequest(() => add(handle, 0)).then(raise)), own);
   await stored();
