@@ -7,7 +7,7 @@ import pg from "pg";
 
 import { LIBRARIES, libraryOf, openLibrary, poolOf } from "./libraries.mjs";
 
-export const NAMES = (process.env.DATABASES ?? "ledger shop depot").split(" ");
+export const NAMES = (process.env.DATABASES || "ledger shop depot").split(" ");
 export const PATIENT_MS = 1000 * process.env.DEADLINE;
 export const newClient = (onePhase) => new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase });
 export const db = newClient(false);
