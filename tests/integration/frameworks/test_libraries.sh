@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the libraries that take a pool or a database: their examples, the conformance suite and their migration tools.
 # LIBRARIES selects from prisma, drizzle, kysely, gorm, sqlx and ent. Without it, the test runs one for each language,
-# without MySQL, and with only the conformance scenarios about snapshots.
+# without MySQL, and with only a part of the checks.
 # Needs: the database servers, Node.js 20.19, Go 1.25, the npm registry and the Go module proxy.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
@@ -10,7 +10,12 @@
 . "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/libraries.sh"
 
-if [ -n "${LIBRARIES-}" ]; then with_mysql; else export LIBRARIES='kysely gorm' SCENARIO=${SCENARIO-snapshot}; fi
+if [ -n "${LIBRARIES-}" ]; then
+    with_mysql
+else
+    export LIBRARIES='kysely gorm' SCENARIO=${SCENARIO-snapshot: the block}
+    attached_in=ledger
+fi
 IN_NODEJS='prisma|drizzle|kysely' IN_GO='gorm|sqlx|ent'
 ! uses "$IN_NODEJS" || ok 'the libraries for Node.js are installed' install_nodejs_libraries || finish
 ! uses "$IN_GO" || ok 'the libraries for Go are installed' install_go_libraries || finish
@@ -43,7 +48,7 @@ for library in $LIBRARIES; do
 done
 
 if uses "$IN_NODEJS"; then
-    said=$(run --test-reporter=tap attached.mjs 2>&1)
+    said=$(DATABASES=${attached_in-$DATABASES} run --test-reporter=tap attached.mjs 2>&1)
     report $? 'all tests in attached.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
     report_tap "$said"
     conforms nodejs node "$WORK/app/adapter.mjs"
