@@ -9,6 +9,7 @@
 #include "lib/protocol/admission/fair_queue.h"
 #include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/effects.h"
+#include "lib/protocol/map.h"
 
 #define HOT_KEYS_MAX 64
 

@@ -19,7 +19,8 @@ def generated():
 
 
 def assent(*words):
-    return subprocess.run([os.environ["ASSENT"], *words, "--client=app"], capture_output=True, text=True).stdout
+    run = subprocess.run([os.environ["ASSENT"], *words, "--client=app"], capture_output=True, text=True)
+    return " ".join(run.stdout.split())
 
 
 def at_once(count, call):
@@ -27,7 +28,8 @@ def at_once(count, call):
         return list(threads.map(lambda _: call(), range(count)))
 
 
-ORDER = [sql("ledger", "UPDATE account SET balance = balance + 1 WHERE name = 'bob'"), sql("ledger", "SELECT pg_sleep(0.1)")]
+ORDER = [sql("ledger", "UPDATE account SET balance = balance + 1 WHERE name = 'bob'"),
+         sql("ledger", "SELECT pg_sleep(0.1)")]
 
 
 class Overload(unittest.TestCase):
@@ -35,7 +37,7 @@ class Overload(unittest.TestCase):
         self.gateway = Gateway()
         self.addCleanup(self.gateway.stop)
         for database in "ledger", "shop":
-            eventually(lambda: self.gateway.call("POST", f"/v1/branches/{database}").code == 200)
+            eventually(lambda name=database: self.gateway.call("POST", f"/v1/branches/{name}").code == 200)
 
     def put(self, id, ops, **headers):
         return self.gateway.call("PUT", f"/v1/txn/{id}", ops, **headers)
@@ -48,7 +50,8 @@ class Overload(unittest.TestCase):
         def name():
             return self.gateway.call("POST", "/v1/branches/ledger?timeout=1ms")
         refused = eventually(lambda: [answer for answer in at_once(20, name) if answer.code != 200])[0]
-        self.assertEqual((refused.code, refused.body["status"], refused.body["bottleneck"]), (503, "refused", "prepared"))
+        self.assertEqual((refused.code, refused.body["status"], refused.body["bottleneck"]),
+                         (503, "refused", "prepared"))
         eventually(lambda: name().code == 200)
 
     def test_a_hot_row_refuses_its_excess_and_the_tools_name_it(self):
@@ -70,7 +73,7 @@ class Overload(unittest.TestCase):
                 forwarded = eventually(lambda: refusal(generated, X_Forwarded_Proto="http"))
                 repeated = eventually(lambda: refusal(fresh, Idempotency_Age="5"))
                 for command in "top", "doctor":
-                    eventually(lambda: "ledger refuses transactions of the client app" in " ".join(assent(command).split()))
+                    eventually(lambda name=command: "ledger refuses transactions of the client app" in assent(name))
                 metrics = self.gateway.call("GET", "/metrics").body.decode()
             finally:
                 over.set()

@@ -3,8 +3,8 @@
 It answers the first request for a path with 429 and Retry-After in seconds, and the second with 503 and a date. The
 third gets an abort, whose message says whether the client has waited, and quotes the payload.
 
-With the payload "sustained", the first request meets a full queue instead. With "burst", the second then gets the abort.
-With "doubt", the first has an unknown outcome, and all others meet a full queue.
+With the payload "sustained", the first request meets a full queue instead. With "burst", the second then gets the
+abort. With "doubt", the first has an unknown outcome, and all others meet a full queue.
 """
 
 import json
