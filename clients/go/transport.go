@@ -285,7 +285,7 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 		if failure = c.attempt(ctx, c.gateways[index], r, limit, answer); failure == nil {
 			return nil
 		}
-		if tries.isFinal(c, index, failure) || failure.RetryAfter > 0 && !(r.decides() && tries.awaitQueue(c, failure)) {
+		if tries.isFinal(c, index, failure) || failure.RetryAfter > 0 && (r.brief || !tries.awaitQueue(c, failure)) {
 			break
 		}
 		tries.holds[index] = failure.retryAt

@@ -431,6 +431,7 @@
     X(LOAD_ROW_FLOODS_SERVER, "the whole queue of a blocked row goes to the server") \
     X(LOAD_ONE_FLOW, "all clients share one queue") \
     X(LOAD_NO_RESERVE, "one flow may take all places") \
+    X(LOAD_NEVER_NARROWS, "statements crowd a server until all of them time out") \
     X(LOAD_ALL_SLOTS, "a participant ignores its server's limit of prepared transactions") \
     X(LOAD_FOREIGN_SLOTS, "the prepared transactions of other programs are not counted") \
     X(LOAD_NO_KEY_QUEUE, "the writers of a hot key only conflict and retry") \

@@ -195,7 +195,7 @@ export class Transport {
       if (json.reason === "FORGOTTEN") break;
       if (json.status === "refused" && json.retry_after && !repeated) {
         delivery.possible = false;
-        if (!decides || !isWorthRepeating(json, first + this.timeoutMs - performance.now())) break;
+        if (!isWorthRepeating(json, first + this.timeoutMs - performance.now())) break;
         holds.noteAll(this.urls, 1000 * json.retry_after);
         continue;
       }

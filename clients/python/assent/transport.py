@@ -224,7 +224,7 @@ class Transport:
             if reason == "FORGOTTEN":
                 break
             if failure.get("status") == "refused" and "retry_after" in failure and not (repeated and decides):
-                if not is_worth_repeating(failure, first + self.timeout - time.monotonic()) or not decides:
+                if not is_worth_repeating(failure, first + self.timeout - time.monotonic()):
                     raise Refused(failure)
                 holds.note_all(self.urls, failure["retry_after"])
             elif is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):

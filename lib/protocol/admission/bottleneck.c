@@ -67,7 +67,7 @@ static bool fits_load(const struct bottleneck *b, uint32_t position, struct time
                       uint64_t now_us)
 {
     return !is_sustained(b, now_us) || position <= SHORT_QUEUE ||
-           position * pace_us(b) <= MIN(SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 4);
+           position * pace_us(b) <= MIN(SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 3);
 }
 
 static bool is_blocked(const struct bottleneck *b)

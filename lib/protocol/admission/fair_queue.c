@@ -12,7 +12,8 @@
 struct flow {
     TAILQ_ENTRY(flow) link;
     uint64_t key;
-    uint32_t taken, running;
+    uint32_t taken, running, running_max;
+    uint64_t adapted_us; /* When `running_max` was last changed. */
     struct bottleneck bottleneck;
     TAILQ_HEAD(pass_list, pass) queue;
 };
@@ -34,6 +35,7 @@ static struct flow *flow_of(struct fair_queue *q, uint64_t key)
     f = xcalloc(1, sizeof *f);
     f->key = q->flows++ < FLOWS_MAX ? key : MERGED_FLOW;
     TAILQ_INIT(&f->queue);
+    f->running_max = UINT32_MAX;
     TAILQ_INSERT_TAIL(&q->flow, f, link);
     return f;
 }
@@ -48,7 +50,7 @@ static bool has_room(uint32_t own, uint32_t all, uint32_t most)
 
 static bool has_place(const struct fair_queue *q, const struct flow *f)
 {
-    return has_room(f->taken, q->taken, q->places);
+    return f->running < f->running_max && has_room(f->taken, q->taken, q->places);
 }
 
 /* Returns the flow whose first pass can start, or NULL (A4). */
@@ -140,11 +142,31 @@ void fair_queue_hold(struct fair_queue *q, struct pass *p, uint64_t key, uint32_
     take_places(q, p, places);
 }
 
+/* A8. A server can have a queue of its own, for a lock or its processors, which only shows as slow
+ * work. */
+static void adapt(struct flow *f, const struct pass *p, uint64_t now_us)
+{
+    if (MUTANT(LOAD_NEVER_NARROWS))
+        return;
+    if (p->started_us < f->adapted_us)
+        return;
+    if (now_us >= p->limit.deadline_us)
+        f->running_max = (f->running + 1) / 2;
+    else if (f->running >= f->running_max)
+        f->running_max += 4 * (now_us - p->started_us) < p->limit.deadline_us - p->limit.arrived_us
+                              ? f->running_max
+                              : 1;
+    else
+        return;
+    f->adapted_us = now_us;
+}
+
 void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us)
 {
     if (p->state != PASS_RUNNING)
         return;
     bottleneck_served(&p->flow->bottleneck, p->limit, p->started_us, now_us);
+    adapt(p->flow, p, now_us);
     p->state = PASS_HOLDING;
     p->flow->running--;
     q->running--;
@@ -167,7 +189,9 @@ void fair_queue_leave(struct fair_queue *q, struct pass *p, uint64_t now_us)
 /* The last place or turn may have become free a moment ago, so the scarcer of the two is named. */
 void fair_queue_refuse(struct fair_queue *q, struct pass *p, uint64_t now_us)
 {
-    const bool lacks_turn = q->running + 1 >= q->running_max || 2 * (q->taken + 1) < q->places;
+    const bool lacks_turn = q->running + 1 >= q->running_max ||
+                            p->flow->running + 1 >= p->flow->running_max ||
+                            2 * (q->taken + 1) < q->places;
     dequeue(q, p, DEPARTS_REFUSED, now_us);
     p->refusal = bottleneck_refusal(&p->flow->bottleneck,
                                     lacks_turn ? q->without_turn : q->without_place, now_us);

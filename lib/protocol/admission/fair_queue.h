@@ -3,6 +3,7 @@
  *
  *   A4  the flow with the fewest running requests goes first
  *   A5  a flow leaves a quarter of the places that it could get to the flows that come later
+ *   A8  a flow whose work runs into its deadline runs half as many requests at a time
  *
  * It is pure. After every other call, the owner calls fair_queue_next() until that returns NULL. */
 #ifndef LIB_PROTOCOL_ADMISSION_FAIR_QUEUE_H

@@ -2,6 +2,8 @@
 
 #include "lib/protocol/sql/sql_lexer.h"
 
+#define UPSERT_COLUMNS 16 /* Later ones are ignored. */
+
 struct reading {
     struct sql_lexer lexer;
     const struct sql_statement *statement;
@@ -101,6 +103,48 @@ static struct row_key read_conditions(struct reading *r, uint64_t table, bool lo
                                : (struct row_key){0};
 }
 
+/* Reads a list in parentheses. Each hash is that of a lone name or value, and otherwise 0. */
+static int read_list(struct reading *r, bool of_names, uint64_t hash[UPSERT_COLUMNS])
+{
+    int n = 0;
+    for (bool more = is_mark(r, "("); more; more = is_mark(r, ",")) {
+        advance(r);
+        uint64_t item = of_names ? read_name(r) : r->value;
+        if (!of_names && item != 0)
+            advance(r);
+        for (; r->token.kind != TOKEN_END && r->depth > 0 && !(r->depth == 1 && is_mark(r, ","));
+             advance(r))
+            item = 0;
+        if (n < UPSERT_COLUMNS)
+            hash[n++] = item;
+    }
+    advance(r);
+    return n;
+}
+
+static uint64_t read_upsert(struct reading *r)
+{
+    uint64_t column[UPSERT_COLUMNS] = {0}, value[UPSERT_COLUMNS] = {0}, target[UPSERT_COLUMNS],
+             all = 0;
+    const uint64_t table = skip_past(r, "into") ? read_name(r) : 0;
+    if (is_word(r, "as") && skip_past(r, "as"))
+        read_name(r);
+    const bool listed = is_mark(r, "(") && read_list(r, true, column) > 0;
+    if (!is_word(r, "values") || !skip_past(r, "values") || read_list(r, false, value) == 0 ||
+        !skip_past(r, "conflict"))
+        return 0;
+    const int targets = read_list(r, true, target);
+    for (int i = 0; i < targets; i++) {
+        int at = listed ? 0 : i; /* Without a list, the key presumably comes first. */
+        while (listed && at < UPSERT_COLUMNS && column[at] != target[i])
+            at++;
+        if (target[i] == 0 || at == UPSERT_COLUMNS || value[at] == 0)
+            return 0;
+        all += mix(target[i], value[at]);
+    }
+    return targets > 0 && skip_past(r, "update") ? mix(table, all) : 0;
+}
+
 struct row_key row_key_of(enum sql_dialect dialect, const struct sql_statement *s)
 {
     struct reading r = {.lexer = sql_lexer_of(dialect, s->text), .statement = s};
@@ -114,6 +158,8 @@ struct row_key row_key_of(enum sql_dialect dialect, const struct sql_statement *
         const uint64_t table = read_name(&r);
         if (table != 0 && skip_past(&r, "where"))
             key = read_conditions(&r, table, updates || deletes);
+    } else if (is_word(&r, "insert")) {
+        key.exact = read_upsert(&r);
     }
     if (key.loose == 0)
         key.loose = mix(bytes_hash(s->text),

@@ -8,7 +8,8 @@
 /* Both are hashes, and 0 means that there is none. */
 struct row_key {
     /* Statements with the same exact key almost certainly conflict. It is made of the table and of
-     * all `column = value` conditions of an UPDATE, a DELETE or a SELECT ... FOR UPDATE. */
+     * all `column = value` conditions of an UPDATE, a DELETE or a SELECT ... FOR UPDATE. An
+     * INSERT ... ON CONFLICT DO UPDATE has such conditions in its first row. */
     uint64_t exact;
     /* Statements with the same loose key may conflict. It is made of the table and the first such
      * condition, or else of the text and the first parameter. */

@@ -10,7 +10,7 @@
 #include "lib/protocol/retry.h"
 #include "tests/sim/replacement/world.h"
 
-enum contention { ON_NOTHING, ON_ROW, ON_GUARD, ON_UNSEEN_LOCK };
+enum contention { ON_NOTHING, ON_ROW, ON_GUARD, ON_UNSEEN_LOCK, ON_PROCESSOR };
 
 /* What limits the transfers of the heavy client. */
 struct limits {
@@ -46,7 +46,7 @@ struct attempt {
     struct remote {
         struct sql_name name;
         enum in_server state;
-        uint64_t submitted_us, began_us;
+        uint64_t submitted_us, began_us, worked_us;
     } part[2]; /* In the ledger, and in the shop. */
 };
 
@@ -57,6 +57,7 @@ struct peak {
     struct entrance entrance[COORDINATORS];
     struct retry_budget budget[COORDINATORS];
     uint32_t prepared[2];
+    uint32_t sharers;            /* So many statements share the ledger's processor. */
     const struct remote *locker; /* It has the contended row. */
     uint64_t stalled_until_us;   /* No heavy statement ends in the ledger before then. */
 };

@@ -1,4 +1,6 @@
 /* The two servers. A statement takes its time, one row has a lock, and the slots are limited. */
+#include <sys/param.h>
+
 #include "lib/protocol/admission/bottleneck.h"
 #include "tests/sim/overload/peak.h"
 
@@ -23,6 +25,19 @@ static void unlock(struct peak *peak, const struct remote *part)
         peak->locker = NULL;
 }
 
+/* Returns whether a statement still needs its share of the processor. */
+static bool computes(struct peak *peak, struct remote *part, const struct job *job,
+                     uint64_t work_us)
+{
+    if (part->worked_us >= work_us)
+        return false;
+    peak->sharers += part->worked_us == 0;
+    part->worked_us += POLL_US / MAX(peak->sharers, 1) + 1;
+    const bool continues = job->status == ASSENT_OK && part->worked_us < work_us;
+    peak->sharers -= !continues;
+    return continues;
+}
+
 /* Returns false while the statement is running. An unseen lock is taken as with NOWAIT. */
 static bool run(struct world *w, struct attempt *a, int server, struct job *job)
 {
@@ -35,6 +50,11 @@ static bool run(struct world *w, struct attempt *a, int server, struct job *job)
     const uint64_t work_us =
         !heavy ? 0 : UINT64_C(1000) * (server == 0 ? limits->ledger_ms : limits->shop_ms);
     part->submitted_us = part->submitted_us != 0 ? part->submitted_us : w->now_us;
+    if (limits->contention == ON_PROCESSOR) {
+        part->began_us = part->submitted_us;
+        if (computes(peak, part, job, work_us))
+            return false;
+    }
     if (job->status != ASSENT_OK) {
         unlock(peak, part);
         job->status = ASSENT_OK;

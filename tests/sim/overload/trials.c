@@ -176,6 +176,14 @@ static void crush(struct run *r)
     require(&r->w, t.sent < 8 * t.committed, "most attempts are in vain");
 }
 
+/* Each halving of the concurrency takes one timeout. */
+static void thrash(struct run *r)
+{
+    const struct stream *s = offer_peak(r);
+    pass(r, 4 * r->timeout_us);
+    require(&r->w, watch(r, s, 200 * r->pace_us).committed >= 160, "the server works in vain");
+}
+
 /* The heavy client's transactions keep their slots for long. */
 static void stuck(struct run *r)
 {
@@ -251,6 +259,7 @@ static const struct trial {
     {"key/peak", peak, GUARD(1)},
     {"slots/stuck", stuck, {ON_NOTHING, 0, 1500, 0, 16, 0, 5000, 1}},
     {"pool/crowd", crowd, {ON_NOTHING, 50, 0, 2, 100, 0, 1000, 1}},
+    {"pool/thrashing", thrash, {ON_PROCESSOR, 100, 0, 64, 1000, 0, 3000, 1}},
     {"row/long-work", crush, {ON_ROW, 700, 0, 0, 1000, 0, 2000, 1}},
     {"pool/long-work", crush, {ON_NOTHING, 700, 0, 2, 1000, 0, 2000, 1}},
     {"unseen-lock/storm", storm, {ON_UNSEEN_LOCK, 20, 0, 0, 1000, 0, 3000, 1}},

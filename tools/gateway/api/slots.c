@@ -103,7 +103,8 @@ static void end_wait(struct slot_claim *c)
     }
     fair_queue_ran(q, &c->pass, clock_now_us()); /* The deadline was only that of this request. */
     TAILQ_INSERT_TAIL(&c->of->unused, c, link);
-    uv_timer_start(&c->timer, on_timer, UNUSED_MS, 0);
+    uv_timer_start(&c->timer, on_timer,
+                   q->waiting > 0 && request_is_abandoned(c->request) ? 0 : UNUSED_MS, 0);
     c->proceed(c->request, 2 * c->of->committing > q->places || q->waiting > 0 ? 1 : UINT32_MAX);
 }
 

@@ -1,5 +1,7 @@
 #include "tools/gateway/http/request.h"
 
+#include <poll.h>
+
 #include "tools/gateway/http/exchange.h"
 #include "tools/gateway/http/json_text.h"
 
@@ -88,6 +90,12 @@ static unsigned apply_conditions(const struct request *r, struct refusal *no)
         return 412;
     }
     return request_only_if_absent(r) ? 304 : 200;
+}
+
+bool request_is_abandoned(const struct request *r)
+{
+    const struct exchange *x = (const struct exchange *)r;
+    return poll(&(struct pollfd){.fd = x->caller->fd, .events = POLLRDHUP}, 1, 0) > 0;
 }
 
 bool request_only_if_absent(const struct request *r)

@@ -56,5 +56,7 @@ bool request_backlogged(const struct request *r);
 bool request_overfull(const struct request *r);
 /* Ends the stream after what was written. */
 void request_end(struct request *r);
+/* Returns whether the caller has closed its side of the connection. */
+bool request_is_abandoned(const struct request *r);
 
 #endif

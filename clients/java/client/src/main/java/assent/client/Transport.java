@@ -182,7 +182,7 @@ final class Transport {
                 } else if (reason.equals("FORGOTTEN")) {
                     break;
                 } else if (isTurnedAway(answer) && !mayHaveDecided) {
-                    if (decides && attempts.awaitQueue(this, answer)) {
+                    if (persists && attempts.awaitQueue(this, answer)) {
                         continue;
                     }
                     break;
