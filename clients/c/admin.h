@@ -225,14 +225,21 @@ void admin_list_append(assent_list **list, const assent_entry *entry);
 
 /* ---- consistent points ---- */
 
-/* Like assent_point_begin(). With `marks`, it takes a restore point. */
-assent_status admin_point_begin(assent *db, const assent_point_options *options, bool marks,
-                                assent_point **out);
+enum admin_point_kind {
+    ADMIN_POINT_TO_READ,
+    ADMIN_POINT_TO_RESTORE,
+    ADMIN_POINT_TO_RESTORE_BY_TIME, /* It contains a whole second of each server's clock. */
+};
+
+/* Like assent_point_begin(), for any kind of point. */
+assent_status admin_point_begin(assent *db, const assent_point_options *options,
+                                enum admin_point_kind kind, assent_point **out);
 
 struct admin_point_member {
     const struct cluster_node *node;
     uint64_t mark;
     struct bytes position; /* As in struct point_report. It lives as long as the point. */
+    uint64_t second_ms;    /* The Unix time at which that second begins, or 0. */
 };
 
 /* Describes the point's i-th database, or returns false if there is none. */

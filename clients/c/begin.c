@@ -30,12 +30,22 @@ static void learn_owners(assent *db)
     db->knows_owners = true;
 }
 
+static bool is_drained(assent *db, const char *database)
+{
+    const struct cluster_node *node = cluster_node_named(handle_view(db)->cluster, database);
+    return node != NULL && node->database.drained;
+}
+
 assent_status assent_branch_name_within(assent *db, const char *database, uint32_t timeout_ms,
                                         char *name)
 {
     if (db == NULL)
         return error_set(ASSENT_INVALID, "no handle: the argument is NULL");
     learn_owners(db);
+    /* Only a handle that can ask again may refuse, because its map could be out of date. */
+    if (db->worker != NULL && database != NULL && is_drained(db, database) &&
+        admin_learn_map(db, MIN(db->timeout_ms, OWNERS_MS)) && is_drained(db, database))
+        return error_set(ASSENT_UNREACHABLE, "%s: " SQL_DRAINED, database);
     return sql_name_branch(handle_view(db), &db->clock, database, timeout_ms, name);
 }
 

@@ -314,6 +314,9 @@
     X(SQL_SETTLED_BEFORE_TOLD, "guards end before the database has committed")                     \
     X(SQL_GONE_IS_DONE, "what is not prepared any more counts as finished as decided")             \
     X(SQL_JOURNAL_SWEPT_EARLY, "the journal loses the row of a part that is not finished")         \
+    X(DRAIN_ADMITS_BRANCHES, "a drained database still votes for branches") \
+    X(DRAIN_IGNORES_ORPHANS, "a drain is complete although an orphan is prepared") \
+    X(DRAIN_MOVES_AT_ONCE, "a new URL is used while parts are prepared at the old one") \
     X(SQL_CLIENT_HURRIES, "a client is told that the database has committed before it has")        \
     X(SQL_JUDGED_IS_ADOPTED, "a branch is voted for while its rollback is under way")              \
     X(SQL_FORGOTTEN_IS_ABORT, "what a restore brings back from long ago is rolled back")           \

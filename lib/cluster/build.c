@@ -519,6 +519,19 @@ static bool build_database(struct build *b, const struct cluster_document_node *
            build_time(b, "branch-timeout", from->branch_timeout, &node->database.branch_timeout_ms);
 }
 
+static bool build_drained(struct build *b, const struct cluster_document_node *from,
+                          struct cluster_node *node)
+{
+    if (from->drained == NULL)
+        return true;
+    if (!cluster_has_database(node) || from->standby_of != NULL)
+        return refuse(b, "drained applies only to the first participant of a database");
+    node->database.has_drained = true;
+    node->database.drained = strcmp(from->drained, "true") == 0;
+    return node->database.drained || strcmp(from->drained, "false") == 0 ||
+           refuse(b, "drained must be true or false");
+}
+
 static bool build_node(struct build *b, const struct cluster_document_node *from,
                        struct cluster_node *node)
 {
@@ -553,7 +566,8 @@ static bool build_node(struct build *b, const struct cluster_document_node *from
         return false;
     if (!node->replaced)
         memcpy(node->set_key, node->key[0], NOISE_KEY_BYTES);
-    return (from->service != NULL ? build_service : build_database)(b, from, node);
+    return (from->service != NULL ? build_service : build_database)(b, from, node) &&
+           build_drained(b, from, node);
 }
 
 /* The nodes are still in the order of the file. */
@@ -585,6 +599,7 @@ static bool build_standby(struct build *b, const struct cluster_document_node *f
     memcpy(node->database.standby_of, first->name, sizeof first->name);
     node->database.journal = first->database.journal;
     node->database.combine = first->database.combine;
+    node->database.drained = first->database.drained;
     node->database.branch_timeout_ms = first->database.branch_timeout_ms;
     return true;
 }

@@ -37,9 +37,10 @@ struct cluster_database {
     const char *journal;      /* It lives as long as the cluster. NULL stands for the default. */
     uint32_t call_timeout_ms; /* of SQL_SERVICE */
     enum combine combine;
-    bool has_combine; /* The file has that key. */
-    /* It is empty, or names the participant from which this one has its journal, its branch timeout
-     * and `combine`. */
+    bool drained;
+    bool has_combine, has_drained; /* The file has that key. */
+    /* It is empty, or names the participant from which this one has its journal, its branch
+     * timeout, `combine` and `drained`. */
     char standby_of[NAME_BYTES_MAX + 1];
 };
 

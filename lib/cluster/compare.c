@@ -151,10 +151,13 @@ static void compare_database(struct compare *c, const struct cluster_database *w
         return;
     const bool service = is->dialect == SQL_SERVICE;
     if (strcmp(was->url, is->url) != 0)
-        say(c, false,
-            "%s uses the %s at %.120s after its next restart, or now if it has not reached the old "
-            "one",
-            node->name, service ? "service" : "database", is->url);
+        say(c, false, "%s uses the %s at %.120s %s", node->name, service ? "service" : "database",
+            is->url,
+            service ? "after its next restart, or now if it has not reached the old one"
+                    : "once its transactions at the old URL have ended");
+    if (was->drained != is->drained && !cluster_is_standby(node))
+        say(c, false, "%s %s", node->name,
+            is->drained ? "is drained, and refuses transactions" : "takes transactions again");
     const struct sql_journal journal = sql_journal_of(is->dialect, is->journal);
     if (strcmp(sql_journal_of(was->dialect, was->journal).text, journal.text) != 0)
         say(c, false, "%s uses %s%s after its next restart", node->name,

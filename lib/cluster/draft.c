@@ -237,3 +237,12 @@ void draft_set_grant(struct cluster_client *client, struct bytes prefix, int rig
     if (rights == 0)
         erase(client->grant, &client->grants, i, sizeof *client->grant);
 }
+
+void draft_set_url(struct cluster *draft, const struct cluster_node *node, const char *url)
+{
+    const char *old = node->database.url;
+    for (struct cluster_node *each = draft->node; each < draft->node + draft->nodes; each++)
+        if (each == node || (strcmp(each->database.standby_of, node->name) == 0 &&
+                             strcmp(each->database.url, old) == 0))
+            each->database.url = url;
+}

@@ -18,6 +18,9 @@ const char *cluster_setting_beyond(const struct cluster *c, uint32_t understands
     for (int i = 0; i < c->nodes && (understands & UNDERSTANDS_STANDBYS) == 0; i++)
         if (cluster_is_standby(&c->node[i]))
             return "standby-of";
+    for (int i = 0; i < c->nodes && (understands & UNDERSTANDS_DRAINS) == 0; i++)
+        if (c->node[i].database.has_drained)
+            return "drained";
     for (int i = 0; i < c->nodes && (understands & UNDERSTANDS_GROUPS) == 0; i++)
         if (c->node[i].database.has_combine)
             return "combine";
@@ -56,6 +59,8 @@ static struct blob *older_text(const struct cluster *c, const struct map *m, uin
         keep_only_owners(&older, c, m);
     for (int i = 0; i < older.placements && (understands & UNDERSTANDS_MAJORITY) == 0; i++)
         older.placement[i].majority = false;
+    for (int i = 0; i < older.nodes && (understands & UNDERSTANDS_DRAINS) == 0; i++)
+        older.node[i].database.drained = false;
     for (int i = 0; i < older.nodes && (understands & UNDERSTANDS_GROUPS) == 0; i++)
         older.node[i].database.combine = COMBINE_ON_REQUEST;
     for (int i = 0; i < c->clients && (understands & UNDERSTANDS_CALL_RIGHTS) == 0; i++)

@@ -76,6 +76,7 @@ static const cyaml_schema_field_t node_fields[] = {
     TEXT("connections", CYAML_FLAG_OPTIONAL, struct cluster_document_node, connections),
     TEXT("branch-timeout", CYAML_FLAG_OPTIONAL, struct cluster_document_node, branch_timeout),
     TEXT("combine", CYAML_FLAG_OPTIONAL, struct cluster_document_node, combine),
+    TEXT("drained", CYAML_FLAG_OPTIONAL, struct cluster_document_node, drained),
     TEXT("journal", CYAML_FLAG_OPTIONAL, struct cluster_document_node, journal),
     TEXT("standby-of", CYAML_FLAG_OPTIONAL, struct cluster_document_node, standby_of),
     TEXT("service", CYAML_FLAG_OPTIONAL, struct cluster_document_node, service),

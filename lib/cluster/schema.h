@@ -63,7 +63,7 @@ struct cluster_document_route {
 struct cluster_document_node {
     char *id, *name, *role, *datacenter, *address;
     char *database, *connections, *branch_timeout, *journal, *combine, *service, *call_timeout;
-    char *standby_of;
+    char *standby_of, *drained;
     struct cluster_strings keys;
     struct cluster_document_route *route;
     unsigned routes;

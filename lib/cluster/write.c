@@ -158,6 +158,8 @@ static void print_database(struct writer *out, const struct cluster_database *da
         print(out, "    branch-timeout: %s\n", cluster_word_time(database->branch_timeout_ms).text);
     if (database->combine != COMBINE_ON_REQUEST)
         print(out, "    combine: %s\n", combine_name(database->combine));
+    if (database->drained)
+        print(out, "    drained: true\n");
     if (database->journal != NULL)
         print(out, "    journal: \"%s\"\n", database->journal);
 }

@@ -40,12 +40,14 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_NAMES       (1u << 17) /* manifests and NAME_ASK */
 #define UNDERSTANDS_STANDBYS    (1u << 18) /* `standby-of`, CANDIDATE and NAME_BOUND */
 #define UNDERSTANDS_CAUSES      (1u << 19) /* typed causes in VOTE, RESULT and the greeting */
+#define UNDERSTANDS_DRAINS      (1u << 21) /* the setting `drained` */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_CALL_RIGHTS | UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS |       \
      UNDERSTANDS_MERGE | UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS |           \
      UNDERSTANDS_DELTAS | UNDERSTANDS_NEW_MASTERS | UNDERSTANDS_FOLLOW_ASK | UNDERSTANDS_HEALTH |  \
      UNDERSTANDS_MAJORITY | UNDERSTANDS_MARKS | UNDERSTANDS_GROUPS | UNDERSTANDS_TARGETS |         \
-     UNDERSTANDS_ACTIVITY | UNDERSTANDS_NAMES | UNDERSTANDS_STANDBYS | UNDERSTANDS_CAUSES)
+     UNDERSTANDS_ACTIVITY | UNDERSTANDS_NAMES | UNDERSTANDS_STANDBYS | UNDERSTANDS_CAUSES |        \
+     UNDERSTANDS_DRAINS)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

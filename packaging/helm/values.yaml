@@ -9,7 +9,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Each datacenter is one pod with a coordinator and a participant. Changing this list does not change an existing cluster.
+# Each datacenter is one pod with a coordinator and a participant. Its place in this list is the number of its pod, so
+# after `assent datacenter remove`, give its entry `removed: true`. Only the last entries can be deleted.
 datacenters:
   - name: dc1
   - name: dc2
@@ -37,6 +38,7 @@ zones:
   # If this is true, a datacenter's pod stays pending until it has a zone of its own.
   required: true
 
+# If the platform assigns the ids, as OpenShift does, set each of the three to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -58,7 +60,7 @@ nodes:
 #   ledger:
 #     datacenter: dc1
 #     database: postgresql://app@postgres/bank
-#     existingSecret: ledger  # It is optional, and has the key `password`.
+#     existingSecret: ledger  # It is optional. Its key `password` is the password, and all keys are files in /secrets/database.
 #   ledger-2:
 #     datacenter: dc2
 #     standbyOf: ledger       # By default, it has the `database` and `existingSecret` of that participant.

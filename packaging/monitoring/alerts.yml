@@ -4,7 +4,9 @@ groups:
   - name: assent
     rules:
       - alert: AssentGatewayDown
-        expr: max by (job) (up) == 0 and max by (job) (last_over_time(assent_coordinators_needed[1d]))
+        expr: |-
+          max by (job) (last_over_time(assent_coordinators_needed[1d]))
+          unless on (job) (up == 1 or assent_coordinators_needed)
         for: 1m
         labels: {severity: critical}
         annotations:

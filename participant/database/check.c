@@ -1,8 +1,10 @@
 #include "participant/database/check.h"
 
 #include <poll.h>
+#include <stdio.h>
 
 #include "lib/system/clock.h"
+#include "participant/database/adapter/foreign.h"
 #include "participant/database/pool.h"
 
 #define PATIENCE_US 15000000u
@@ -41,6 +43,13 @@ static void try_transaction(struct pool *p, struct job *run, struct writer *prob
     job_free(finish);
 }
 
+static void print_warnings(struct writer *lines)
+{
+    writer_u8(lines, 0);
+    for (char *rest = (char *)lines->data; *rest != '\0';)
+        fprintf(stderr, "warning: %s\n", strsep(&rest, "\n"));
+}
+
 void check_database(const struct server *server, const struct setup *setup, struct sql_name name,
                     struct proof entry, struct writer *problems)
 {
@@ -50,6 +59,8 @@ void check_database(const struct server *server, const struct setup *setup, stru
     if (perform(p, survey, "", problems))
         try_transaction(p, run, problems);
     pool_free(p);
+    foreign_describe(survey, setup->cluster, server->dialect, clock_wall_ms(), &survey->notices);
+    print_warnings(&survey->notices);
     job_free(survey);
     job_free(run);
 }

@@ -33,7 +33,7 @@ static void take_step(const struct server *server, struct connection *c, struct 
     if (work->step == POINT_INSPECT && work->found == work->wanted && server->check_gtids != NULL)
         server->check_gtids(c, writer_view(&work->position), job);
     if (work->step == POINT_POSITION)
-        server->position(c, &work->position, job);
+        work->server_ms = server->position(c, &work->position, job);
     if (work->step == POINT_INSPECT || work->step == POINT_POSITION)
         return;
     if (work->step == POINT_RESUME && work->found == work->wanted)
@@ -76,7 +76,7 @@ bool mark_check(const struct server *server, struct connection *c, struct job *j
         read_marks(server, c, work, &step);
     if (work->step != 0 && !job->journaled)
         job_fail(&step, ASSENT_SQL_FAILED,
-                 "restore points need a journal table that no publication includes");
+                 "restore points need a journal table: see 'assent status'");
     if (work->step != 0 && work->behind && !work->overrides)
         job_fail(&step, ASSENT_SQL_FAILED, JOB_FENCED);
     if (work->step != 0 && step.status == ASSENT_OK)

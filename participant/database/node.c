@@ -145,7 +145,9 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       warn,
                                       node.backend->is_payload,
                                       participant_node_core,
-                                      waits};
+                                      waits,
+                                      node.backend->drain,
+                                      node.backend->move};
     struct liaison_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,

@@ -19,6 +19,9 @@ struct backend {
     bool (*is_payload)(struct bytes payload);
     /* After a RUN, it is called every BACKEND_SAMPLE_US until it returns false. It may be NULL. */
     bool (*sample)(void);
+    /* As in struct liaison_host. */
+    struct drain_order (*drain)(void *arg);
+    void (*move)(void *arg);
 };
 
 /* Runs the participant, and returns the exit status of the process. */

@@ -379,11 +379,17 @@ bool pool_poll(struct pool *p)
     return !TAILQ_EMPTY(&p->done);
 }
 
-/* An errand reads the URL, so all slots must be closed. */
-void pool_correct_url(struct pool *p, const char *url)
+const char *pool_url(const struct pool *p)
 {
-    if (!p->alone && p->in_state[SLOT_CLOSED] == p->slots)
-        p->setup.url = url;
+    return p->setup.url;
+}
+
+void pool_move(struct pool *p, const char *url)
+{
+    p->setup.url = url;
+    p->inspect_in = 0;
+    p->refused_until_us = 0;
+    slot_retire_all(p);
 }
 
 int pool_fd(const struct pool *p)
@@ -456,5 +462,6 @@ void pool_free(struct pool *p)
     for (int i = 0; i < POOL_DESCRIPTORS; i++)
         close(own[i]);
     writer_free(&p->facts.unsafe);
+    writer_free(&p->notices);
     free(p);
 }

@@ -21,8 +21,9 @@ struct pool *pool_new(const struct server *server, const struct setup *setup, ui
 /* Cuts off what is under way, and waits for the errands. Jobs stay their owners'. NULL is fine. */
 void pool_free(struct pool *p);
 
-/* Replaces the URL if the pool has never reached a database. It does not copy the text. */
-void pool_correct_url(struct pool *p, const char *url);
+const char *pool_url(const struct pool *p);
+/* Sends all jobs that have not begun to this URL. It does not copy the text. */
+void pool_move(struct pool *p, const char *url);
 int pool_fd(const struct pool *p);
 /* Sends the jobs that were submitted since the last call. */
 void pool_flush(struct pool *p);

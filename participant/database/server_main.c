@@ -70,10 +70,8 @@ static bool poll_pool(void)
 
 static void flush_pool(void)
 {
-    if (pool == NULL)
-        return;
-    pool_correct_url(pool, backend_url(own_entry));
-    pool_flush(pool);
+    if (pool != NULL)
+        pool_flush(pool);
 }
 
 static void disconnect_pool(void)
@@ -107,6 +105,23 @@ static void cut(struct job *job)
     pool_cut(pool, job);
 }
 
+static struct drain_order drain(void *arg)
+{
+    const struct cluster_node *self =
+        pool == NULL ? NULL : cluster_node(backend_cluster(), own_entry->id);
+    (void)arg;
+    if (self == NULL)
+        return (struct drain_order){0};
+    return (struct drain_order){self->database.drained,
+                                strcmp(self->database.url, pool_url(pool)) != 0};
+}
+
+static void move(void *arg)
+{
+    (void)arg;
+    pool_move(pool, backend_url(own_entry));
+}
+
 int server_main(const struct server *server, int argc, char **argv)
 {
     const struct backend backend = {.program = server->program,
@@ -117,7 +132,9 @@ int server_main(const struct server *server, int argc, char **argv)
                                     .submit = submit,
                                     .done = done,
                                     .cut = cut,
-                                    .sample = sample};
+                                    .sample = sample,
+                                    .drain = drain,
+                                    .move = move};
     driver = server;
     return backend_main(&backend, argc, argv);
 }

@@ -74,11 +74,16 @@ static void rest(struct slot *s)
     move(s, SLOT_IDLE);
 }
 
-static void take_facts(struct slot *s, const struct job *job)
+static void take_facts(struct slot *s, struct job *job)
 {
     struct pool *p = s->pool;
-    if (!s->errand.inspects || job->status != ASSENT_OK)
+    if (!s->errand.inspects || job->status != ASSENT_OK) {
+        job->notices.len = 0;
+        writer_raw(&job->notices, p->notices.data, p->notices.len);
         return;
+    }
+    p->notices.len = 0;
+    writer_raw(&p->notices, job->notices.data, job->notices.len);
     writer_free(&p->facts.unsafe);
     p->facts = s->errand.facts;
     s->errand.facts = (struct facts){0};
@@ -185,7 +190,7 @@ static void give_back_adoptions(struct slot *s)
     all->n = s->overdue = 0;
 }
 
-static void retire_all(struct pool *p)
+void slot_retire_all(struct pool *p)
 {
     for (struct slot *s = p->slot; s < p->slot + p->slots; s++)
         if (s->state == SLOT_IDLE)
@@ -204,7 +209,7 @@ static void jobs_end(struct slot *s)
     s->pool->running_groups -= s->runs_group;
     s->runs = s->runs_group = false;
     if (c->demoted)
-        retire_all(s->pool);
+        slot_retire_all(s->pool);
     rest(s);
 }
 

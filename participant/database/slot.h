@@ -53,7 +53,8 @@ struct pool {
     struct mark_rows mark_rows;
     bool behind; /* It has not, so only surveys reach it. */
     struct facts facts;
-    int inspect_in; /* The number of surveys until the next inspection. */
+    struct writer notices; /* Those of the last inspection, which every survey reports. */
+    int inspect_in;        /* The number of surveys until the next inspection. */
 
     int outer, inner; /* These are epoll instances. The inner one has all sockets. */
     int bell[2], chores, pause, wake;
@@ -77,6 +78,8 @@ void slot_errand_done(struct slot *s);
 void slot_cut(struct slot *s);
 /* Closes the connection, if there is one. The slot has no errand under way. */
 void slot_close(struct slot *s, bool lost);
+/* Closes each connection as soon as it is idle. */
+void slot_retire_all(struct pool *p);
 
 /* pool.c */
 /* Takes back a job from a slot. */

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "lib/base/json_scan.h"
+#include "tools/gateway/tracing/otlp.h"
 #include "tools/gateway/http/head.h"
 #include "tools/gateway/http/json_text.h"
 #include "tools/gateway/api/plan.h"
@@ -100,6 +101,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *url = strndup((const char *)data, size);
     struct receipt receipt;
+    struct bytes message;
+    otlp_read_response(bytes_of(data, size), &message);
+    if (message.len > 0 && (message.data < data || message.data + message.len > data + size))
+        abort();
     fuzz_body(bytes_of(data, size));
     check_written_as_by_jansson(bytes_of(data, size), 0);
     check_written_as_by_jansson(bytes_of(data, size), JSON_SORT_KEYS);

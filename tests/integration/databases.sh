@@ -2,7 +2,8 @@
 # user `app` without special privileges owns a database `bank`, with account(name, balance). In the cluster file
 # they are the participants `ledger` (PostgreSQL, dc1) and `shop` (MariaDB, dc2). A test that calls with_mysql
 # also gets `depot` (MySQL). MariaDB and MySQL have a synced binary log. POSTGRESQL=18 and MYSQL=8.0.29 select
-# other versions, from conda-forge.
+# other versions, from conda-forge, and MARIADB=trixie selects that Debian release's server. With PRIVILEGES=least, `app` has
+# only the documented privileges in MariaDB and MySQL, and the functions `shop` and `depot` connect as `owner`.
 
 if [ -n "${POSTGRESQL-}" ]; then
     PG_BIN=$("$ROOT/packaging/conda-server" postgresql "$POSTGRESQL") || exit 1
@@ -10,6 +11,11 @@ else
     PG_BIN=$("$ROOT/packaging/postgresql-bin") || exit 1
 fi
 PATH=$PATH:/usr/sbin
+if [ -n "${MARIADB-}" ]; then
+    MARIADB_BIN=$("$ROOT/packaging/debian-server" "$MARIADB" mariadb-server mariadb-backup) || exit 1
+    PATH=$MARIADB_BIN:$PATH
+fi
+table_owner=app
 LEDGER="postgresql://app@/bank?host=$WORK/ledger"
 SHOP="mariadb://app@/bank?socket=$WORK/shop/socket&defaults-file=$WORK/shop.cnf"
 DEPOT="mysql://app@/bank?socket=$WORK/depot/socket&defaults-file=$WORK/shop.cnf"
@@ -24,9 +30,9 @@ as_server=() # PostgreSQL refuses to run as root
 ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$1"; }
 ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$1"; }
 # The MariaDB client uses a local socket here, and setting up TLS would take most of its time.
-shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u app -BN bank <<<"$1"; }
+shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u "$table_owner" -BN bank <<<"$1"; }
 shop_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root -BN <<<"$1"; }
-depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u app -BN bank <<<"$1"; }
+depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u "$table_owner" -BN bank <<<"$1"; }
 depot_root() { mariadb --no-defaults --skip-ssl -S "$WORK/depot/socket" -u root -BN <<<"$1"; }
 
 # Call this before servers_make. Without micromamba there is no MySQL, and the test reports a skip.
@@ -86,6 +92,19 @@ mysql_initialize() {
 } 9<"$MYSQL_BIN"
 
 servers_make() {
+    servers_create
+    [ "${PRIVILEGES-}" = least ] || return 0
+    local db
+    table_owner=owner
+    for db in "${databases[@]:1}"; do
+        "${db}_root" "CREATE USER owner@localhost IDENTIFIED BY 'sesame'; GRANT ALL ON bank.* TO owner@localhost;
+            REVOKE ALL ON bank.* FROM app@localhost; GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE ON bank.* TO app@localhost;
+            CREATE TABLE bank.assent_journal (entry varbinary(64) PRIMARY KEY, name varbinary(64) NOT NULL)"
+    done
+    [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT XA_RECOVER_ADMIN ON *.* TO owner@localhost; GRANT TRIGGER ON bank.* TO app@localhost'
+}
+
+servers_create() {
     chmod 755 "$WORK"
     mkdir -p "$WORK/ledger" "$WORK/shop"
     [ "$(id -u)" != 0 ] || chown nobody: "$WORK/ledger" "$WORK/shop"

@@ -8,8 +8,9 @@
 #define FORMAT 1
 #define BOM    "\xef\xbb\xbf"
 
-static json_t *position_of(struct bytes lines)
+static json_t *position_of(struct bytes lines, uint64_t second_ms)
 {
+    char time[UTC_TEXT];
     json_t *position = json_object();
     struct writer text = {0};
     writer_raw(&text, lines.data, lines.len);
@@ -18,6 +19,9 @@ static json_t *position_of(struct bytes lines)
          (name = strsep(&rest, " ")) != NULL && rest != NULL;)
         json_object_set_new(position, name, json_string(strsep(&rest, "\n")));
     writer_free(&text);
+    if (second_ms != 0) /* Every server reads this form. */
+        json_object_set_new(position, "time",
+                            json_sprintf("%.10s %.8s+00:00", utc_text(second_ms, time), time + 11));
     return position;
 }
 
@@ -32,7 +36,7 @@ json_t *point_file_new(const char *name, const struct cluster *c, const assent_p
         json_object_set_new(databases, cluster_database_name(m.node),
                             json_pack("{s:i, s:o, s:o}", "node", m.node->id, "mark",
                                       json_sprintf("%" PRIu64, m.mark), "position",
-                                      position_of(m.position)));
+                                      position_of(m.position, m.second_ms)));
     bytes_hex(bytes_of(c->id, SQL_CLUSTER_BYTES), cluster);
     return json_pack("{s:i, s:s, s:s, s:o, s:s, s:s, s:o}", "assent_point", FORMAT, "name", name,
                      "time", utc_text(hlc_to_ms(ts), time), "timestamp",

@@ -20,10 +20,13 @@
     X(copied_bytes)                                                                                \
     X(database_bytes)                                                                              \
     X(database_diverged)                                                                           \
+    X(database_drained)                                                                            \
+    X(database_draining)                                                                           \
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
     X(database_owner)                                                                              \
     X(database_points)                                                                             \
+    X(database_prepared)                                                                           \
     X(database_up)                                                                                 \
     X(database_warnings)                                                                           \
     X(deciding)                                                                                    \
@@ -110,6 +113,7 @@
 #define NODE_LISTS(X)                                                                              \
     X(client, ROW_BY_NAME, 1)                                                                      \
     X(copying, ROW_BY_PREFIX, 2)                                                                   \
+    X(database_notice, ROW_BY_NAME, 0)                                                             \
     X(database_warning, ROW_BY_NAME, 0)                                                            \
     X(ended, ROW_BY_NAME, 1)                                                                       \
     X(full_disk, ROW_BY_NODE, 1)                                                                   \

@@ -83,8 +83,8 @@ static assent_status run(assent_point *point)
                                            : error_set(point->call.status, "%s", point->call.why);
 }
 
-assent_status admin_point_begin(assent *db, const assent_point_options *options, bool marks,
-                                assent_point **out)
+assent_status admin_point_begin(assent *db, const assent_point_options *options,
+                                enum admin_point_kind kind, assent_point **out)
 {
     if (out == NULL)
         return error_set(ASSENT_INVALID, "the output pointer for the point is NULL");
@@ -93,7 +93,8 @@ assent_status admin_point_begin(assent *db, const assent_point_options *options,
     if (status != ASSENT_OK)
         return status;
     assent_point *point = point_new(db);
-    point->requester.marks = marks;
+    point->requester.marks = kind != ADMIN_POINT_TO_READ;
+    point->requester.timed = kind == ADMIN_POINT_TO_RESTORE_BY_TIME;
     status = configure(point, options);
     if (status == ASSENT_OK)
         status = run(point);
@@ -108,7 +109,7 @@ assent_status admin_point_begin(assent *db, const assent_point_options *options,
 assent_status assent_point_begin(assent *db, const assent_point_options *options,
                                  assent_point **out)
 {
-    return admin_point_begin(db, options, false, out);
+    return admin_point_begin(db, options, ADMIN_POINT_TO_READ, out);
 }
 
 assent_status assent_point_end(assent_point *point)
@@ -176,7 +177,8 @@ bool admin_point_member(const assent_point *point, size_t i, struct admin_point_
     if (i >= point->requester.n)
         return false;
     const struct requester_member *m = &point->requester.member[i];
-    *out = (struct admin_point_member){point->node[i], m->mark, blob_bytes(m->position)};
+    *out =
+        (struct admin_point_member){point->node[i], m->mark, blob_bytes(m->position), m->second_ms};
     return true;
 }
 

@@ -74,6 +74,31 @@ static void replace(struct blob **place, struct bytes value)
     *place = blob_new(value);
 }
 
+/* The first position counts, because a restore to the second must contain it. */
+static void take_position(struct requester *r, size_t i, const struct point_report *report)
+{
+    struct requester_member *m = &r->member[i];
+    if (r->timed && report->server_ms == 0)
+        fail(r, i, ASSENT_SQL_FAILED,
+             "its participant does not report the server's time: upgrade that node");
+    else if (report->server_ms < m->server_ms)
+        fail(r, i, ASSENT_NO_POINT, "the server's clock has been set back");
+    if (m->server_ms == 0) {
+        replace(&m->position, report->position);
+        m->second_ms = r->timed ? report->server_ms / 1000 * 1000 + 1000 : 0;
+    }
+    m->server_ms = report->server_ms;
+}
+
+/* Returns how long it takes until each server's second has passed. */
+static uint64_t second_left_us(const struct requester *r)
+{
+    uint64_t left_ms = 0;
+    for (const struct requester_member *m = r->member; r->timed && m < r->member + r->n; m++)
+        left_ms = MAX(left_ms, MAX(m->second_ms + 1000, m->server_ms) - m->server_ms);
+    return left_ms * 1000;
+}
+
 void requester_reply(struct requester *r, size_t i, assent_status status, struct bytes value,
                      const char *why)
 {
@@ -97,8 +122,9 @@ void requester_reply(struct requester *r, size_t i, assent_status status, struct
             r->ts = MAX(r->ts, report.clock);
     } else if (r->step == POINT_MARK) {
         m->mark = report.mark;
+        m->server_ms = 0;
     } else if (r->step == POINT_POSITION) {
-        replace(&m->position, report.position);
+        take_position(r, i, &report);
     }
 }
 
@@ -148,6 +174,8 @@ static uint32_t chosen_limit_ms(const struct requester *r, uint64_t now_us)
 {
     const uint64_t round_ms = now_us > r->round_us ? (now_us - r->round_us) / 1000 : 0;
     const uint64_t ms = POINT_LIMIT_MS_DEFAULT + HOLD_ROUNDS * MIN(round_ms, ROUND_MS_MAX);
+    if (r->timed)
+        return POINT_LIMIT_MS_MAX;
     return (uint32_t)MIN(r->marks ? MARKING_FACTOR * ms : ms, POINT_LIMIT_MS_MAX);
 }
 
@@ -162,6 +190,8 @@ void requester_advance(struct requester *r, uint64_t now_us, hlc_ts clock)
         retry(r, now_us);
     } else if (failed) {
         plan(r, POINT_RELEASE, now_us);
+    } else if (r->step == POINT_POSITION && second_left_us(r) > 0) {
+        plan(r, POINT_POSITION, now_us + second_left_us(r));
     } else if (r->step != POINT_HOLD && r->step != POINT_POLL) {
         plan(r, r->step + 1, now_us);
     } else if (is_drained(r)) {

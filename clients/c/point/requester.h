@@ -1,7 +1,7 @@
 /* The pure logic of the client that takes a consistent point (docs/internals/points.md). It works
  * in rounds, in which each database gets one request.
  *
- *     PROBE -> HOLD -> POLL... -> [MARK -> POSITION -> PASS] -> (the caller captures) -> RELEASE
+ *     PROBE -> HOLD -> POLL... -> [MARK -> POSITION... -> PASS] -> (a capture) -> RELEASE
  *       ^                 | a failure
  *       +---- RELEASE <---+ */
 #ifndef CLIENTS_C_POINT_REQUESTER_H
@@ -14,6 +14,8 @@ struct requester_member {
     node_id node;
     uint64_t token; /* It is 0 without a hold. */
     uint64_t mark;
+    /* These are Unix times of the server: the start of the point's second, and the last reading. */
+    uint64_t second_ms, server_ms;
     struct blob *voted, *position;
 };
 
@@ -25,6 +27,7 @@ struct requester {
     uint64_t deadline_us;
     uint64_t end_by_us; /* Unless it is 0, no reply is awaited beyond this time. */
     bool marks;         /* It takes a restore point. */
+    bool timed;         /* That point contains a whole second of each server's clock. */
     struct prng prng;
 
     enum point_step step; /* That of the next round, or 0 if no round is due. */

@@ -186,6 +186,10 @@ static void take_order(struct coordinator *c, const struct event *e, const struc
         order_answer(c, e->from, m->request, ASSENT_CONFIG,
                      "this version of the assent command would remove the rights call and no-call: "
                      "upgrade it");
+    } else if (is_hidden_from(c, e, UNDERSTANDS_DRAINS)) {
+        order_answer(
+            c, e->from, m->request, ASSENT_CONFIG,
+            "this version of the assent command would resume a drained database: upgrade it");
     } else if (order_is_unready(c, why, sizeof why)) {
         order_answer(c, e->from, m->request, is_connecting(c) ? ASSENT_STOPPING : ASSENT_CONFIG,
                      why);
@@ -263,6 +267,7 @@ static bool outdates(const struct coordinator *c, const struct map *m, struct by
                  {UNDERSTANDS_HEALTH, &c->health.outdated},
                  {UNDERSTANDS_CALL_RIGHTS, &c->maps.lack_calls},
                  {UNDERSTANDS_GROUPS, &c->maps.lack_groups},
+                 {UNDERSTANDS_DRAINS, &c->maps.lack_drains},
                  {UNDERSTANDS_STANDBYS, &c->maps.lack_standbys}};
     for (size_t i = 0; i < sizeof needs / sizeof needs[0] && files->new_setting != NULL; i++) {
         const char *setting = say_names(c, needs[i].lacking, names, sizeof names)

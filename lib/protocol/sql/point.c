@@ -37,6 +37,8 @@ void point_report_write(struct writer *w, const struct point_report *report)
     writer_bytes(w, report->voted);
     writer_bytes(w, report->unvoted);
     writer_bytes(w, report->position);
+    if (report->server_ms != 0)
+        writer_u64(w, report->server_ms);
 }
 
 bool point_report_read(struct bytes from, struct point_report *out)
@@ -49,5 +51,6 @@ bool point_report_read(struct bytes from, struct point_report *out)
     out->voted = reader_bytes(&r, VALUE_BYTES_MAX);
     out->unvoted = reader_bytes(&r, VALUE_BYTES_MAX);
     out->position = reader_bytes(&r, VALUE_BYTES_MAX);
+    out->server_ms = r.rest.len >= sizeof out->server_ms ? reader_u64(&r) : 0;
     return !r.bad && out->voted.len % TXID_BYTES == 0 && out->unvoted.len % TXID_BYTES == 0;
 }

@@ -138,4 +138,6 @@ struct sql_branch_statements {
 struct sql_branch_statements sql_branch_statements(enum sql_dialect dialect, const char *journal,
                                                    const char *name);
 
+#define SQL_DRAINED "the database is drained for maintenance"
+
 #endif

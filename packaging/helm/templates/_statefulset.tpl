@@ -4,6 +4,7 @@
 {{- define "assent.statefulSet" -}}
 {{- $root := .root }}
 {{- $own := list $root .component }}
+{{- $kind := ternary "database" "service" (empty .values.service) }}
 {{- $isDatacenter := eq .component "datacenter" -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -32,7 +33,7 @@ spec:
         - topologyKey: {{ quote $root.Values.zones.topologyKey }}
           maxSkew: 1
           {{- if $root.Values.zones.required }}
-          minDomains: {{ len .places }}
+          minDomains: {{ without .places "-" | len }}
           {{- end }}
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" $root.Values.zones.required }}
           labelSelector:
@@ -58,7 +59,7 @@ spec:
             {{- if and .values.database .values.existingSecret }}
             - name: {{ ternary "PGPASSWORD" "MYSQL_PWD" (hasPrefix "postgres" .values.database) }}
               valueFrom:
-                secretKeyRef: {name: {{ quote .values.existingSecret }}, key: password}
+                secretKeyRef: {name: {{ quote .values.existingSecret }}, key: password, optional: true}
             {{- end }}
           ports:
             {{- range .ports }}
@@ -82,8 +83,8 @@ spec:
             - {name: scripts, mountPath: /scripts}
             - {name: join, mountPath: /secrets/join}
             - {name: client, mountPath: /secrets/client}
-            {{- if .values.service }}
-            - {name: service, mountPath: /secrets/service}
+            {{- if .values.existingSecret }}
+            - {name: {{ $kind }}, mountPath: /secrets/{{ $kind }}}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
@@ -91,8 +92,8 @@ spec:
         {{- include "assent.clientVolume" (list $root "probe") | nindent 8 }}
         - name: join
           secret: {secretName: {{ include "assent.joinSecret" $root }}, defaultMode: 0440}
-        {{- if .values.service }}
-        - name: service
+        {{- if .values.existingSecret }}
+        - name: {{ $kind }}
           secret: {secretName: {{ quote .values.existingSecret }}, defaultMode: 0440}
         {{- end }}
   volumeClaimTemplates:

@@ -6,7 +6,9 @@
 {{- if has $local (list "" (first .Values.datacenters).name) }}
   {{- $create = list $name "--writes" .Values.writes }}
   {{- range $i, $_ := .Values.datacenters }}
-    {{- $create = append $create (print .name "=" (.address | default (printf "%s-%d.%s" $name $i $domain))) }}
+    {{- if not .removed }}
+      {{- $create = append $create (print .name "=" (.address | default (printf "%s-%d.%s" $name $i $domain))) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- $participants := list }}
@@ -71,6 +73,7 @@ spec:
           {{- include "assent.container" (list . .Values.admin) | nindent 10 }}
             - {name: CREATE, value: {{ join " " $create | quote }}}
             - {name: PARTICIPANTS, value: {{ join "\n" $participants | quote }}}
+            - {name: DATACENTERS, value: "{{ range .Values.datacenters }}{{ .name }} {{ end }}"}
             - {name: SECRET, value: {{ $name }}-credentials}
             - {name: HOME, value: /var/lib/assent}
             - {name: ASSENT_CREDENTIALS, value: /var/lib/assent/admin.credentials}

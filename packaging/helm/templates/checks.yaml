@@ -11,7 +11,12 @@
   {{- if ne (empty .address) (empty $local) }}
     {{- fail (printf "datacenter %s must have an address if, and only if, localDatacenter is set" .name) }}
   {{- end }}
-  {{- $names = append $names .name }}
+  {{- if not .removed }}
+    {{- $names = append $names .name }}
+  {{- end }}
+{{- end }}
+{{- if not $names }}
+  {{- fail "all datacenters are removed" }}
 {{- end }}
 {{- if and $local (not (has $local $names)) }}
   {{- fail (printf "localDatacenter is %s, which datacenters does not list" $local) }}

@@ -4,8 +4,19 @@
 {{- $address := "" }}
 {{- range .Values.datacenters }}
   {{- if has $local (list "" .name) }}
-    {{- $places = append $places .name }}
+    {{- $places = append $places (ternary .name "-" (not .removed)) }}
     {{- $address = .address }}
+  {{- end }}
+{{- end }}
+{{- /* A pod must keep its datacenter until the admin pod reports that the cluster no longer has it. */}}
+{{- $removed := lookup "v1" "Secret" .Release.Namespace (print $name "-credentials") | dig "data" "removed" "" | b64dec | trim | splitList " " }}
+{{- range lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "template" "spec" "containers" list }}
+  {{- range .env }}
+    {{- range $i, $place := ternary (.value | toString | splitList " ") list (eq .name "PLACES") }}
+      {{- if not (or (eq $place "-") (has $place $removed) (and (lt $i (len $places)) (eq $place (index $places $i)))) }}
+        {{- fail (printf "this change would take pod %s-%d from datacenter %s, and could lose the quorum. Keep each entry of datacenters in its place. To remove one, run 'assent datacenter remove' and 'assent wait', allow the admin pod a minute, and give the entry 'removed: true'" $name $i $place) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end -}}
 apiVersion: v1

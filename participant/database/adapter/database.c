@@ -80,6 +80,7 @@ static void status(const struct liaison *l, struct writer *text)
     int warnings = 0;
     fitness_status(l, text);
     hold_status(l, text);
+    drain_status(l, text, &warnings);
     fence_status(l, text, &warnings);
     witnesses_status(l, text, &warnings);
     diverged_status(l, text, &warnings);
@@ -88,7 +89,7 @@ static void status(const struct liaison *l, struct writer *text)
     writer_format(text,
                   "database_up %d\ndatabase_parts %u\ndatabase_diverged %u\ndatabase_warnings %d\n",
                   l->surveyed != NULL && l->surveyed->status == ASSENT_OK && !breaker_is_open(l) &&
-                      !l->fence.up,
+                      !l->fence.up && l->drain.answered_us != 0,
                   HASH_COUNT(l->parts), l->divergences + (l->witnesses.lost_to_ms != 0), warnings);
 }
 

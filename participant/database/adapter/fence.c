@@ -167,8 +167,8 @@ static void answer(struct liaison *l, const struct job *survey)
     const char *why = *work->refusal != '\0'        ? work->refusal
                       : work->step == POINT_INSPECT ? mismatch(l, work)
                                                     : NULL;
-    const struct point_report report = {.mark = work->next,
-                                        .position = writer_view(&work->position)};
+    const struct point_report report = {
+        .mark = work->next, .server_ms = work->server_ms, .position = writer_view(&work->position)};
     f->request.step = 0;
     if (survey->status != ASSENT_OK) {
         liaison_answer(l, f->asker, ASSENT_NO_POINT, survey->detail);

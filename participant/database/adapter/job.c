@@ -37,6 +37,7 @@ void job_free(struct job *job)
     writer_free(&job->values);
     writer_free(&job->types);
     writer_free(&job->problems);
+    writer_free(&job->notices);
     free(job);
 }
 
@@ -159,6 +160,15 @@ void job_problem(struct job *job, const char *format, ...)
     writer_u8(&job->problems, '\n');
 }
 
+void job_notice(struct job *job, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    one_line(&job->notices, format, args);
+    va_end(args);
+    writer_u8(&job->notices, '\n');
+}
+
 bool job_value(struct job *job, assent_type type, struct bytes data)
 {
     if (type == ASSENT_NUMBER && !sql_is_number(data)) /* NaN; zeros that fill it up */
@@ -201,6 +211,7 @@ void job_statement_done(struct job *job, uint64_t count)
 
 void job_found(struct job *job, struct bytes name, bool here)
 {
+    job->listed++;
     writer_bytes(&job->found, name);
     writer_u8(&job->found, here);
 }

@@ -78,7 +78,8 @@ struct mark_work {
     uint64_t next;         /* MARK, PASS and RESUME write it. */
     struct sql_name owner; /* INSPECT and RESUME look for `wanted` under this prefix. */
     uint64_t wanted, found;
-    bool behind; /* The server has a lower mark than `known`, so it has not been surveyed. */
+    uint64_t server_ms; /* POSITION reads this Unix time after the position. */
+    bool behind;        /* The server has a lower mark than `known`, so it has not been surveyed. */
     struct writer position;             /* For INSPECT, it has the GTIDs of the request instead. */
     char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
 };
@@ -149,6 +150,8 @@ struct job {
     uint32_t columns;                  /* of the one that has not */
     struct writer values, types;
     struct writer problems; /* SURVEY: lines */
+    struct writer notices;  /* SURVEY: the lines of the last inspection. */
+    uint32_t listed;        /* SURVEY: the number of prepared transactions in the server. */
 };
 
 struct job *job_new(enum job_kind kind, struct sql_name name);
@@ -175,6 +178,8 @@ bool job_server_error(struct job *job, assent_status status, const char *state,
                       const char *sentence, bool in_statement);
 /* Something that the server lacks, with what mends it. */
 __attribute__((format(printf, 2, 3))) void job_problem(struct job *job, const char *format, ...);
+/* A risk that does not keep the participant from working. */
+__attribute__((format(printf, 2, 3))) void job_notice(struct job *job, const char *format, ...);
 
 /* What a statement gives: its columns' names, its values, its end. False: it is too much, the job
  * has failed, and the rest need not be read. */

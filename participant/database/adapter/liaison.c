@@ -6,9 +6,6 @@
 
 #include "lib/wire/ops_codec.h"
 
-/* Programs see 4 KiB of a node's status (assent_node); the log has all warnings. */
-#define STATUS_BYTES 3900u
-
 struct liaison *liaison_new(const struct liaison_config *config, const struct liaison_host *host)
 {
     struct liaison *l = xcalloc(1, sizeof *l);

@@ -11,6 +11,12 @@
 
 struct liaison;
 
+/* What the active cluster file asks of a database. */
+struct drain_order {
+    bool drained;
+    bool moves; /* Its URL is not the one that the connections use. */
+};
+
 struct liaison_host {
     void *arg;
     /* A step of the core. */
@@ -31,6 +37,9 @@ struct liaison_host {
     /* Reports a wait that is not a job. `ahead` is the transaction that has the row, or NULL. The
      * function may be NULL. */
     void (*waits)(const struct txid *txid, enum stage stage, const struct txid *ahead);
+    /* These two may be NULL together. After the second, all jobs go to the active file's URL. */
+    struct drain_order (*drain)(void *arg);
+    void (*move)(void *arg);
 };
 
 struct liaison_config {
@@ -57,6 +66,8 @@ void liaison_step(struct liaison *l, const struct event *event, struct effects *
 void liaison_stop(struct liaison *l);
 /* After liaison_stop(), returns whether a standby has taken over, or none is going to. */
 bool liaison_has_handed_over(const struct liaison *l);
+/* Returns whether the database is drained, and nothing of this participant is prepared there. */
+bool liaison_is_drained(const struct liaison *l);
 /* When it wants EVENT_TICK for itself, in microseconds. */
 uint64_t liaison_deadline(const struct liaison *l);
 /* The key in the journal of what was prepared at this timestamp: they sort as these do. */

@@ -236,12 +236,14 @@ static bool admit(struct liaison *l, struct part *p)
         if (piece_named(l, &piece->name) != NULL)
             return job_fail(job, ASSENT_SQL_FAILED, "another transaction is deciding %s", name);
         if (job->status == ASSENT_OK && !stray_yield(l, &piece->name))
-            return job_fail(job, ASSENT_SQL_FAILED, "%s has waited for longer than its timeout",
+            return !drain_refuses(l, p) &&
+                   job_fail(job, ASSENT_SQL_FAILED, "%s has waited for longer than its timeout",
                             name);
     }
     if (job->status != ASSENT_OK)
         return false;
     ids_refuse_rival(l, p);
+    drain_refuses(l, p);
     return job->status == ASSENT_OK || job->branch; /* A branch is adopted, to be rolled back. */
 }
 

@@ -17,6 +17,8 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "participant/database/adapter/foreign.h"
+
 #define SURVEY_US 1000000u
 /* Blocks that were open during a takeover go on preparing for a while. */
 #define TAKEOVER_US        2000000u
@@ -179,7 +181,8 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
     if (own ? piece != NULL : !here || !is_owner(l) || (owner != NULL && !sql_is_branch(id)))
         return;
     const uint64_t wait_us =
-        sql_is_branch(id) && !(own && map_fences_name(liaison_map(l), node, id))
+        sql_is_branch(id) &&
+                !(own && (map_fences_name(liaison_map(l), node, id) || drain_is_active(l)))
             ? sql_branch_timeout_ms(id, l->branch_timeout_ms) * UINT64_C(1000)
             : 0;
     struct stray *s = stray_find(l, &name);
@@ -322,6 +325,7 @@ static void take_survey(struct liaison *l)
 void survey_done(struct liaison *l)
 {
     take_survey(l);
+    drain_surveyed(l);
     successor_review(l);
 }
 
@@ -335,6 +339,21 @@ const char *survey_doubt(const struct liaison *l)
             return "a prepared transaction in the database may have committed: see 'assent status'";
     }
     return NULL;
+}
+
+static void report_others(const struct liaison *l, struct writer *text, int *warnings)
+{
+    char line[DETAIL_BYTES_MAX + 1];
+    struct writer foreign = {0};
+    int notices = 0;
+    foreign_describe(l->surveyed, l->config.cluster, l->config.dialect, l->wall_ms, &foreign);
+    for (struct bytes rest = writer_view(&foreign); next_problem(&rest, line);)
+        liaison_warning(text, warnings, "%s", line);
+    writer_free(&foreign);
+    for (struct bytes rest = writer_view(&l->surveyed->notices); next_problem(&rest, line);)
+        if (text->len + strlen(line) < STATUS_BYTES)
+            writer_format(text, "database_notice.%d %s\n", notices++, line);
+    writer_format(text, "database_prepared %u\n", l->surveyed->listed);
 }
 
 void survey_status(const struct liaison *l, struct writer *text, int *warnings)
@@ -357,6 +376,8 @@ void survey_status(const struct liaison *l, struct writer *text, int *warnings)
                             "transaction %s is in doubt, and '%s' is not prepared any more: if it "
                             "was finished by hand, force only that outcome",
                             txid_text(&piece->part->head.txid, txid), piece->name.text);
+    if (is_owner(l))
+        report_others(l, text, warnings);
 }
 
 void survey_free(struct liaison *l)

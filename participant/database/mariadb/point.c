@@ -20,7 +20,7 @@ void maria_write_mark(struct connection *c, uint64_t mark, struct job *job)
         maria_fail(m, job, false);
 }
 
-void maria_position(struct connection *c, struct writer *out, struct job *job)
+uint64_t maria_position(struct connection *c, struct writer *out, struct job *job)
 {
     struct mariadb *m = maria_of(c);
     MYSQL_RES *rows =
@@ -35,6 +35,8 @@ void maria_position(struct connection *c, struct writer *out, struct job *job)
         job_fail(job, ASSENT_SQL_FAILED, "restore points need the binary log: set log_bin%s",
                  m->is_mysql ? ", enforce_gtid_consistency = ON and gtid_mode = ON" : "");
     mysql_free_result(rows);
+    return maria_number(maria_query(
+        m, job, "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000"));
 }
 
 /* MariaDB keeps only the last GTID of each domain, so it cannot show a gap. */

@@ -27,6 +27,8 @@ static assent_status status_of(const struct mariadb *m)
                  {MYSQL_QUERY_TIMEOUT, ASSENT_TIMED_OUT, "HY000"},
                  {ER_DISK_FULL, ASSENT_DISK_FULL, "HY000"},
                  {ER_RECORD_FILE_FULL, ASSENT_DISK_FULL, "HY000"},
+                 {ER_READ_ONLY_MODE, ASSENT_UNREACHABLE, "HY000"},
+                 {ER_INNODB_READ_ONLY, ASSENT_UNREACHABLE, "HY000"},
                  {ER_SERVER_SHUTDOWN, ASSENT_UNREACHABLE, "08S01"},
                  {ER_CONNECTION_KILLED, ASSENT_UNREACHABLE, "70100"}};
     const unsigned error = mysql_errno(m->conn);

@@ -121,7 +121,7 @@ void maria_survey(struct connection *c, struct job *job);
 /* point.c */
 uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
 void maria_write_mark(struct connection *c, uint64_t mark, struct job *job);
-void maria_position(struct connection *c, struct writer *out, struct job *job);
+uint64_t maria_position(struct connection *c, struct writer *out, struct job *job);
 void maria_check_gtids(struct connection *c, struct bytes gtids, struct job *job);
 void maria_discard(struct connection *c, struct job *job);
 
@@ -134,5 +134,9 @@ void maria_match_ids(struct writer *condition, const struct adoptions *all);
 void maria_recall(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w);
 void maria_sweep(struct mariadb *m, struct job *survey);
+
+/* replay.c */
+/* Calls job_notice() for the tables at which a replica can stop. */
+void maria_inspect_replay(struct mariadb *m, struct job *job);
 
 #endif

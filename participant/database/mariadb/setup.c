@@ -117,12 +117,20 @@ struct connection *maria_connect(const struct setup *setup, struct job *job)
 /* What a replica has not, it may still get; and what is finished there stops its replication. */
 bool maria_is_primary(struct mariadb *m, struct job *job)
 {
-    if (maria_differs(m, job, "read_only", "OFF")) {
-        m->c.demoted = true;
+    enum { WRITABLE, READ_ONLY, READER }; /* An Aurora reader has only the second setting. */
+    const unsigned long long role = maria_number(
+        maria_query(m, job,
+                    "SELECT CASE WHEN CONCAT(@@read_only) NOT IN ('0', 'OFF') THEN %d WHEN "
+                    "CONCAT(@@innodb_read_only) NOT IN ('0', 'OFF') THEN %d END",
+                    READ_ONLY, READER));
+    m->c.demoted |= role != WRITABLE;
+    if (role == READ_ONLY)
         job_fail(job, ASSENT_UNREACHABLE,
                  "the server is read_only, as a replica is: connect to the primary, or promote "
                  "this server with \"SET GLOBAL read_only = 0\"");
-    }
+    else if (role == READER)
+        job_fail(job, ASSENT_UNREACHABLE,
+                 "the server has innodb_read_only, as a reader has: connect to the writer");
     return job->status == ASSENT_OK;
 }
 
@@ -296,6 +304,11 @@ static void inspect_settings(struct mariadb *m, struct job *job)
     if (maria_differs(m, job, "wsrep_on", "OFF"))
         job_problem(job, "the server is part of a Galera cluster, which does not support XA: use "
                          "another server");
+    if (m->is_mysql && maria_differs(m, job, "group_replication_group_name", "") &&
+        !maria_differs(m, job, "group_replication_consistency", "EVENTUAL"))
+        job_problem(job, "a new primary of the group could answer before it has all prepared "
+                         "transactions: on every member, run \"SET PERSIST "
+                         "group_replication_consistency = BEFORE_ON_PRIMARY_FAILOVER\"");
     if (m->is_mysql && maria_differs(m, job, "xa_detach_on_prepare", "ON"))
         job_problem(job, "a branch could not be committed until its application disconnects: run "
                          "\"SET PERSIST xa_detach_on_prepare = ON\"");
@@ -321,6 +334,7 @@ void maria_inspect(struct connection *c, struct job *job, struct facts *out)
     inspect_privileges(m, job);
     inspect_settings(m, job);
     inspect_route(m, job);
+    maria_inspect_replay(m, job);
     MYSQL_RES *rows = maria_query(
         m, job,
         "SELECT table_name, engine, REPLACE(table_name, '`', '``') FROM information_schema.tables "

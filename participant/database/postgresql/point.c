@@ -27,13 +27,18 @@ void pg_write_mark(struct connection *c, uint64_t mark, struct job *job)
     pg_rows(pg_of(c), job, text, NULL);
 }
 
-void pg_position(struct connection *c, struct writer *out, struct job *job)
+uint64_t pg_position(struct connection *c, struct writer *out, struct job *job)
 {
-    PGresult *found = pg_query(pg_of(c), job, "SELECT pg_current_wal_lsn(), " PG_TIMELINE, NULL);
+    PGresult *found = pg_query(pg_of(c), job,
+                               "SELECT pg_current_wal_lsn(), " PG_TIMELINE
+                               ", floor(extract(epoch FROM clock_timestamp()) * 1000)",
+                               NULL);
     if (found != NULL)
         writer_format(out, "lsn %s\ntimeline %lu\n", PQgetvalue(found, 0, 0),
                       strtoul(PQgetvalue(found, 0, 1), NULL, 16));
+    const uint64_t server_ms = found == NULL ? 0 : strtoull(PQgetvalue(found, 0, 2), NULL, 10);
     PQclear(found);
+    return server_ms;
 }
 
 void pg_discard(struct connection *c, struct job *job)

@@ -113,7 +113,7 @@ void pg_survey(struct connection *c, struct job *job);
 /* point.c */
 uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
 void pg_write_mark(struct connection *c, uint64_t mark, struct job *job);
-void pg_position(struct connection *c, struct writer *out, struct job *job);
+uint64_t pg_position(struct connection *c, struct writer *out, struct job *job);
 void pg_discard(struct connection *c, struct job *job);
 
 /* lock_waits.c */

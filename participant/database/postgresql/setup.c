@@ -225,22 +225,20 @@ void pg_take_slot(struct connection *c, uint32_t slot, struct job *job)
 
 /* ---- inspection ---- */
 
-/* Returns whether a publication includes the journal, or would include it once it is created. A
- * subscriber that lacks the table would stop at its first row. */
-static bool journal_is_published(struct postgresql *pg, struct job *job)
+/* Returns whether the journal is missing, and a publication would include it. A subscriber that
+ * lacks the table would stop at its first row. An existing journal is safe, because nobody can
+ * subscribe without having every published table. */
+static bool journal_would_be_published(struct postgresql *pg, struct job *job)
 {
-    static const char existing[] =
-        "SELECT FROM pg_publication WHERE puballtables AND $1 <> '' UNION ALL "
-        "SELECT FROM pg_publication_rel WHERE prrelid = to_regclass($1)";
     static const char by_schema[] =
         "SELECT FROM pg_publication_namespace JOIN pg_namespace n ON n.oid = pnnspid "
         "WHERE nspname = CASE cardinality(parse_ident($1)) WHEN 2 THEN (parse_ident($1))[1] "
-        "ELSE current_schema() END OR n.oid = (SELECT relnamespace FROM pg_class "
-        "WHERE oid = to_regclass($1))";
+        "ELSE current_schema() END";
     const char *journal = pg->c.setup->journal.text;
-    return pg_rows(pg, job, existing, journal) > 0 ||
-           (PQserverVersion(pg->conn) >= VERSION_WITH_SCHEMA &&
-            pg_rows(pg, job, by_schema, journal) > 0);
+    return pg_rows(pg, job, "SELECT WHERE to_regclass($1) IS NULL", journal) == 1 &&
+           (pg_rows(pg, job, "SELECT FROM pg_publication WHERE puballtables", NULL) > 0 ||
+            (PQserverVersion(pg->conn) >= VERSION_WITH_SCHEMA &&
+             pg_rows(pg, job, by_schema, journal) > 0));
 }
 
 static void inspect_journal(struct postgresql *pg, struct job *job)
@@ -319,8 +317,14 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
                     "the journal's schema cannot be used: run CREATE SCHEMA IF NOT EXISTS %.*s; "
                     "GRANT USAGE, CREATE ON SCHEMA %.*s TO %s",
                     schema_len, journal, schema_len, journal, PQgetvalue(is, 0, 4));
+    out->without_journal = *journal == '\0' || (usable && journal_would_be_published(pg, job));
+    if (usable && out->without_journal)
+        job_notice(job,
+                   "a publication would include the journal, so there is none, and no restore "
+                   "point is possible. Create it on each subscriber, and only then here: CREATE "
+                   "TABLE %s " JOURNAL_COLUMNS "; GRANT SELECT, INSERT, DELETE ON %s TO %s",
+                   journal, journal, PQgetvalue(is, 0, 4));
     PQclear(is);
-    out->without_journal = *journal == '\0' || (usable && journal_is_published(pg, job));
     if (usable && !out->without_journal && job->status == ASSENT_OK)
         inspect_journal(pg, job);
 }

@@ -20,6 +20,9 @@ like 'it has the optional objects' "$all" '^kind: '{CronJob,ServiceMonitor,Prome
 like 'a standby is added after its database, and runs elsewhere' "$all" 'ledger=.*seats=.*ledger-2=.*/bank --standby-of ledger' \
     'minAvailable: 1' 'hostname.*"participant-ledger","participant-ledger-2"'
 is "... with the database's password" "$(grep -c 'name: PGPASSWORD' <<<"$all")" 2
+is '... and its files' "$(grep -c 'mountPath: /secrets/database' <<<"$all")" 2
+is 'the platform can assign the ids' "$(render --set podSecurityContext.runAsUser=null --set podSecurityContext.runAsGroup=null \
+    --set podSecurityContext.fsGroup=null | grep -c 10001)" 0
 is 'with all alerts' "$(grep -c -- '- alert:' <<<"$all")" "$(grep -c -- '- alert:' packaging/monitoring/alerts.yml)"
 like 'only the first datacenter creates the cluster' "$(render "${separate[@]}")" 'CREATE, value: ""' 'PLACES, value: "fra"'
 like "a MariaDB participant gets its client's variable" \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Types docs/guides/restore-points.md against idle servers whose binary logs have been rotated and partly lost.
+# Types docs/guides/database-maintenance.md against idle servers whose binary logs have been rotated and partly lost.
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables and call functions.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"

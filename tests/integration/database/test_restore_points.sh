@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Types docs/guides/restore-points.md against servers whose point was taken under load.
+# Types docs/guides/database-maintenance.md against servers whose point was taken under load.
 # shellcheck disable=SC1091,SC2016,SC2119,SC2154,SC2317 # The sourced files set variables and call functions.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"

@@ -41,11 +41,14 @@ tests:
       - {series: 'up{job="b", instance="1"}', values: 0x20}
       - {series: 'up{job="b", instance="2"}', values: 1x20}
       - {series: 'up{job="other"}', values: 0x20}
+      - {series: 'up{job="gone"}', values: 1 stale}
+      - {series: 'assent_coordinators_needed{job="gone"}', values: 2 stale}
     promql_expr_test:
       - expr: count by (alertname, job, node) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="AssentGatewayDown", job="a"}', value: 1}
+          - {labels: '{alertname="AssentGatewayDown", job="gone"}', value: 1}
 
   - name: outcomes
     interval: 1m

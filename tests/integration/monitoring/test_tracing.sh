@@ -117,6 +117,13 @@ ok 'commits continue while the collector hangs' all_commit hung
 metric 'their spans are dropped' 'gateway_spans_total\{result="dropped"' 'x > 0'
 gateway_stop
 
+rm "$WORK/hang" && touch "$WORK/reject"
+gateway_start
+commit rejected ''
+ok 'a partial success is logged' eventually grep -q 'export_failed.*rejected 1 of them: over the quota' "$gateway_log"
+metric 'its rejected span counts as dropped' 'gateway_spans_total\{result="dropped"' 'x > 0'
+gateway_stop
+
 gateway_start
 kill "$collector_pid" && wait "$collector_pid"
 ok 'and while it is down' all_commit down

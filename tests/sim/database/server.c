@@ -52,8 +52,10 @@ struct job *server_done(void *world)
 {
     struct world *w = world;
     struct job *job = TAILQ_FIRST(&w->back);
-    if (job != NULL)
+    if (job != NULL) {
         TAILQ_REMOVE(&w->back, job, link);
+        drain_hears(w, job);
+    }
     for (struct txn *t = w->txn; job != NULL && t < w->txn + w->txns; t++)
         t->witnessed |= job->kind == JOB_COMMIT && job->status == ASSENT_OK &&
                         job->fate == FATE_COMMITTED && strcmp(t->name.text, job->name.text) == 0 &&

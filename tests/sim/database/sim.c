@@ -61,6 +61,8 @@ static void heard(struct run *r, const struct msg *m)
         struct txn *t = txn_of(r, &m->head.txid);
         t->vote = m->vote.vote;
         ids_check_vote(&r->w, t);
+        require(&r->w, !t->meets_drain || t->vote.kind != VOTE_PREPARED,
+                "a drained database votes for a new transaction");
         if (t->grouped) {
             t->twin->vote = t->vote;
             ids_check_vote(&r->w, t->twin);
@@ -121,6 +123,7 @@ static void step(struct run *r, struct event e)
     e.wall_ms = wall_ms(r);
     if (r->w.violation == NULL)
         liaison_step(r->liaison, &e, &effects);
+    drain_check(&r->w, r->liaison);
     carry_out(r, &effects);
 }
 
@@ -175,6 +178,7 @@ static void warn(void *arg, const char *event, const char *sentence)
 
 static void start(struct run *r)
 {
+    r->w.order.moves = false; /* A participant starts with the active URL. */
     struct effects effects;
     const struct participant_config config = {.self = SELF,
                                               .incarnation = ++r->incarnation,
@@ -189,12 +193,12 @@ static void start(struct run *r)
         &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(r->resource);
     r->core = participant_new(&config, &resource);
-    r->liaison =
-        liaison_new(&(struct liaison_config){.self = SELF,
-                                             .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
-                                             .floor = r->floor},
-                    &(struct liaison_host){r, core_step, server_submit, server_done, server_cut,
-                                           node_name, warn, is_payload, core_of, NULL});
+    r->liaison = liaison_new(
+        &(struct liaison_config){.self = SELF,
+                                 .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
+                                 .floor = r->floor},
+        &(struct liaison_host){r, core_step, server_submit, server_done, server_cut, node_name,
+                               warn, is_payload, core_of, NULL, drain_order_of, drain_move});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)
@@ -370,6 +374,7 @@ static void send_prepare(struct run *r, struct txn *t)
         {.kind = OP_GUARD, .key = bytes_of(&t->guard, 1)},
         {.kind = OP_CALL, .key = bytes_of_text(key.text), .value = bytes_of(&t->guard, 1)}};
     struct msg *m = msg_new(MSG_PREPARE, &t->head);
+    t->meets_drain |= t->pin == 0 && r->w.order.drained;
     t->sent_us = t->pin == 0 ? r->w.now_us : t->sent_us;
     t->pin = t->pin == 0 ? r->incarnation : t->pin;
     m->prepare = (struct msg_prepare){.participants = both,
@@ -432,6 +437,7 @@ static void any_step(struct run *r, bool faults)
     struct world *w = &r->w;
     uint64_t what = prng_below(&w->prng, 100);
     struct txn *t = &w->txn[prng_below(&w->prng, (uint64_t)w->txns)];
+    drain_step(w, faults);
     if (faults)
         branches_step(w, t);
     if (faults && sql_is_branch(&t->id) && t->state == ABSENT && one_in(w, 30)) {
@@ -504,6 +510,7 @@ static const char *run_seed(uint64_t seed, bool service)
     if (!service)
         combiner_simulate(&r.w);
     r.w.fails_over = one_in(&r.w, 3);
+    r.w.drains = !service && seed % 4 == 0;
     r.w.sick = service && one_in(&r.w, 3);
     start(&r);
     begin(&r);

@@ -32,12 +32,14 @@ struct txn {
     bool commit_lost;       /* A commit has failed since the participant's start. */
     bool unconfirmed;       /* A commit or abort call to the service has failed. */
     uint32_t pin;           /* 0: not handed in yet */
-    int caller;     /* Its id. Every receipt is lost, so transactions share their ids freely. */
-    bool untagged;  /* A released gateway has sent it, without the id. */
-    uint64_t voted; /* The number of requests for evidence when it voted. */
-    bool grouped;   /* Its twin is another member of its group, with another id. */
-    bool split;     /* One of the two has been submitted again. */
-    bool released;  /* Its group has aborted, and it is an orphan again. */
+    int caller;       /* Its id. Every receipt is lost, so transactions share their ids freely. */
+    bool untagged;    /* A released gateway has sent it, without the id. */
+    uint64_t voted;   /* The number of requests for evidence when it voted. */
+    bool grouped;     /* Its twin is another member of its group, with another id. */
+    bool split;       /* One of the two has been submitted again. */
+    bool released;    /* Its group has aborted, and it is an orphan again. */
+    bool meets_drain; /* It was first sent during the current drain. */
+    bool surveyed;    /* The last survey has brought back its name. */
     /* at the coordinators */
     struct vote vote;
     struct outcome outcome;
@@ -78,8 +80,10 @@ struct world {
     bool service;
     struct record note[NOTES]; /* DATABASE, by id */
     bool server_down;
-    bool sick;       /* Most prepare calls to the service fail. */
-    bool fails_over; /* In such a run, nobody finishes transactions by hand. */
+    bool sick;                 /* Most prepare calls to the service fail. */
+    bool fails_over;           /* In such a run, nobody finishes transactions by hand. */
+    bool drains, survey_works; /* The second describes the last survey that has come back. */
+    struct drain_order order;
     bool loss_reported;
     int commits;
     uint64_t failovers, questions;
@@ -130,6 +134,13 @@ void branches_step(struct world *w, struct txn *t);
 void branches_check_vote(struct world *w, struct bytes detail);
 void branches_check_rollback(struct world *w, const struct job *job, struct txn *t);
 void branches_check_answer(struct world *w, const struct txn *t, assent_status status);
+
+/* drain.c: an operator who drains and moves the database. The first two are the host's. */
+struct drain_order drain_order_of(void *world);
+void drain_move(void *world);
+void drain_step(struct world *w, bool faults);
+void drain_hears(struct world *w, const struct job *job);
+void drain_check(struct world *w, const struct liaison *l);
 
 /* combiner.c: a run of the client's combiner, which uses only the world's time and randomness. */
 void combiner_simulate(struct world *w);

@@ -74,6 +74,9 @@ static void wrong_standbys_are_refused(void **state)
         {NODE(4, "x", URL ", standby-of: p"), "no database has that name"},
         {NODE(4, "x", URL ", standby-of: x"), "no database has that name"},
         {LEDGER(3) NODE(4, "x", "role: participant, standby-of: ledger"), "needs 'database'"},
+        {LEDGER(3) STANDBY(4, ", drained: true"), "only to the first participant"},
+        {NODE(3, "x", "role: participant, drained: true"), "only to the first participant"},
+        {NODE(3, "x", URL ", drained: soon"), "true or false"},
         {LEDGER(3) STANDBY(4, ", journal: other"), "set them there"}};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

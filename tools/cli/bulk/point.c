@@ -1,4 +1,4 @@
-/* `assent point create`, `list` and `restore` (docs/guides/restore-points.md). */
+/* `assent point create`, `list`, `reorder` and `restore` (docs/guides/database-maintenance.md). */
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -7,19 +7,24 @@
 #include "lib/system/file.h"
 #include "tools/backup/chain.h"
 #include "tools/backup/point_file.h"
+#include "tools/backup/reorder.h"
 #include "tools/cli/bulk/backup.h"
+#include "tools/cli/cluster/status_databases.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
 
-#define SUFFIX       ".point"
-#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:+"
-#define NAME_LEN_MAX 100
-#define ATTEMPTS     5
+#define SUFFIX         ".point"
+#define NAME_LETTERS   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:+"
+#define NAME_LEN_MAX   100
+#define ATTEMPTS       5
+#define STATUS_MS      1000u
+#define BY_TIME_MS_MIN 3000u
 
-enum { OPTION_LIMIT = 256 };
+enum { OPTION_LIMIT = 256, OPTION_BY_TIME };
 
 struct create_call {
     uint32_t limit_ms;
+    bool by_time;
     json_t *point;
 };
 
@@ -75,13 +80,19 @@ static const struct argp_option create_options[] = {
      "The longest time for which commits may pause, up to 5s (default: 2s, or more if the "
      "databases are far apart)",
      0},
+    {"by-time", OPTION_BY_TIME, NULL, 0,
+     "Also report a second to which each server can be restored. Commits pause for 1 to 2 seconds, "
+     "and the default limit is 5s",
+     0},
     {0},
 };
 
 static int create_option(struct command_call *call, int key, char *arg)
 {
     struct create_call *own = call->own;
-    (void)key;
+    own->by_time |= key == OPTION_BY_TIME;
+    if (key == OPTION_BY_TIME)
+        return 0;
     if (duration_parse(arg, &own->limit_ms) && own->limit_ms > 0 &&
         own->limit_ms <= POINT_LIMIT_MS_MAX)
         return 0;
@@ -96,9 +107,13 @@ static int take_point(const struct command_call *call, assent *db, assent_ts *ts
     if (!command_learn_map(db))
         return command_fail(EX_UNAVAILABLE, "point create: no coordinator answers, so the list of "
                                             "databases is not known: see 'assent status'");
+    struct cluster_state *state = cluster_state_ask(db, STATUS_MS);
+    status_databases_print_notices(stderr, state);
+    cluster_state_free(state);
     for (int i = 0; i < ATTEMPTS && status == ASSENT_NO_POINT; i++) {
-        status =
-            admin_point_begin(db, &(assent_point_options){.limit_ms = own->limit_ms}, true, &point);
+        status = admin_point_begin(
+            db, &(assent_point_options){.limit_ms = own->limit_ms},
+            own->by_time ? ADMIN_POINT_TO_RESTORE_BY_TIME : ADMIN_POINT_TO_RESTORE, &point);
         if (status != ASSENT_OK)
             break;
         json_decref(own->point);
@@ -129,6 +144,8 @@ static int run_create(struct command_call *call)
     struct create_call *own = call->own;
     char path[PATH_MAX];
     int rc = path_of(call, path);
+    if (rc == 0 && own->by_time && own->limit_ms != 0 && own->limit_ms < BY_TIME_MS_MIN)
+        rc = command_fail(EX_USAGE, "point create: --by-time needs a limit of at least 3s");
     if (rc == 0 && access(path, F_OK) == 0)
         rc = command_fail(EX_CANTCREAT, "point create: %s exists: choose another name", path);
     if (rc == 0)
@@ -198,6 +215,16 @@ static int run_list(struct command_call *call)
 }
 
 /* ---- restore ---- */
+
+static int run_reorder(struct command_call *call)
+{
+    const bool whole = reorder_binary_log(stdin, stdout);
+    if (ferror(stdin) || fflush(stdout) != 0 || ferror(stdout))
+        return command_fail(EX_IOERR, "%s: %s", call->command->name, strerror(errno));
+    return whole ? 0
+                 : command_fail(EX_DATAERR, "point reorder: the input is cut off, or is not the "
+                                            "output of mariadb-binlog or mysqlbinlog");
+}
 
 /* Returns 0, or an exit status after naming each database that has failed. */
 static int ask_all(assent *db, json_t *point, enum point_step step)
@@ -295,6 +322,18 @@ const struct command command_point_list = {
     .detail =
         "The exit status is 1 if there is no point, or if one is damaged or lacks its backup.",
     .run = run_list,
+};
+
+const struct command command_point_reorder = {
+    .name = "point reorder",
+    .words = "",
+    .summary = "Rewrite a binary log so that it can be replayed up to a point",
+    .detail =
+        "The command filters the output of mariadb-binlog or mysqlbinlog. It moves the rows of "
+        "each XA transaction to its commit, so that the replay does not wait for their locks. "
+        "It leaves out Assent's transactions that are still prepared at the end, so pass all "
+        "logs at once, and end them at a point.",
+    .run = run_reorder,
 };
 
 const struct command command_point_restore = {

@@ -27,4 +27,12 @@ void status_databases_print(const struct cluster_state *state)
     EACH_NODE (node, state)
         EACH_ROW (row, &node->database_warning)
             command_print_line(stdout, "WARNING: %s: %s", node->name, row->text);
+    status_databases_print_notices(stdout, state);
+}
+
+void status_databases_print_notices(FILE *out, const struct cluster_state *state)
+{
+    EACH_NODE (node, state)
+        EACH_ROW (row, &node->database_notice)
+            command_print_line(out, "NOTICE: %s: %s", node->name, row->text);
 }

@@ -6,5 +6,7 @@
 
 /* Prints the owners and standbys, and then the warnings of the nodes. */
 void status_databases_print(const struct cluster_state *state);
+/* Prints what could affect a replica or a restore, although the databases work. */
+void status_databases_print_notices(FILE *out, const struct cluster_state *state);
 
 #endif

@@ -46,6 +46,7 @@ struct join_call {
 
     struct enrollment enrollment;
     bool has_token;
+    const char *token_file;  /* It is NULL unless the token came from there. */
     struct local_node *node; /* The nodes that joined with the token, or all if there is none. */
     int nodes;
 };
@@ -170,12 +171,30 @@ static int read_token(const struct command_call *call)
             fprintf(stderr, "waiting for the token in %s\n", file);
         uv_sleep(TURN_MS);
     }
+    own->token_file = file;
     struct writer text = {0};
     const int rc = file_read(file, TOKEN_FILE_BYTES_MAX, "the token", &text, why, sizeof why)
                        ? parse_token(own, writer_view(&text))
                        : command_fail(EX_NOINPUT, "join: %s", why);
     writer_free(&text);
     return rc;
+}
+
+/* A file that is missing or half written leaves the token as it is. */
+static void follow_token_file(struct join_call *own)
+{
+    char why[512];
+    struct enrollment *e = &own->enrollment;
+    struct writer text = {0};
+    struct join_token token;
+    if (file_read(own->token_file, TOKEN_FILE_BYTES_MAX, "the token", &text, why, sizeof why) &&
+        join_token_parse(writer_view(&text), &token) &&
+        memcmp(token.secret, e->token.secret, sizeof token.secret) != 0) {
+        fprintf(stderr, "using the new token in %s\n", own->token_file);
+        e->token = token;
+        e->asked = e->bound = false;
+    }
+    writer_free(&text);
 }
 
 static int check_expiry(const struct enrollment *e)
@@ -197,6 +216,8 @@ static int serve(struct join_call *own, int listener)
     const uint64_t start_us = clock_now_us();
     bool said_other = false, said_silent = false;
     while (!e->installed && e->rc == 0 && (e->rc = check_expiry(e)) == 0) {
+        if (own->token_file != NULL)
+            follow_token_file(own);
         const bool asked = e->asked;
         if (derived && !e->bound) /* The operator may replace the secret while the machine waits. */
             derive_token(own, why);
@@ -367,8 +388,9 @@ const struct command command_join = {
         "machine. If you run the command again, it continues or starts the nodes that "
         "are not running.\n\n"
         "ADDRESS defaults to $ASSENT_ADDRESS, and DIR to $ASSENT_DATA or else ./assent-data. TOKEN "
-        "defaults to $ASSENT_TOKEN, or else the contents of the file $ASSENT_TOKEN_FILE, for which "
-        "the command waits. If $ASSENT_JOIN_SECRET_FILE names a file with the same secret for both "
+        "defaults to $ASSENT_TOKEN, or else the contents of the file $ASSENT_TOKEN_FILE, which "
+        "the command awaits and follows. If $ASSENT_JOIN_SECRET_FILE names a file with the same "
+        "secret for both "
         "commands, you need no token. The exit status is 77 if the token has expired or was "
         "already used.",
     .options = options,

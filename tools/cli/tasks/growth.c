@@ -82,7 +82,7 @@ static int edit_all(struct change *c, struct cluster *draft, void *arg)
     }
     for (int i = 0; i < draft->nodes; i++)
         if (node_set_has(&g->redirected, draft->node[i].id))
-            draft->node[i].database.url = g->url;
+            draft_set_url(draft, &draft->node[i], g->url);
     for (int i = 0; i < draft->placements; i++)
         draft->placement[i].majority |= is_suspended(g, &draft->placement[i]);
     return rc;

@@ -166,6 +166,12 @@ void task_finish(const struct change *c, json_t *more)
 
 int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg)
 {
+    return task_run_until(c, call, edit, arg, NULL);
+}
+
+int task_run_until(struct change *c, const struct command_call *call, task_edit *edit, void *arg,
+                   int (*await)(const struct change *c))
+{
     int rc = task_open(c, call);
     if (rc == 0)
         rc = task_propose(c, edit, arg);
@@ -175,6 +181,8 @@ int task_run(struct change *c, const struct command_call *call, task_edit *edit,
         rc = task_review(c);
     if (rc == 0 && !c->dry_run)
         rc = change_carry_out(c);
+    if (rc == 0 && !c->dry_run && !c->no_wait && await != NULL)
+        rc = await(c);
     if (rc == 0)
         task_finish(c, NULL);
     change_free(c);

@@ -27,5 +27,8 @@ int task_review(struct change *c);
 void task_finish(const struct change *c, json_t *more);
 /* Runs a whole task that consists of one edit, and frees the change. */
 int task_run(struct change *c, const struct command_call *call, task_edit *edit, void *arg);
+/* Like task_run(), but calls `await` once the change is complete, unless it is NULL. */
+int task_run_until(struct change *c, const struct command_call *call, task_edit *edit, void *arg,
+                   int (*await)(const struct change *c));
 
 #endif

@@ -90,7 +90,8 @@ static void judge(struct probe *p, struct node_answers *answers)
     const bool stands_by = node->has.database_owner && node->database_owner == 0;
     const uint64_t now_us = clock_now_us();
     answers->node = NULL;
-    p->works = node->answered && node->database_up != 0 && !stands_by;
+    p->works =
+        node->answered && node->database_up != 0 && !stands_by && node->database_draining == 0;
     p->failed_us = p->failed ? p->failed_us : now_us;
     p->failed = !p->works;
     p->worked_us = p->works ? now_us : p->worked_us;
@@ -102,9 +103,10 @@ static void judge(struct probe *p, struct node_answers *answers)
                "the participant %s is not working, so no branch can be prepared in its database "
                "(%s); try again later, and see 'assent status'",
                node->id == 0 ? "for this name" : node->name,
-               stands_by        ? "the owner is changing"
-               : node->answered ? "it cannot use the database"
-                                : node->why);
+               stands_by                      ? "the owner is changing"
+               : node->database_draining != 0 ? SQL_DRAINED
+               : node->answered               ? "it cannot use the database"
+                                              : node->why);
     cluster_state_free(state);
 }
 

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "lib/system/clock.h"
+#include "tools/gateway/tracing/otlp.h"
 
 #define RETRY_AFTER_S_MAX 300
 
@@ -14,12 +15,16 @@ struct collector {
     CURL *curl;
     struct curl_slist *headers;
     const _Atomic uint64_t *stop_us;
+    uint8_t response[1024]; /* The rest of a longer one is discarded. */
+    size_t received;
 };
 
-static size_t discard(char *data, size_t size, size_t count, void *arg)
+static size_t receive(char *data, size_t size, size_t count, void *arg)
 {
-    (void)data;
-    (void)arg;
+    struct collector *c = arg;
+    const size_t len = MIN(size * count, sizeof c->response - c->received);
+    memcpy(c->response + c->received, data, len);
+    c->received += len;
     return size * count;
 }
 
@@ -61,7 +66,8 @@ struct collector *collector_new(const struct tracing_settings *s, const _Atomic 
     curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)s->timeout_ms);
     curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(c->curl, CURLOPT_QUICK_EXIT, 1L);
-    curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, discard);
+    curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, receive);
+    curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, c);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
     curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
@@ -90,6 +96,8 @@ struct delivery collector_send(struct collector *c, struct bytes body)
     struct delivery d = {.retryable = true};
     long code = 0;
     curl_off_t seconds = 0;
+    struct bytes message;
+    c->received = 0;
     curl_easy_setopt(c->curl, CURLOPT_POSTFIELDSIZE, (long)body.len);
     curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body.data);
     const CURLcode result = curl_easy_perform(c->curl);
@@ -102,7 +110,12 @@ struct delivery collector_send(struct collector *c, struct bytes body)
     d.accepted = code / 100 == 2;
     d.retryable = code == 429 || code == 502 || code == 503 || code == 504;
     d.retry_after_ms = 1000 * (uint32_t)MIN(MAX(seconds, 0), RETRY_AFTER_S_MAX);
-    snprintf(d.why, sizeof d.why, "the collector answered with HTTP status %ld", code);
+    d.rejected = otlp_read_response(bytes_of(c->response, c->received), &message);
+    if (!d.accepted)
+        snprintf(d.why, sizeof d.why, "the collector answered with HTTP status %ld", code);
+    else if (d.rejected > 0 || message.len > 0)
+        snprintf(d.why, sizeof d.why, "the collector rejected %llu of them: %.*s",
+                 (unsigned long long)d.rejected, (int)message.len, (const char *)message.data);
     return d;
 }
 

@@ -10,7 +10,8 @@ struct collector;
 struct delivery {
     bool accepted, retryable;
     uint32_t retry_after_ms; /* The pause that the collector has asked for, or 0. */
-    char why[128];
+    uint64_t rejected;       /* The number of spans that it has left out of an accepted request. */
+    char why[256];           /* It is empty if the collector has nothing to object. */
 };
 
 /* Copies the settings. A request is abandoned soon after clock_now_us() passes *stop_us, which must

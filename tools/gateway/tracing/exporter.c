@@ -49,18 +49,19 @@ static void wake(struct exporter *x)
     uv_mutex_unlock(&x->mutex);
 }
 
-static bool deliver(struct exporter *x, struct bytes body)
+/* Returns how many of the spans the collector has taken. */
+static uint64_t deliver(struct exporter *x, struct bytes body, uint64_t spans)
 {
     uint64_t skipped;
     for (unsigned attempt = 1;; attempt++) {
         const struct delivery d = collector_send(x->collector, body);
-        if (d.accepted)
-            return true;
-        if (limiter_pass(&x->warnings, clock_now_us() / 1000, &skipped))
+        if (*d.why != '\0' && limiter_pass(&x->warnings, clock_now_us() / 1000, &skipped))
             LOG(LOGGER_WARN, "gateway.export_failed", "spans could not be sent to the collector",
                 LOG_TEXT("why", d.why), LOG_NUMBER("skipped", skipped));
+        if (d.accepted)
+            return spans - MIN(d.rejected, spans);
         if (!d.retryable || attempt == ATTEMPTS || x->stop_us != RUNNING)
-            return false;
+            return 0;
         pause_for(x, MAX(d.retry_after_ms, RETRY_MS << attempt) + random_bits() % RETRY_MS,
                   UINT64_MAX);
     }
@@ -76,10 +77,9 @@ static void send_batch(struct exporter *x)
         blob_unref(span);
     }
     otlp_write_request(&body, x->settings.resource, writer_view(&spans));
-    if (clock_now_us() < x->stop_us && deliver(x, writer_view(&body)))
-        x->exported += n;
-    else
-        x->dropped += n;
+    const uint64_t taken = clock_now_us() < x->stop_us ? deliver(x, writer_view(&body), n) : 0;
+    x->exported += taken;
+    x->dropped += n - taken;
     writer_free(&spans);
     writer_free(&body);
 }

@@ -25,6 +25,9 @@ enum {
     SPAN_STATUS = 15,
     STATUS_MESSAGE = 2,
     STATUS_CODE = 3,
+    RESPONSE_PARTIAL_SUCCESS = 1,
+    PARTIAL_SUCCESS_REJECTED_SPANS = 1,
+    PARTIAL_SUCCESS_ERROR_MESSAGE = 2,
 };
 
 enum { KIND_INTERNAL = 1, KIND_SERVER = 2, CODE_ERROR = 2 };
@@ -100,4 +103,41 @@ void otlp_write_request(struct writer *out, json_t *resource, struct bytes spans
     writer_raw(&scope_spans, spans.data, spans.len);
     put_message(&all, RESOURCE_SPANS_SCOPE_SPANS, &scope_spans);
     put_message(out, REQUEST_RESOURCE_SPANS, &all);
+}
+
+static uint64_t get_varint(struct reader *r)
+{
+    uint64_t value = 0;
+    for (unsigned shift = 0, byte = 0x80; byte >= 0x80 && shift < 64 && !r->bad; shift += 7) {
+        byte = reader_u8(r);
+        value |= (uint64_t)(byte & 0x7f) << shift;
+    }
+    return value;
+}
+
+/* Returns the field's number or length, or 0 if it is absent. Responses have only two types. */
+static uint64_t get_field(struct bytes message, unsigned field, enum wire_type type,
+                          struct bytes *content)
+{
+    *content = bytes_of_text("");
+    for (struct reader r = reader_of(message); r.rest.len > 0;) {
+        const uint64_t tag = get_varint(&r), value = get_varint(&r);
+        if (r.bad || ((tag & 7) != WIRE_VARINT && (tag & 7) != WIRE_BYTES))
+            break;
+        const size_t len = (tag & 7) == WIRE_VARINT ? 0 : value < r.rest.len ? value : r.rest.len;
+        if (tag == (field << 3 | type)) {
+            *content = bytes_of(r.rest.data, len);
+            return value;
+        }
+        r.rest = bytes_of(r.rest.data + len, r.rest.len - len);
+    }
+    return 0;
+}
+
+uint64_t otlp_read_response(struct bytes response, struct bytes *message)
+{
+    struct bytes partial, none;
+    get_field(response, RESPONSE_PARTIAL_SUCCESS, WIRE_BYTES, &partial);
+    get_field(partial, PARTIAL_SUCCESS_ERROR_MESSAGE, WIRE_BYTES, message);
+    return get_field(partial, PARTIAL_SUCCESS_REJECTED_SPANS, WIRE_VARINT, &none);
 }

@@ -24,5 +24,8 @@ struct otlp_span {
 void otlp_write_span(struct writer *out, const struct otlp_span *span);
 /* Appends an ExportTraceServiceRequest with such elements. `resource` is an object of strings. */
 void otlp_write_request(struct writer *out, json_t *resource, struct bytes spans);
+/* Returns how many spans an ExportTraceServiceResponse rejects, and sets *message to a part of
+ * `response`. The response may be cut off. A malformed one rejects nothing. */
+uint64_t otlp_read_response(struct bytes response, struct bytes *message);
 
 #endif

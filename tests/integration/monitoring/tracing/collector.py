@@ -1,7 +1,8 @@
 """An OTLP collector that decodes with the official definitions: collector.py DIRECTORY.
 
 It writes its port to DIRECTORY/port, and a line of JSON for each span to DIRECTORY/spans. While DIRECTORY/hang exists,
-it does not answer. If DIRECTORY/busy exists, it deletes that file and answers with status 503.
+it does not answer. If DIRECTORY/busy exists, it deletes that file and answers with status 503. While DIRECTORY/reject
+exists, it reports one span of each request as rejected.
 """
 
 import json
@@ -12,7 +13,7 @@ from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest, ExportTraceServiceResponse
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
 
 directory = Path(sys.argv[1])
@@ -53,6 +54,9 @@ class Handler(BaseHTTPRequestHandler):
         with suppress(OSError):
             self.send_response(503 if busy else 200)
             self.end_headers()
+            if (directory / "reject").exists():
+                partial = {"rejected_spans": 1, "error_message": "over the quota" + "." * 2000}
+                self.wfile.write(ExportTraceServiceResponse(partial_success=partial).SerializeToString())
 
 
 server = HTTPServer(("127.0.0.1", 0), Handler)
