@@ -39,6 +39,8 @@ void maria_inspect_replay(struct mariadb *m, struct job *job)
                 "AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_name NOT IN "
                 "(" INDEXED "index_name = 'PRIMARY')",
                 "a table without a primary key", "add one");
+    if (m->is_mysql)
+        return;
     name_tables(m, job, INDEXED "non_unique = 0 AND index_name <> 'PRIMARY'",
                 "a table with a secondary unique key",
                 "do not delete and reinsert its values at READ COMMITTED, which is Django's "
