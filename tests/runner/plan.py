@@ -35,6 +35,8 @@ DATABASE_SUITE = [
     ("group_branches", "database/test_group_branches", "ROUNDS=30"),
     ("handover", "database/test_sql_handover", "HANDOVERS=10000"),
     ("other_versions", "database/test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
+    *((f"lts_{name}", f"database/test_sql_{name}", "MARIADB=trixie MYSQL=8.4 PRIVILEGES=least")
+      for name in ("kinds", "standby")),
     ("nodejs_oldest", "frameworks/test_nodejs", "OLDEST=1 PROGRAMS=100"),
 ]
 

@@ -112,6 +112,13 @@ server_kill ledger
 export LEDGER_HOSTS=$WORK/ledger-new
 ok 'the load continues without the old server' members_commit statements
 check_transfers
+
+ok 'MariaDB is drained' assent database drain shop --yes
+destroy shop
+fails 'without its participant, a drain is not complete' 1 'does not answer' assent database drain shop --yes --timeout 5s
+ok 'that does not delay another drain' assent database drain ledger --yes --timeout "${DEADLINE}s"
+ok 'the participant is replaced' replace shop
+ok 'the database is still drained' eventually warns 'shop: the database is drained,'
 gateway_stop
 ok 'all stop cleanly' stop_all
 finish
