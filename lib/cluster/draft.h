@@ -43,8 +43,8 @@ void draft_remove_client(struct cluster *draft, struct cluster_client *client);
 /* Sets the client's rights (a mask of grant_right) for exactly this prefix; 0 removes the grant. */
 void draft_set_grant(struct cluster_client *client, struct bytes prefix, int rights);
 
-/* Gives a node of the draft a new URL, which must outlive the draft. Its standbys get it too if they
- * had the same one. */
+/* Gives a node of the draft a new URL, which must outlive the draft. Its standbys get it too if
+ * they had the same one. */
 void draft_set_url(struct cluster *draft, const struct cluster_node *node, const char *url);
 
 #endif

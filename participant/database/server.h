@@ -101,7 +101,8 @@ struct server {
     uint64_t (*read_mark)(struct connection *c, const struct sql_name *owner, struct job *job);
     /* Makes the mark as durable as a commit. */
     void (*write_mark)(struct connection *c, uint64_t mark, struct job *job);
-    /* Appends the position of the server's log, as in struct point_report. Returns the server's Unix time in milliseconds, which it reads afterwards. */
+    /* Appends the position of the server's log, as in struct point_report. Returns the server's
+     * Unix time in milliseconds, which it reads afterwards. */
     uint64_t (*position)(struct connection *c, struct writer *out, struct job *job);
     /* Fails the job if the server knows that it lacks any of these transactions. It may be NULL. */
     void (*check_gtids)(struct connection *c, struct bytes gtids, struct job *job);

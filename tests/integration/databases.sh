@@ -15,7 +15,7 @@ if [ -n "${MARIADB-}" ]; then
     MARIADB_BIN=$("$ROOT/packaging/debian-server" "$MARIADB" mariadb-server mariadb-backup) || exit 1
     PATH=$MARIADB_BIN:$PATH
 fi
-table_owner=app
+export TABLE_OWNER=app
 LEDGER="postgresql://app@/bank?host=$WORK/ledger"
 SHOP="mariadb://app@/bank?socket=$WORK/shop/socket&defaults-file=$WORK/shop.cnf"
 DEPOT="mysql://app@/bank?socket=$WORK/depot/socket&defaults-file=$WORK/shop.cnf"
@@ -30,9 +30,9 @@ as_server=() # PostgreSQL refuses to run as root
 ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$1"; }
 ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$1"; }
 # The MariaDB client uses a local socket here, and setting up TLS would take most of its time.
-shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u "$table_owner" -BN bank <<<"$1"; }
+shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u "$TABLE_OWNER" -BN bank <<<"$1"; }
 shop_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root -BN <<<"$1"; }
-depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u "$table_owner" -BN bank <<<"$1"; }
+depot() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/depot/socket" -u "$TABLE_OWNER" -BN bank <<<"$1"; }
 depot_root() { mariadb --no-defaults --skip-ssl -S "$WORK/depot/socket" -u root -BN <<<"$1"; }
 
 # Call this before servers_make. Without micromamba there is no MySQL, and the test reports a skip.
@@ -95,7 +95,7 @@ servers_make() {
     servers_create
     [ "${PRIVILEGES-}" = least ] || return 0
     local db
-    table_owner=owner
+    TABLE_OWNER=owner
     for db in "${databases[@]:1}"; do
         "${db}_root" "CREATE USER owner@localhost IDENTIFIED BY 'sesame'; GRANT ALL ON bank.* TO owner@localhost;
             GRANT PROCESS ON *.* TO owner@localhost;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Upgrades the chart in a real API server without kubelets. The admin pod's script runs against a local cluster.
-# shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced file sets variables and calls functions.
+# shellcheck disable=SC1091,SC2119,SC2120,SC2154,SC2317 # The sourced file sets variables and calls functions.
 . "$(dirname "$0")/../lib.sh"
 command -v micromamba >/dev/null || { skip 'all: Kubernetes comes from conda-forge, which needs micromamba' && finish; }
 for package in kubernetes-server=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16; do
@@ -23,11 +23,11 @@ admin_pod() {
     local key
     for key in admin participants removed; do stored $key | sed '/^$/d' >clients/$key; done
     (cd pod && rm -f ready && CREATE='' PARTICIPANTS=${1-} DATACENTERS='dc1 dc2 dc3 dc4 dc5' SECRET=assent-credentials \
-        ASSENT_CREDENTIALS=admin.credentials bash ../admin && test -e ready)
+        ASSENT_CREDENTIALS=admin.credentials bash ../admin.sh && test -e ready)
 }
 sed "s|^account=.*|account=$WORK/account|; s|/secrets/clients|$WORK/clients|g; s|https://kubernetes.default.svc|$HELM_KUBEAPISERVER|
-    s/sleep 15/break/" "$ROOT/packaging/helm/scripts/admin" >admin
-! grep -q 'kubernetes\.' admin || exit 1
+    s/sleep 15/break/" "$ROOT/packaging/helm/scripts/admin" >admin.sh
+! grep -q 'kubernetes\.' admin.sh || exit 1
 echo "$token" >account/token && echo default >account/namespace && ln -s "$HELM_KUBECAFILE" account/ca.crt
 
 echo "$token,admin,admin,system:masters" >tokens.csv
