@@ -54,12 +54,16 @@ ok 'all stop cleanly' stop_all
 for db in "${databases[@]:1}"; do
     wanted=$(contents "$db") gtid=$(jq -r ".databases.$db.position.gtid" "$WORK/points/monday.point")
     if [ "$db" = shop ]; then
-        mariadb-binlog --no-defaults --stop-position="$gtid" "$WORK"/shop/data/binlog.[0-9]* >"$WORK/shop.sql"
+        mariadb-binlog --no-defaults --stop-position="$gtid" "$WORK"/shop/data/binlog.*[0-9] >"$WORK/shop.sql"
     else
         "$mysql_tools/mysqlbinlog" --no-defaults --include-gtids="$gtid" "$WORK"/depot/data/binlog.[0-9]* >"$WORK/depot.sql"
     fi
-    replay "$db" cat
-    like "$db: the log's own order stops" "$(grep -a ^ERROR "$WORK/replayed")" 'ERROR 1205'
+    if [ "$db" = shop ] && [ -n "${MARIADB-}" ]; then
+        skip "shop: the log's own order stops: MariaDB 11.8 gets past the table without a key"
+    else
+        replay "$db" cat
+        like "$db: the log's own order stops" "$(grep -a ^ERROR "$WORK/replayed")" 'ERROR 1205'
+    fi
     ok "$db: the reordered log is replayed" replay "$db" "$ASSENT" point reorder || grep -a ^ERROR "$WORK/replayed"
     is "$db: all rows are right" "$(contents "$db")" "$wanted"
     is "$db: only another program's transaction is prepared" "$($db 'XA RECOVER' | cut -f 4)" undecided
