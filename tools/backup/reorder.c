@@ -17,6 +17,7 @@ struct branch {
 
 struct reorder {
     FILE *out;
+    bool mariadb;
     struct branch *open, *prepared;
 };
 
@@ -41,9 +42,14 @@ static void put(const struct reorder *r, struct bytes text)
         fwrite(text.data, 1, text.len, r->out);
 }
 
-/* Without a branch, the transaction is empty. MySQL needs that to record the entry's GTID. */
+/* Without a branch, it only makes the server log the entry's GTID, which a later write would get
+ * otherwise. MariaDB does not log an empty transaction. */
 static void put_commit(const struct reorder *r, const struct branch *b)
 {
+    if (b == NULL && r->mariadb) {
+        fputs("FLUSH QUERY CACHE" END, r->out);
+        return;
+    }
     fputs("START TRANSACTION" END, r->out);
     if (b != NULL)
         put(r, writer_view(&b->rows));
@@ -108,6 +114,7 @@ static void take_outside(struct reorder *r, struct bytes statement)
     const char *text = (const char *)statement.data;
     char xid[XID_TEXT];
     struct branch *b = NULL;
+    r->mariadb |= begins(text, "/*M!100001 SET @@session.gtid_seq_no=");
     const bool commits = read_xid(text, "XA COMMIT ", xid);
     if (commits || read_xid(text, "XA ROLLBACK ", xid))
         HASH_FIND(hh, r->prepared, xid, (unsigned)strlen(xid), b);

@@ -68,6 +68,8 @@ for db in "${databases[@]:1}"; do
     is "$db: all rows are right" "$(contents "$db")" "$wanted"
     is "$db: only another program's transaction is prepared" "$($db 'XA RECOVER' | cut -f 4)" undecided
 done
+gtids() { grep -ao 'gtid_seq_no=[0-9]*' | sort; }
+is 'MariaDB has every GTID' "$(mariadb-binlog --no-defaults "$WORK"/shop/data/binlog.*[0-9] | gtids | comm -13 - <(gtids <"$WORK/shop.sql") | wc -l)" 0
 fails 'a log that is cut off is reported' 65 'cut off' "$ASSENT" point reorder < <(sed '/^XA END/Q' "$WORK/shop.sql")
 
 if [ -n "${MYSQL_BIN-}" ]; then
