@@ -9,8 +9,8 @@ import pymysql
 def connect(database):
     work = os.environ["WORK"]
     if database != "ledger":
-        return pymysql.connect(unix_socket=f"{work}/{database}/socket", user=os.environ["TABLE_OWNER"], password="sesame",
-                               database="bank", autocommit=True).cursor()
+        return pymysql.connect(unix_socket=f"{work}/{database}/socket", user=os.environ["TABLE_OWNER"],
+                               password="sesame", database="bank", autocommit=True).cursor()
     connection = psycopg2.connect(host=f"{work}/ledger", user="app", dbname="bank")
     connection.autocommit = True
     return connection.cursor()
