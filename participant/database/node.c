@@ -151,7 +151,9 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       node.backend->is_payload,
                                       participant_node_core,
                                       waits,
-                                      label};
+                                      label,
+                                      node.backend->drain,
+                                      node.backend->move};
     struct liaison_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,

@@ -20,12 +20,15 @@
     X(copied_bytes)                                                                                \
     X(database_bytes)                                                                              \
     X(database_diverged)                                                                           \
+    X(database_drained)                                                                            \
+    X(database_draining)                                                                           \
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
     X(database_owner)                                                                              \
     X(database_points)                                                                             \
     X(database_slots)                                                                              \
     X(database_slots_taken)                                                                        \
+    X(database_prepared)                                                                           \
     X(database_up)                                                                                 \
     X(database_warnings)                                                                           \
     X(deciding)                                                                                    \
@@ -113,6 +116,7 @@
     X(bottleneck, ROW_BY_NAME, 3)                                                                  \
     X(client, ROW_BY_NAME, 1)                                                                      \
     X(copying, ROW_BY_PREFIX, 2)                                                                   \
+    X(database_notice, ROW_BY_NAME, 0)                                                             \
     X(database_warning, ROW_BY_NAME, 0)                                                            \
     X(ended, ROW_BY_NAME, 1)                                                                       \
     X(full_disk, ROW_BY_NODE, 1)                                                                   \

@@ -32,6 +32,10 @@ static void statements_for_one_row_have_one_key(void **state)
     assert_true(key != 0);
     assert_true(key == exact("update ONLY public.\"account\" a set b = (select 1 where x = 2) "
                              "where b >= $1 and a.NAME = 'alice'::text returning b;"));
+    assert_true(key == exact("INSERT INTO account AS a (b, name) VALUES (least($1, 9), $2) ON "
+                             "CONFLICT (name) DO UPDATE SET b = 0"));
+    assert_true(
+        key == exact("INSERT INTO account VALUES ($2, $1) ON CONFLICT (name) DO UPDATE SET b = 0"));
     assert_true(key == exact("DELETE FROM account WHERE name = $2"));
     assert_true(key == exact("SELECT * FROM account WHERE name = $2 FOR UPDATE"));
     assert_true(
@@ -52,16 +56,20 @@ static void other_rows_have_other_keys(void **state)
 
 static void statements_that_may_not_wait_for_one_row_have_no_key(void **state)
 {
-    static const char *const texts[] = {"SELECT * FROM t WHERE id = 1",
-                                        "SELECT * FROM t WHERE id = 1 FOR UPDATE SKIP LOCKED",
-                                        "UPDATE t SET n = 1",
-                                        "UPDATE t SET n = 1 WHERE id = 1 OR id = 2",
-                                        "UPDATE t SET n = 1 WHERE id = 1 + random()",
-                                        "UPDATE t SET n = 1 WHERE id > 1",
-                                        "UPDATE t SET n = 1 WHERE id = $9",
-                                        "INSERT INTO t VALUES ($1)",
-                                        "UPDATE",
-                                        ""};
+    static const char *const texts[] = {
+        "SELECT * FROM t WHERE id = 1",
+        "SELECT * FROM t WHERE id = 1 FOR UPDATE SKIP LOCKED",
+        "UPDATE t SET n = 1",
+        "UPDATE t SET n = 1 WHERE id = 1 OR id = 2",
+        "UPDATE t SET n = 1 WHERE id = 1 + random()",
+        "UPDATE t SET n = 1 WHERE id > 1",
+        "UPDATE t SET n = 1 WHERE id = $9",
+        "INSERT INTO t VALUES ($1)",
+        "INSERT INTO t VALUES ($1) ON CONFLICT (a) DO NOTHING",
+        "INSERT INTO t (a) VALUES ($1) ON CONFLICT (b) DO UPDATE SET a = 0",
+        "INSERT INTO t VALUES (1 + f()) ON CONFLICT (a) DO UPDATE SET a = 0",
+        "UPDATE",
+        ""};
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         if (exact(texts[i]) != 0)
