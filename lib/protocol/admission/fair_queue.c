@@ -8,6 +8,7 @@
 /* Further flows are merged into one. A flow for each request would never learn its pace. */
 #define FLOWS_MAX   32u
 #define MERGED_FLOW 0u
+#define CROWD       4u /* So few requests are not the reason that one of them is slow. */
 
 struct flow {
     TAILQ_ENTRY(flow) link;
@@ -115,6 +116,8 @@ enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t 
     assert(p->state == PASS_NONE);
     struct flow *f = p->flow = flow_of(q, key);
     p->refusal = (struct overload){0};
+    if (f->key == q->narrowed.key && now_us < q->narrowed.until_us)
+        f->running_max = q->narrowed.running_max;
     if (q->running < q->running_max && has_place(q, f) && next_flow(q) == NULL) {
         start(q, p, now_us);
         return p->state;
@@ -144,21 +147,23 @@ void fair_queue_hold(struct fair_queue *q, struct pass *p, uint64_t key, uint32_
 
 /* A8. A server can have a queue of its own, for a lock or its processors, which only shows as slow
  * work. */
-static void adapt(struct flow *f, const struct pass *p, uint64_t now_us)
+static void adapt(struct fair_queue *q, const struct pass *p, uint64_t now_us)
 {
+    struct flow *f = p->flow;
+    const uint64_t work_us = now_us - p->started_us,
+                   time_us = p->limit.deadline_us - p->limit.arrived_us;
+    const bool cut = now_us >= p->limit.deadline_us && f->running > CROWD;
     if (MUTANT(LOAD_NEVER_NARROWS))
         return;
-    if (p->started_us < f->adapted_us)
+    if (p->started_us < f->adapted_us ||
+        (!cut && (f->running < f->running_max || 2 * work_us > time_us)))
         return;
-    if (now_us >= p->limit.deadline_us)
-        f->running_max = (f->running + 1) / 2;
-    else if (f->running >= f->running_max)
-        f->running_max += 4 * (now_us - p->started_us) < p->limit.deadline_us - p->limit.arrived_us
-                              ? f->running_max
-                              : 1;
-    else
-        return;
+    f->running_max = cut ? (MIN(f->running, f->running_max) + 1) / 2
+                         : f->running_max + (8 * work_us < time_us ? f->running_max : 1);
     f->adapted_us = now_us;
+    q->narrowed.key = f->key;
+    q->narrowed.running_max = f->running_max;
+    q->narrowed.until_us = cut ? now_us + 2 * time_us : q->narrowed.until_us;
 }
 
 void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us)
@@ -166,7 +171,7 @@ void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us)
     if (p->state != PASS_RUNNING)
         return;
     bottleneck_served(&p->flow->bottleneck, p->limit, p->started_us, now_us);
-    adapt(p->flow, p, now_us);
+    adapt(q, p, now_us);
     p->state = PASS_HOLDING;
     p->flow->running--;
     q->running--;

@@ -37,6 +37,10 @@ struct fair_queue {
     enum bottleneck_kind without_place, without_turn; /* The latter is for `running_max`. */
 
     uint32_t taken, running, waiting, flows;
+    struct {
+        uint64_t key, until_us;
+        uint32_t running_max;
+    } narrowed; /* The last result of A8, which outlasts its flow. */
     TAILQ_HEAD(, flow) flow;
 };
 
