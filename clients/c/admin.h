@@ -114,6 +114,9 @@ struct admin_txn_state {
 struct admin_txn_state admin_txn_state(const assent_txn *t);
 /* Returns why the last commit of `t` has aborted. It is all zero in every other case. */
 struct abort_cause admin_txn_cause(const assent_txn *t);
+/* Returns the operation whose row or key has refused that commit, counting from 1. It returns 0 if
+ * there is none, or if the `added` operations have been split or merged. */
+uint32_t admin_txn_hot_op(const assent_txn *t, size_t added);
 /* Returns the participants in whose databases the transaction has operations so far. */
 struct participants admin_txn_databases(const assent_txn *t);
 /* Returns the cluster file by which the transaction is placed. */

@@ -51,6 +51,7 @@ type Client struct {
 	token    string
 	timeout  time.Duration
 	idPrefix string
+	entrance entrance
 
 	surveys   sync.Map // a survey for each stem of a branch name
 	dialects  sync.Map // a dialect for each database

@@ -38,6 +38,7 @@ type Error struct {
 
 	retryAt   time.Time
 	sustained bool
+	closed    closed
 }
 
 func (e *Error) Error() string {

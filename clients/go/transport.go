@@ -207,6 +207,7 @@ func failureOf(response *http.Response, body []byte) *Error {
 		Status, Reason, Message, TxID, SQLState string
 		Sustained                               bool
 		RetryAfter                              uint32 `json:"retry_after"`
+		Closed                                  closed
 	}
 	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" || status == http.StatusOK ||
 		!slices.Contains([]string{"aborted", "refused", "unknown", "mixed"}, answer.Status) {
@@ -216,6 +217,7 @@ func failureOf(response *http.Response, body []byte) *Error {
 		SQLState: answer.SQLState, retryAt: retryTime(response)}
 	if answer.Status == "refused" || answer.Status == "aborted" {
 		e.RetryAfter, e.sustained = time.Duration(answer.RetryAfter)*time.Second, answer.Sustained
+		e.closed = answer.Closed
 	}
 	switch {
 	case status == http.StatusConflict && answer.Status == "aborted":

@@ -221,12 +221,16 @@ type Txn struct {
 	// NoWait makes the commit return as soon as it is decided, before the databases and services have applied it.
 	NoWait bool
 
+	unsent  string    // the generated id, until the first call of Commit
 	inDoubt string    // the id, if an earlier call of Commit may have had an effect
 	first   time.Time // when the first such call began
 }
 
 // Txn returns an empty transaction with a new id.
-func (c *Client) Txn() *Txn { return &Txn{Ops: Ops{client: c}, ID: c.newID()} }
+func (c *Client) Txn() *Txn {
+	id := c.newID()
+	return &Txn{Ops: Ops{client: c}, ID: id, unsent: id}
+}
 
 func (c *Client) newID() string {
 	// The time comes first so that receipts are stored side by side.
@@ -235,6 +239,13 @@ func (c *Client) newID() string {
 
 // Commit commits the transaction at most once. After [ErrUnknown], call it again to learn the outcome.
 func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
+	isNew := t.ID == t.unsent && t.err == nil
+	if isNew {
+		if refusal := t.client.entrance.check(t); refusal != nil {
+			return nil, refusal
+		}
+	}
+	t.unsent = ""
 	r, err := t.request(t.ID, t.NoWait)
 	if err != nil {
 		return nil, err
@@ -243,6 +254,9 @@ func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
 		r.inDoubt, r.first = true, t.first
 	}
 	commit, err := t.client.callTxn(ctx, r)
+	if isNew {
+		t.client.entrance.hear(t, err)
+	}
 	if err == nil || errors.Is(err, ErrUnknown) {
 		t.inDoubt, t.first = t.ID, r.first
 	}

@@ -1,7 +1,7 @@
 /* A COMMIT waits in at most one queue here. The writers of a hot key take turns, because wait-die
  * would abort all but one of them. Other transactions on keys share the queue of the node, which
  * keeps the backlog of the sockets and disks short, so that decisions and leases are not delayed.
- * Databases and services have their own queues. */
+ * Databases and services have their own queues, so a transaction needs no place for their votes. */
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
@@ -65,7 +65,7 @@ static struct ops decoded(const struct coordinator *c, struct blob *encoded)
 
 static bool is_branch(const struct coordinator *c, node_id participant, struct blob *encoded)
 {
-    if (!node_set_has(&c->admission.external, participant))
+    if (!node_set_has(&c->admission.external, participant) || c->config.decode == NULL)
         return false;
     struct ops ops = decoded(c, encoded);
     const bool found = ops.n > 0 && ops.op->kind == OP_BRANCH;
@@ -151,10 +151,17 @@ void admission_rested(struct coordinator *c, struct hot_key *key)
 void admission_hears(struct coordinator *c, const struct txn *t, int i)
 {
     const struct lead_part *part = &t->lead->part[i];
+    struct applicant *a = t->lead->applicant;
     const uint32_t number = t->lead->cause.op, network_us = MAX(part->breakdown.network_us, 1);
     uint32_t *rtt_us = &c->admission.rtt_us[t->participants.id[i]];
     if (part->vote.kind == VOTE_PREPARED)
         *rtt_us = *rtt_us == 0 ? network_us : MIN(*rtt_us, network_us);
+    if (a->votes_due > 0 && a->votes_due < t->participants.n &&
+        !node_set_has(&c->admission.external, t->participants.id[i]) &&
+        ++a->votes == a->votes_due) {
+        fair_queue_leave(a->queue, &a->pass, c->now_us);
+        c->admission.moved = true;
+    }
     note_turn(c, t, &part->vote);
     if (MUTANT(LOAD_NO_KEY_QUEUE))
         return;
@@ -186,7 +193,6 @@ static void choose_key(const struct coordinator *c, struct applicant *a, const s
         for (uint32_t k = 0; k < ops[i].n; k++) {
             const struct op *op = &ops[i].op[k];
             struct hot_key *key = is_exclusive(op) ? hot_key_of(&c->admission, op) : NULL;
-            a->has_branch |= op->kind == OP_BRANCH;
             if (key == NULL || key->conflicts < HOT_CONFLICTS ||
                 (a->key != NULL && key->queue.waiting + key->queue.taken <=
                                        a->key->queue.waiting + a->key->queue.taken))
@@ -221,10 +227,10 @@ static void choose_queue(struct coordinator *c, struct applicant *a, const struc
                 txid_route(&m->head.txid) == 0 ? 1 : 2 + all->rtt_us[a->participant] / 1000;
         return;
     }
-    a->queue = &all->node;
     for (int i = 0; i < participants->n; i++)
-        if (node_set_has(&all->external, participants->id[i]))
-            a->queue = NULL;
+        a->votes_due += !node_set_has(&all->external, participants->id[i]);
+    if (a->votes_due > 0 && suspects_withheld(c, participants) == 0)
+        a->queue = &all->node;
 }
 
 static uint64_t patience_ends_us(const struct applicant *a)
@@ -283,6 +289,8 @@ static struct applicant *apply(struct coordinator *c, const struct event *e, uin
                          flow_key(flow_key(0, e->client->text, strlen(e->client->text)),
                                   participants->id, participants->n * sizeof(node_id)),
                          c->now_us);
+    for (int i = 0; i < participants->n && a->queue != NULL && a->pass.state != PASS_RUNNING; i++)
+        a->has_branch |= is_branch(c, participants->id[i], e->msg->commit.ops[i]);
     return a;
 }
 

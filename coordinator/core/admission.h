@@ -24,7 +24,8 @@ struct applicant {
     struct hot_key *key;      /* If that is the queue of a key, the next two say where it is. */
     node_id participant;
     uint32_t op;
-    bool has_branch;
+    int votes, votes_due; /* In the queue of the node, these count the participants with keys. */
+    bool has_branch;      /* It is known only if the COMMIT had to wait. */
     /* The remaining fields are set while it waits. */
     UT_hash_handle hh;
     struct timer timer;

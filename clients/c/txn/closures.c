@@ -1,5 +1,6 @@
 #include "clients/c/txn/closures.h"
 
+#include "clients/c/admin.h"
 #include "lib/protocol/admission/fair_queue.h"
 #include "lib/protocol/admission/refusals.h"
 #include "lib/protocol/sql/row_key.h"
@@ -48,15 +49,16 @@ static const struct txn_op *refused_op(const assent_txn *t, node_id culprit,
     return NULL;
 }
 
-void closures_hear(struct entrance *e, const assent_txn *t, node_id culprit,
+void closures_hear(struct entrance *e, assent_txn *t, node_id culprit,
                    const struct abort_cause *cause, uint64_t deadline_us, uint64_t now_us)
 {
     const struct txn_op *op = refused_op(t, culprit, cause);
+    t->hot_op = op == NULL ? 0 : (uint32_t)(op - t->op) + 1;
     entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t), culprit, cause->overload,
                    deadline_us, now_us);
 }
 
-const struct closure *closures_find(struct entrance *e, const assent_txn *t, uint64_t deadline_us,
+const struct closure *closures_find(struct entrance *e, assent_txn *t, uint64_t deadline_us,
                                     uint64_t now_us)
 {
     if (now_us >= e->until_us)
@@ -65,8 +67,10 @@ const struct closure *closures_find(struct entrance *e, const assent_txn *t, uin
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++) {
         if (op->op.kind == OP_BRANCH)
             return NULL;
-        if (found == NULL)
-            found = entrance_closure(e, keys_of(t, op).lock, deadline_us, now_us);
+        if (found != NULL)
+            continue;
+        found = entrance_closure(e, keys_of(t, op).lock, deadline_us, now_us);
+        t->hot_op = found == NULL ? 0 : (uint32_t)(op - t->op) + 1;
     }
     return found != NULL ? found : entrance_closure(e, flow_of(t), deadline_us, now_us);
 }
@@ -76,4 +80,9 @@ uint32_t assent_txn_retry_after_ms(const assent_txn *t)
     return t == NULL || t->cause.overload.at == BOTTLENECK_NONE
                ? 0
                : 1000 * overload_retry_after_s(t->cause.overload);
+}
+
+uint32_t admin_txn_hot_op(const assent_txn *t, size_t added)
+{
+    return t->n == added ? t->hot_op : 0;
 }

@@ -103,6 +103,7 @@ struct assent_txn {
     /* since the commit */
     assent_status results_status;
     node_id culprit; /* the participant that refused it; 0: none */
+    uint32_t hot_op; /* The queue of this operation's row or key has refused it. From 1 on, or 0. */
     assent_list *results[PARTICIPANTS_MAX];
     struct txn_result *joined; /* See ranges.h. NULL: no range read was split. */
     size_t joined_n;

@@ -19,6 +19,7 @@ function operation(op, members) {
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
   #transport;
+  #unsentId;
   #preference = "";
   /** @type {(object | string)[]} A call is kept as JSON text. */ #ops = [];
   /** @type {object[]} */ #seen = [];
@@ -27,10 +28,13 @@ export class Transaction {
   /** @type {Promise<unknown>} reads go one after another, as the first fixes the snapshot */
   #reading = Promise.resolve();
 
-  /** @param {Pick<import("./transport.js").Transport, "pages" | "callId">} transport @param {string} idPrefix */
+  /**
+   * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
+   *   {entrance?: import("./entrance.js").Entrance}} transport @param {string} idPrefix
+   */
   constructor(transport, idPrefix) {
     this.#transport = transport;
-    this.id = idPrefix + newId();
+    this.id = this.#unsentId = idPrefix + newId();
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     this.snapshot = undefined;
     /** @type {import("./values.js").Commit | undefined} The commit and its results, once it has succeeded. */
@@ -200,7 +204,10 @@ export class Transaction {
     this.id = id;
     const ops = [...this.#ops, ...this.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op)));
     const body = `{"ops":[${ops.join()}]}`;
-    const commit = commitOf(await this.#transport.callId("PUT", id, body, undefined, this.#preference), this.#typed);
+    const send = () => this.#transport.callId("PUT", id, body, undefined, this.#preference);
+    const entrance = id === this.#unsentId ? this.#transport.entrance : undefined;
+    this.#unsentId = "";
+    const commit = commitOf(await (entrance?.pass(id, ops, this.#preference, send) ?? send()), this.#typed);
     commit.results.splice(this.#ops.length);
     this.committed = commit;
     return commit;

@@ -1,4 +1,5 @@
 // Requests to gateways, repeated until one of them answers.
+import { Entrance } from "./entrance.js";
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
 import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
@@ -136,6 +137,7 @@ export class Transport {
     this.urls = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
     this.url = this.urls[0];
     this.timeoutMs = timeoutMs;
+    this.entrance = new Entrance();
     /** @type {Record<string, string>} */
     this.headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token.trim()}` }) };
   }
@@ -204,7 +206,7 @@ export class Transport {
       else if (repeated && json.reason !== "ID_REUSED") break; // an earlier copy may have committed
       else throw new Refused(json);
     }
-    if (failure?.retry_after && !delivery.possible) throw new Refused(failure);
+    if (failure?.retry_after && !delivery.possible) throw new Refused(failure, { cause: failure });
     throw new Unknown({ ...failure, id });
   }
 

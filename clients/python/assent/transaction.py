@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
+from contextlib import nullcontext
 from typing import Any, TypeVar
 
 from .payload import payload_text
@@ -33,7 +34,7 @@ class Operations:
 
     def __init__(self, transport: Transport, id_prefix: str) -> None:
         # The time comes first so that receipts are stored side by side.
-        self.id = f"{id_prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
+        self.id = self._unsent_id = f"{id_prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
         self.snapshot: int | None = None  # the timestamp at which get() and scan() read
         self._transport = transport
         self._ops: list[Json] = []
@@ -143,7 +144,10 @@ class Operations:
         return f'{{"ops": [{", ".join(map(_op_text, self._ops + self._seen))}]}}'.encode()
 
     def _commit(self, body: bytes) -> Commit:
-        commit = commit_of(self._transport.call_id("PUT", self.id, body, self._headers), self._typed)
+        is_new, self._unsent_id = self.id == self._unsent_id, ""
+        label = self._headers.get("Prefer", "")
+        with self._transport.entrance.passing(self.id, self._ops, label) if is_new else nullcontext():
+            commit = commit_of(self._transport.call_id("PUT", self.id, body, self._headers), self._typed)
         del commit.results[len(self._ops):]
         return commit
 

@@ -14,6 +14,7 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from typing import Any, Callable, ClassVar, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
+from .entrance import Entrance
 from .errors import Aborted, Mixed, Refused, Unknown
 from .values import Json, as_bytes
 
@@ -130,6 +131,7 @@ class Transport:
             raise ValueError("a client needs at least one URL and a timeout greater than 0")
         self.urls, self.url = list(dict.fromkeys(urls)), urls[0]
         self.timeout, self.tls = timeout, tls
+        self.entrance = Entrance()
         self.headers = given(Authorization=token and f"Bearer {token.strip()}") | {"Content-Type": "application/json"}
         # By process, too: a forked child must not read its parent's answers.
         self.idle: defaultdict[tuple[int, str], list[HTTPConnection]] = defaultdict(list)

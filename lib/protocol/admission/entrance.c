@@ -18,6 +18,11 @@ static struct closure *find(struct entrance *e, uint64_t key, uint64_t deadline_
                : NULL;
 }
 
+uint32_t entrance_closes_ms(struct overload overload)
+{
+    return MIN(overload.wait_ms, WAIT_MS_MAX) / 4;
+}
+
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
                     uint64_t deadline_us, uint64_t now_us)
 {
@@ -31,15 +36,15 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
     const uint64_t left_us =
         MAX(overload.wait_ms * UINT64_C(1500), (MAX(deadline_us, now_us) - now_us) / 8 * 9);
     e->until_us = now_us + CALM_US;
-    e->closure[key % ENTRANCE_CLOSURES] = (struct closure){
-        .key = key,
-        .opens_us = now_us + MIN(overload.wait_ms, WAIT_MS_MAX) * UINT64_C(1000) / 4,
-        .ends_us = e->until_us,
-        .due_us = known != NULL ? known->due_us : 0,
-        .excess_us = known != NULL ? known->excess_us : 0,
-        .left_us = overload.sustained ? UINT64_MAX : left_us,
-        .culprit = culprit,
-        .overload = overload};
+    e->closure[key % ENTRANCE_CLOSURES] =
+        (struct closure){.key = key,
+                         .opens_us = now_us + entrance_closes_ms(overload) * UINT64_C(1000),
+                         .ends_us = e->until_us,
+                         .due_us = known != NULL ? known->due_us : 0,
+                         .excess_us = known != NULL ? known->excess_us : 0,
+                         .left_us = overload.sustained ? UINT64_MAX : left_us,
+                         .culprit = culprit,
+                         .overload = overload};
 }
 
 static bool lets_pass(struct closure *c, uint64_t now_us)

@@ -26,6 +26,8 @@ struct entrance {
     struct closure closure[ENTRANCE_CLOSURES];
 };
 
+/* Returns for how long nothing is sent after this refusal. */
+uint32_t entrance_closes_ms(struct overload overload);
 /* Takes a node's refusal of a request with this deadline. It may displace another closure. */
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
                     uint64_t deadline_us, uint64_t now_us);

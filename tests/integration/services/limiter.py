@@ -25,8 +25,9 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body.encode())
 
     def turn_away(self, sustained: bool) -> None:
-        self.respond(503, "1", json.dumps({"status": "refused", "reason": "OVERLOADED", "message": "the queue is full",
-                                           "sustained": sustained, "retry_after": 1}))
+        closed = {"closed": {"ms": 60000, "op": 1}} if sustained else {}
+        self.respond(503, "1", json.dumps({"status": "refused", "reason": "OVERLOADED", "message": "full " + self.path,
+                                           "sustained": sustained, "retry_after": 1, **closed}))
 
     def do_PUT(self) -> None:
         body, now = self.rfile.read(int(self.headers["Content-Length"])).decode(), time.time()

@@ -1,14 +1,24 @@
 #include "tools/gateway/api/overload.h"
 
+#include "lib/protocol/admission/entrance.h"
 #include "lib/protocol/admission/refusals.h"
 
-#define OVERLOADED_MS 20u
+#define OVERLOADED_MS 50u
 
-json_t *overload_answer(struct request *r, struct overload overload, const char *why)
+json_t *overload_answer(struct request *r, struct overload overload, uint32_t hot_op,
+                        const char *why)
 {
     r->gateway->overloaded_until_ms = uv_now(r->gateway->loop) + OVERLOADED_MS;
     r->retry_after_s = overload_retry_after_s(overload);
-    return json_pack("{s:s, s:s, s:o, s:s, s:b, s:i}", "status", "refused", "reason", "OVERLOADED",
-                     "message", refusal_sentence(why), "bottleneck", bottleneck_name(overload.at),
-                     "sustained", overload.sustained, "retry_after", (int)r->retry_after_s);
+    json_t *json =
+        json_pack("{s:s, s:s, s:o, s:s, s:b, s:i}", "status", "refused", "reason", "OVERLOADED",
+                  "message", refusal_sentence(why), "bottleneck", bottleneck_name(overload.at),
+                  "sustained", overload.sustained, "retry_after", (int)r->retry_after_s);
+    /* A package can recognize an operation or a list of statements, but not the place of a key. */
+    if (overload.sustained && (hot_op != 0 || (overload.at >= BOTTLENECK_CONNECTIONS &&
+                                               overload.at <= BOTTLENECK_SERVICE)))
+        json_object_set_new(
+            json, "closed",
+            json_pack("{s:i, s:i}", "ms", (int)entrance_closes_ms(overload), "op", (int)hot_op));
+    return json;
 }

@@ -5,7 +5,9 @@
 #include "lib/protocol/causes/cause.h"
 #include "tools/gateway/http/request.h"
 
-/* Sets Retry-After, and returns the body for status 503 as a new reference. */
-json_t *overload_answer(struct request *r, struct overload overload, const char *why);
+/* Sets Retry-After, and returns the body for status 503 as a new reference. `hot_op` is the
+ * operation with the refused row or key, counting from 1, or 0. */
+json_t *overload_answer(struct request *r, struct overload overload, uint32_t hot_op,
+                        const char *why);
 
 #endif

@@ -15,7 +15,7 @@
 #define BODIES_BYTES_MAX  (256u << 20) /* of all requests together */
 #define DROPPED_BYTES_MAX (64u << 20)  /* read of a refused body, so its sender sees why */
 #define TICK_MS           250u
-#define GATHER_MS         5u
+#define GATHER_MS         10u
 
 struct server {
     struct gateway *gateway;

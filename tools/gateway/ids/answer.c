@@ -277,7 +277,9 @@ void answer_machine(struct once *o, const struct id_context *now)
         answer_error(o, o->attempt.status, o->attempt.why);
         break;
     case ID_TURNED_AWAY:
-        answer(o, 503, overload_answer(o->request, o->machine.retry.overload, o->attempt.why));
+        answer(o, 503,
+               overload_answer(o->request, o->machine.retry.overload, o->attempt.hot_op,
+                               o->attempt.why));
         break;
     case ID_UNREADABLE:
         if (o->read.status == ASSENT_DENIED || o->read.status == ASSENT_MALFORMED)

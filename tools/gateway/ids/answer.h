@@ -12,6 +12,7 @@ struct once_error {
     assent_status status;
     assent_txid txid;
     char sqlstate[6];
+    uint32_t hot_op;
     char why[512];
 };
 

@@ -7,6 +7,7 @@
 #include "tools/gateway/api/liveness.h"
 #include "tools/gateway/api/results.h"
 
+#define RECEIPT_OPS 2u
 #define ACCOUNTS_MS 500u /* A silent node that had no part must not delay a repeat for long. */
 
 static void step(struct once *o, const struct id_result *result);
@@ -35,6 +36,7 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
     if (status != ASSENT_OK) {
         note_error(&o->attempt, status, why);
         o->attempt.txid = info->txid;
+        o->attempt.hot_op = admin_txn_hot_op(t, o->plan.steps + RECEIPT_OPS);
         snprintf(o->attempt.sqlstate, sizeof o->attempt.sqlstate, "%s", assent_txn_sqlstate(t));
         r.attempt.overload = admin_txn_cause(t).overload;
         r.attempt.too_slow =

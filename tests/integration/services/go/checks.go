@@ -60,8 +60,9 @@ func checkAbort(sentence string, err error, reason, text string) {
 }
 
 func checkOverload() {
+	client := must(assent.NewClient(os.Getenv("LIMITER"), assent.Config{Timeout: 90 * time.Second}))
 	commit := func(payload string) *assent.Error {
-		txn := must(assent.NewClient(os.Getenv("LIMITER"), assent.Config{Timeout: 90 * time.Second})).Txn()
+		txn := client.Txn()
 		txn.Call("rooms", payload)
 		_, err := txn.Commit(context.Background())
 		e := &assent.Error{}
@@ -70,6 +71,7 @@ func checkOverload() {
 	}
 	refused := commit("sustained")
 	check("a client reports a sustained overload at once", "unavailable 1s", refused.Kind, refused.RetryAfter)
+	check("it does not send the same operation again", refused.Message, commit("sustained").Message)
 	checkAbort("a client waits for a burst to pass", commit("burst"), "CONFLICT", "waited")
 	check("a refusal does not settle an earlier attempt", "outcome unknown", commit("doubt").Kind)
 }

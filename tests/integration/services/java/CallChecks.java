@@ -75,7 +75,9 @@ final class CallChecks {
         Checks.check("a client repeats a refused transaction only after a burst", () -> {
             AssentClient limited = AssentClient.builder(System.getenv("LIMITER")).timeout(PATIENT).build();
             AssentClient hasty = AssentClient.builder(System.getenv("LIMITER")).timeout(Duration.ofMillis(300)).build();
-            Checks.equal(Checks.fails(RefusedException.class, "full",
+            String first = Checks.fails(RefusedException.class, "full",
+                    () -> limited.commit(new Operations().call("rooms", "sustained"))).id().orElseThrow();
+            Checks.equal(Checks.fails(RefusedException.class, first, // It is not sent.
                     () -> limited.commit(new Operations().call("rooms", "sustained"))).retryAfter().orElseThrow(),
                     Duration.ofSeconds(1));
             Checks.fails(AbortedException.class, "waited", () -> limited.commit(new Operations().call("rooms", "burst")));

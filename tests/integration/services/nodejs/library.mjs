@@ -99,10 +99,12 @@ test("a client honors Retry-After, and keeps digits", async () => {
 });
 
 test("a client repeats a refused transaction only after a burst", async () => {
-  const commit = (payload, timeoutMs = 90_000) => new Client(process.env.LIMITER, { timeoutMs }).txn().call("rooms", payload).commit();
-  await assert.rejects(commit("sustained"), { name: "Refused", retryAfter: 1 });
+  const [patient, hasty] = [90_000, 300].map((timeoutMs) => new Client(process.env.LIMITER, { timeoutMs }));
+  const commit = (payload, client = patient) => client.txn().call("rooms", payload).commit();
+  const { message } = await commit("sustained").catch((error) => error);
+  await assert.rejects(commit("sustained"), { name: "Refused", retryAfter: 1, message }); // It is not sent.
   await assert.rejects(commit("burst"), /waited/);
-  await assert.rejects(commit("doubt", 300), { name: "Unknown" });
+  await assert.rejects(commit("doubt", hasty), { name: "Unknown" });
 });
 
 test("a payload must be JSON", () => {

@@ -118,13 +118,17 @@ class Calls(unittest.TestCase):
                 "rooms", Decimal("123456789012345678901234567890.10")).commit()
 
     def test_a_client_repeats_a_refused_transaction_only_after_a_burst(self):
-        def commit(payload, timeout=90):
-            assent.Client(os.environ["LIMITER"], timeout=timeout).txn().call("rooms", payload).commit()
+        patient, hasty = (assent.Client(os.environ["LIMITER"], timeout=seconds) for seconds in (90, 0.3))
+
+        def commit(payload, client=patient, id=None):
+            client.txn().call("rooms", payload).commit(id)
         with self.assertRaises(assent.Refused) as refused:
             commit("sustained")
         self.assertEqual(refused.exception.retry_after, 1)
+        self.assertRaisesRegex(assent.Refused, refused.exception.message, commit, "sustained")  # It is not sent.
+        self.assertRaisesRegex(assent.Refused, "/chosen", commit, "sustained", patient, f"chosen-{os.getpid()}")
         self.assertRaisesRegex(assent.Aborted, "waited", commit, "burst")
-        self.assertRaises(assent.Unknown, commit, "doubt", 0.3)
+        self.assertRaises(assent.Unknown, commit, "doubt", hasty)
 
     def test_a_payload_must_be_JSON(self):
         txn = db.txn()

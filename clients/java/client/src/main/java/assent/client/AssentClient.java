@@ -53,7 +53,8 @@ public final class AssentClient {
     }
 
     public Commit commit(Operations operations) {
-        return commit(newId(), operations);
+        String id = newId();
+        return transport.entrance.pass(id, operations, () -> commit(id, operations));
     }
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */

@@ -41,6 +41,7 @@ final class Transport {
     }
 
     final HttpClient http;
+    final Entrance entrance = new Entrance();
     final Duration timeout;
     final List<String> urls;
     private final Map<String, PlainHttp> plain = new HashMap<>();

@@ -1,0 +1,48 @@
+package assent.client;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+/** Refuses transactions without a request, while a gateway has said that it would refuse them. */
+final class Entrance {
+    private record Closure(long untilNanos, JsonNode refusal) {
+    }
+
+    private final Map<String, Closure> closures = new ConcurrentHashMap<>();
+
+    /** Key 0 stands for the label, the statements and the services. Each further one is an operation. */
+    private static String key(Operations operations, int number) {
+        if (number > 0) {
+            return operations.list.path(number - 1).toString();
+        }
+        StringBuilder key = new StringBuilder().append(operations.labelPreference);
+        operations.list.forEach(op -> key.append(op.get("database")).append(op.get("statement"))
+                .append(op.get("service")));
+        return key.toString();
+    }
+
+    /** Surrounds the first commit of a generated id. */
+    Commit pass(String id, Operations operations, Supplier<Commit> send) {
+        closures.values().removeIf(closure -> closure.untilNanos - System.nanoTime() < 0);
+        if (!closures.isEmpty() && !operations.list.findValuesAsText("op").contains("branch")) {
+            for (int number = 0; number <= operations.list.size(); number++) {
+                Closure closure = closures.get(key(operations, number));
+                if (closure != null) {
+                    throw new RefusedException(closure.refusal, id);
+                }
+            }
+        }
+        try {
+            return send.get();
+        } catch (RefusedException e) {
+            JsonNode closed = e.answer.path("closed");
+            if (closed.isObject()) {
+                closures.putIfAbsent(key(operations, closed.path("op").asInt()),
+                        new Closure(System.nanoTime() + closed.path("ms").asInt() * 1_000_000L, e.answer));
+            }
+            throw e;
+        }
+    }
+}
