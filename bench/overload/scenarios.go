@@ -135,10 +135,10 @@ func scenarios() []scenario {
 		{"service, statements", 8, false, heavy.statements(callService, shop), light.statements(callService, shop)},
 		{"processor, statements", 64, true, heavy.statements(nothing, ledger, shop), transfer},
 		{"row, blocks", 8, false, heavy.block(32, nothing, hot, shop), blockTransfer},
-		{"key, blocks", 8, false, heavy.block(150, lingerOnKey, ledger), blockTransfer},
+		{"key, blocks", 8, true, heavy.block(150, lingerOnKey, ledger), blockTransfer},
 		{"database, blocks", 8, false,
 			heavy.block(32, nothing, statement{"slow", "SELECT on_one_of_two_disks($1)", anyRow}, shop), blockTransfer},
-		{"slots, blocks", 6, false, heavy.block(150, linger, scarce), light.block(16, nothing, scarce)},
-		{"service, blocks", 8, false, heavy.block(150, callService, shop), blockTransfer},
+		{"slots, blocks", 6, true, heavy.block(300, linger, scarce), light.block(16, nothing, scarce)},
+		{"service, blocks", 8, true, heavy.block(150, callService, shop), blockTransfer},
 	}
 }

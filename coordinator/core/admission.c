@@ -193,6 +193,7 @@ static void choose_key(const struct coordinator *c, struct applicant *a, const s
         for (uint32_t k = 0; k < ops[i].n; k++) {
             const struct op *op = &ops[i].op[k];
             struct hot_key *key = is_exclusive(op) ? hot_key_of(&c->admission, op) : NULL;
+            a->pass.limit.holds_locks |= op->kind == OP_BRANCH;
             if (key == NULL || key->conflicts < HOT_CONFLICTS ||
                 (a->key != NULL && key->queue.waiting + key->queue.taken <=
                                        a->key->queue.waiting + a->key->queue.taken))
@@ -267,7 +268,6 @@ static void refuse(struct coordinator *c, const struct applicant *a, const struc
     m->result.cause = (struct abort_cause){.op = a->op, .overload = a->pass.refusal};
     m->result.detail = blob_new(bytes_of_text(overload_describe(a->pass.refusal).text));
     effect_send(c->effects, e->from, m);
-    refusals_count(&c->admission.refusals, a->pass.refusal, e->client, c->now_us);
 }
 
 static struct applicant *apply(struct coordinator *c, const struct event *e, uint64_t timeout_us)
@@ -278,7 +278,7 @@ static struct applicant *apply(struct coordinator *c, const struct event *e, uin
     const uint64_t fresh_us =
         (txid_ms(&e->msg->head.txid) + c->config.txid_skew_ms - c->wall_ms) * 1000;
     *a = (struct applicant){
-        .pass = {.owner = a, .limit = {c->now_us, c->now_us + MIN(timeout_us, fresh_us)}}};
+        .pass = {.owner = a, .limit = {c->now_us, c->now_us + MIN(timeout_us, fresh_us), false}}};
     if (c->leading + HASH_COUNT(c->admission.waiting) >= LED_MAX) {
         a->pass.refusal.at = BOTTLENECK_NODE;
         return a;
@@ -290,7 +290,7 @@ static struct applicant *apply(struct coordinator *c, const struct event *e, uin
                                   participants->id, participants->n * sizeof(node_id)),
                          c->now_us);
     for (int i = 0; i < participants->n && a->queue != NULL && a->pass.state != PASS_RUNNING; i++)
-        a->has_branch |= is_branch(c, participants->id[i], e->msg->commit.ops[i]);
+        a->branches |= (uint64_t)is_branch(c, participants->id[i], e->msg->commit.ops[i]) << i;
     return a;
 }
 
@@ -303,8 +303,10 @@ struct applicant *admission_enter(struct coordinator *c, const struct event *e, 
         keep(c, a, e);
         return NULL;
     }
-    /* A prepared branch goes on without its turn, because only an abort would release its locks. */
-    if (a->pass.refusal.at == BOTTLENECK_NONE || a->has_branch)
+    if (a->pass.refusal.at == BOTTLENECK_NONE)
+        return a;
+    refusals_count(&c->admission.refusals, a->pass.refusal, e->client, c->now_us);
+    if (a->branches != 0)
         return a;
     refuse(c, a, e);
     free(a);

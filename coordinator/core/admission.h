@@ -25,7 +25,7 @@ struct applicant {
     node_id participant;
     uint32_t op;
     int votes, votes_due; /* In the queue of the node, these count the participants with keys. */
-    bool has_branch;      /* It is known only if the COMMIT had to wait. */
+    uint64_t branches;    /* A bit for each participant with one, if it had to wait. */
     /* The remaining fields are set while it waits. */
     UT_hash_handle hh;
     struct timer timer;
@@ -55,6 +55,11 @@ bool admission_has_waiting(const struct coordinator *c, const struct txid *txid)
  * leads it, and then passes the result to admission_leave(). */
 struct applicant *admission_enter(struct coordinator *c, const struct event *e,
                                   uint64_t timeout_us);
+/* Returns whether a refused transaction is led only so that its abort rolls back its branches. */
+static inline bool admission_is_doomed(const struct applicant *a)
+{
+    return a->pass.refusal.at != BOTTLENECK_NONE;
+}
 void admission_leave(struct coordinator *c, struct applicant *a);
 /* Takes the first vote of participant number `i`, which is in t->lead by now. */
 void admission_hears(struct coordinator *c, const struct txn *t, int i);

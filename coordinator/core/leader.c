@@ -257,6 +257,9 @@ static struct lead *lead_new(struct coordinator *c, const struct event *e,
         lead->part[i].ops = blob_ref(m->ops[i]);
         lead->part[i].asked_us = c->now_us;
         lead->part[i].pin = c->up[m->participants.id[i]];
+        /* No incarnation has this pin, so the participant refuses before it takes any lock. */
+        if (admission_is_doomed(applicant) && (applicant->branches >> i & 1) == 0)
+            lead->part[i].pin = UINT32_MAX;
     }
     return lead;
 }
@@ -422,6 +425,16 @@ static void accept_all(struct coordinator *c, struct txn *t)
         count_own_accept(c, t);
 }
 
+static assent_status blame_queue(struct lead *lead)
+{
+    const struct applicant *a = lead->applicant;
+    lead->culprit = a->participant;
+    lead->cause = (struct abort_cause){.op = a->op, .overload = a->pass.refusal};
+    blob_unref(lead->detail);
+    lead->detail = blob_new(bytes_of_text(overload_describe(a->pass.refusal).text));
+    return ASSENT_OVERLOADED;
+}
+
 void leader_vote(struct coordinator *c, struct txn *t, int i, const struct msg *m)
 {
     const struct msg_vote *v = &m->vote;
@@ -434,6 +447,8 @@ void leader_vote(struct coordinator *c, struct txn *t, int i, const struct msg *
         /* The participant knows only the leader's map number, so it cannot tell who is right. */
         if (outcome.reason == ASSENT_WRONG_PLACEMENT && t->lead->lacks_map)
             outcome.reason = ASSENT_MAP_CHANGED;
+        if (outcome.reason == ASSENT_RESTARTED && admission_is_doomed(t->lead->applicant))
+            outcome.reason = blame_queue(t->lead);
         if (v->vote.kind == VOTE_PREPARED)
             outcome = (struct outcome){.kind = OUTCOME_COMMITTED, .commit_ts = v->vote.prepare_ts};
         txn_decided(c, t, outcome, true);

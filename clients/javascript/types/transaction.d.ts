@@ -1,7 +1,12 @@
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
-    /** @param {Pick<import("./transport.js").Transport, "pages" | "callId">} transport @param {string} idPrefix */
-    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId">, idPrefix: string);
+    /**
+     * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
+     *   {entrance?: import("./entrance.js").Entrance}} transport @param {string} idPrefix
+     */
+    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId"> & {
+        entrance?: import("./entrance.js").Entrance;
+    }, idPrefix: string);
     id: string;
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     snapshot: string | undefined;

@@ -11,6 +11,7 @@ export class Transport {
     urls: string[];
     url: string;
     timeoutMs: number;
+    entrance: Entrance;
     /** @type {Record<string, string>} */
     headers: Record<string, string>;
     /**
@@ -44,3 +45,4 @@ export class Transport {
     }): AsyncGenerator<any, void, unknown>;
     #private;
 }
+import { Entrance } from "./entrance.js";

@@ -93,6 +93,7 @@ bool bottleneck_arrives(struct bottleneck *b, struct time_limit limit, uint64_t 
                                  .served_us = b->served_us,
                                  .period.began_us = now_us};
     b->period.arrivals++;
+    b->holds_locks = limit.holds_locks;
     b->long_wait_us = MAX(2 * SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 4);
     set_waiting(b, b->waiting + 1, now_us);
     const bool fits = pace_us(b) == 0 ? !is_blocked(b)
@@ -121,13 +122,15 @@ bool bottleneck_keeps(const struct bottleneck *b, uint32_t position, struct time
 static void end_period(struct bottleneck *b, uint64_t now_us)
 {
     const uint32_t arrivals = b->period.arrivals, departures = b->period.departures;
-    b->growth = b->period.refused || arrivals > departures + departures / 8
+    const bool is_long = b->waiting * pace_us(b) > b->long_wait_us;
+    const bool stands = b->holds_locks && is_long && b->waiting >= SUSTAINED_EXCESS &&
+                        8 * arrivals >= 7 * departures;
+    b->growth = b->period.refused || stands || arrivals > departures + departures / 8
                     ? MIN(b->growth + 1, SUSTAINED_GROWTH)
                     : MAX(b->growth, 1) - 1;
     b->excess = b->growth == 0 ? 0 : b->excess + arrivals - departures;
     bool grows = b->growth == SUSTAINED_GROWTH &&
-                 (b->period.refused ||
-                  (b->excess >= SUSTAINED_EXCESS && b->waiting * pace_us(b) > b->long_wait_us));
+                 (b->period.refused || stands || (b->excess >= SUSTAINED_EXCESS && is_long));
     if (MUTANT(LOAD_NEVER_SUSTAINED))
         grows = false;
     if (MUTANT(LOAD_BURST_IS_SUSTAINED))

@@ -17,6 +17,8 @@
 
 struct time_limit {
     uint64_t arrived_us, deadline_us;
+    /* Its wait harms others, so a long queue is an overload even if it does not grow. */
+    bool holds_locks;
 };
 
 struct bottleneck {
@@ -39,6 +41,7 @@ struct bottleneck {
     uint32_t growth;       /* It rises with each period in which demand has exceeded the pace. */
     int64_t excess;        /* The number of requests by which it has done so. */
     uint64_t long_wait_us; /* A shorter queue is no overload for the latest request. */
+    bool holds_locks;      /* That of the latest request. */
     uint64_t sustained_until_us;
 };
 

@@ -155,6 +155,8 @@ static void adapt(struct fair_queue *q, const struct pass *p, uint64_t now_us)
     const bool cut = now_us >= p->limit.deadline_us && f->running > CROWD;
     if (MUTANT(LOAD_NEVER_NARROWS))
         return;
+    if (f->key == q->narrowed.key && f->running >= f->running_max)
+        q->narrowed.until_us = now_us + 2 * time_us;
     if (p->started_us < f->adapted_us ||
         (!cut && (f->running < f->running_max || 2 * work_us > time_us)))
         return;
@@ -163,7 +165,7 @@ static void adapt(struct fair_queue *q, const struct pass *p, uint64_t now_us)
     f->adapted_us = now_us;
     q->narrowed.key = f->key;
     q->narrowed.running_max = f->running_max;
-    q->narrowed.until_us = cut ? now_us + 2 * time_us : q->narrowed.until_us;
+    q->narrowed.until_us = now_us + 2 * time_us;
 }
 
 void fair_queue_ran(struct fair_queue *q, struct pass *p, uint64_t now_us)

@@ -414,7 +414,8 @@ void part_prepare(struct liaison *l, struct effect *prepare)
     p->held = prepare;
     p->pass = (struct pass){.owner = p,
                             .rank = places_rank(l, p),
-                            .limit = {l->now_us, MAX(l->now_us, prepare->deadline_us)}};
+                            .limit = {l->now_us, MAX(l->now_us, prepare->deadline_us),
+                                      !l->kind->has_pool && p->participants.n > 1}};
     if (!admit(l, p) || !breaker_admits(l, p)) {
         part_refuse(l, p);
         part_free(p);

@@ -86,6 +86,8 @@ void peak_hears(struct world *w, const struct msg *m)
     entrance_hears(&w->peak->entrance[a->request->home - 1], a->request->stream->light,
                    m->result.culprit, m->result.cause.overload, a->request->retry.deadline_us,
                    w->now_us);
+    if (m->result.status == ASSENT_TIMED_OUT)
+        retry_spare(&a->request->retry, w->now_us - a->request->retry.began_us);
     end_attempt(w, a->request, m->result.status, m->result.cause.overload);
 }
 

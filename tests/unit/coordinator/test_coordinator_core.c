@@ -15,6 +15,7 @@
 #include "coordinator/core/core.h"
 #include "coordinator/core/record.h"
 #include "lib/protocol/causes/released.h"
+#include "lib/wire/ops_codec.h"
 
 #define SECOND       UINT64_C(1000000)
 #define BASE_MS      UINT64_C(1700000000000) /* the wall clock at now_us = 0 */
@@ -134,6 +135,8 @@ static void create(int coordinators)
                                         .coordinator = {1, 2, 3},
                                         .participants = PARTICIPANTS_MAX,
                                         .retention_ms = RETENTION_MS,
+                                        .decode = ops_decode,
+                                        .free_ops = ops_free,
                                         .places = r.places,
                                         .txid_skew_ms = 300000,
                                         .clock_ahead_ms = 5000,
@@ -1031,6 +1034,33 @@ static void a_queued_commit_is_led_once_and_only_if_it_is_still_undecided(void *
     assert_string_equal(state_of(&v), "COLLECTING");
 }
 
+static void a_refused_commit_with_a_branch_is_led_to_an_abort(void **state)
+{
+    (void)state;
+    r.places = 1;
+    node_set_add(&r.databases, P2);
+    begin(3);
+    struct txid t = id(1), u = id(2);
+    struct msg *m = commit_msg(&u, &two);
+    m->commit.timeout_ms = 1000;
+    blob_unref(m->commit.ops[1]);
+    m->commit.ops[1] = ops_encode(&(struct op){.kind = OP_BRANCH,
+                                               .key = bytes_of_text("db"),
+                                               .value = bytes_of(u.b, TXID_BYTES)},
+                                  1);
+    receive(0, commit_msg(&t, &two));
+    const uint32_t of_keys = sent(MSG_PREPARE, P1)->prepare.pin,
+                   of_branch = sent(MSG_PREPARE, P2)->prepare.pin;
+    clear();
+    receive(0, m);
+    wait_us(SECOND * 9 / 10);
+    assert_int_not_equal(sent(MSG_PREPARE, P1)->prepare.pin, of_keys);
+    assert_int_equal(sent(MSG_PREPARE, P2)->prepare.pin, of_branch);
+    receive(P1, vote_msg(&u, SELF, &two, (struct vote){VOTE_ABORTED, 0, ASSENT_RESTARTED}));
+    assert_int_equal(answered(), ASSENT_OVERLOADED);
+    assert_int_equal(sent_n(MSG_DECIDE, P2), 1);
+}
+
 static void a_home_that_is_silent_is_not_asked_whether_it_leads(void **state)
 {
     (void)state;
@@ -1647,6 +1677,7 @@ int main(void)
         TEST(ballots_that_nobody_answers_do_not_get_more_time),
         TEST(a_backlog_delays_repeated_questions_until_it_is_gone),
         TEST(a_queued_commit_is_led_once_and_only_if_it_is_still_undecided),
+        TEST(a_refused_commit_with_a_branch_is_led_to_an_abort),
         TEST(a_home_that_is_silent_is_not_asked_whether_it_leads),
         TEST(without_leases_a_question_for_an_outcome_keeps_its_epoch),
         TEST(only_coordinators_answer_who_leads_promise_and_accept),

@@ -145,7 +145,7 @@ void slots_require(struct request *r, node_id participant, uint32_t timeout_ms,
     struct slot_claim *c = claim_new(&r->gateway->slots->of[participant], r);
     c->request = r;
     c->proceed = proceed;
-    c->pass.limit = (struct time_limit){now_us, now_us + timeout_ms * UINT64_C(1000)};
+    c->pass.limit = (struct time_limit){now_us, now_us + timeout_ms * UINT64_C(1000), true};
     if (fair_queue_enter(&c->of->queue, &c->pass, c->flow, now_us) == PASS_WAITING)
         uv_timer_start(&c->timer, on_timer, timeout_ms, 0);
     else
