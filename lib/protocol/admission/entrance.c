@@ -6,6 +6,7 @@
 
 #define WAIT_MS_MAX     500u /* Rule A2 can cut a longer queue to this at any time. */
 #define PACE_US_UNKNOWN 1000u
+#define PACE_US_MAX     100000u /* A stall must not leave the queue without requests. */
 #define DOUBLING_US     500000u
 #define BURST_US        125000u  /* The requests of this time can be sent at once. */
 #define CALM_US         1000000u /* A closure ends after this time without a refusal. */
@@ -49,7 +50,8 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
 
 static bool lets_pass(struct closure *c, uint64_t now_us)
 {
-    const uint64_t pace_us = c->overload.pace_us != 0 ? c->overload.pace_us : PACE_US_UNKNOWN;
+    const uint64_t pace_us =
+        c->overload.pace_us != 0 ? MIN(c->overload.pace_us, PACE_US_MAX) : PACE_US_UNKNOWN;
     if (MUTANT(LOAD_ENTRANCE_STAYS_CLOSED))
         return false;
     if (now_us < c->opens_us || c->due_us > now_us + MAX(BURST_US, 2 * pace_us))

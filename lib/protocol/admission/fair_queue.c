@@ -155,7 +155,8 @@ static void adapt(struct fair_queue *q, const struct pass *p, uint64_t now_us)
     const bool cut = now_us >= p->limit.deadline_us && f->running > CROWD;
     if (MUTANT(LOAD_NEVER_NARROWS))
         return;
-    if (f->key == q->narrowed.key && f->running >= f->running_max)
+    if (f->key == q->narrowed.key && f->running_max == q->narrowed.running_max &&
+        8 * work_us > time_us)
         q->narrowed.until_us = now_us + 2 * time_us;
     if (p->started_us < f->adapted_us ||
         (!cut && (f->running < f->running_max || 2 * work_us > time_us)))
