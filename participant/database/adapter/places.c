@@ -71,7 +71,8 @@ uint64_t places_rank(struct liaison *l, const struct part *p)
 
 static bool is_older(const struct part *a, const struct part *b)
 {
-    return rank_at(txid_ms(&a->head.txid), a) < rank_at(txid_ms(&b->head.txid), b);
+    const uint64_t a_ms = txid_ms(&a->head.txid), b_ms = txid_ms(&b->head.txid);
+    return a_ms != b_ms ? a_ms < b_ms : a->pass.rank < b->pass.rank;
 }
 
 void places_hold(struct liaison *l, struct part *p)
