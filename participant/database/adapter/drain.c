@@ -2,7 +2,8 @@
  * that the connections do not use yet. The file is the only durable state of a drain.
  *
  *   R1  During a drain, no new part gets a prepared vote. Its branches are rolled back.
- *   R2  A drain is complete once there has been neither a part nor an orphan for QUIET_US.
+ *   R2  A drain is complete once there has been neither a part nor an orphan for QUIET_US under
+ *       one cluster file, because a resume and a new drain can both fall between two surveys.
  *   R3  The connections move only when the old server has nothing left to finish, or is lost. */
 #include "participant/database/adapter/part.h"
 
@@ -15,10 +16,21 @@ static struct drain_order order_of(const struct liaison *l)
     return l->host.drain == NULL ? (struct drain_order){0} : l->host.drain(l->host.arg);
 }
 
+static uint32_t file_of(const struct liaison *l)
+{
+    const struct map *map = liaison_map(l);
+    return map == NULL ? 0 : map->described;
+}
+
 bool drain_is_active(const struct liaison *l)
 {
     const struct drain_order order = order_of(l);
     return order.drained || order.moves;
+}
+
+bool drain_awaits_move(const struct liaison *l)
+{
+    return order_of(l).moves;
 }
 
 bool drain_refuses(struct liaison *l, struct part *p)
@@ -68,19 +80,21 @@ void drain_surveyed(struct liaison *l)
         d->answered_us = l->now_us;
     if (!order.drained || order.moves || !answers || !is_owner(l) || count_unfinished(l, false) > 0)
         d->quiet_us = 0;
-    else if (d->quiet_us == 0)
+    else if (d->quiet_us == 0 || d->file != file_of(l))
         d->quiet_us = l->now_us;
+    d->file = file_of(l);
     if (!order.moves || !may_move(l, answers))
         return;
     l->host.move(l->host.arg);
     l->host.warn(l->host.arg, "database.moved", "the participant now uses the database's new URL");
     d->answered_us = 0;
+    l->fence.inspected = 0;
     survey_hasten(l);
 }
 
 bool liaison_is_drained(const struct liaison *l)
 {
-    return order_of(l).drained && l->drain.quiet_us != 0 &&
+    return order_of(l).drained && l->drain.quiet_us != 0 && l->drain.file == file_of(l) &&
            l->drain.answered_us - l->drain.quiet_us >= QUIET_US;
 }
 

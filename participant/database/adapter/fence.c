@@ -55,9 +55,16 @@ bool fence_restore(struct liaison *l, struct bytes body)
     return reader_done(&r);
 }
 
+/* If the database has a new URL, the restored server is the one at that URL. */
+static bool is_ready(const struct liaison *l)
+{
+    return l->fence.storing == 0 &&
+           !(l->fence.request.step == POINT_INSPECT && drain_awaits_move(l));
+}
+
 static void proceed(struct liaison *l)
 {
-    if (l->fence.request.step != 0 && l->fence.storing == 0)
+    if (l->fence.request.step != 0 && is_ready(l))
         survey_hasten(l);
 }
 
@@ -130,7 +137,7 @@ void fence_ask(struct liaison *l, struct job *survey)
     survey->mark = xmalloc(sizeof *survey->mark);
     *survey->mark =
         (struct mark_work){.known = f->mark,
-                           .step = f->storing == 0 ? f->request.step : 0,
+                           .step = is_ready(l) ? f->request.step : 0,
                            .overrides = f->request.token == 0,
                            .next = MAX(MAX(f->mark, f->request.mark) + 1, hlc_from_ms(l->wall_ms)),
                            .owner = sql_name_of(f->request.cluster, f->request.node, NULL),

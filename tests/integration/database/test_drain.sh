@@ -30,6 +30,12 @@ branch_prepare 'UPDATE account SET balance = 1' ledger --within 1h
 is 'a branch is prepared' "$(prepared)" "$branch"
 ok 'the database is drained' database drain ledger
 is 'an abandoned branch is gone' "$(prepared) $(balance ledger bob)" ' 1000'
+for round in 1 2; do
+    database resume ledger >/dev/null 2>&1
+    branch_prepare "INSERT INTO account VALUES ('new-$round', 1)" ledger --within 1h
+    database drain ledger >/dev/null 2>&1
+    is "a drain right after a resume waits again ($round)" "$? $(prepared)" '0 '
+done
 ok 'the status shows the drain' warns 'ledger: the database is drained, .*resume'
 ok 'statements are refused' is_refused ledger drained
 ledger "BEGIN; UPDATE account SET balance = 2; PREPARE TRANSACTION '$late'"
@@ -55,6 +61,14 @@ ok 'it commits' commits ledger 4
 is '... only there' "$(balance ledger bob) $(LEDGER=${LEDGER/bank/moved} balance ledger bob)" '1000 4'
 has_left() { [ "$(ledger_root "SELECT count(*) FROM pg_stat_activity WHERE datname = 'bank'" postgres)" = 0 ]; }
 ok 'both participants have left the old one' eventually has_left
+
+kill -STOP "${server[shop]}"
+database drain shop >"$WORK/drain.out" 2>&1 &
+drainer=$!
+eventually grep -q 'waiting for shop' "$WORK/drain.out" && database resume shop --no-wait >/dev/null 2>&1
+kill -CONT "${server[shop]}"
+wait "$drainer"
+like 'a resume ends a waiting drain' "$? $(tail -n 1 "$WORK/drain.out")" '^1 .*has resumed shop'
 
 kill "${server[shop]}" && wait "${server[shop]}"
 server_start shop --innodb-read-only --skip-log-bin

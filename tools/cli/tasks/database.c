@@ -55,6 +55,8 @@ static int edit(struct change *c, struct cluster *draft, void *arg)
     return 0;
 }
 
+static const char resumed[] = "another command has resumed";
+
 /* Returns what the command is waiting for, or NULL. */
 static const char *obstacle(const struct change *c, const struct cluster_state *state,
                             const struct node_state *owner)
@@ -65,6 +67,8 @@ static const char *obstacle(const struct change *c, const struct cluster_state *
         return "its participant does not have the active cluster file";
     if (owner->database_up == 0)
         return "its participant cannot use the database";
+    if (drains(c) && owner->database_draining == 0)
+        return resumed;
     if (drains(c))
         return owner->database_drained != 0 ? NULL : "transactions may still be prepared there";
     return owner->database_draining == 0 ? NULL : "its participant still refuses transactions";
@@ -72,11 +76,13 @@ static const char *obstacle(const struct change *c, const struct cluster_state *
 
 static int give_up(const struct change *c, const struct node_state *owner, const char *why)
 {
+    if (why == resumed)
+        return task_fail(c, EXIT_ABORTED, "%s %s, so it is not drained", why, c->call->word[0]);
     EACH_ROW (row, &owner->database_warning)
         command_print_line(stderr, "WARNING: %s: %s", owner->name, row->text);
     return task_fail(c, EXIT_ABORTED,
-                     "the cluster has stored the setting for %s, but %s: run the command again to "
-                     "wait longer",
+                     "the cluster has stored the setting for %s, but %s: correct that or wait, and "
+                     "run the command again",
                      c->call->word[0], why);
 }
 
@@ -90,7 +96,9 @@ static int await_owner(const struct change *c)
         const struct node_state *owner =
             cluster_state_node(state, map_owner(state->view->map, first));
         const char *why = obstacle(c, state, owner);
-        const int rc = why != NULL && clock_now_us() >= end_us ? give_up(c, owner, why) : 0;
+        const int rc = why == resumed || (why != NULL && clock_now_us() >= end_us)
+                           ? give_up(c, owner, why)
+                           : 0;
         if (why == NULL && drains(c) && owner->database_prepared > 0)
             fprintf(stderr,
                     "warning: the server has prepared transactions of other databases or programs "
