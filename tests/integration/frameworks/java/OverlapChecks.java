@@ -108,6 +108,7 @@ final class OverlapChecks {
             Checks.fails(SystemException.class, "unknown", manager::commit);
             Checks.equal(Thread.interrupted(), true);
             Checks.eventually(() -> Bank.CLIENT.get("dc1/item/" + id).isPresent());
+            Checks.eventually(() -> Bank.prepared().isEmpty()); // The key can commit before the databases do.
             Bank.expect(id, true);
         });
         check("a commit that does not wait for the databases says so, and commits", () -> {
