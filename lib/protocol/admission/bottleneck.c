@@ -66,8 +66,12 @@ static bool fits_deadline(const struct bottleneck *b, uint32_t position, struct 
 static bool fits_load(const struct bottleneck *b, uint32_t position, struct time_limit limit,
                       uint64_t now_us)
 {
-    return !is_sustained(b, now_us) || position <= SHORT_QUEUE ||
-           position * pace_us(b) <= MIN(SHORT_WAIT_US, (limit.deadline_us - limit.arrived_us) / 3);
+    const uint64_t time_us = limit.deadline_us - limit.arrived_us;
+    bool is_patient = b->longest_us < time_us / 5;
+    if (MUTANT(LOAD_PATIENCE_IGNORED))
+        is_patient = false;
+    return !is_sustained(b, now_us) || is_patient || position <= SHORT_QUEUE ||
+           position * pace_us(b) <= MIN(SHORT_WAIT_US, time_us / 3);
 }
 
 static bool is_blocked(const struct bottleneck *b)
@@ -135,6 +139,9 @@ static void end_period(struct bottleneck *b, uint64_t now_us)
         grows = false;
     if (MUTANT(LOAD_BURST_IS_SUSTAINED))
         grows = b->growth > 0;
+    if (b->growth == 0 && !is_sustained(b, now_us))
+        b->longest_us = 0;
+    b->longest_us = MAX(b->longest_us, b->waiting * pace_us(b) + work_us(b));
     if (grows)
         b->sustained_until_us = now_us + calm_us(b);
     b->period.began_us = now_us;

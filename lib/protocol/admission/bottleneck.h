@@ -2,7 +2,8 @@
  * has one, and reports its events to it. It is pure, and begins as zeros.
  *
  *   A1  a request waits only if it can be expected to end before its deadline
- *   A2  while demand has exceeded the pace for some time, it waits only if the wait is short
+ *   A2  once demand has exceeded the pace for some time, and the wait has become long by the
+ *       request's own time limit, it waits only if the wait is short
  *   A3  in doubt, a request waits, and is judged again whenever the queue moves
  *
  * All times are microseconds of one monotonic clock. */
@@ -43,6 +44,7 @@ struct bottleneck {
     uint64_t long_wait_us; /* A shorter queue is no overload for the latest request. */
     bool holds_locks;      /* That of the latest request. */
     uint64_t sustained_until_us;
+    uint64_t longest_us; /* The longest time to the end of a request's work in this overload. */
 };
 
 /* How a request stops waiting. */

@@ -43,7 +43,7 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
                          .ends_us = e->until_us,
                          .due_us = known != NULL ? known->due_us : 0,
                          .excess_us = known != NULL ? known->excess_us : 0,
-                         .left_us = overload.sustained ? UINT64_MAX : left_us,
+                         .left_us = overload.sustained ? 2 * left_us : left_us,
                          .culprit = culprit,
                          .overload = overload};
 }

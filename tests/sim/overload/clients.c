@@ -112,7 +112,7 @@ void peak_request(struct world *w, const struct action *a)
                           .status = ASSENT_UNKNOWN,
                           .home = (node_id)(1 + below(w, peak->limits.homes))};
     peak->latest = r;
-    retry_begin(&r->retry, RETRY_SPARE_END, peak->limits.timeout_ms, w->now_us, wall_ms(w),
+    retry_begin(&r->retry, RETRY_SPARE_END, stream->timeout_ms, w->now_us, wall_ms(w),
                 prng_u64(&w->prng));
     r->retry.budget = &peak->budget[r->home - 1];
     if (stream->interval_us != 0)

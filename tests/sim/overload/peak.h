@@ -25,6 +25,7 @@ struct limits {
 /* A series of requests. One without an interval is a closed loop. */
 struct stream {
     bool light; /* It has other statements and rows, and takes no time in the shop. */
+    uint32_t timeout_ms;
     uint64_t interval_us, until_us;
 };
 

@@ -55,7 +55,9 @@ static void pass(struct run *r, uint64_t us)
 static struct stream *offer(struct run *r, uint64_t interval_us, uint64_t for_us, uint64_t clients)
 {
     struct stream *s = &r->stream[r->streams++];
-    *s = (struct stream){.interval_us = interval_us, .until_us = r->w.now_us + for_us};
+    *s = (struct stream){.timeout_ms = r->peak.limits.timeout_ms,
+                         .interval_us = interval_us,
+                         .until_us = r->w.now_us + for_us};
     for (uint64_t i = 0; i < clients; i++)
         sim_after(&r->w, i, (struct action){.run = peak_request, .arg = s});
     return s;
@@ -120,6 +122,17 @@ static void steady(struct run *r)
     const struct stream *s = offer(r, r->pace_us * 5 / 4, FOREVER_US, 1);
     pass(r, 2000 * r->pace_us);
     demand_all(r, s, "requests are refused below the capacity");
+}
+
+/* The queue of the patient clients is too long for the others. */
+static void patience(struct run *r)
+{
+    struct stream *patient = offer(r, 0, FOREVER_US, 3 * r->timeout_us / 2 / r->pace_us);
+    const struct stream *hurried = offer(r, SECOND_US / 20, FOREVER_US, 1);
+    patient->timeout_ms = 30000;
+    const struct tally t = watch(r, hurried, 8 * SECOND_US);
+    require(&r->w, t.committed < t.all, "the queue is short enough for all clients");
+    demand_all(r, patient, "patient clients are refused because of hurried ones");
 }
 
 /* A burst that does not fit is cut down as soon as the pace is known. */
@@ -253,6 +266,8 @@ static const struct trial {
     {"slots/crossing", crossing, {ON_NOTHING, 0, 50, 0, 8, 0, 5000, 2}},
     {"row/blockade", blockade, {ON_ROW, 20, 0, 20, 1000, 0, 5000, 1}},
     {"pool/stall", stall, POOL(1)},
+    {"row/patience", patience, {ON_ROW, 20, 0, 0, 1000, 0, 1000, 1}},
+    {"pool/patience", patience, {ON_NOTHING, 50, 0, 2, 1000, 0, 1000, 1}},
     {"pool/peak", peak, POOL(1)},
     {"slots/peak", peak, SLOTS(1)},
     {"row/peak", peak, ROW(1)},
