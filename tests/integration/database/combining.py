@@ -86,8 +86,9 @@ def workload(prefix, payee, prefer):
             yield name, kind, GATEWAYS[rng.random() < 0.15], method, content, prefer
 
 
-def statements(payee, combines):
-    prefix = f"dc1/{SEED}-{payee}-{combines}/"
+def statements(payee, combines, attempt=0):
+    """Returns the outcomes, and whether any group has committed."""
+    prefix = f"dc1/{SEED}-{payee}-{combines}{attempt}/"
     for database in "ledger", payee:
         column(database, f"UPDATE counter SET n = CASE id WHEN 2 THEN {STOCK} ELSE 0 END")
     column(payee, "DELETE FROM withdrawal")
@@ -114,13 +115,20 @@ def statements(payee, combines):
     assert column(payee, "SELECT n FROM counter ORDER BY id") == [tally["hot"], STOCK, 0, 4, 4]
     keys = call(GATEWAYS[0], "GET", f"/v1/keys?prefix={prefix}&limit=1000")["entries"]
     assert [entry["key"] for entry in keys] == committed
-    assert any(answer["group"] > 1 for answer in answers) == (combines == "true")
-    return [outcome[:3] for outcome in outcomes.values() if len(KINDS[outcome[0]][1]) == 1]
+    return ([outcome[:3] for outcome in outcomes.values() if len(KINDS[outcome[0]][1]) == 1],
+            any(answer["group"] > 1 for answer in answers))
 
 
 def main():
     for payee in PAYEES:
-        assert statements(payee, "true") == statements(payee, "false")
+        alone, grouped = statements(payee, "false")
+        assert not grouped
+        for attempt in range(8):  # One slow abort can suspend combining for a whole workload.
+            combined, grouped = statements(payee, "true", attempt)
+            assert combined == alone
+            if grouped:
+                break
+        assert grouped
 
 
 if __name__ == "__main__":
