@@ -29,34 +29,6 @@ static void greet(struct errand *e, struct job *job)
         inspect(e, job);
 }
 
-static void ask(struct errand *e, const struct adoptions *all,
-                void (*call)(struct connection *, const struct adoptions *, struct job *))
-{
-    struct job query = {0};
-    if (all->n > 0)
-        call(e->connection, all, &query);
-    for (uint32_t i = 0; i < all->n && query.status != ASSENT_OK; i++)
-        job_fail_like(all->job[i], 0, &query);
-}
-
-static void adopt(struct errand *e)
-{
-    struct adoptions branches = {0}, ids = {0}, commits = {0};
-    struct job **job = e->adoptions.job;
-    for (uint32_t i = 0; i < e->adoptions.n; i++)
-        if (job[i]->records && job[i]->journaled)
-            commits.job[commits.n++] = job[i];
-        else if (job[i]->kind == JOB_ADOPT && job[i]->branch)
-            branches.job[branches.n++] = job[i];
-    ask(e, &commits, e->server->record);
-    ask(e, &branches, e->server->adopt);
-    for (uint32_t i = 0; i < e->adoptions.n; i++)
-        if (*job[i]->id.hash != '\0' && job[i]->journaled && job[i]->status == ASSENT_OK &&
-            !job[i]->recalled)
-            ids.job[ids.n++] = job[i];
-    ask(e, &ids, e->server->recall);
-}
-
 static void survey(struct errand *e, struct job *job)
 {
     if (job->sessions.node != 0) {
@@ -98,9 +70,6 @@ static void perform(struct errand *e)
             e->server->settle(c, c->job);
         if (c->finish != NULL && c->finish->unsettled)
             e->server->settle(c, c->finish);
-        break;
-    case ERRAND_ADOPT:
-        adopt(e);
         break;
     case ERRAND_SURVEY:
         if (c->job->samples)
@@ -150,8 +119,6 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
     for (size_t i = 0; i < sizeof jobs / sizeof(struct job *); i++)
         if (jobs[i] != NULL)
             job_fail(jobs[i], ASSENT_OVERLOADED, no_thread);
-    for (uint32_t i = 0; i < e->adoptions.n; i++)
-        job_fail(e->adoptions.job[i], ASSENT_OVERLOADED, no_thread);
     if (c != NULL)
         c->broken = true;
     ring(e);

@@ -13,7 +13,6 @@ enum errand_kind {
     ERRAND_GREET,  /* Verifies the server, and takes over the slot. */
     ERRAND_LEARN,  /* Comes before a RUN that the session does not know. */
     ERRAND_SETTLE, /* Comes after an exchange that has left a job unsettled. */
-    ERRAND_ADOPT,
     ERRAND_SURVEY,
 };
 
@@ -28,7 +27,6 @@ struct errand {
     bool inspects;
     struct connection *connection; /* CONNECT sets it, unless it fails. */
     struct job *opening;           /* It takes the failure of CONNECT or GREET. */
-    struct adoptions adoptions;
     struct facts facts;
 
     pthread_t thread;

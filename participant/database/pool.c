@@ -84,8 +84,8 @@ static struct job *take(struct pool *p, struct job *job)
 
 void pool_submit(struct pool *p, struct job *job)
 {
-    job->records = job->kind == JOB_COMMIT && job->branch && p->server->record != NULL &&
-                   !p->facts.without_journal;
+    job->records =
+        job->kind == JOB_COMMIT && job->branch && p->server->records && !p->facts.without_journal;
     if (job->mark != NULL) {
         p->mark = job->mark->known;
         p->mark_rows = job->mark->others;
@@ -139,8 +139,8 @@ void pool_cut(struct pool *p, struct job *job)
     struct job *waiting;
     for (struct slot *s = p->slot; s < p->slot + p->slots; s++) {
         const struct connection *c = s->state == SLOT_BUSY ? s->errand.connection : NULL;
-        for (uint32_t i = 0; i < s->errand.adoptions.n; i++)
-            s->overdue |= (uint32_t)(s->errand.adoptions.job[i] == job) << i;
+        for (uint32_t i = 0; c != NULL && i < c->adoptions.n; i++)
+            s->overdue |= (uint32_t)(c->adoptions.job[i] == job) << i;
         if (c != NULL && (c->job == job || c->finish == job || s->overdue != 0))
             slot_cut(s);
     }
@@ -202,9 +202,14 @@ static bool adoptions_may_begin(const struct pool *p)
            (p->adopting == 0 || p->now_us - p->adopted_us >= ADOPT_PATIENCE_US);
 }
 
+/* A branch that has no others to share its record with is committed in the same message. */
 static void hand_out_adoptions(struct pool *p, struct slot *s)
 {
-    struct adoptions *all = &s->errand.adoptions;
+    struct adoptions *all = &s->errand.connection->adoptions;
+    if (p->waiting_adoptions == 1 && TAILQ_FIRST(&p->adoptions)->records) {
+        slot_begin(s, take(p, TAILQ_FIRST(&p->adoptions)), NULL);
+        return;
+    }
     while (all->n < ADOPTIONS_MAX && !TAILQ_EMPTY(&p->adoptions))
         all->job[all->n++] = take(p, TAILQ_FIRST(&p->adoptions));
     slot_adopt(s);

@@ -1,8 +1,8 @@
 /* The driver for one kind of server. postgresql/ and mariadb/ each implement it, in a program of
  * its own. A call reports a failure through its job.
  *
- * Statements and decisions are exchanged on the daemon's event loop, without blocking. Everything
- * else is rare, and blocks in an errand (errand.h). The pool ends any call that takes too long by
+ * Statements, lookups and decisions are exchanged on the daemon's event loop, without blocking.
+ * Everything else is rare, and blocks in an errand (errand.h). The pool ends any call that takes too long by
  * shutting down the connection's socket. */
 #ifndef PARTICIPANT_DATABASE_SERVER_H
 #define PARTICIPANT_DATABASE_SERVER_H
@@ -25,6 +25,13 @@ struct setup {
     void (*run_begins)(const struct job *run); /* The pool calls it, unless it is NULL. */
 };
 
+/* Lookups, checks and records that waited at the same time. They share one message. */
+#define ADOPTIONS_MAX 32u
+struct adoptions {
+    uint32_t n;
+    struct job *job[ADOPTIONS_MAX];
+};
+
 /* The first member of each driver's own structure. */
 struct connection {
     const struct setup *setup;
@@ -34,6 +41,7 @@ struct connection {
     bool demoted;       /* The server is no longer a primary, so all connections must be closed. */
     struct job *finish; /* A COMMIT or ROLLBACK in progress, or NULL. */
     struct job *job;    /* Any other job in progress, or NULL. */
+    struct adoptions adoptions; /* If there are any, no other job is in progress. */
     struct targets targets;
 };
 
@@ -55,18 +63,22 @@ struct identity {
 #define SERVER_TOKEN_ENTRY "identity"
 #define SERVER_MARK_ENTRY  "point"
 
-/* Look-ups, checks and records that waited at the same time. They share their queries. */
-#define ADOPTIONS_MAX 32u
-struct adoptions {
-    uint32_t n;
-    struct job *job[ADOPTIONS_MAX];
-};
+static inline bool asks_for_branch(const struct job *job)
+{
+    return job->kind == JOB_ADOPT && job->branch;
+}
+
+static inline bool asks_for_id(const struct job *job)
+{
+    return *job->id.hash != '\0' && job->journaled && job->status == ASSENT_OK && !job->recalled;
+}
 
 enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
 
 struct server {
     enum sql_dialect dialect;
     const char *program, *summary;
+    bool records; /* The participant writes the journal's rows of a branch, before it commits. */
 
     /* ---- These calls do not block. ---- */
 
@@ -74,6 +86,8 @@ struct server {
     bool (*knows)(struct connection *c, const struct job *run);
     /* Begins to send c->finish and then c->job, a RUN, in one pipeline. Either may be NULL. */
     enum exchange (*send)(struct connection *c);
+    /* Begins to send c->adoptions. That looks up their branches and ids, or writes their rows. */
+    enum exchange (*adopt)(struct connection *c);
     /* Continues when the socket may be ready. Once c->finish is answered and not unsettled, the
      * pool may set the field to NULL. */
     enum exchange (*receive)(struct connection *c);
@@ -115,12 +129,6 @@ struct server {
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */
     void (*settle)(struct connection *c, struct job *job);
-    /* Reports the failure of a query through `query`, and all else through the adoptions. */
-    void (*adopt)(struct connection *c, const struct adoptions *all, struct job *query);
-    /* Looks up the ids of the adoptions in the journal. Failures are reported in the same way. */
-    void (*recall)(struct connection *c, const struct adoptions *all, struct job *query);
-    /* Writes the journal's rows for branches that are about to be committed. It can be NULL. */
-    void (*record)(struct connection *c, const struct adoptions *all, struct job *query);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*survey)(struct connection *c, struct job *job);
     /* Calls sampler_found() for each session that waits for a lock. */

@@ -196,7 +196,7 @@ static void give_back(struct slot *s, struct job **place)
 /* If the connection was cut because of one adoption, the others go back into the queue. */
 static void give_back_adoptions(struct slot *s)
 {
-    struct adoptions *all = &s->errand.adoptions;
+    struct adoptions *all = &s->errand.connection->adoptions;
     for (uint32_t i = 0; i < all->n; i++) {
         struct job *job = all->job[i];
         job->again = s->cut && job->status == ASSENT_UNREACHABLE && (s->overdue >> i & 1) == 0;
@@ -256,7 +256,7 @@ static void assign(const struct slot *s, struct job *job)
     job->connection = s->number;
     if (job->records)
         job->recorded = s->pool->opened;
-    if (job->records || job->kind != JOB_COMMIT || !job->branch || s->pool->server->record == NULL)
+    if (job->records || job->kind != JOB_COMMIT || !job->branch || !s->pool->server->records)
         job->journaled = !s->pool->facts.without_journal;
 }
 
@@ -294,12 +294,13 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
 
 void slot_adopt(struct slot *s)
 {
+    struct connection *c = s->errand.connection;
     move(s, SLOT_BUSY);
-    for (uint32_t i = 0; i < s->errand.adoptions.n; i++)
-        assign(s, s->errand.adoptions.job[i]);
+    for (uint32_t i = 0; i < c->adoptions.n; i++)
+        assign(s, c->adoptions.job[i]);
     s->pool->adopting++;
     s->pool->adopted_us = s->pool->now_us;
-    send_away(s, ERRAND_ADOPT, false);
+    exchanged(s, s->pool->server->adopt(c));
 }
 
 void slot_socket_ready(struct slot *s)
@@ -344,7 +345,6 @@ void slot_errand_done(struct slot *s)
         take_room(s->pool, &s->errand.connection->job->room);
         jobs_end(s);
         break;
-    case ERRAND_ADOPT:
     case ERRAND_SETTLE:
         jobs_end(s);
         break;

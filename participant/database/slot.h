@@ -72,7 +72,7 @@ struct pool {
 void slot_open(struct slot *s);
 /* Gives an IDLE slot a COMMIT or ROLLBACK, a RUN, a SURVEY, or a COMMIT or ROLLBACK and a RUN. */
 void slot_begin(struct slot *s, struct job *finish, struct job *job);
-/* Makes an IDLE slot do the adoptions that have been put into its errand. */
+/* Makes an IDLE slot do the adoptions that have been put into its connection. */
 void slot_adopt(struct slot *s);
 void slot_socket_ready(struct slot *s);
 void slot_errand_done(struct slot *s);

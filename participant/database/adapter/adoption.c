@@ -1,5 +1,7 @@
 /* Finds the branches that an application has prepared. All branches of a part are examined at once,
  * and even after a failure, so that an abort can roll back every one that is prepared. */
+#include <sys/param.h>
+
 #include "participant/database/adapter/part.h"
 
 static struct job *new_job(struct piece *piece)
@@ -7,6 +9,25 @@ static struct job *new_job(struct piece *piece)
     piece->job = job_new(JOB_ADOPT, piece->name);
     piece->job->branch = true;
     return piece->job;
+}
+
+static size_t hash_of(const struct piece *piece)
+{
+    return bytes_hash(bytes_of(piece->id.b, TXID_BYTES)) % BRANCH_HASHES;
+}
+
+void adoption_committed(struct liaison *l, const struct piece *piece)
+{
+    uint64_t *ms = &l->committed_ms[hash_of(piece)];
+    *ms = MAX(*ms, txid_ms(&piece->id));
+}
+
+/* If this returns true, the log cannot know the name, and need not be read. */
+static bool is_new(const struct liaison *l, const struct piece *piece)
+{
+    const uint64_t ms = txid_ms(&piece->id);
+    return ms > l->committed_ms[hash_of(piece)] && ms >= hlc_to_ms(l->floor) &&
+           ms > participant_past_ms(l->host.core(l->host.arg));
 }
 
 void adoption_begin(struct liaison *l, struct part *p)
@@ -19,10 +40,14 @@ void adoption_begin(struct liaison *l, struct part *p)
             job->now_ms = txid_ms(&p->head.txid);
             job->row = sql_id_row(&job->id, l->config.self, &piece->id);
         }
+        if (is_new(l, piece))
+            continue;
         piece->busy = true;
         p->awaited++;
         effect_lookup(l->effects, &piece->id);
     }
+    if (p->awaited == 0)
+        adoption_run(l, p);
 }
 
 void adoption_run(struct liaison *l, struct part *p)

@@ -187,8 +187,10 @@ static void remember_branch(struct liaison *l, const struct part *p)
 {
     if (MUTANT(SQL_BRANCH_NOT_REMEMBERED))
         return;
-    for (uint32_t i = 0; i < p->pieces; i++)
+    for (uint32_t i = 0; i < p->pieces; i++) {
         finish_remember(l, p, &p->piece[i].id);
+        adoption_committed(l, &p->piece[i]);
+    }
 }
 
 void finish_release(struct liaison *l)

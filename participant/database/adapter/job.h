@@ -132,7 +132,7 @@ struct job {
     uint64_t connection; /* The pool numbers its connections from 1. */
     uint64_t recorded;   /* COMMIT: the newest connection when the branch was recorded, or 0. */
     bool detached;      /* COMMIT: the application has used statements that hand the branch over. */
-    bool records;       /* COMMIT: it is waiting for that. */
+    bool records;       /* COMMIT: the branch has yet to be recorded. */
     uint32_t witnesses; /* SURVEY */
     struct witness *witness;
     struct id_page page;

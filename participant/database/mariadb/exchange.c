@@ -297,12 +297,17 @@ static bool advance(struct mariadb *m)
     else if (call == CALL_NEXT_RESULT)
         m->waits_for = m->waits_for == 0 ? mysql_next_result_start(&rc, m->conn)
                                          : mysql_next_result_cont(&rc, m->conn, ready);
+    else if (call == CALL_STORE_ROWS)
+        m->waits_for = m->waits_for == 0 ? mysql_store_result_start(&m->rows, m->conn)
+                                         : mysql_store_result_cont(&m->rows, m->conn, ready);
     else
         m->waits_for = m->waits_for == 0 ? mysql_fetch_row_start(&row, m->rows)
                                          : mysql_fetch_row_cont(&row, m->rows, ready);
     if (m->waits_for != 0)
         return false;
-    if (call != CALL_FETCH_ROW)
+    if (m->c.adoptions.n > 0)
+        maria_take_lookup(m, call == CALL_STORE_ROWS ? m->rows != NULL : rc == 0);
+    else if (call != CALL_FETCH_ROW)
         take_answer(m, rc == 0);
     else if (row != NULL)
         take_row(m, m->c.job, row);

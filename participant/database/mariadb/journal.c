@@ -4,41 +4,21 @@
 
 #define DELETED_AT_ONCE 500u
 
-void maria_match_ids(struct writer *condition, const struct adoptions *all)
-{
-    for (uint32_t i = 0; i < all->n; i++)
-        if (*all->job[i]->id.hash != '\0')
-            writer_format(condition, " OR entry LIKE '" SQL_ID_ROWS "%s%%'", all->job[i]->id.hash);
-}
-
 /* The server's default level could show the rows of prepared transactions. */
-static MYSQL_RES *read_committed(struct mariadb *m, struct job *job, const char *columns,
-                                 struct writer *condition)
-{
-    return maria_read_journal(m, job, "READ COMMITTED", columns, condition);
-}
-
-void maria_recall(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct writer condition = {0};
-    writer_format(&condition, "FALSE");
-    maria_match_ids(&condition, all);
-    writer_format(&condition, ALL_ROWS);
-    MYSQL_RES *rows = read_committed(maria_of(c), query, "entry, name", &condition);
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
-        for (uint32_t i = 0; i < all->n && row[1] != NULL; i++)
-            sql_id_row_read(&all->job[i]->id, row[0], row[1], all->job[i]->now_ms,
-                            &all->job[i]->evidence);
-    mysql_free_result(rows);
-}
-
 void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w)
 {
-    struct writer condition = {0};
     struct job aside = {0};
-    writer_format(&condition, "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
-                  (int)strlen(survey->name.text), w->proof.text, w->proof.text);
-    MYSQL_RES *rows = read_committed(m, &aside, "entry", &condition);
+    MYSQL_RES *rows = NULL;
+    if (maria_command(m,
+                      "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT entry FROM %s WHERE "
+                      "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
+                      m->c.setup->journal.text, (int)strlen(survey->name.text), w->proof.text,
+                      w->proof.text) &&
+        mysql_next_result(m->conn) == 0)
+        rows = mysql_store_result(m->conn);
+    if (rows == NULL)
+        maria_fail(m, &aside, false);
+    m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     if (rows != NULL)
         witness_found(w, row == NULL ? "" : row[0]);

@@ -10,6 +10,7 @@ int main(int argc, char **argv)
                    "MariaDB or MySQL database.",
         .knows = maria_knows,
         .send = maria_send,
+        .adopt = maria_adopt,
         .receive = maria_receive,
         .close = maria_close,
         .connect = maria_connect,
@@ -27,8 +28,6 @@ int main(int argc, char **argv)
         .is_independent = maria_is_independent,
         .learn = maria_learn,
         .settle = maria_settle,
-        .adopt = maria_adopt,
-        .recall = maria_recall,
         .survey = maria_survey,
         .lock_waits = maria_lock_waits,
     };

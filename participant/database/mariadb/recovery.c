@@ -4,8 +4,7 @@
 
 enum { FORMAT, GTRID_LENGTH, BQUAL_LENGTH, DATA }; /* The columns of XA RECOVER. */
 
-/* Returns whether the name is among the rows, as a whole global id of the default format. */
-static bool is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name)
+bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name)
 {
     mysql_data_seek(rows, 0);
     for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) != NULL;)
@@ -22,76 +21,9 @@ static bool list_prepared(struct mariadb *m, struct job *job)
     MYSQL_RES *rows = maria_query(m, job, "XA RECOVER");
     for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         job_found(job, bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]), true);
-    const bool listed = rows != NULL && is_listed(m, rows, &job->name);
+    const bool listed = rows != NULL && maria_is_listed(m, rows, &job->name);
     mysql_free_result(rows);
     return listed;
-}
-
-static void fail_absent(struct job *job)
-{
-    job->prepared = false;
-    job->absent = true;
-    job_fail(job, ASSENT_SQL_FAILED,
-             "nothing is prepared as '%s': XA PREPARE was not run on this server with only that "
-             "name, or the branch was aborted or timed out",
-             job->name.text);
-}
-
-/* The row is a journal entry, and whether the user lock with that name is free.
- *
- * The server lists a branch shortly before XA PREPARE has handed it over. An application that does
- * not wait for XA PREPARE therefore holds that lock until the statement has ended. */
-static void take_entry(const struct adoptions *listed, MYSQL_ROW row)
-{
-    for (uint32_t i = 0; i < listed->n; i++) {
-        struct job *job = listed->job[i];
-        /* Another row of the id may be uncommitted, so maria_recall() has to look again. */
-        if (strcmp(row[0], job->row.entry) == 0)
-            *job->row.entry = '\0';
-        else if (strstr(row[0], job->id.hash) != NULL)
-            job->recalled = false;
-        if (strcmp(row[0], job->name.text) != 0)
-            continue;
-        if (row[1] != NULL && *row[1] == '0')
-            fail_absent(job);
-        else
-            snprintf(job->proof.text, sizeof job->proof.text, "%s", job->name.text);
-    }
-}
-
-/* A branch has a proof if its application has written a row of the journal in it. */
-static void find_proofs(struct mariadb *m, const struct adoptions *listed, struct job *query)
-{
-    struct writer names = {0};
-    writer_format(&names, "entry IN ");
-    for (uint32_t i = 0; i < listed->n; i++) {
-        writer_format(&names, "%c'%s'", i == 0 ? '(' : ',', listed->job[i]->name.text);
-        listed->job[i]->recalled = true;
-    }
-    writer_u8(&names, ')');
-    maria_match_ids(&names, listed);
-    writer_format(&names, ALL_ROWS);
-    MYSQL_RES *rows =
-        maria_read_journal(m, query, "READ UNCOMMITTED", "entry, IS_FREE_LOCK(entry)", &names);
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
-        take_entry(listed, row);
-    mysql_free_result(rows);
-}
-
-void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct adoptions listed = {0};
-    MYSQL_RES *rows = maria_query(maria_of(c), query, "XA RECOVER");
-    for (uint32_t i = 0; rows != NULL && i < all->n; i++) {
-        all->job[i]->prepared = is_listed(maria_of(c), rows, &all->job[i]->name);
-        if (all->job[i]->prepared)
-            listed.job[listed.n++] = all->job[i];
-        else
-            fail_absent(all->job[i]);
-    }
-    mysql_free_result(rows);
-    if (listed.n > 0)
-        find_proofs(maria_of(c), &listed, query);
 }
 
 /* "No such thing" is also the answer while another session has it in hand. */

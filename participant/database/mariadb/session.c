@@ -98,22 +98,6 @@ MYSQL_RES *maria_query(struct mariadb *m, struct job *job, const char *format, .
     return rows;
 }
 
-MYSQL_RES *maria_read_journal(struct mariadb *m, struct job *job, const char *isolation,
-                              const char *columns, struct writer *condition)
-{
-    MYSQL_RES *rows = NULL;
-    if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL %s; SELECT %s FROM %s WHERE %.*s",
-                      isolation, columns, m->c.setup->journal.text, (int)condition->len,
-                      (const char *)condition->data) &&
-        mysql_next_result(m->conn) == 0)
-        rows = mysql_store_result(m->conn);
-    if (rows == NULL)
-        maria_fail(m, job, false);
-    m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
-    writer_free(condition);
-    return rows;
-}
-
 unsigned long long maria_number(MYSQL_RES *rows)
 {
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);

@@ -5,6 +5,7 @@
  *   setup.c     connecting, and the checks of the server
  *   values.c    statements with their parameters, and the types of results
  *   exchange.c  the message with a decision and a transaction, and its answers
+ *   adoptions.c the message that looks up branches and ids
  *   observers.c what can observe a group
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
@@ -28,7 +29,7 @@
 #define ALL_ROWS " LIMIT 1000000"
 
 /* The library call that an exchange makes next, or is waiting in. */
-enum maria_call { CALL_NONE, CALL_QUERY, CALL_NEXT_RESULT, CALL_FETCH_ROW };
+enum maria_call { CALL_NONE, CALL_QUERY, CALL_NEXT_RESULT, CALL_FETCH_ROW, CALL_STORE_ROWS };
 
 struct mariadb {
     struct connection c;
@@ -68,9 +69,6 @@ __attribute__((format(printf, 3, 4))) MYSQL_RES *maria_query(struct mariadb *m, 
                                                              const char *format, ...);
 /* Frees the rows, and returns their first value as a number. Returns 0 if there is none. */
 unsigned long long maria_number(MYSQL_RES *rows);
-/* Like maria_query(), in one round trip at this isolation level. It frees the condition. */
-MYSQL_RES *maria_read_journal(struct mariadb *m, struct job *job, const char *isolation,
-                              const char *columns, struct writer *condition);
 /* Returns whether the server has this global variable, with any value but `usual`. */
 bool maria_differs(struct mariadb *m, struct job *job, const char *variable, const char *usual);
 
@@ -102,6 +100,11 @@ enum exchange maria_send(struct connection *c);
 enum exchange maria_receive(struct connection *c);
 void maria_settle(struct connection *c, struct job *job);
 
+/* adoptions.c */
+enum exchange maria_adopt(struct connection *c);
+/* Takes the result of the call that has just ended, and chooses the next call. */
+void maria_take_lookup(struct mariadb *m, bool good);
+
 /* observers.c */
 /* Returns whether the user is known to see the triggers of all tables that it can write. */
 bool maria_sees_triggers(struct mariadb *m, struct job *job);
@@ -115,7 +118,8 @@ bool maria_is_independent(struct connection *c, const struct target *target);
 /* recovery.c */
 /* Finds out what became of a transaction that was not found, or confirms job->fate. */
 void maria_find_fate(struct mariadb *m, struct job *job);
-void maria_adopt(struct connection *c, const struct adoptions *all, struct job *query);
+/* Returns whether the rows of XA RECOVER have the name, as a whole id of the default format. */
+bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name);
 void maria_survey(struct connection *c, struct job *job);
 
 /* point.c */
@@ -129,9 +133,6 @@ void maria_discard(struct connection *c, struct job *job);
 void maria_lock_waits(struct connection *c, struct job *job);
 
 /* journal.c */
-/* Appends a condition that begins with OR for each adoption that has an id. */
-void maria_match_ids(struct writer *condition, const struct adoptions *all);
-void maria_recall(struct connection *c, const struct adoptions *all, struct job *query);
 void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w);
 void maria_sweep(struct mariadb *m, struct job *survey);
 

@@ -22,7 +22,13 @@ enum step {
     STEP_RESET,
     STEP_SETTINGS,
     STEP_OWN,
-    STEP_FINISH = STEP_OWN,
+    /* These four write the rows of a branch. A sync instead of the transaction block would make
+     * the server answer twice. */
+    STEP_RECORD_BEGIN = STEP_OWN,
+    STEP_RECORD_DEFINE,
+    STEP_RECORD,
+    STEP_RECORD_COMMIT,
+    STEP_FINISH,
     STEP_FINISH_SYNC,
     STEP_ID_ROW, /* It uses the statement of STEP_JOURNAL. */
     STEP_STATEMENT,
@@ -90,6 +96,14 @@ void pg_learn(struct connection *c, struct job *run)
 
 /* ---- sending ---- */
 
+static void plan_finish(struct postgresql *pg, const struct job *job)
+{
+    for (uint8_t step = job->records && job->journaled ? STEP_RECORD_BEGIN : STEP_FINISH;
+         step <= STEP_FINISH_SYNC; step++)
+        if (step != STEP_RECORD_DEFINE || !pg->query_parsed[QUERY_RECORD])
+            writer_u8(&pg->steps, step);
+}
+
 static void plan_run(struct writer *steps, const struct job *run, uint32_t targets)
 {
     bool calls = false;
@@ -121,9 +135,31 @@ static bool send_named(struct postgresql *pg, const char *verb, const char *more
     return PQsendQueryParams(pg->conn, text, 0, NULL, NULL, NULL, NULL, 0) != 0;
 }
 
+static bool send_record_step(struct postgresql *pg, enum step step)
+{
+    struct writer text = {0};
+    int sent;
+    if (step == STEP_RECORD) {
+        const char *rows = pg_rows_of(pg->c.finish, &text);
+        sent = PQsendQueryPrepared(pg->conn, "record", 1, &rows, NULL, NULL, 0);
+    } else {
+        if (step == STEP_RECORD_DEFINE)
+            pg_define_record(pg, &text);
+        else
+            writer_format(&text, step == STEP_RECORD_BEGIN ? "BEGIN ISOLATION LEVEL READ COMMITTED"
+                                                           : "COMMIT");
+        writer_u8(&text, '\0');
+        sent = PQsendQueryParams(pg->conn, (const char *)text.data, 0, NULL, NULL, NULL, NULL, 0);
+    }
+    writer_free(&text);
+    return sent != 0;
+}
+
 static bool send_step(struct postgresql *pg, enum step step)
 {
     const struct job *run = pg->c.job;
+    if (step >= STEP_RECORD_BEGIN && step < STEP_FINISH)
+        return send_record_step(pg, step);
     if (step == STEP_FINISH)
         return send_named(pg, job_name(pg->c.finish->kind), "PREPARED", pg->c.finish);
     if (step == STEP_ID_ROW) {
@@ -172,14 +208,25 @@ static bool send_some(struct postgresql *pg)
 
 /* ---- receiving ---- */
 
+/* After an error, the server skips the commit, and pg_settle() has it repeated without a record. */
+static void take_record(struct postgresql *pg, enum step step, const PGresult *result)
+{
+    struct job error = {0};
+    if (pg_is_good(result))
+        pg->query_parsed[QUERY_RECORD] |= step == STEP_RECORD_DEFINE;
+    else if (PQresultStatus(result) != PGRES_PIPELINE_ABORTED)
+        pg_fail(pg, &error, result, false);
+}
+
 static void take_finish(struct postgresql *pg, struct job *job, const PGresult *result)
 {
     const char *state = pg_field(result, PG_DIAG_SQLSTATE);
     pg->other_owner = strcmp(state, "42501") == 0;
+    pg->unrecorded = PQresultStatus(result) == PGRES_PIPELINE_ABORTED;
     if (pg_is_good(result))
         job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
-    else if (pg->other_owner || strcmp(state, "42704") == 0) /* 42704: it does not exist. */
-        job->unsettled = true;
+    else if (pg->unrecorded || pg->other_owner || strcmp(state, "42704") == 0)
+        job->unsettled = true; /* With 42704, it does not exist. */
     else
         pg_fail(pg, job, result, false);
     if (job->fate == FATE_COMMITTED)
@@ -190,7 +237,9 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
 {
     struct job *run = pg->c.job;
     const ExecStatusType status = PQresultStatus(result);
-    if (step == STEP_FINISH) {
+    if (step >= STEP_RECORD_BEGIN && step < STEP_FINISH) {
+        take_record(pg, step, result);
+    } else if (step == STEP_FINISH) {
         take_finish(pg, pg->c.finish, result);
     } else if (status != PGRES_SINGLE_TUPLE && !pg_is_good(result)) {
         if (status != PGRES_PIPELINE_ABORTED)
@@ -301,7 +350,7 @@ enum exchange pg_send(struct connection *c)
     pg->targets_sent = pg->targets_received = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
     if (c->finish != NULL)
-        writer_raw(&pg->steps, (const uint8_t[]){STEP_FINISH, STEP_FINISH_SYNC}, 2);
+        plan_finish(pg, c->finish);
     if (c->job != NULL)
         plan_run(&pg->steps, c->job, c->targets.n);
     c->broken |= PQenterPipelineMode(pg->conn) == 0;
@@ -312,6 +361,8 @@ enum exchange pg_receive(struct connection *c)
 {
     enum { TLS_READS_MAX = 4 };
     struct postgresql *pg = pg_of(c);
+    if (c->adoptions.n > 0)
+        return pg_receive_adoptions(pg);
     bool open = PQconsumeInput(pg->conn) != 0, took = take_answers(pg);
     /* The TLS library may hold the rest of a record, which the socket does not show. */
     for (int i = 0; i < TLS_READS_MAX && open && (took || i == 0) && pg->received < pg->sent &&
@@ -330,13 +381,20 @@ enum exchange pg_receive(struct connection *c)
 void pg_settle(struct connection *c, struct job *job)
 {
     struct postgresql *pg = pg_of(c);
+    if (job->kind != JOB_RUN && pg->unrecorded) {
+        c->broken |= pg_rows(pg, job, "ROLLBACK", NULL) < 0;
+        job_fail(job, ASSENT_UNREACHABLE, "it was not sent");
+        job->records = job->journaled = false;
+        job->again = !c->broken;
+        return;
+    }
     if (job->kind != JOB_RUN) {
         if (pg->other_owner)
             pg_finish_as_owner(pg, job);
         else
             job->fate = pg_find_fate(pg, job);
         if (job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED && job->branch && job->journaled)
-            pg_record_late(pg, &(struct adoptions){1, {job}}, job);
+            pg_record_late(pg, job);
         return;
     }
     if (pg_rows(pg, job, "ROLLBACK", NULL) < 0) {

@@ -7,44 +7,32 @@
 
 #define ID_ROWS_AFTER "entry > $1 AND entry < '" SQL_ID_ROWS_END "'"
 
-/* Returns false if the journal cannot be used, or if `query` has failed. */
-static bool record(struct postgresql *pg, const struct adoptions *all, const char *sync,
-                   struct job *query)
+/* Without a sync, only a branch that is still prepared gets its rows. */
+#define RECORD                                                                                     \
+    "INSERT INTO %s SELECT split_part(r, '/', 2), split_part(r, '/', 3) FROM "                     \
+    "unnest((SELECT $1::text[])) r WHERE (SELECT set_config('synchronous_commit', '%s', true)) "   \
+    "<> 'off' OR split_part(r, '/', 1) = ANY (ARRAY(SELECT gid FROM pg_prepared_xact())) "         \
+    "ON CONFLICT DO NOTHING"
+
+void pg_define_record(const struct postgresql *pg, struct writer *out)
 {
-    struct writer rows = {0};
-    struct job aside = {0};
-    char define[QUERY_BYTES];
-    snprintf(define, sizeof define,
-             "INSERT INTO %s SELECT split_part(r, '/', 2), "
-             "split_part(r, '/', 3) FROM unnest((SELECT $1::text[])) r WHERE (SELECT set_config("
-             "'synchronous_commit', $2, true)) <> 'off' OR split_part(r, '/', 1) = ANY "
-             "(ARRAY(SELECT gid FROM pg_prepared_xact())) ON CONFLICT DO NOTHING",
-             pg->c.setup->journal.text);
-    for (uint32_t i = 0; i < all->n; i++) {
-        const struct job *job = all->job[i];
-        const char *name = job->name.text;
-        writer_format(&rows, "%c%s/%s/%s", i == 0 ? '{' : ',', name, name, name);
-        if (*job->row.entry != '\0')
-            writer_format(&rows, ",%s/%s/%s", name, job->row.entry, job->row.name);
-    }
-    writer_raw(&rows, "}", sizeof "}");
-    const char *const value[] = {(const char *)rows.data, sync};
-    PGresult *result = pg_execute(pg, &pg->record_parsed, "record", define, 2, value);
-    if (!pg_is_good(result))
-        pg_fail(pg, &aside, result, false);
-    PQclear(result);
-    writer_free(&rows);
-    /* A lock on the journal must not delay the commit, for which its holder may be waiting. */
-    if (pg->c.broken)
-        job_fail_like(query, 0, &aside);
-    return aside.status == ASSENT_OK;
+    writer_format(out, "PREPARE record(text[]) AS " RECORD, pg->c.setup->journal.text, "off");
 }
 
-void pg_record(struct connection *c, const struct adoptions *all, struct job *query)
+void pg_append_rows(const struct job *commit, struct writer *out)
 {
-    const bool written = record(pg_of(c), all, "off", query);
-    for (uint32_t i = 0; i < all->n; i++)
-        all->job[i]->journaled = written;
+    const char *name = commit->name.text;
+    writer_format(out, "%s/%s/%s", name, name, name);
+    if (*commit->row.entry != '\0')
+        writer_format(out, ",%s/%s/%s", name, commit->row.entry, commit->row.name);
+}
+
+const char *pg_rows_of(const struct job *commit, struct writer *out)
+{
+    writer_u8(out, '{');
+    pg_append_rows(commit, out);
+    writer_raw(out, "}", sizeof "}");
+    return (const char *)out->data;
 }
 
 void pg_recorded(struct job *commit)
@@ -53,13 +41,17 @@ void pg_recorded(struct job *commit)
         snprintf(commit->proof.text, sizeof commit->proof.text, "%s", commit->name.text);
 }
 
-void pg_record_late(struct postgresql *pg, const struct adoptions *all, struct job *query)
+void pg_record_late(struct postgresql *pg, struct job *commit)
 {
-    const bool written = all->n > 0 && record(pg, all, "local", query);
-    for (uint32_t i = 0; i < all->n; i++) {
-        all->job[i]->journaled = written;
-        pg_recorded(all->job[i]);
-    }
+    char text[QUERY_BYTES];
+    struct writer rows = {0};
+    struct job aside = {0};
+    snprintf(text, sizeof text, RECORD, pg->c.setup->journal.text, "local");
+    commit->journaled = pg_rows(pg, &aside, text, pg_rows_of(commit, &rows)) >= 0;
+    writer_free(&rows);
+    if (pg->c.broken)
+        job_fail_like(commit, 0, &aside);
+    pg_recorded(commit);
 }
 
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
@@ -72,45 +64,6 @@ PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *t
     else if (result == NULL)
         job_fail_like(job, 0, &aside);
     return result;
-}
-
-void pg_parse_recall(struct postgresql *pg, struct job *query)
-{
-    char define[QUERY_BYTES];
-    if (pg->recall_parsed)
-        return;
-    snprintf(define, sizeof define,
-             "PREPARE recall(text[]) AS SELECT entry, name FROM unnest((SELECT $1)) p, "
-             "LATERAL (SELECT * FROM %s WHERE entry > p AND entry < p || '.' OFFSET 0) r",
-             pg->c.setup->journal.text);
-    PGresult *defined = pg_query_journal(pg, query, define, NULL);
-    pg->recall_parsed = defined != NULL;
-    PQclear(defined);
-}
-
-/* Without the setting, a plan that was made for an empty journal would read all of a full one. */
-void pg_recall(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct postgresql *pg = pg_of(c);
-    struct writer text = {0};
-    query->journaled = true;
-    pg_parse_recall(pg, query);
-    writer_format(&text, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; "
-                         "SET LOCAL enable_seqscan = off; EXECUTE recall('");
-    for (uint32_t i = 0; i < all->n; i++)
-        writer_format(&text, "%c" SQL_ID_ROWS "%s", i == 0 ? '{' : ',', all->job[i]->id.hash);
-    writer_raw(&text, "}')", sizeof "}')");
-    PGresult *found =
-        pg->recall_parsed ? pg_query_journal(pg, query, (const char *)text.data, NULL) : NULL;
-    for (uint32_t i = 0; i < all->n; i++) {
-        struct job *job = all->job[i];
-        job->journaled = query->journaled;
-        for (int row = 0; row < PQntuples(found); row++)
-            sql_id_row_read(&job->id, PQgetvalue(found, row, 0), PQgetvalue(found, row, 1),
-                            job->now_ms, &job->evidence);
-    }
-    PQclear(found);
-    writer_free(&text);
 }
 
 /* The server forgets the status of very old transactions. */

@@ -8,8 +8,10 @@ int main(int argc, char **argv)
         .program = "assent-postgresql",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "PostgreSQL database.",
+        .records = true,
         .knows = pg_knows,
         .send = pg_send,
+        .adopt = pg_adopt,
         .receive = pg_receive,
         .close = pg_close,
         .connect = pg_connect,
@@ -26,9 +28,6 @@ int main(int argc, char **argv)
         .is_independent = pg_is_independent,
         .learn = pg_learn,
         .settle = pg_settle,
-        .adopt = pg_adopt,
-        .recall = pg_recall,
-        .record = pg_record,
         .survey = pg_survey,
         .lock_waits = pg_lock_waits,
     };

@@ -2,62 +2,6 @@
 
 #include "participant/database/postgresql/session.h"
 
-enum { GID, PROOF, FINISHABLE, OWNER, DATABASE, OWN_ROLE, OWN_DATABASE };
-
-/* The view has 32 bits of the number; the oldest transaction under way gives the others.
- *
- * The view also lists a transaction whose PREPARE TRANSACTION is still waiting for a synchronous
- * standby. A failover could lose that one, so it counts only when its session has let go of it. */
-static const char find_branches[] =
-    "SELECT gid, x + ((transaction::text::int8 - x) & 4294967295) || '/' || " PG_TIMELINE ", "
-    "database = current_database() AND pg_has_role(owner, CASE WHEN "
-    "current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END), "
-    "owner, database, current_user, current_database() FROM pg_prepared_xacts, "
-    "CAST(pg_snapshot_xmin(pg_current_snapshot())::text AS int8) x "
-    "WHERE gid = ANY ((SELECT $1::text[])::text[]) " /* This way, one plan serves all arrays. */
-    "AND CASE current_setting('synchronous_standby_names') WHEN '' THEN true ELSE NOT EXISTS "
-    "(SELECT FROM pg_stat_get_activity(NULL) WHERE backend_xid = transaction) END";
-
-static void adopt_one(struct job *job, const PGresult *found)
-{
-    int row = 0;
-    while (row < PQntuples(found) && strcmp(PQgetvalue(found, row, GID), job->name.text) != 0)
-        row++;
-    job->absent = row == PQntuples(found);
-    if (job->absent)
-        job_fail(job, ASSENT_SQL_FAILED,
-                 "nothing is prepared as '%s': PREPARE TRANSACTION was not run in this database, "
-                 "or it rolled back after an earlier error, or the branch was aborted or timed out",
-                 job->name.text);
-    else if (*PQgetvalue(found, row, FINISHABLE) != 't')
-        job_fail(
-            job, ASSENT_SQL_FAILED,
-            "the branch is a transaction of role %s in database %s, but the participant can finish "
-            "only those of %s and of roles that it can set, in %s",
-            PQgetvalue(found, row, OWNER), PQgetvalue(found, row, DATABASE),
-            PQgetvalue(found, row, OWN_ROLE), PQgetvalue(found, row, OWN_DATABASE));
-    else
-        snprintf(job->proof.text, sizeof job->proof.text, "%s", PQgetvalue(found, row, PROOF));
-    job->prepared = job->status == ASSENT_OK;
-}
-
-/* The session keeps the query, because planning it costs more than running it. */
-void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query)
-{
-    struct postgresql *pg = pg_of(c);
-    struct writer names = {0};
-    for (uint32_t i = 0; i < all->n; i++)
-        writer_format(&names, "%c%s", i == 0 ? '{' : ',', all->job[i]->name.text);
-    writer_raw(&names, "}", sizeof "}");
-    const char *const array = (const char *)names.data;
-    PGresult *found = pg_execute(pg, &pg->adoption_parsed, "adoption", find_branches, 1, &array);
-    if (pg_is_good(found) || pg_fail(pg, query, found, false))
-        for (uint32_t i = 0; i < all->n; i++)
-            adopt_one(all->job[i], found);
-    PQclear(found);
-    writer_free(&names);
-}
-
 void pg_finish_as_owner(struct postgresql *pg, struct job *job)
 {
     char finish[QUERY_BYTES];
@@ -131,9 +75,6 @@ void pg_survey(struct connection *c, struct job *job)
     PQclear(found);
     for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
         pg_check_witness(pg_of(c), job, &job->witness[i]);
-    if (job->sessions.found &&
-        job->journaled) /* A standby has time for this, unlike a new owner. */
-        pg_parse_recall(pg_of(c), &(struct job){0});
     if (job->room.wanted && job->status == ASSENT_OK)
         find_room(pg_of(c), job);
     pg_sweep(pg_of(c), job);

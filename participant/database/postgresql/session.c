@@ -77,36 +77,3 @@ int pg_rows(struct postgresql *pg, struct job *job, const char *text, const char
     PQclear(result);
     return rows;
 }
-
-static PGresult *next_result(PGconn *conn)
-{
-    PGresult *result = PQgetResult(conn);
-    for (PGresult *rest; (rest = PQgetResult(conn)) != NULL;)
-        PQclear(rest);
-    return result;
-}
-
-PGresult *pg_execute(struct postgresql *pg, bool *parsed, const char *name, const char *text, int n,
-                     const char *const *value)
-{
-    if (*parsed)
-        return PQexecPrepared(pg->conn, name, n, value, NULL, NULL, 0);
-    if (!PQenterPipelineMode(pg->conn) || !PQsendPrepare(pg->conn, name, text, 0, NULL) ||
-        !PQsendQueryPrepared(pg->conn, name, n, value, NULL, NULL, 0) ||
-        !PQpipelineSync(pg->conn)) {
-        pg->c.broken = true;
-        return NULL;
-    }
-    PGresult *parse = next_result(pg->conn), *run = next_result(pg->conn),
-             *sync = PQgetResult(pg->conn);
-    const bool ended = PQresultStatus(sync) == PGRES_PIPELINE_SYNC && PQexitPipelineMode(pg->conn);
-    *parsed = pg_is_good(parse);
-    PGresult *result = *parsed ? run : parse;
-    PQclear(*parsed ? parse : run);
-    PQclear(sync);
-    pg->c.broken |= !ended;
-    if (ended || !pg_is_good(result))
-        return result;
-    PQclear(result); /* The statement's transaction commits only at the sync. */
-    return NULL;
-}

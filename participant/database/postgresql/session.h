@@ -4,6 +4,7 @@
  *   setup.c     connecting, and the checks of the server
  *   values.c    parameters, results, and the statements that a session keeps
  *   exchange.c  the pipeline of a decision and a transaction
+ *   adoptions.c the message that looks up branches and ids, and records branches
  *   observers.c what can observe a group
  *   recovery.c  questions about prepared transactions
  *   journal.c   evidence in the journal
@@ -23,6 +24,9 @@
 /* Transactions' numbers are given again on another timeline: after a restore or a failover. */
 #define PG_TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
+/* The statements for adoptions, in the order in which they run. */
+enum query { QUERY_BRANCHES, QUERY_IDS, QUERY_RECORD, QUERIES };
+
 enum table_check { TABLE_CHECK_FULL, TABLE_CHECK_SHORT, TABLE_CHECKS };
 
 struct postgresql {
@@ -31,7 +35,7 @@ struct postgresql {
     char name[ASSENT_BRANCH_TEXT]; /* of the session */
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
-    bool adoption_parsed, recall_parsed, record_parsed, table_check_parsed[TABLE_CHECKS];
+    bool query_parsed[QUERIES], table_check_parsed[TABLE_CHECKS];
     enum table_check table_check[TARGETS_MAX]; /* The one that each inspected table has passed. */
     struct kept kept;
     bool parsed[KEPT_SLOTS];
@@ -43,6 +47,7 @@ struct postgresql {
     uint32_t sent, received, statements_sent, id_rows_sent, targets_sent, targets_received;
     bool reading; /* The answer to the next command is being read. */
     bool uses_kept;
+    bool unrecorded;  /* The branch's rows could not be written, so its commit was skipped. */
     bool other_owner; /* Another role has prepared the transaction that is to be finished. */
     uint64_t rows;    /* The current statement has returned this many. */
 };
@@ -91,10 +96,9 @@ enum exchange pg_send(struct connection *c);
 enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
 
-/* Runs a statement that the session keeps under this name. The first call also parses it, in the
- * same round trip. The caller clears the result, which is NULL if the connection has failed. */
-PGresult *pg_execute(struct postgresql *pg, bool *parsed, const char *name, const char *text, int n,
-                     const char *const *value);
+/* adoptions.c */
+enum exchange pg_adopt(struct connection *c);
+enum exchange pg_receive_adoptions(struct postgresql *pg);
 
 /* observers.c */
 bool pg_is_independent(struct connection *c, const struct target *target);
@@ -107,7 +111,6 @@ bool pg_send_observers(struct postgresql *pg, const struct target *target);
 void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
-void pg_adopt(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_survey(struct connection *c, struct job *job);
 
 /* point.c */
@@ -120,16 +123,19 @@ void pg_discard(struct connection *c, struct job *job);
 void pg_lock_waits(struct connection *c, struct job *job);
 
 /* journal.c */
-void pg_record(struct connection *c, const struct adoptions *all, struct job *query);
+/* Appends the command that defines the statement "record", which takes an array of rows. */
+void pg_define_record(const struct postgresql *pg, struct writer *out);
+/* Appends the elements of that array for one branch. */
+void pg_append_rows(const struct job *commit, struct writer *out);
+/* Returns the whole array for one branch, in the memory of an empty writer. */
+const char *pg_rows_of(const struct job *commit, struct writer *out);
 /* Records a branch that has turned out to be committed. */
-void pg_record_late(struct postgresql *pg, const struct adoptions *all, struct job *query);
+void pg_record_late(struct postgresql *pg, struct job *commit);
 /* Makes the branch's row the job's proof, if that was written. */
 void pg_recorded(struct job *commit);
 /* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
                            const char *parameter);
-void pg_parse_recall(struct postgresql *pg, struct job *query);
-void pg_recall(struct connection *c, const struct adoptions *all, struct job *query);
 void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness *w);
 void pg_sweep(struct postgresql *pg, struct job *survey);
 

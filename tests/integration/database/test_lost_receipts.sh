@@ -148,6 +148,13 @@ is 'only the lost commit is in question' "$(request GET shop-kept), $(request GE
 "$ASSENT" mended shop "${warning##* }"
 is 'the operator ends the warning' "$(warns 'shop: .*failed over')" ''
 
+# ---- a journal that cannot be written ----
+
+ledger 'ALTER TABLE assent_journal ADD CONSTRAINT closed CHECK (false) NOT VALID'
+is 'a branch commits without its rows' "$(request PUT alone "$(branch ledger alone prepare)") $(items ledger | grep -o alone)" \
+    'committed alone'
+ledger 'ALTER TABLE assent_journal DROP CONSTRAINT closed'
+
 # ---- expiry ----
 
 gateway_stop
