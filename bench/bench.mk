@@ -83,8 +83,9 @@ bench-takeover: with-servers ## bench: how fast a standby takes over a database,
 	@$(call install-missing,python3-psycopg2 python3-pymysql)
 	BASELINE='$(BASELINE)' ROUNDS='$(ROUNDS)' ROUND_SECONDS='$(SECONDS)' bench/takeover/run $(BUILD) $(PARTS)
 
-bench-managers: with-servers ## bench: Java transfers, compared with Narayana and Atomikos; ROUNDS SECONDS PARTS
-	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven))
+bench-managers: with-servers ## bench: blocks, compared with Narayana, Atomikos and bare two-phase commit; ROUNDS SECONDS PARTS
+	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven) \
+	  $(call unless-there,npm,npm) python3-psycopg2 python3-pymysql)
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \
 	  $(call pass,PORT,--base-port) $(PARTS)
 

@@ -1,79 +1,51 @@
 import java.lang.management.CompilationMXBean;
 import java.lang.management.ManagementFactory;
-import java.time.Duration;
 import java.util.Collections;
-import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Scanner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Runs transfers on 64 threads, and reports their rate and the CPU time of all processes for each transfer. */
+/** The Java application of cost.py, which describes the commands and the answers. */
 final class Throughput {
-    private static final int THREADS = 64;
-    private static final int WARM_UP_ROUNDS_MAX = 15;
-    private static final ExecutorService POOL = Executors.newFixedThreadPool(THREADS);
+    private static final int THREADS_MAX = 64;
+    private static final ExecutorService POOL = Executors.newFixedThreadPool(THREADS_MAX);
 
     private Throughput() {
     }
 
     public static void main(String[] args) throws Exception {
-        Rounds rounds = Rounds.of(args);
-        List<Manager> managers = List.of(Manager.assent("Assent", THREADS, true), Manager.narayana(THREADS, false),
-                Manager.atomikos(THREADS));
-        warmUp(managers, rounds);
-        rounds.run(managers, manager -> {
-            Map<Long, Duration> before = cpuTimes();
-            long start = System.nanoTime();
-            long transfers = transfer(manager, rounds);
-            Rounds.report("rate", manager, transfers * 1e9 / (System.nanoTime() - start));
-            long nanos = cpuTimes().entrySet().stream().mapToLong(
-                    now -> now.getValue().minus(before.getOrDefault(now.getKey(), Duration.ZERO)).toNanos()).sum();
-            Rounds.report("cpu", manager, nanos / 1e3 / transfers);
-        });
+        Rounds.exitOnFailure();
+        Map<String, Manager> managers = Map.of("Assent", Manager.assent("Assent", THREADS_MAX, true),
+                "Narayana", Manager.narayana(THREADS_MAX, false), "Atomikos", Manager.atomikos(THREADS_MAX));
+        CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
+        for (Scanner commands = new Scanner(System.in); commands.hasNext();) {
+            long compiledMillis = compiler.getTotalCompilationTime();
+            long transfers =
+                    transfer(managers.get(commands.next()), commands.nextInt(), commands.nextInt(), commands.nextInt());
+            System.out.println("done " + transfers + " " + (compiler.getTotalCompilationTime() - compiledMillis));
+        }
         Runtime.getRuntime().halt(0);
     }
 
-    /** Runs unmeasured rounds until the JIT compiler is busy for less than a tenth of one. */
-    private static void warmUp(List<Manager> managers, Rounds rounds) throws Exception {
-        CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
-        for (int round = 0; round < WARM_UP_ROUNDS_MAX; round++) {
-            long compiledMillis = compiler.getTotalCompilationTime();
-            for (Manager manager : managers) {
-                transfer(manager, rounds);
-            }
-            if (compiler.getTotalCompilationTime() - compiledMillis < 100L * rounds.seconds() * managers.size()) {
-                return;
-            }
-        }
-    }
-
     /** Returns the number of committed transfers. Any failure ends the benchmark. */
-    private static long transfer(Manager manager, Rounds rounds) throws Exception {
-        long deadline = rounds.deadlineNanos();
+    private static long transfer(Manager manager, int threads, int seconds, int accounts) throws Exception {
+        long deadline = System.nanoTime() + seconds * 1_000_000_000L;
         Callable<Long> loop = () -> {
             long count = 0;
             for (; System.nanoTime() < deadline; count++) {
-                manager.beginTransfer(1 + ThreadLocalRandom.current().nextInt(rounds.accounts()));
+                manager.beginTransfer(1 + ThreadLocalRandom.current().nextInt(accounts));
                 manager.transactions().commit();
             }
             return count;
         };
         long total = 0;
-        for (Future<Long> result : POOL.invokeAll(Collections.nCopies(THREADS, loop))) {
+        for (Future<Long> result : POOL.invokeAll(Collections.nCopies(threads, loop))) {
             total += result.get();
         }
         return total;
-    }
-
-    /** The script's descendants are this JVM, the servers, Assent's nodes and the gateway. */
-    private static Map<Long, Duration> cpuTimes() {
-        Map<Long, Duration> times = new HashMap<>();
-        ProcessHandle.current().parent().orElseThrow().descendants().forEach(
-                process -> process.info().totalCpuDuration().ifPresent(time -> times.put(process.pid(), time)));
-        return times;
     }
 }

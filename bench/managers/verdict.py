@@ -1,4 +1,4 @@
-"""Reads lines "FIGURE MANAGER VALUE", and prints a table of medians. Exits with 1 if Assent misses a requirement."""
+"""Reads lines "FIGURE MANAGER VALUE", and prints tables of medians. Exits with 1 if Assent misses a requirement."""
 
 import collections
 import statistics
@@ -7,7 +7,9 @@ import sys
 MANAGERS = ("Assent", "Narayana", "Atomikos")
 OTHERS = MANAGERS[1:]
 FAR = {"ledger": "PostgreSQL", "shop": "MariaDB"}
-THROUGHPUT_REQUIRED = 0.7
+PROGRAMS = ("application", "PostgreSQL", "MariaDB", "adapters", "gateway", "coordinator", "receipts")
+RATE_REQUIRED = {"Java/1": 0.55, "Java/8": 0.55, "Java/64": 0.75, "Python/1": 1 / 3}
+SERVER_TIME_ALLOWED = {"Java/8": 1.5}
 
 Results = dict[str, dict[str, list[float]]]
 
@@ -48,18 +50,30 @@ def latency_rows(results: Results, far: str) -> list[list[str]]:
     ]
 
 
-def throughput_rows(results: Results) -> list[list[str]]:
-    rates = results["rate"]
-    faster = max(OTHERS, key=lambda manager: statistics.median(rates[manager]))
-    ratios = [own / other for own, other in zip(rates["Assent"], rates[faster], strict=True)]
+def cost_rows(results: Results, load: str) -> list[list[str]]:
+    """Assent's nodes are not charged to the other ways, which do not use them."""
+    return [[load, way, *(f"{statistics.median(results[f'{figure}/{load}'][way]):,.0f}"
+                          if way == "Assent" or figure not in PROGRAMS[3:] else "" for figure in ("rate", *PROGRAMS))]
+            for way in results[f"rate/{load}"]]
+
+
+def ratio_row(results: Results, load: str, title: str, figures: list[str], limit: float | None) -> list[str]:
+    other = "Narayana" if load.startswith("Java") else "bare"
+    own, others = (map(sum, zip(*(results[f"{figure}/{load}"][way] for figure in figures), strict=True))
+                   for way in ("Assent", other))
+    ratios = [a / b for a, b in zip(own, others, strict=True)]
     ratio = statistics.median(ratios)
-    return [
-        row("64 threads: tx/s", medians(rates, ",.0f")),
-        row("64 threads: CPU time per transfer, µs", medians(results["cpu"], ",.0f")),
-        row(f"Throughput relative to {faster}", [f"{ratio:.2f}"], str(THROUGHPUT_REQUIRED),
-            ratio >= THROUGHPUT_REQUIRED),
-        row("Lowest and highest ratio of a round", [f"{min(ratios):.2f}, {max(ratios):.2f}"]),
-    ]
+    return row(f"{load}: {title} relative to {other}", [f"{each:.2f}" for each in (ratio, min(ratios), max(ratios))],
+               f"{limit:.2f}" if limit else "", not limit or (ratio >= limit if title == "rate" else ratio <= limit))
+
+
+def print_table(rows: list[list[str]]) -> None:
+    if len(rows) == 1:
+        return
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    print()
+    for cells in rows[0], ["-" * width for width in widths], *rows[1:]:
+        print("| " + " | ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True)) + " |")
 
 
 def main() -> int:
@@ -70,13 +84,15 @@ def main() -> int:
     for far in FAR:
         if f"commit-{far}" in results:
             rows += latency_rows(results, far)
-    if "rate" in results:
-        rows += throughput_rows(results)
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    rows.insert(1, ["-" * width for width in widths])
-    for cells in rows:
-        print("| " + " | ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True)) + " |")
-    return int(any(cells[-1] == "MISSED" for cells in rows))
+    costs = [["Language/threads", "", "tx/s", *(f"{program}, µs" for program in PROGRAMS)]]
+    ratios = [["", "Median", "Lowest", "Highest", "Required", "Verdict"]]
+    for load in [figure.removeprefix("rate/") for figure in results if figure.startswith("rate/")]:
+        costs += cost_rows(results, load)
+        ratios += [ratio_row(results, load, "rate", ["rate"], RATE_REQUIRED.get(load)),
+                   ratio_row(results, load, "servers' time", list(FAR.values()), SERVER_TIME_ALLOWED.get(load))]
+    for table in rows, costs, ratios:
+        print_table(table)
+    return int(any(cells[-1] == "MISSED" for cells in rows + ratios))
 
 
 if __name__ == "__main__":
