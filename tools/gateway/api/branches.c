@@ -33,10 +33,11 @@ static bool add_more(const struct request *r, json_t *answer, uint64_t count, st
 }
 
 /* In MariaDB and MySQL, the participant would need another sync to write the row of the id. */
-static void add_prepare_with_id(const struct request *r, json_t *answer, const char *name)
+static void add_prepare_with_id(const struct request *r, json_t *answer, const char *database,
+                                const char *name)
 {
     const struct cluster *c = admin_view(r->gateway->db)->cluster;
-    const struct cluster_node *node = cluster_node_named(c, (const char *)r->rest.data);
+    const struct cluster_node *node = cluster_node_named(c, database);
     const struct options *options = &r->gateway->options;
     struct writer insert = {0};
     struct txid id;
@@ -53,17 +54,23 @@ static void add_prepare_with_id(const struct request *r, json_t *answer, const c
     writer_free(&insert);
 }
 
-static void give_names(struct request *r, uint32_t most)
+static json_t *describe(const struct request *r, const char *database, const char *name)
 {
-    char name[ASSENT_BRANCH_TEXT];
+    json_t *answer = command_json_branch(r->gateway->db, database, name);
+    add_prepare_with_id(r, answer, database, name);
+    json_object_set_new(answer, "keep_ms", json_integer(SLOTS_KEEP_MS));
+    return answer;
+}
+
+static void give_names(struct request *r, uint32_t most, char name[ASSENT_BRANCH_TEXT])
+{
     struct refusal no;
     uint64_t count = 1;
     if (!target_number(&r->target, "count", NAMES_MAX, &count, &no) || !choose(r, name, &no)) {
         request_refuse(r, &no);
         return;
     }
-    json_t *answer = command_json_branch(r->gateway->db, (const char *)r->rest.data, name);
-    add_prepare_with_id(r, answer, name);
+    json_t *answer = describe(r, (const char *)r->rest.data, name);
     if (count == 1 || add_more(r, answer, MIN(count, most) - 1, &no)) {
         request_answer_json(r, 200, answer);
         return;
@@ -106,4 +113,33 @@ void branches_name(struct request *r)
     const node_id participant = check(r, &timeout_ms);
     if (participant != 0)
         liveness_require(r, participant, await_slot);
+}
+
+static json_t *name_after(const struct request *r, const char *used)
+{
+    assent *db = r->gateway->db;
+    const struct cluster *c = admin_view(db)->cluster;
+    char name[ASSENT_BRANCH_TEXT];
+    struct txid id;
+    node_id at;
+    const struct cluster_node *node =
+        sql_name_read(c->id, bytes_of_text(used), &at, &id) ? cluster_node(c, at) : NULL;
+    if (node == NULL || node->database.drained ||
+        assent_branch_name_within(db, cluster_database_name(node), sql_branch_timeout_ms(&id, 0),
+                                  name) != ASSENT_OK)
+        return json_null();
+    sql_name_read(c->id, bytes_of_text(name), &at, &id); /* The owner may have changed. */
+    return liveness_is_known(r->gateway->liveness, at) && slots_reserve(r, at, name)
+               ? describe(r, cluster_database_name(node), name)
+               : json_null();
+}
+
+json_t *branches_next(const struct request *r, const struct plan *plan)
+{
+    json_t *next = json_array();
+    for (size_t i = 0; i < plan->steps; i++)
+        if (plan->step[i].kind == STEP_BRANCH)
+            json_array_append_new(
+                next, r->gateway->db == NULL ? json_null() : name_after(r, plan->step[i].branch));
+    return next;
 }

@@ -160,6 +160,11 @@ void liveness_check_owners(struct liveness *all)
             check(&all->probe[each->node]);
 }
 
+bool liveness_is_known(struct liveness *all, node_id participant)
+{
+    return check(&all->probe[participant]);
+}
+
 void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r))
 {
     struct probe *p = &r->gateway->liveness->probe[participant];

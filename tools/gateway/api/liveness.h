@@ -12,6 +12,8 @@ void liveness_free(struct liveness *all);
 /* Calls proceed(), at once or later, if the participant with this id works. Otherwise it refuses
  * the request. All requests must have the same proceed(). */
 void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r));
+/* Returns whether liveness_require() would proceed at once. */
+bool liveness_is_known(struct liveness *all, node_id participant);
 /* Asks the owners of all databases that have standbys, before clients need their names. */
 void liveness_check_owners(struct liveness *all);
 

@@ -5,20 +5,22 @@
 
 #define OVERLOADED_MS 50u
 
+json_t *overload_closure(struct overload overload, uint32_t hot_op)
+{
+    /* A package can recognize an operation or a list of statements, but not the place of a key. */
+    const bool is_flow = overload.at >= BOTTLENECK_CONNECTIONS && overload.at <= BOTTLENECK_SERVICE;
+    if (!overload.sustained || (hot_op == 0 && !is_flow))
+        return NULL;
+    return json_pack("{s:i, s:i}", "ms", (int)entrance_closes_ms(overload), "op", (int)hot_op);
+}
+
 json_t *overload_answer(struct request *r, struct overload overload, uint32_t hot_op,
                         const char *why)
 {
     r->gateway->overloaded_until_ms = uv_now(r->gateway->loop) + OVERLOADED_MS;
     r->retry_after_s = overload_retry_after_s(overload);
-    json_t *json =
-        json_pack("{s:s, s:s, s:o, s:s, s:b, s:i}", "status", "refused", "reason", "OVERLOADED",
-                  "message", refusal_sentence(why), "bottleneck", bottleneck_name(overload.at),
-                  "sustained", overload.sustained, "retry_after", (int)r->retry_after_s);
-    /* A package can recognize an operation or a list of statements, but not the place of a key. */
-    if (overload.sustained && (hot_op != 0 || (overload.at >= BOTTLENECK_CONNECTIONS &&
-                                               overload.at <= BOTTLENECK_SERVICE)))
-        json_object_set_new(
-            json, "closed",
-            json_pack("{s:i, s:i}", "ms", (int)entrance_closes_ms(overload), "op", (int)hot_op));
-    return json;
+    return json_pack("{s:s, s:s, s:o, s:s, s:b, s:i, s:o*}", "status", "refused", "reason",
+                     "OVERLOADED", "message", refusal_sentence(why), "bottleneck",
+                     bottleneck_name(overload.at), "sustained", overload.sustained, "retry_after",
+                     (int)r->retry_after_s, "closed", overload_closure(overload, hot_op));
 }

@@ -9,5 +9,7 @@
  * operation with the refused row or key, counting from 1, or 0. */
 json_t *overload_answer(struct request *r, struct overload overload, uint32_t hot_op,
                         const char *why);
+/* Returns the member `closed` of such a refusal or abort as a new reference, or NULL. */
+json_t *overload_closure(struct overload overload, uint32_t hot_op);
 
 #endif

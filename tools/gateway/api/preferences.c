@@ -31,6 +31,7 @@ bool preferences_read(const struct request *r, struct preferences *out, struct r
         out->combine = COMBINE_NEVER;
     else if (combine != NULL || prefers(list, "assent-combine=true"))
         out->combine = COMBINE_ALWAYS;
+    out->next_names = prefers(list, "assent-next");
     return true;
 }
 

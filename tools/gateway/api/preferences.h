@@ -10,6 +10,7 @@
 
 struct preferences {
     enum combine combine;
+    bool next_names; /* The answer to a commit should name the branches of the next one. */
 };
 
 bool preferences_read(const struct request *r, struct preferences *out, struct refusal *no);

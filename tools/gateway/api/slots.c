@@ -1,5 +1,5 @@
-/* Places are counted, and not matched by name, because packages derive names of their own. A name
- * may also be used late, at another gateway, or never, so the place of an unused one expires. */
+/* A name may be used late, at another gateway, or never, so the place of an unused one expires. A
+ * branch without a place of its own, such as one with a derived name, takes the oldest of its flow. */
 #include "tools/gateway/api/slots.h"
 
 #include <sys/param.h>
@@ -20,7 +20,8 @@ struct slot_claim {
     TAILQ_ENTRY(slot_claim) link;
     struct slot_claim *next; /* The next one of the same commit request. */
     struct request *request;
-    void (*proceed)(struct request *r, uint32_t names);
+    slots_proceed *proceed;
+    char name[ASSENT_BRANCH_TEXT];
 };
 
 struct database_slots {
@@ -93,6 +94,12 @@ static void turn_away(struct slot_claim *c)
 
 static void on_timer(uv_timer_t *timer);
 
+static void await_use(struct slot_claim *c, uint32_t ms)
+{
+    TAILQ_INSERT_TAIL(&c->of->unused, c, link);
+    uv_timer_start(&c->timer, on_timer, ms, 0);
+}
+
 /* Names in a batch have no places, so there are no batches while slots are scarce. */
 static void end_wait(struct slot_claim *c)
 {
@@ -102,10 +109,9 @@ static void end_wait(struct slot_claim *c)
         return;
     }
     fair_queue_ran(q, &c->pass, clock_now_us()); /* The deadline was only that of this request. */
-    TAILQ_INSERT_TAIL(&c->of->unused, c, link);
-    uv_timer_start(&c->timer, on_timer,
-                   q->waiting > 0 && request_is_abandoned(c->request) ? 0 : UNUSED_MS, 0);
-    c->proceed(c->request, 2 * c->of->committing > q->places || q->waiting > 0 ? 1 : UINT32_MAX);
+    await_use(c, q->waiting > 0 && request_is_abandoned(c->request) ? 0 : UNUSED_MS);
+    c->proceed(c->request, 2 * c->of->committing > q->places || q->waiting > 0 ? 1 : UINT32_MAX,
+               c->name);
 }
 
 static void advance(struct database_slots *of)
@@ -139,7 +145,7 @@ void slots_report(struct slots *all, node_id participant, uint32_t limit, uint32
 }
 
 void slots_require(struct request *r, node_id participant, uint32_t timeout_ms,
-                   void (*proceed)(struct request *r, uint32_t names))
+                   slots_proceed *proceed)
 {
     const uint64_t now_us = clock_now_us();
     struct slot_claim *c = claim_new(&r->gateway->slots->of[participant], r);
@@ -152,20 +158,43 @@ void slots_require(struct request *r, node_id participant, uint32_t timeout_ms,
         end_wait(c);
 }
 
-static struct slot_claim *claim_place(struct database_slots *of, const struct request *r)
+bool slots_reserve(const struct request *r, node_id participant, const char *name)
 {
-    const uint64_t flow = flow_of(r);
-    struct slot_claim *c;
-    of->committing++;
+    struct database_slots *of = &r->gateway->slots->of[participant];
+    if (of->queue.waiting > 0 || 2 * (of->queue.taken + 1) > of->queue.places)
+        return false;
+    struct slot_claim *c = claim_new(of, r);
+    snprintf(c->name, sizeof c->name, "%s", name);
+    fair_queue_hold(&of->queue, &c->pass, c->flow, 1);
+    await_use(c, SLOTS_KEEP_MS + UNUSED_MS);
+    return true;
+}
+
+static struct slot_claim *find_unused(const struct database_slots *of, uint64_t flow,
+                                      const char *name)
+{
+    struct slot_claim *c, *oldest = NULL;
     TAILQ_FOREACH (c, &of->unused, link) {
-        if (c->flow != flow)
-            continue;
+        if (strcmp(c->name, name) == 0)
+            return c;
+        if (oldest == NULL && c->flow == flow)
+            oldest = c;
+    }
+    return oldest;
+}
+
+static struct slot_claim *claim_place(struct database_slots *of, const struct request *r,
+                                      const char *name)
+{
+    struct slot_claim *c = find_unused(of, flow_of(r), name);
+    of->committing++;
+    if (c != NULL) {
         TAILQ_REMOVE(&of->unused, c, link);
         uv_timer_stop(&c->timer);
-        return c;
+    } else {
+        c = claim_new(of, r);
+        fair_queue_hold(&of->queue, &c->pass, c->flow, 1);
     }
-    c = claim_new(of, r);
-    fair_queue_hold(&of->queue, &c->pass, flow, 1);
     return c;
 }
 
@@ -180,7 +209,7 @@ struct slot_claim *slots_claim(const struct request *r, const struct plan *plan)
             !sql_name_read(cluster->id, bytes_of_text(s->branch), &at, &id) ||
             cluster_node(cluster, at) == NULL)
             continue;
-        struct slot_claim *c = claim_place(&r->gateway->slots->of[at], r);
+        struct slot_claim *c = claim_place(&r->gateway->slots->of[at], r, s->branch);
         c->next = claims;
         claims = c;
     }

@@ -3,6 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/admission/refusals.h"
 #include "lib/system/clock.h"
+#include "tools/gateway/api/branches.h"
 #include "tools/gateway/api/losses.h"
 #include "tools/gateway/api/overload.h"
 #include "tools/gateway/api/render.h"
@@ -23,6 +24,8 @@ static void answer(struct once *o, unsigned code, json_t *json)
 {
     json_object_set_new(json, "id", json_string((const char *)o->request->rest.data));
     slots_release(o->slots);
+    if (code == 200 && o->preferences.next_names)
+        json_object_set_new(json, "next", branches_next(o->request, &o->plan));
     commit_trace_end(&o->trace, json);
     request_answer_json(o->request, code, json);
     uv_close((uv_handle_t *)&o->pause, on_closed);
@@ -170,12 +173,13 @@ static void answer_verdict(struct once *o)
     switch (v->kind) {
     case VERDICT_ABORTED:
         answer(o, 409,
-               json_pack("{s:s, s:s, s:o, s:s*, s:s*, s:o*}", "status", "aborted", "reason",
+               json_pack("{s:s, s:s, s:o, s:s*, s:s*, s:o*, s:o*}", "status", "aborted", "reason",
                          r->reason, "message", refusal_sentence(r->sentence), "txid",
                          unless_none(r->txid), "sqlstate", unless_none(r->sqlstate), "retry_after",
                          overload.at == BOTTLENECK_NONE
                              ? NULL
-                             : json_integer(overload_retry_after_s(overload))));
+                             : json_integer(overload_retry_after_s(overload)),
+                         "closed", overload_closure(overload, o->attempt.hot_op)));
         break;
     case VERDICT_UNKNOWN:
     case VERDICT_FORGOTTEN: /* No abort in a receipt is presumed, so this does not occur. */
