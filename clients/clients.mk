@@ -10,7 +10,7 @@ typecheck: typecheck-python typecheck-javascript ## develop: run mypy and tsc on
 typecheck-python:
 	@$(call install-missing,mypy python3-typeshed)
 	/usr/bin/mypy --strict --python-version 3.10 --cache-dir build/mypy --config-file clients/python/pyproject.toml \
-	  clients/python/assent $(call files,bench chaos examples packaging tools,*.py)
+	  clients/python/assent $(call files,bench chaos clients/rules examples packaging tools,*.py)
 
 # This uses Debian's tsc, because other versions write the declarations differently.
 typecheck-javascript:

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -49,8 +50,9 @@ type Block struct {
 
 	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
 	branches  map[string]*Branch
-	undecided []string // the databases that Atomic rolls back before it returns
-	unknown   bool     // The commit request has no outcome yet.
+	unused    map[string]spare // the names of the branches, until the first prepare
+	undecided []string         // the databases that Atomic rolls back before it returns
+	unknown   bool             // The commit request has no outcome yet.
 }
 
 // ID returns the id under which the block will be committed. Calling it rules out a one-phase commit.
@@ -130,12 +132,17 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	}
 	deferred := (c.OnePhase || o.ReadOnly) && databases.canDefer()
 	if !deferred {
+		b.unused = map[string]spare{}
 		for _, name := range names {
-			branch, err := c.NewBranch(ctx, name, o.within)
+			branch, err := c.takeName(ctx, nameKey{name, o.within})
 			if err != nil {
+				for _, earlier := range b.unused {
+					c.spares.keep(earlier)
+				}
 				return nil, err
 			}
-			b.setBranch(name, branch)
+			b.unused[name] = branch
+			b.setBranch(name, branch.Branch)
 		}
 	}
 
@@ -144,6 +151,8 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		var conn BranchConn
 		if deferred {
 			conn, err = c.beginDeferred(ctx, databases, name, o)
+		} else if own, ok := databases[name].(sqlDatabase); ok {
+			conn, err = own.beginNamed(ctx, *b.branches[name], o.Isolation, &c.surveys)
 		} else {
 			conn, err = databases[name].Begin(ctx, *b.branches[name], o.Isolation)
 		}
@@ -160,6 +169,9 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		return nil, err
 	}
 	b.sealed = true
+	if refusal := c.entrance.check(&b.Ops, b.id); refusal != nil && len(b.ops) > 0 {
+		return nil, refusal
+	}
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })()
@@ -190,33 +202,33 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	if err != nil {
 		return nil, err
 	}
+	r.preference = strings.TrimPrefix(r.preference+", assent-next", ", ")
+	b.unused = nil
 	if err := b.prepare(ctx, patient, names); err != nil {
 		return nil, err
 	}
 
 	b.leave(names...)
 	commit, err := b.client.callTxn(ctx, r)
-	for _, name := range names {
-		if err == nil {
-			b.client.reached.Store(name, true)
-		} else if !r.sent || !r.inDoubt && b.isStranded(name, err) {
-			b.undecided = append(b.undecided, name)
-		}
-	}
 	if err != nil {
+		b.client.entrance.hear(&b.Ops, err)
+		if hasReason(err, "MAP_CHANGED") {
+			b.client.spares.clear()
+		}
+		// If the only copy of the request has failed for certain, no participant may ever see the branches.
+		if !r.sent || !r.inDoubt && (errors.Is(err, ErrAborted) || errors.Is(err, ErrRefused)) {
+			b.undecided = append(b.undecided, names...)
+		}
 		b.unknown = r.sent && errors.Is(err, ErrUnknown)
 		return nil, err
 	}
+	for i, next := range r.next {
+		if next != nil && len(r.next) == len(names) {
+			b.client.spares.keep(b.client.receive(nameKey{names[i], o.within}, *next))
+		}
+	}
 	commit.Results = commit.Results[:min(len(commit.Results), own)]
 	return commit, nil
-}
-
-// isStranded reports whether a branch can never commit after this answer to the only copy of its request, and Assent
-// may not end it. Either another call has decided the id, or the branch may be in the wrong database.
-func (b *Block) isStranded(name string, err error) bool {
-	_, reached := b.client.reached.Load(name)
-	return hasReason(err, "ID_REUSED") || hasReason(err, "ROLLED_BACK") ||
-		errors.Is(err, ErrAborted) && (!reached || hasReason(err, "SQL_FAILED"))
 }
 
 // finish releases the connections, and returns the error for the caller.
@@ -323,6 +335,8 @@ func (b *Block) rollBack(ctx context.Context, cause error) error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.client.timeout/3)
 		if err := b.conns[name].Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
 			result = b.mixed("TRANSACTION_ENDED", name, err, cause)
+		} else if unused, ok := b.unused[name]; ok && err == nil {
+			b.client.spares.keep(unused)
 		}
 		cancel()
 	}

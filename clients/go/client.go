@@ -52,12 +52,12 @@ type Client struct {
 	timeout  time.Duration
 	idPrefix string
 	entrance entrance
+	spares   spares
 
 	surveys   sync.Map // a survey for each stem of a branch name
 	dialects  sync.Map // a dialect for each database
 	lastNames sync.Map // the gateway's last branchName for each nameKey
 	nextTries sync.Map // for each database, the time.Time until which no first name is requested
-	reached   sync.Map // the databases in which Assent has committed a branch of this client
 }
 
 // NewClient returns a client for the gateway at http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH.
@@ -122,10 +122,14 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 	if r.id == "" {
 		return nil, invalid("the id must not be empty")
 	}
-	var answer commitJSON
+	var answer struct {
+		commitJSON
+		Next []*offer
+	}
 	if err := c.call(ctx, r, &answer); err != nil {
 		return nil, err
 	}
+	r.next = answer.Next
 	return answer.commit(), nil
 }
 
@@ -133,20 +137,21 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 // back unless a commit includes it within the given time; zero selects the participant's branch-timeout.
 // Most applications use [Client.Atomic] instead.
 func (c *Client) NewBranch(ctx context.Context, database string, within time.Duration) (Branch, error) {
-	return c.newBranch(ctx, database, within, false)
+	answer, err := c.newBranch(ctx, database, within, false)
+	return answer.Branch, err
 }
 
-func (c *Client) newBranch(ctx context.Context, database string, within time.Duration, brief bool) (Branch, error) {
+func (c *Client) newBranch(ctx context.Context, database string, within time.Duration, brief bool) (offer, error) {
 	path := "/v1/branches/" + url.PathEscape(database)
 	if within != 0 {
 		path += "?within=" + milliseconds(within)
 	}
-	var branch Branch
+	var branch offer
 	if err := c.call(ctx, &request{method: http.MethodPost, path: path, brief: brief}, &branch); err != nil {
-		return Branch{}, err
+		return offer{}, err
 	}
 	if len(branch.Begin) == 0 || len(branch.Prepare) == 0 {
-		return Branch{}, invalid("the gateway returned no statements for the branch; upgrade the gateway")
+		return offer{}, invalid("the gateway returned no statements for the branch; upgrade the gateway")
 	}
 	return branch, nil
 }

@@ -6,19 +6,12 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
 	"assent.example/assent/internal/postgresql"
-)
-
-// A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
-// savepoint. Only MariaDB executes the comments, where the test shares a round trip with other statements.
-const (
-	incompleteRollback = "1196"
-	probe              = "/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; " +
-		"BEGIN */ SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; %s; " +
-		"SELECT @assent_kept; END */"
+	"assent.example/assent/internal/rules"
 )
 
 var errKeptWrites = errors.New("writes to non-transactional tables cannot be rolled back")
@@ -67,8 +60,13 @@ type sqlConn struct {
 }
 
 func (d sqlDatabase) Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
+	return d.beginNamed(ctx, branch, isolation, new(sync.Map))
+}
+
+func (d sqlDatabase) beginNamed(ctx context.Context, branch Branch, isolation sql.IsolationLevel,
+	surveys *sync.Map) (BranchConn, error) {
 	options := sql.TxOptions{Isolation: isolation}
-	return d.begin(ctx, sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: options})
+	return d.begin(ctx, sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: options, surveys: surveys})
 }
 
 func (d sqlDatabase) begin(ctx context.Context, settings sqlConn) (BranchConn, error) {
@@ -86,7 +84,7 @@ func (d sqlDatabase) tryBegin(ctx context.Context, c sqlConn) (BranchConn, error
 	if err != nil {
 		return nil, err
 	}
-	c.conn, c.surveys = conn, new(sync.Map)
+	c.conn = conn
 	txCtx, interrupt := context.WithCancel(context.WithoutCancel(ctx))
 	c.interrupt = interrupt
 	stop := context.AfterFunc(ctx, interrupt)
@@ -122,8 +120,12 @@ func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 	if c.options.ReadOnly {
 		statements = append(statements, "SET TRANSACTION READ ONLY")
 	}
-	if err = c.exec(ctx, append(statements, c.branch.Begin...)...); err == nil && c.countsWrites {
-		c.writesBefore, err = c.values(ctx, countWrites)
+	statements = append(statements, c.branch.Begin...)
+	if s, ok := c.surveys.Load(parseName(c.branch.Name).stem); ok && s.(survey).isMariaDB && c.options == (sql.TxOptions{}) {
+		statements = []string{"BEGIN NOT ATOMIC " + strings.Join(statements, "; ") + "; END"}
+	}
+	if err = c.exec(ctx, statements...); err == nil && c.countsWrites {
+		c.writesBefore, err = c.values(ctx, rules.CountWrites)
 	}
 	return err
 }
@@ -175,15 +177,17 @@ func (c *sqlConn) prepareXA(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	statements, last := s.qualify(c.branch.Prepare), len(c.branch.Prepare)-1
-	if !s.needsProbe {
-		return c.exec(ctx, statements...)
-	}
-	err = c.tx.QueryRowContext(ctx, fmt.Sprintf(probe, strings.Join(statements[:last], "; "))).Scan(&c.keepsWrites)
-	if !errors.Is(err, sql.ErrNoRows) {
-		statements = statements[last:]
-	} else if err = c.exec(ctx, "ROLLBACK TO assent_probe"); err == nil {
-		err = c.noteWarnings(c.tx.QueryContext(ctx, "SHOW WARNINGS"))
+	statements := s.qualify(c.branch.Prepare)
+	if s.isMariaDB {
+		err = c.exec(ctx, fmt.Sprintf(rules.ProbeAndRun, rules.StopAtProbe, strings.Join(statements, "; ")))
+		if err == nil || !slices.Contains(rules.IncompleteRollback, errorNumber(err)) {
+			return err
+		}
+		c.keepsWrites, err = true, nil
+	} else if s.needsProbe {
+		if err = c.exec(ctx, "SAVEPOINT assent_probe", "ROLLBACK TO assent_probe"); err == nil {
+			err = c.noteWarnings(c.tx.QueryContext(ctx, "SHOW WARNINGS"))
+		}
 	}
 	if err != nil {
 		return err
@@ -196,9 +200,10 @@ func (c *sqlConn) noteWarnings(rows *sql.Rows, err error) error {
 		return err
 	}
 	for err == nil && rows.Next() {
-		var level, code, message string
+		var level, message string
+		var code int
 		err = rows.Scan(&level, &code, &message)
-		c.keepsWrites = c.keepsWrites || code == incompleteRollback
+		c.keepsWrites = c.keepsWrites || slices.Contains(rules.IncompleteRollback, code)
 	}
 	return errors.Join(err, rows.Err(), rows.Close())
 }
@@ -211,7 +216,13 @@ func (c *sqlConn) Rollback(ctx context.Context) error {
 	c.bracket.Verify(c.counting(ctx))
 	err := c.tx.Rollback()
 	if c.prepared {
-		_, err = c.conn.ExecContext(ctx, postgresql.RollbackPrepared(c.branch.Name))
+		err = postgresql.Withdraw(func(statement string) (int64, error) {
+			result, err := c.conn.ExecContext(ctx, statement)
+			if err != nil {
+				return 0, err
+			}
+			return result.RowsAffected()
+		}, c.branch.Name)
 	}
 	// The connection stays usable after a rejected COMMIT, and if Assent has already ended the branch.
 	c.clean = err == nil || c.clean && (!c.prepared || postgresql.IsRejection(err))
@@ -234,8 +245,8 @@ func (c *sqlConn) rollBackXA(ctx context.Context) error {
 		// The error of the rejected ROLLBACK has replaced any older warnings.
 		err = c.noteWarnings(c.conn.QueryContext(ctx, "SHOW WARNINGS"))
 	}
-	c.clean = err == nil
-	if err != nil && c.prepared {
+	c.clean = err == nil || c.prepared && slices.Contains(rules.XAGone, errorNumber(err))
+	if !c.clean && c.prepared {
 		// A detached branch can be completed only in autocommit mode. The connection is discarded afterwards.
 		if _, err = c.conn.ExecContext(ctx, "SET autocommit = 1"); err == nil {
 			_, err = c.conn.ExecContext(ctx, "XA ROLLBACK "+name)

@@ -8,13 +8,11 @@ import (
 	"strings"
 
 	"assent.example/assent/internal/postgresql"
+	"assent.example/assent/internal/rules"
 )
 
-// Other ways to learn whether an XA branch has written need the PROCESS privilege.
-const countWrites = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"
-
-// After these errors of a commit, nothing has committed: a deadlock, a read-only server, and XA's own errors.
-var rejections = []int{1213, 1290, 1397, 1399, 1402, 1613, 1614}
+// A sql.Tx hides the block's statements, but MariaDB can skip the count if the last one has changed rows.
+const recountWrites = "/*M! IF ROW_COUNT() < 1 THEN */ " + rules.CountWrites + " /*M! ; END IF */"
 
 type dialect struct {
 	pool *sql.DB
@@ -37,7 +35,7 @@ func (c *Client) isXA(ctx context.Context, database string, pool *sql.DB) (bool,
 
 func (d sqlDatabase) beginDeferred(ctx context.Context, client *Client, key nameKey, options sql.TxOptions,
 	alone bool) (_ BranchConn, err error) {
-	c := sqlConn{options: options, countsWrites: !alone && !options.ReadOnly}
+	c := sqlConn{options: options, surveys: &client.surveys, countsWrites: !alone && !options.ReadOnly}
 	if c.xa, err = client.isXA(ctx, key.database, d.pool); c.xa {
 		c.derived, err = client.deriveName(ctx, key)
 		c.branch = Branch{Name: c.derived.String(), Begin: []string{"XA START '" + c.derived.String() + "'"}}
@@ -57,7 +55,7 @@ func (c *sqlConn) HasWritten(ctx context.Context) (bool, error) {
 		if len(c.writesBefore) == 0 {
 			return true, nil
 		}
-		if writes, err := c.values(ctx, countWrites); err != nil || !slices.Equal(writes, c.writesBefore) {
+		if writes, err := c.values(ctx, recountWrites); err != nil || !slices.Equal(writes, c.writesBefore) {
 			return true, err
 		}
 	}
@@ -78,7 +76,7 @@ func (c *sqlConn) Commit(ctx context.Context) (rejected bool, err error) {
 		if err = c.exec(ctx, "XA COMMIT '"+c.branch.Name+"' ONE PHASE"); err == nil {
 			c.clean = c.tx.Rollback() == nil // This only ends the sql.Tx.
 		}
-		return slices.Contains(rejections, errorNumber(err)), err
+		return slices.Contains(rules.XARejections, errorNumber(err)), err
 	}
 	err = c.tx.Commit()
 	rejected = postgresql.IsRejection(err) && c.conn.PingContext(ctx) == nil

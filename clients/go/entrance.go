@@ -11,7 +11,10 @@ import (
 
 // closed is a gateway's notice that it will refuse similar transactions. Op counts from 1. With 0, the notice is about
 // all transactions with the same label, statements and services.
-type closed struct{ Ms, Op uint16 }
+type closed struct {
+	Ms uint32
+	Op uint16
+}
 
 type closure struct {
 	until   time.Time
@@ -35,7 +38,7 @@ func (o *Ops) entranceKey(number int) string {
 	return string(key)
 }
 
-func (e *entrance) check(t *Txn) *Error {
+func (e *entrance) check(t *Ops, id string) *Error {
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
 	maps.DeleteFunc(e.closures, func(_ string, c closure) bool { return time.Now().After(c.until) })
@@ -44,16 +47,16 @@ func (e *entrance) check(t *Txn) *Error {
 	}
 	for number := range len(t.ops) + 1 {
 		if c, ok := e.closures[t.entranceKey(number)]; ok {
-			c.refusal.ID = t.ID
+			c.refusal.ID = id
 			return &c.refusal
 		}
 	}
 	return nil
 }
 
-func (e *entrance) hear(t *Txn, err error) {
+func (e *entrance) hear(t *Ops, err error) {
 	var refusal *Error
-	if !errors.As(err, &refusal) || refusal.Kind != ErrUnavailable || refusal.closed.Ms == 0 ||
+	if !errors.As(err, &refusal) || refusal.Kind == ErrUnknown || refusal.closed.Ms == 0 ||
 		int(refusal.closed.Op) > len(t.ops) {
 		return
 	}
@@ -64,6 +67,7 @@ func (e *entrance) hear(t *Txn, err error) {
 		e.closures = map[string]closure{}
 	}
 	if _, known := e.closures[key]; !known {
-		e.closures[key] = closure{time.Now().Add(time.Duration(refusal.closed.Ms) * time.Millisecond), *refusal}
+		e.closures[key] = closure{time.Now().Add(time.Duration(refusal.closed.Ms) * time.Millisecond),
+			Error{Kind: ErrUnavailable, Reason: refusal.Reason, Message: refusal.Message, RetryAfter: refusal.RetryAfter}}
 	}
 }

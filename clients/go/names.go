@@ -63,12 +63,31 @@ func (c *Client) deriveName(ctx context.Context, key nameKey) (branchName, error
 	return name, err
 }
 
-func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (Branch, error) {
-	branch, err := c.newBranch(ctx, key.database, key.within, brief)
-	if err == nil {
-		c.lastNames.Store(key, parseName(branch.Name))
+func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spare, error) {
+	answer, err := c.newBranch(ctx, key.database, key.within, brief)
+	if err != nil {
+		return spare{}, err
 	}
-	return branch, err
+	return c.receive(key, answer), nil
+}
+
+func (c *Client) receive(key nameKey, answer offer) spare {
+	c.lastNames.Store(key, parseName(answer.Name))
+	return spare{answer.Branch, key, time.Now().Add(time.Duration(answer.KeepMs) * time.Millisecond)}
+}
+
+// takeName asks the gateway only if no earlier block has left a name.
+func (c *Client) takeName(ctx context.Context, key nameKey) (spare, error) {
+	if name, ok := c.spares.take(key); ok {
+		return name, nil
+	}
+	slot := &Ops{ops: []op{{"database": key.database}}}
+	if refusal := c.entrance.check(slot, ""); refusal != nil {
+		return spare{}, refusal
+	}
+	name, err := c.requestName(ctx, key, false)
+	c.entrance.hear(slot, err)
+	return name, err
 }
 
 // substitute puts the derived name into the statements of a branch that the gateway has just named.

@@ -118,11 +118,11 @@ func (b *Block) commitAlone(ctx, patient context.Context, name string) (*Commit,
 func (b *Block) nameBranches(ctx context.Context, writers []string, o atomicOptions) error {
 	// All requests come first, so that one abort replaces all outdated names.
 	for _, name := range writers {
-		branch, err := b.client.requestName(ctx, nameKey{name, o.within}, false)
+		branch, err := b.client.takeName(ctx, nameKey{name, o.within})
 		if err != nil {
 			return err
 		}
-		b.setBranch(name, branch)
+		b.setBranch(name, branch.Branch)
 	}
 	for _, name := range writers {
 		if err := b.deferred(name).Adopt(b.branches[name]); err != nil {

@@ -2,27 +2,22 @@ package assent
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"assent.example/assent/internal/rules"
 )
 
-// needsProbe returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
-const needsProbe = "SELECT 1, 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
-	"AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1"
-
-var (
-	unqualifiedJournal = regexp.MustCompile("(?m)^INSERT INTO `?([\\w-]+)`? ")
-	numberedError      = regexp.MustCompile(`^Error (\d+)\b`)
-	// A table or column does not exist, or the user may not read it.
-	unreadable = []int{1054, 1142, 1143, 1146}
-)
+var numberedError = regexp.MustCompile(`^Error (\d+)\b`)
 
 // survey has the facts about a MariaDB or MySQL server that a prepare needs.
 type survey struct {
+	isMariaDB     bool
 	needsProbe    bool
 	journalPrefix string // the journal's quoted schema and a dot, or ""
 	expiry        time.Time
@@ -33,11 +28,15 @@ func (c *sqlConn) survey(ctx context.Context) (survey, error) {
 	if known, ok := c.surveys.Load(stem); ok && time.Now().Before(known.(survey).expiry) {
 		return known.(survey), nil
 	}
-	rows, err := c.values(ctx, needsProbe)
+	rows, err := c.values(ctx, rules.IsMariadb)
+	isMariaDB := len(rows) > 0
+	if err == nil && !isMariaDB {
+		rows, err = c.values(ctx, rules.HasOtherEngines)
+	}
 	if err != nil {
 		return survey{}, err
 	}
-	s := survey{needsProbe: len(rows) > 0, expiry: time.Now().Add(time.Minute)}
+	s := survey{isMariaDB: isMariaDB, needsProbe: len(rows) > 0, expiry: time.Now().Add(time.Minute)}
 	if s.journalPrefix, err = c.findJournal(ctx, stem); err == nil {
 		c.surveys.Store(stem, s)
 	}
@@ -46,21 +45,27 @@ func (c *sqlConn) survey(ctx context.Context) (survey, error) {
 
 // findJournal allows for a connection with another default schema than the participant's, and another journal there.
 func (c *sqlConn) findJournal(ctx context.Context, stem string) (string, error) {
-	table := unqualifiedJournal.FindStringSubmatch(strings.Join(c.branch.Prepare, "\n"))
+	var table []string
+	for _, statement := range c.branch.Prepare {
+		if table == nil {
+			table = rules.UnqualifiedJournal.FindStringSubmatch(statement)
+		}
+	}
 	if table == nil {
 		return "", nil
 	}
-	schemas, err := c.values(ctx, "SELECT 1, table_schema FROM information_schema.tables WHERE table_name = '"+table[1]+"'")
+	schemas, err := c.values(ctx, fmt.Sprintf(rules.JournalSchemas, table[1]))
 	if err != nil {
 		return "", err
 	}
-	for _, schema := range schemas {
-		prefix := "`" + strings.ReplaceAll(schema, "`", "``") + "`."
+	for _, digits := range schemas {
+		schema, _ := hex.DecodeString(digits)
+		prefix := "`" + strings.ReplaceAll(string(schema), "`", "``") + "`."
 		if len(schemas) == 1 {
 			return prefix, nil
 		}
-		rows, err := c.values(ctx, fmt.Sprintf("SELECT 1, 1 FROM %s`%s` WHERE entry = '%sidentity'", prefix, table[1], stem))
-		if len(rows) > 0 || err != nil && !slices.Contains(unreadable, errorNumber(err)) {
+		rows, err := c.values(ctx, fmt.Sprintf(rules.JournalIdentity, prefix, table[1], stem))
+		if len(rows) > 0 || err != nil && !slices.Contains(rules.Unreadable, errorNumber(err)) {
 			return prefix, err
 		}
 	}
@@ -70,23 +75,24 @@ func (c *sqlConn) findJournal(ctx context.Context, stem string) (string, error) 
 func (s survey) qualify(statements []string) []string {
 	statements = slices.Clone(statements)
 	for i, statement := range statements {
-		if unqualifiedJournal.MatchString(statement) {
+		if rules.UnqualifiedJournal.MatchString(statement) {
 			statements[i] = strings.Replace(statement, "INTO ", "INTO "+s.journalPrefix, 1)
 		}
 	}
 	return statements
 }
 
-// values returns the second of a query's two columns.
+// values returns the last column of a query.
 func (c *sqlConn) values(ctx context.Context, query string) (values []string, err error) {
 	rows, err := c.tx.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+	columns, _ := rows.Columns()
 	for rows.Next() {
-		var name, value string
-		if err := rows.Scan(&name, &value); err != nil {
+		var value string
+		if err := rows.Scan(slices.Repeat([]any{&value}, len(columns))...); err != nil {
 			return nil, err
 		}
 		values = append(values, value)

@@ -134,6 +134,7 @@ type request struct {
 	sent         bool      // A copy has been given to a connection.
 	inDoubt      bool      // A copy may have had an effect, or may still have one.
 	first        time.Time // The time of the first attempt.
+	next         []*offer  // The answer has these names for the next block.
 }
 
 func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }

@@ -241,7 +241,7 @@ func (c *Client) newID() string {
 func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
 	isNew := t.ID == t.unsent && t.err == nil
 	if isNew {
-		if refusal := t.client.entrance.check(t); refusal != nil {
+		if refusal := t.client.entrance.check(&t.Ops, t.ID); refusal != nil {
 			return nil, refusal
 		}
 	}
@@ -255,7 +255,7 @@ func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
 	}
 	commit, err := t.client.callTxn(ctx, r)
 	if isNew {
-		t.client.entrance.hear(t, err)
+		t.client.entrance.hear(&t.Ops, err)
 	}
 	if err == nil || errors.Is(err, ErrUnknown) {
 		t.inDoubt, t.first = t.ID, r.first

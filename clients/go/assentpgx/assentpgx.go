@@ -16,6 +16,7 @@ import (
 
 	"assent.example/assent"
 	"assent.example/assent/internal/postgresql"
+	"assent.example/assent/internal/rules"
 )
 
 // Pool adapts a pool. Each block takes one connection from it.
@@ -66,7 +67,9 @@ func (t blockTx) Rollback(ctx context.Context) error {
 
 func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) (tag pgconn.CommandTag, err error) {
 	if t.conn.bracket.ForbidsCommit || !mayCommit.MatchString(statements) {
-		return t.Tx.Exec(ctx, statements, arguments...)
+		tag, err = t.Tx.Exec(ctx, statements, arguments...)
+		t.conn.wrote = t.conn.wrote || rules.ChangedRows.MatchString(tag.String())
+		return tag, err
 	}
 	if tag, err = t.Tx.Exec(ctx, postgresql.ForbidCommit); err == nil {
 		if tag, err = t.Tx.Exec(ctx, statements, arguments...); err == nil {
@@ -89,6 +92,7 @@ type branchConn struct {
 	release  func()
 	tx       pgx.Tx
 	prepared bool
+	wrote    bool // The server has reported changed rows.
 	alone    bool // The bracket shares its round trips with BEGIN and COMMIT.
 	bracket  postgresql.Bracket
 }
@@ -158,6 +162,9 @@ func (c *branchConn) counting(ctx context.Context) postgresql.Exec {
 }
 
 func (c *branchConn) HasWritten(ctx context.Context) (bool, error) {
+	if c.wrote {
+		return true, nil
+	}
 	written, err := c.bracket.HasWritten(c.counting(ctx))
 	if err == nil && !written && c.alone {
 		_, err = c.tx.Exec(ctx, c.bracket.OpenWith("")) // The commit releases the savepoint again.
@@ -201,7 +208,10 @@ func (c *branchConn) Rollback(ctx context.Context) error {
 	c.bracket.Verify(c.counting(ctx))
 	err := c.tx.Rollback(ctx)
 	if c.prepared {
-		_, err = c.conn.Exec(ctx, postgresql.RollbackPrepared(c.branch.Name))
+		err = postgresql.Withdraw(func(statement string) (int64, error) {
+			tag, err := c.conn.Exec(ctx, statement)
+			return tag.RowsAffected(), err
+		}, c.branch.Name)
 	}
 	if c.bracket.Ended {
 		return postgresql.ErrEnded

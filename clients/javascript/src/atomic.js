@@ -85,7 +85,7 @@ function checked(options) {
  */
 async function askGateway(client, unit, drivers, id) {
   const requests = (unit.shared.onePhase ? [] : drivers).map(async ({ database }) => {
-    unit.branches.set(database, await unit.database(database).request(unit.withinMs));
+    unit.branches.set(database, await unit.database(database).take(unit.withinMs));
   });
   const [earlier] = await Promise.all([id === undefined ? null : client.outcome(id), ...requests]);
   if (earlier) {

@@ -18,8 +18,8 @@ function clockOf({ text, madeAt }) {
 
 export class Database {
   /** @type {import("./dialects.js").Survey} */ survey = { needsProbe: false, journalPrefix: "", expiry: 0 };
-  /** Whether the participant has committed a branch of this client. */
-  reached = false;
+  /** @type {Branch[]} Earlier blocks have left these names. */ spares = [];
+  /** @type {WeakMap<Branch, {withinMs: number, expiry: number}>} */ #terms = new WeakMap();
   /** @type {Map<number, Name>} The gateway's last name for each timeout. */ #last = new Map();
   #nextTry = 0;
 
@@ -35,8 +35,27 @@ export class Database {
       "POST",
       `/v1/branches/${encodeURIComponent(this.name)}?within=${withinMs}ms`,
     );
+    return this.receive(withinMs, answer);
+  }
+
+  /** @param {number} withinMs @param {Branch & {keep_ms?: number}} answer @returns {Branch} */
+  receive(withinMs, answer) {
+    this.#terms.set(answer, { withinMs, expiry: performance.now() + (answer.keep_ms ?? 0) });
     this.#last.set(withinMs, { text: answer.branch, madeAt: performance.now() });
     return answer;
+  }
+
+  /**
+   * Asks the gateway only if no earlier block has left a name.
+   * @param {number} withinMs @returns {Promise<Branch>}
+   */
+  async take(withinMs) {
+    const now = performance.now();
+    this.spares = this.spares.filter((spare) => now < (this.#terms.get(spare)?.expiry ?? 0));
+    const index = this.spares.findIndex((spare) => this.#terms.get(spare)?.withinMs === withinMs);
+    if (index >= 0) return this.spares.splice(index, 1)[0];
+    const slot = [JSON.stringify({ database: this.name })];
+    return this.transport.entrance.pass(undefined, slot, "", () => this.request(withinMs));
   }
 
   /**

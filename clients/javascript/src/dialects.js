@@ -1,11 +1,12 @@
 // The statements that begin, prepare, commit and roll back a branch in each kind of server.
 import { ID_DIGITS } from "./databases.js";
 import { Mixed, Refused } from "./errors.js";
+import * as rules from "./rules.js";
 import { attempts } from "./transport.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
-/** @typedef {{needsProbe: boolean, journalPrefix: string, expiry: number}} Survey Cached facts about a server. */
+/** @typedef {{isMariadb?: boolean, needsProbe: boolean, journalPrefix: string, expiry: number}} Survey */
 /**
  * @typedef {object} Dialect
  * @property {string} server
@@ -17,8 +18,6 @@ import { attempts } from "./transport.js";
  *   Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
  * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
- * @property {(query: Query) => Promise<string>} [countWrites]
- * @property {(query: Query, countBefore?: string) => Promise<boolean>} hasWritten If in doubt, it has.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
@@ -28,31 +27,11 @@ export const PG_IN_FAILED_TRANSACTION = "25P02";
 const PG_UNDEFINED_OBJECT = "42704";
 const PG_BUSY = "55000";
 const BUSY_MS_MAX = 5000;
-const ER_WARNING_NOT_COMPLETE_ROLLBACK = 1196;
-const ER_XAER_NOTA = 1397;
 export const ER_XAER_RMFAIL = 1399;
 const ER_XAER_OUTSIDE = 1400;
-const ER_XA_RBROLLBACK = 1402;
 const ER_CANT_CHANGE_TX_CHARACTERISTICS = 1568;
 const SERVER_STATUS_IN_TRANS = 1;
-
-// Returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
-const NEEDS_PROBE =
-  "SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' " +
-  "AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1";
 const SURVEY_MS = 60_000;
-/** Matches the journal's name if it has no schema. */
-const JOURNAL = /(?<=^INSERT INTO )`?([\w-]+)`?(?= )/;
-/** A table or a column does not exist, or the user may not read it. */
-const UNREADABLE = [1054, 1142, 1143, 1146];
-/** A deadlock, a read-only server, and XA's own errors. */
-const XA_REJECTIONS = [1213, 1290, 1397, 1399, 1402, 1613, 1614];
-const COUNT_WRITES = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
-// A write through a foreign table takes no transaction id.
-const HAS_WRITTEN =
-  "SELECT WHERE pg_catalog.txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_foreign_table) " +
-  "AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_foreign_table ON ftrelid = relation " +
-  "WHERE pid = pg_catalog.pg_backend_pid() AND mode <> 'AccessShareLock')";
 
 /** @param {any} error @returns {string | undefined} */
 export function sqlstateOf(error) {
@@ -111,9 +90,7 @@ export const postgresql = {
     const result = isIdle || (await query(idle).catch(ignoring(PG_IN_FAILED_TRANSACTION)));
     if (!isIdle && result?.rows[0].idle !== "true") throw alreadyInTransaction();
     const isolation = isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`] : [];
-    // The first value becomes visible only after a commit. The second lasts as long as the transaction.
-    const markers = [`SET assent.branch = 'committed ${branch}'`, `SET LOCAL assent.branch = '${branch}'`];
-    await query([...begin, ...isolation, ...(branch ? markers : [])].join("; "));
+    await query([...begin, ...isolation, ...(branch ? [rules.MARK_TRANSACTION(branch, branch)] : [])].join("; "));
   },
 
   async verify(query, { branch }) {
@@ -139,32 +116,20 @@ export const postgresql = {
   },
 
   async withdraw(query, { branch }) {
-    const { rowCount } = await query(`SELECT FROM pg_catalog.pg_prepared_xacts WHERE gid = '${branch}'`);
+    const { rowCount } = await query(rules.IS_PREPARED(branch));
     if (rowCount > 0) await rollBackPrepared(query, branch);
   },
 
-  hasWritten: async (query) => (await query(HAS_WRITTEN)).rowCount !== 0,
   commit: () => "COMMIT",
-  isRejection: (error) => !/FATAL|PANIC/.test(error.severity) && /^(?!08|57P|40003|XX)./.test(sqlstateOf(error) ?? ""),
+  isRejection: (error) =>
+    !/FATAL|PANIC/.test(error.severity) && !rules.INCONCLUSIVE_STATE.test(sqlstateOf(error) ?? ""),
 };
-
-/**
- * A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
- * savepoint. Only MariaDB executes the comments, where the test shares a round trip with the given statements.
- * @param {string[]} statements
- */
-function probe(statements) {
-  return (
-    "/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; BEGIN */ " +
-    "SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; " +
-    `${statements.join("; ")}; SELECT 1 FROM DUAL WHERE @assent_kept; END */`
-  );
-}
 
 /** @param {Query} query @param {string} statement @param {() => void} kept */
 async function runRollback(query, statement, kept) {
+  /** @type {object[]} */
   const warnings = (await query(statement)).warningStatus ? await query("SHOW WARNINGS") : [];
-  if (warnings.flatMap(Object.values).map(Number).includes(ER_WARNING_NOT_COMPLETE_ROLLBACK)) kept();
+  if (warnings.flatMap(Object.values).some((code) => rules.INCOMPLETE_ROLLBACK.includes(Number(code)))) kept();
 }
 
 /**
@@ -173,14 +138,14 @@ async function runRollback(query, statement, kept) {
  * @param {Query} query @param {Branch} branch
  */
 async function findJournal(query, { branch, prepare }) {
-  const table = JOURNAL.exec(prepare.find((statement) => statement.includes(branch)) ?? "");
+  const table = rules.UNQUALIFIED_JOURNAL.exec(prepare.find((statement) => statement.includes(branch)) ?? "");
   if (table === null) return "";
-  const schemas = await query(`SELECT table_schema FROM information_schema.tables WHERE table_name = '${table[1]}'`);
+  const schemas = await query(rules.JOURNAL_SCHEMAS(table[1]));
   for (let schema of schemas) {
     while (typeof schema === "object" && !ArrayBuffer.isView(schema)) [schema] = Object.values(schema);
-    const prefix = `\`${String(schema).replaceAll("`", "``")}\`.`;
-    const identity = `SELECT 1 FROM ${prefix}${table[0]} WHERE entry = '${branch.slice(0, -ID_DIGITS)}identity'`;
-    if (schemas.length === 1 || (await query(identity).catch(ignoring(...UNREADABLE)))?.length) return prefix;
+    const prefix = `\`${decodeURIComponent(String(schema).replace(/../g, "%$&")).replaceAll("`", "``")}\`.`;
+    const identity = rules.JOURNAL_IDENTITY(prefix, table[1], branch.slice(0, -ID_DIGITS));
+    if (schemas.length === 1 || (await query(identity).catch(ignoring(...rules.UNREADABLE)))?.length) return prefix;
   }
   return "";
 }
@@ -203,24 +168,30 @@ export const mysql = {
   // The server itself rejects every statement that would commit or roll back an XA transaction.
   async verify() {},
 
-  countWrites: async (query) => JSON.stringify(await query(COUNT_WRITES)),
-  hasWritten: async (query, before) => !before || before === "[]" || before !== (await mysql.countWrites?.(query)),
   end: (query, { branch }) => query(`XA END '${branch}'`),
   commit: ({ branch }) => `XA COMMIT '${branch}' ONE PHASE`,
-  isRejection: (error) => XA_REJECTIONS.includes(error.errno),
+  isRejection: (error) => rules.XA_REJECTIONS.includes(error.errno),
 
   async prepare(query, branch, kept, survey) {
     if (performance.now() >= survey.expiry) {
-      survey.needsProbe = (await query(NEEDS_PROBE)).length > 0;
+      survey.isMariadb = (await query(rules.IS_MARIADB)).length > 0;
+      survey.needsProbe = survey.isMariadb || (await query(rules.HAS_OTHER_ENGINES)).length > 0;
       survey.journalPrefix = await findJournal(query, branch);
       survey.expiry = performance.now() + SURVEY_MS;
     }
-    const prepare = branch.prepare.map((each) => each.replace(JOURNAL, (table) => survey.journalPrefix + table));
-    let result = survey.needsProbe ? await query(probe(prepare.slice(0, -1))) : undefined;
-    const isMariadb = Array.isArray(result);
-    if (isMariadb && result[0].length > 0) kept();
-    if (result && !isMariadb) await runRollback(query, "ROLLBACK TO assent_probe", kept);
-    for (const statement of isMariadb ? prepare.slice(-1) : prepare) result = await query(statement);
+    const prepare = branch.prepare.map((each) =>
+      rules.UNQUALIFIED_JOURNAL.test(each) ? each.replace("INTO ", (into) => into + survey.journalPrefix) : each,
+    );
+    if (survey.isMariadb) {
+      const all = rules.PROBE_AND_RUN(rules.STOP_AT_PROBE, prepare.join("; "));
+      if (await query(all).catch(ignoring(...rules.INCOMPLETE_ROLLBACK))) return;
+      kept();
+    } else if (survey.needsProbe) {
+      await query("SAVEPOINT assent_probe");
+      await runRollback(query, "ROLLBACK TO assent_probe", kept);
+    }
+    let result;
+    for (const statement of prepare) result = await query(statement);
     if (result.serverStatus & SERVER_STATUS_IN_TRANS) {
       throw new Error("the server did not detach the branch from the connection; set xa_detach_on_prepare to ON");
     }
@@ -228,7 +199,7 @@ export const mysql = {
 
   async rollBack(query, { branch }, _, kept) {
     const rollBack = () =>
-      runRollback(query, `XA ROLLBACK '${branch}'`, kept).catch(ignoring(ER_XAER_NOTA, ER_XA_RBROLLBACK));
+      runRollback(query, `XA ROLLBACK '${branch}'`, kept).catch(ignoring(...rules.XA_GONE));
     // XA END fails if the branch has ended already, or after a deadlock. XA ROLLBACK works in both cases.
     await query(`XA END '${branch}'`).catch(() => {});
     try {

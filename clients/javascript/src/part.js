@@ -2,6 +2,7 @@
 import { PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql, sqlstateOf, statementFailed } from "./dialects.js";
 import { Aborted, AssentError, Mixed, Refused, Unknown, invalid } from "./errors.js";
 import { hex } from "./values.js";
+import { PostgresqlWrites, XaWrites } from "./writes.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 
@@ -14,7 +15,9 @@ export class Part {
   /** Whether the branch began without the gateway, as it does with onePhase. */
   #local = false;
   /** @type {import("./databases.js").Name | undefined} */ #derived;
-  /** @type {string | undefined} */ #writesBefore;
+  /** @type {PostgresqlWrites | XaWrites | undefined} */ #writes;
+  /** Whether the server has confirmed a rollback before any prepare, so that the name is unused. */
+  #undone = false;
   /** @type {Promise<void> | undefined} */ #verified;
   /** @type {Error | undefined} */ #connectionError;
   /** @type {Error | undefined} */ #statementError;
@@ -71,6 +74,8 @@ export class Part {
       const { text } = (this.#derived = await this.database.derive(this.withinMs));
       this.branch = { branch: text, begin: [`XA START '${text}'`], prepare: [] };
     }
+    if (this.#local && this.dialect === postgresql) this.#writes = new PostgresqlWrites(this.session);
+    else if (this.#local && hasCompany) this.#writes = new XaWrites(this.session);
     try {
       await this.dialect.begin(this.session.query, this.branch, isolationLevel, this.session.isIdle?.());
       this.#state = "begun";
@@ -79,7 +84,7 @@ export class Part {
       this.#usable = error instanceof Refused && this.session.release === undefined;
       throw error;
     }
-    if (this.#local && hasCompany) this.#writesBefore = await this.dialect.countWrites?.(this.session.query);
+    await this.#writes?.begun();
   }
 
   /** The server is asked once, because that ends a transaction that has failed. */
@@ -106,11 +111,12 @@ export class Part {
   }
 
   hasWritten() {
-    return this.#attempt("commit", () => this.dialect.hasWritten(this.session.query, this.#writesBefore));
+    return this.#attempt("commit", async () => this.#writes?.hasWritten() ?? true);
   }
 
   /** Ends the work of a branch that will not be prepared. Its locks remain. */
   end() {
+    this.#writes?.close();
     return this.#attempt("commit", async () => this.dialect.end?.(this.session.query, this.branch));
   }
 
@@ -132,11 +138,12 @@ export class Part {
 
   /** Gets the statements for prepare(), unless the branch began with them. */
   async name() {
-    if (this.#local) this.#accept(await this.database.request(this.withinMs));
+    if (this.#local) this.#accept(await this.database.take(this.withinMs));
   }
 
   /** @param {string} id */
   prepare(id) {
+    this.#writes?.close();
     const prepare = this.branch.prepare_with_id?.map((each) => each.replace(/\{id\}/g, hex(id))) ?? this.branch.prepare;
     return this.#attempt("prepare", () => {
       this.#state = "preparing";
@@ -151,6 +158,7 @@ export class Part {
 
   /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
+    this.#writes?.close();
     if (this.#state === "idle") return;
     try {
       await this.#verify();
@@ -166,19 +174,19 @@ export class Part {
         this.session.isIdle?.(),
       )
       .catch(() => (this.#usable = false));
+    this.#undone = this.#usable && this.#state === "begun";
   }
 
-  /**
-   * Rolls an aborted branch back if it may be in another database than its participant's, where nothing would end it.
-   * @param {Aborted} abort
-   */
-  async withdraw(abort) {
-    if (this.database.reached && abort.reason !== "SQL_FAILED") return;
+  /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */
+  async withdraw() {
     await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
   }
 
   /** @param {{error: unknown}} [failure] */
   close(failure) {
+    this.#writes?.close();
+    if (this.#undone && !this.#local && !this.mixed) this.database.spares.push(this.branch);
+    this.#undone = false;
     busy.delete(this.session.connection);
     this.session.connection.connection?.off("errorMessage", this.#noteStatementError);
     this.session.settle?.(failure);

@@ -16,6 +16,9 @@ function operation(op, members) {
   return { op, ...Object.fromEntries(Object.entries(members).map(([name, value]) => [name, encode(value)])) };
 }
 
+/** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
+export let contentOf;
+
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
   #transport;
@@ -27,6 +30,13 @@ export class Transaction {
   /** @type {Set<number>} */ #typed = new Set();
   /** @type {Promise<unknown>} reads go one after another, as the first fixes the snapshot */
   #reading = Promise.resolve();
+
+  static {
+    contentOf = (txn) => [
+      [...txn.#ops, ...txn.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op))),
+      txn.#preference,
+    ];
+  }
 
   /**
    * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
@@ -202,7 +212,7 @@ export class Transaction {
   async commit(id = this.id) {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     this.id = id;
-    const ops = [...this.#ops, ...this.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op)));
+    const [ops] = contentOf(this);
     const body = `{"ops":[${ops.join()}]}`;
     const send = () => this.#transport.callId("PUT", id, body, undefined, this.#preference);
     const entrance = id === this.#unsentId ? this.#transport.entrance : undefined;

@@ -190,7 +190,7 @@ export class Transport {
       if (!json.reason || (method === "GET" && json.reason === "NOT_FOUND")) return json;
       // If another call decided the id before the only copy of this request, the request can have no effect.
       if (!repeated && ["ID_REUSED", "ROLLED_BACK"].includes(json.reason)) delivery.possible = false;
-      if (json.status === "aborted") throw new Aborted(json);
+      if (json.status === "aborted") throw new Aborted(json, json.closed && { cause: json });
       if (json.status === "mixed") throw new Mixed(json);
       if (json.reason === "TLS" && !repeated && tried.size === this.urls.length) throw new Refused({ ...json, id });
       failure = json;

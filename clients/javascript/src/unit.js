@@ -1,10 +1,10 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Unknown, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { Part } from "./part.js";
-import { Transaction } from "./transaction.js";
+import { Transaction, contentOf } from "./transaction.js";
 
 /**
  * @typedef {object} Shared The state that all units of a client share.
@@ -60,7 +60,15 @@ export class Unit {
     /** @type {Pick<typeof transport, "pages" | "callId">} */
     const requests = {
       pages: (parameters) => transport.pages(parameters),
-      callId: (method, id, body, _, preference) => transport.callId(method, id, body, this.#delivery, preference),
+      callId: async (method, id, body, _, label) => {
+        const preference = label ? `${label}, assent-next` : "assent-next";
+        const { next = [], ...answer } = await transport.callId(method, id, body, this.#delivery, preference);
+        for (const { database } of this.#writers.reverse()) {
+          const offer = next.pop();
+          if (offer) database.spares.push(database.receive(this.withinMs, offer));
+        }
+        return answer;
+      },
     };
     const txn = (this.#txn = new Transaction(requests, idPrefix));
     units.set(txn, this);
@@ -146,8 +154,10 @@ export class Unit {
     this.ending = true;
     if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();
     const writers = this.#writers;
-    if (this.needsAssent || writers.length > 1) await this.#commitInTwoPhases(writers, check);
-    else {
+    if (this.needsAssent || writers.length > 1) {
+      const { entrance } = this.shared.transport;
+      await entrance.pass(this.txn.id, ...contentOf(this.txn), () => this.#commitInTwoPhases(writers, check));
+    } else {
       this.#id = undefined;
       if (writers[0].dialect.end) await writers[0].end();
       check();
@@ -170,7 +180,6 @@ export class Unit {
       .call(txn, id)
       .catch((error) => (this.#delivery.possible ? Promise.reject(error) : withoutEffect(error)));
     results.splice(results.length - writers.length); // Only the block's own operations have results in txn.committed.
-    for (const { database } of writers) database.reached = true;
   }
 
   /**
@@ -185,8 +194,10 @@ export class Unit {
     const { possible, repeated } = this.#delivery;
     // If a gateway may have received the commit request, only Assent may decide about the prepared branches.
     await Promise.all((possible ? this.#readers : this.parts).map((part) => part.rollBack()));
-    if (possible && !repeated && error instanceof Aborted)
-      await Promise.all(this.#writers.map((part) => part.withdraw(error)));
+    if (possible && !repeated && (error instanceof Aborted || error instanceof Refused))
+      await Promise.all(this.#writers.map((part) => part.withdraw()));
+    if (error instanceof Aborted && error.reason === "MAP_CHANGED")
+      for (const { database } of this.parts) database.spares = [];
     const mixed = this.parts.find((part) => part.mixed)?.mixed;
     const isMixed = mixed && !(error instanceof Mixed) && !(possible && error instanceof Unknown);
     if (isMixed) this.failure.error = Object.assign(mixed, { cause: error, id: this.#id });

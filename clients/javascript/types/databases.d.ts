@@ -6,12 +6,20 @@ export class Database {
     /** @param {string} name @param {import("./transport.js").Transport} transport */
     constructor(name: string, transport: import("./transport.js").Transport);
     /** @type {import("./dialects.js").Survey} */ survey: import("./dialects.js").Survey;
-    /** Whether the participant has committed a branch of this client. */
-    reached: boolean;
+    /** @type {Branch[]} Earlier blocks have left these names. */ spares: Branch[];
     name: string;
     transport: import("./transport.js").Transport;
     /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
     request(withinMs: number, how?: "call" | "callOnce" | undefined): Promise<Branch>;
+    /** @param {number} withinMs @param {Branch & {keep_ms?: number}} answer @returns {Branch} */
+    receive(withinMs: number, answer: Branch & {
+        keep_ms?: number;
+    }): Branch;
+    /**
+     * Asks the gateway only if no earlier block has left a name.
+     * @param {number} withinMs @returns {Promise<Branch>}
+     */
+    take(withinMs: number): Promise<Branch>;
     /**
      * If no gateway has ever answered, the result is a name that participants ignore.
      * @param {number} withinMs @returns {Promise<Name>}

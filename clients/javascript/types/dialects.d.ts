@@ -6,7 +6,7 @@ export function statementFailed(): Error & {
 export function branchEnded(): Mixed;
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
-/** @typedef {{needsProbe: boolean, journalPrefix: string, expiry: number}} Survey Cached facts about a server. */
+/** @typedef {{isMariadb?: boolean, needsProbe: boolean, journalPrefix: string, expiry: number}} Survey */
 /**
  * @typedef {object} Dialect
  * @property {string} server
@@ -18,8 +18,6 @@ export function branchEnded(): Mixed;
  *   Promise<void>} rollBack
  *   Both call `kept` if the branch may have writes that a rollback does not undo.
  * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
- * @property {(query: Query) => Promise<string>} [countWrites]
- * @property {(query: Query, countBefore?: string) => Promise<boolean>} hasWritten If in doubt, it has.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
@@ -32,10 +30,8 @@ export const postgresql: Dialect;
 export const mysql: Dialect;
 export type Branch = import("./values.js").Branch;
 export type Query = (sql: string) => Promise<any>;
-/**
- * Cached facts about a server.
- */
 export type Survey = {
+    isMariadb?: boolean;
     needsProbe: boolean;
     journalPrefix: string;
     expiry: number;
@@ -60,11 +56,6 @@ export type Dialect = {
      * Rolls the branch back if it is prepared.
      */
     withdraw: (query: Query, branch: Branch) => Promise<void>;
-    countWrites?: ((query: Query) => Promise<string>) | undefined;
-    /**
-     * If in doubt, it has.
-     */
-    hasWritten: (query: Query, countBefore?: string) => Promise<boolean>;
     /**
      * Precedes a one-phase commit.
      */

@@ -1,8 +1,8 @@
 export class Entrance {
     /**
-     * Surrounds the first commit of a generated id.
-     * @param {string} id @param {string[]} ops @param {string} label @param {() => Promise<any>} send
+     * Surrounds the first commit of a transaction, including any prepares.
+     * @param {string | undefined} id @param {string[]} ops @param {string} label @param {() => Promise<any>} send
      */
-    pass(id: string, ops: string[], label: string, send: () => Promise<any>): Promise<any>;
+    pass(id: string | undefined, ops: string[], label: string, send: () => Promise<any>): Promise<any>;
     #private;
 }

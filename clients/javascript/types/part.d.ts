@@ -27,11 +27,8 @@ export class Part {
     prepare(id: string): Promise<void>;
     /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
     rollBack(): Promise<void>;
-    /**
-     * Rolls an aborted branch back if it may be in another database than its participant's, where nothing would end it.
-     * @param {Aborted} abort
-     */
-    withdraw(abort: Aborted): Promise<void>;
+    /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */
+    withdraw(): Promise<void>;
     /** @param {{error: unknown}} [failure] */
     close(failure?: {
         error: unknown;
@@ -40,4 +37,3 @@ export class Part {
 }
 export type Branch = import("./values.js").Branch;
 import { Mixed } from "./errors.js";
-import { Aborted } from "./errors.js";

@@ -1,3 +1,5 @@
+/** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
+export let contentOf: (txn: Transaction) => [string[], string];
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
     /**

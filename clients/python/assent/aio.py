@@ -10,15 +10,17 @@ import threading
 import time
 from collections import defaultdict
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar
 
-from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on, uninterrupted
+from .aio_drivers import AsyncConnection, async_branch_on, uninterrupted
 from .aio_snapshot import AsyncSnapshot, read_at_point
-from .atomic import WITHIN_SECONDS, Block, cannot_commit, nothing_sent, refuse_reuse
+from .atomic import WITHIN_SECONDS
+from .block import Block
+from .blocking import Step
 from .client import Client, Level
-from .drivers import UNNAMED, report_mixed
+from .drivers import OpenBranch
 from .errors import Aborted
 from .transaction import Operations
 from .transport import back_off
@@ -32,67 +34,42 @@ class AsyncTransaction(Operations):
 
     def __init__(self, client: AsyncClient) -> None:
         super().__init__(client._blocking._transport, client._blocking._id_prefix)
-        self._client = client
+        self._async_client = client
 
     async def get(self, key: Data) -> Entry | None:
-        return await self._client._call(partial(self._get, key))
+        return await self._async_client._call(partial(self._get, key))
 
     async def scan(self, prefix: Data | None = None, *, start: Data | None = None,
                    end: Data | None = None) -> list[Entry]:
-        return await self._client._call(partial(self._scan, prefix, start, end))
+        return await self._async_client._call(partial(self._scan, prefix, start, end))
 
     async def commit(self, id: str | None = None) -> Commit:
         """If the task is cancelled, the transaction may still commit. AsyncClient.cancel() with its id settles that."""
         self.id = self.id if id is None else id
-        return await self._client._call(partial(self._commit, self._body()))
+        return await self._async_client._call(partial(self._commit, self._body()))
 
 
 class AsyncAtomic(Block, AsyncTransaction):
-    """The transaction that AsyncClient.atomic() gives to its block. Its steps are those of Atomic."""
+    """The transaction that AsyncClient.atomic() gives to its block."""
 
-    def __init__(self, client: AsyncClient, within: float) -> None:
-        super().__init__(client)
-        self._within = within
-        self._writers: list[AsyncBranch] = []
-        self._readers: list[AsyncBranch] = []
+    def __init__(self, client: AsyncClient, id: str | None) -> None:
+        super().__init__(client._blocking, id)
+        self._async_client = client
 
-    async def _request_branch(self, database: str) -> Branch:
-        with nothing_sent():
-            return await self._client.new_branch(database, within=self._within)
+    async def _wait(self, call: Callable[[], T]) -> T:
+        """The shield keeps a commit request that still waits for a thread from being dropped."""
+        answer = asyncio.wrap_future(self._async_client._threads.submit(call))
+        return await (asyncio.shield(answer) if self._sent else answer)
 
-    async def _choose_phases(self) -> None:
-        for open in self._writers:
-            await uninterrupted(open.verify())
-        for open in list(self._writers):
-            is_alone = len(self._writers) == 1 and self.empty
-            if not is_alone and not await uninterrupted(open.has_written()):
-                self._writers.remove(open)
-                self._readers.append(open)
-        self._local = not self._needs_assent and len(self._writers) <= 1
-        for open in [] if self._local else self._writers:
-            open.accept(await self._request_branch(open.database))
+    async def _step(self, open: OpenBranch, step: Step[T]) -> T:
+        return await uninterrupted(step)
 
-    async def _commit_prepared(self) -> None:
-        for open in self._writers:
-            await uninterrupted(open.prepare())
-        body = self._seal(open.branch for open in self._writers)
-        # The shield keeps a request that still waits for a thread from being dropped.
-        sending = asyncio.shield(asyncio.wrap_future(self._client._threads.submit(self._send, body)))
-        await (uninterrupted(self._commit_readers(sending)) if self._readers else sending)
+    async def _decide(self) -> None:
+        await (uninterrupted(super()._decide()) if self._local or self._readers else super()._decide())
 
-    async def _commit_readers(self, after: Awaitable[None]) -> None:
-        await after
-        for open in self._readers:
-            with suppress(Exception):
-                await open.commit()
-
-    async def _roll_back(self, error: BaseException) -> None:
-        is_ours = not self._sent or cannot_commit(error)
-        rollbacks = asyncio.gather(*(open.roll_back() for open in self._readers + self._writers * is_ours))
-        try:
-            await uninterrupted(rollbacks)
-        finally:
-            report_mixed(rollbacks.result())
+    async def _undo(self, branches: list[OpenBranch]) -> None:
+        if branches:
+            await uninterrupted(super()._undo(branches))
 
 
 class AsyncClient:
@@ -150,25 +127,14 @@ class AsyncClient:
         A task that is cancelled before the commit request rolls all branches back. If it is cancelled later, the
         commit continues, and cancel() with the transaction's id returns the outcome.
         """
-        txn = AsyncAtomic(self, within)
-        if id is not None:
-            txn.id = id
-            await self._call(partial(refuse_reuse, self._blocking, id))
-        connections, one_phase = {**(connections or {}), **named}, self._blocking._one_phase
+        txn = AsyncAtomic(self, id)
         try:
-            for database, connection in connections.items():
-                branch = UNNAMED if one_phase else await txn._request_branch(database)
-                txn._writers.append(async_branch_on(database, connection, branch))
-                await uninterrupted(txn._writers[-1].begin(bracketed=not one_phase or len(connections) > 1))
+            await txn._begin_all({**(connections or {}), **named}, within, async_branch_on)
             yield txn
-            if one_phase:
-                await txn._choose_phases()
-            if not txn._local:
-                await txn._commit_prepared()
-            elif txn._writers:
-                await uninterrupted(txn._commit_readers(after=txn._writers[0].commit()))
-        except BaseException as error:
-            await txn._roll_back(error)
+            await txn._prepare_all()
+            await txn._decide()
+        except BaseException:
+            await txn._roll_back(*txn._branches)
             raise
 
     async def outcome(self, id: str) -> Commit | None:

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from abc import ABC, abstractmethod
 from contextlib import suppress
 from typing import Any, Awaitable, TypeVar
 
-from .drivers import already_in_transaction, is_psycopg, is_xa
-from .errors import Mixed
-from .guard import Guard
-from .postgresql import (HAS_WRITTEN, IN_TRANSACTION, IS_PREPARED, SHOW_ISOLATION, Bracket, begin_statement, check_idle,
-                         check_rejected)
+from .drivers import already_in_transaction, is_psycopg
+from .postgresql import PostgresqlBranch
+from .psycopg_branches import PsycopgBranch
 from .values import Branch
 
 AsyncConnection = Any
@@ -36,154 +33,27 @@ async def uninterrupted(step: Awaitable[T]) -> T:
             raise cancellation
 
 
-class AsyncBranch(ABC):
-    """Has the steps of OpenBranch. The caller must not cancel its coroutines."""
+class AsyncPsycopgBranch(PsycopgBranch):
+    is_async = True
 
-    after_prepare: tuple[str, ...] = ()
+    async def query(self, statements: str) -> Any:
+        return await self.connection.execute(statements, prepare=False)
 
-    def __init__(self, database: str, connection: AsyncConnection, branch: Branch) -> None:
-        self.database, self.connection = database, connection
-        self.accept(branch)
-        self.open = False  # Whether the driver has a transaction for the branch.
-        self.may_be_prepared = False
-        self.guard, self.bracket = Guard(database), Bracket(database)
+    async def set_autocommit(self, value: bool) -> None:
+        await self.connection.set_autocommit(value)
 
-    def accept(self, fresh: Branch) -> None:
-        if is_xa(fresh):
-            raise TypeError(f"{self.database} is a MariaDB or MySQL database, for which AsyncClient.atomic() supports "
-                            "no driver; send its statements with the transaction's sql()")
-        self.branch = fresh
-
-    def status(self) -> int:
-        """Returns libpq's transaction status. A driver without one relies on the bracket."""
-        return IN_TRANSACTION
-
-    @abstractmethod
-    def is_closed(self) -> bool:
-        """Whether the connection has been closed or lost."""
-
-    @abstractmethod
-    async def ask(self, query: str) -> str:
-        """Returns the only value of a query."""
-
-    async def execute(self, statement: str) -> None:
-        await self.connection.execute(statement)
-
-    @abstractmethod
-    def check(self) -> None:
-        """Raises RuntimeError unless a branch can begin on the connection."""
-
-    @abstractmethod
-    async def enter(self) -> str:
-        """Begins a transaction through the driver, which then makes savepoints of inner ones. Returns its level."""
-
-    @abstractmethod
-    async def leave(self, commit: bool = False) -> None:
-        """Ends the driver's transaction and restores the connection's mode. A prepared branch is not affected."""
-
-    async def roll_back_prepared(self) -> None:
-        if await self.ask(IS_PREPARED.format(self.branch.name)) == "true":  # The server would log an error.
-            await self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
-
-    async def begin(self, bracketed: bool) -> None:
-        self.check()
-        self.open = True
-        await self.execute(self.bracket.opening(await self.enter()))
-        self.bracket.open = True
-
-    async def verify(self) -> None:
-        self.guard.finish()
-        if self.bracket.needs_closing(self.status()):
-            with self.bracket.closing("SELECT") as statements:
-                await self.execute(statements)
-
-    async def has_written(self) -> bool:
-        return await self.ask(HAS_WRITTEN) != "false"
-
-    async def commit(self) -> None:
-        try:
-            await self.leave(True)
-        except Exception as error:
-            check_rejected(self.database, error, self.is_closed())
-            raise
-        self.open = False
-
-    async def prepare(self) -> None:
-        self.guard.finish()
-        self.may_be_prepared = True
-        with self.bracket.closing(*self.branch.prepare, *self.after_prepare) as statements:
-            await self.execute(statements)
-        self.open = False
-        await self.leave()
-
-    async def roll_back(self) -> Mixed | None:
-        """Does what OpenBranch.roll_back() does."""
-        self.guard.release()
-        self.bracket.note_status(self.status())
-        if self.bracket.open:
-            with self.bracket.verifying() as statement:
-                await self.execute(statement)
-        with suppress(Exception):
-            if self.open:
-                await self.leave()
-            if self.may_be_prepared and not self.bracket.open:
-                await self.roll_back_prepared()
-        return self.bracket.ended
-
-
-class PsycopgBranch(AsyncBranch):
-    autocommit = False  # The connection's setting before the branch began.
-
-    def check(self) -> None:
-        check_idle(self.database, self.connection)
-
-    def status(self) -> int:
-        return int(self.connection.info.transaction_status)
-
-    def is_closed(self) -> bool:
-        return bool(self.connection.closed)
-
-    async def begin(self, bracketed: bool) -> None:
-        if bracketed:
-            return await super().begin(bracketed)
-        self.check()
-        self.open = True
-        await self.take(autocommit=True)
-        await self.execute(begin_statement(self.connection))
-        self.bracket.watching = True
-
-    async def take(self, autocommit: bool) -> None:
-        self.autocommit = self.connection.autocommit
-        await self.connection.set_autocommit(autocommit)
-        self.guard.forbid(self.connection, "commit", "rollback")
-        self.guard.screen(self.connection)
-
-    async def enter(self) -> str:
-        await self.take(autocommit=False)
-        return await self.ask(SHOW_ISOLATION)
-
-    async def ask(self, query: str) -> str:
-        return str((await self.connection.execute(query, prepare=False)).pgresult.get_value(0, 0), "ascii")
-
-    async def execute(self, statement: str) -> None:
-        await self.connection.execute(statement, prepare=False)
-
-    async def leave(self, commit: bool = False) -> None:
+    async def end(self, commit: bool) -> None:
         await (self.connection.commit() if commit else self.connection.rollback())
-        await self.connection.set_autocommit(self.autocommit)
-
-    async def roll_back_prepared(self) -> None:
-        await self.connection.set_autocommit(True)
-        try:
-            await super().roll_back_prepared()
-        finally:
-            await self.connection.set_autocommit(self.autocommit)
 
 
-class AsyncpgBranch(AsyncBranch):
+class AsyncpgBranch(PostgresqlBranch):
     """The package does not see this driver's statements, so the block always has a bracket."""
 
-    after_prepare = ("BEGIN",)  # The server logs a warning if no transaction is open for the ROLLBACK in leave().
+    is_async = tracks_transaction = True
+
+    async def execute(self, statements: str) -> int:
+        command, _, rows = (await self.connection.execute(statements)).partition(" ")
+        return int(rows) if command == "SELECT" else 0
 
     def is_closed(self) -> bool:
         with suppress(Exception):  # A pool detaches its proxy from a lost connection.
@@ -197,19 +67,19 @@ class AsyncpgBranch(AsyncBranch):
         if self.connection.is_in_transaction():
             raise already_in_transaction(self.database)
 
-    async def enter(self) -> str:
+    async def enter(self) -> None:
         self.transaction = self.connection.transaction()
         await self.transaction.start()
-        return await self.ask(SHOW_ISOLATION)
 
     async def leave(self, commit: bool = False) -> None:
         await (self.transaction.commit() if commit else self.transaction.rollback())
 
 
-def async_branch_on(database: str, connection: AsyncConnection, branch: Branch) -> AsyncBranch:
+def async_branch_on(database: str, connection: AsyncConnection, branch: Branch,
+                    bracketed: bool = True) -> PostgresqlBranch:
     """Returns a branch that has not begun yet. Raises TypeError for any other server or kind of connection."""
     if is_psycopg(connection) and inspect.iscoroutinefunction(connection.close):
-        return PsycopgBranch(database, connection, branch)
+        return AsyncPsycopgBranch(database, connection, branch, bracketed)
     if hasattr(connection, "is_in_transaction"):
         return AsyncpgBranch(database, connection, branch)
     raise TypeError(f"{database} needs an AsyncConnection of psycopg 3 or a connection of asyncpg, "

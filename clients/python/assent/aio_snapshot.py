@@ -8,9 +8,10 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, AsyncIterator, Mapping
 
-from .aio_drivers import AsyncBranch, AsyncConnection, async_branch_on, uninterrupted
+from .aio_drivers import AsyncConnection, async_branch_on, uninterrupted
 from .drivers import UNNAMED
 from .points import at_point
+from .postgresql import SHOW_ISOLATION, PostgresqlBranch
 from .snapshot import MARK, VERIFY, begin_point, end_point, ended_early, statements_for, wrong_server
 from .transport import back_off
 from .values import Data, Entry
@@ -33,13 +34,15 @@ class AsyncSnapshot:
         return self._client.scan(prefix, start=start, end=end, descending=descending, timestamp=self.timestamp)
 
 
-async def enter(database: str, connection: AsyncConnection, cleanup: AsyncExitStack) -> AsyncBranch:
+async def enter(database: str, connection: AsyncConnection, cleanup: AsyncExitStack) -> PostgresqlBranch:
     """Begins a transaction, which has no snapshot yet."""
     reader = async_branch_on(database, connection, UNNAMED)
     reader.check()
-    reader.open = True
+    reader.begun = True
     cleanup.push_async_callback(lambda: uninterrupted(reader.roll_back()))
     await uninterrupted(reader.enter())
+    await uninterrupted(reader.execute(SHOW_ISOLATION))  # Psycopg sends BEGIN now, and not while commits pause.
+    reader.watch()
     return reader
 
 

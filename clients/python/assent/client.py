@@ -113,7 +113,7 @@ class Client:
 
         The branch is rolled back unless a commit includes it `within` so many seconds after it is prepared.
         """
-        return self._names.request(database, within)
+        return self._names.request(database, within).branch
 
     def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
             timestamp: int | None = None, at: str | None = None) -> Entry | None:

@@ -1,4 +1,4 @@
-"""A branch on a DB-API connection: the steps that all kinds of server have in common."""
+"""A branch on the application's connection: the steps that all servers and drivers have in common."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from weakref import WeakSet
 
 from .errors import Mixed, Unknown
 from .guard import Guard
+from .names import Spare
 from .values import Branch
 
 Connection = Any
@@ -84,15 +85,19 @@ def is_xa(branch: Branch) -> bool:
 class OpenBranch(ABC):
     """Follows one branch from its beginning until it is prepared, committed or rolled back."""
 
+    is_async = False  # Whether its steps need an event loop. They must not be cancelled.
+
     def __init__(self, database: str, connection: Connection, branch: Branch) -> None:
         self.database, self.given, self.branch = database, connection, branch
-        self.connection = driver_connection(connection)
+        self.connection = connection if self.is_async else driver_connection(connection)
         self.session = self.current_session()
         self.process = os.getpid()
         self.guard = Guard(database)
         self.ended: Mixed | None = None  # The outcome unless the transaction commits.
         self.errors: Callable[[], AbstractContextManager[None]] = nullcontext  # A framework translates errors in it.
         self.within: float | None = None  # The timeout, while the gateway has yet to supply the statements.
+        self.name: Spare | None = None  # The name that the gateway has supplied.
+        self.undone = False  # Whether the server has confirmed a rollback.
         self.unused = False  # Whether the block is known to have run nothing here.
         self.begun = False
         self.settled = False
@@ -100,14 +105,8 @@ class OpenBranch(ABC):
         self.prepared = False
         self.id = ""  # The id of the transaction for which the branch is prepared.
 
-    def execute(self, *statements: str) -> None:
-        options = {"prepare": False} if hasattr(self.connection, "prepare_threshold") else {}
-        with closing(self.connection.cursor()) as cursor:
-            for statement in statements:
-                cursor.execute(statement, **options)
-
     def current_session(self) -> tuple[int, int | None]:
-        connection = driver_connection(self.given)
+        connection = self.given if self.is_async else driver_connection(self.given)
         return id(connection), connection.thread_id() if hasattr(connection, "thread_id") else None
 
     def note_reconnection(self) -> None:
@@ -118,19 +117,19 @@ class OpenBranch(ABC):
                 self.given.rollback()  # The statements since then are in an ordinary transaction.
 
     @abstractmethod
-    def start(self) -> None:
+    async def start(self) -> None:
         """Raises an exception, and leaves the connection as it was, if it is already in a transaction."""
 
     @abstractmethod
-    def verify(self) -> None:
-        """Raises an exception if the transaction cannot commit. It precedes the choice between one and two phases."""
+    async def verify(self) -> None:
+        """Raises an exception if the transaction is known not to commit. It precedes the choice of the phases."""
 
     @abstractmethod
-    def has_written(self) -> bool:
-        """Asks the server. A branch that has not written is then known to be intact, and keeps its locks."""
+    async def has_written(self) -> bool:
+        """A branch that has not written is then known to be intact, and keeps its locks."""
 
     @abstractmethod
-    def commit(self) -> None:
+    async def commit(self) -> None:
         """Commits in one phase. Raises Unknown unless the server's answer is clear."""
 
     @abstractmethod
@@ -138,16 +137,16 @@ class OpenBranch(ABC):
         """Takes the gateway's statements for a branch that began without them."""
 
     @abstractmethod
-    def detach(self) -> None:
+    async def detach(self) -> None:
         """Prepares the branch, and leaves the connection free for other work."""
 
     @abstractmethod
-    def undo(self) -> None:
+    async def undo(self) -> None:
         """Rolls back, whichever step was the last to reach the server."""
 
-    def begin(self) -> None:
+    async def begin(self) -> None:
         steady = steady_connection(self.given)
-        self.start()
+        await self.start()
         if steady is not None:
             self.guard.replace_all(steady, NO_RECONNECTION)
 
@@ -162,13 +161,13 @@ class OpenBranch(ABC):
         report_mixed([self.ended])
         self.settled = True
 
-    def prepare(self, id: str) -> None:
+    async def prepare(self, id: str) -> None:
         self.settle()
         self.may_be_prepared, self.id = True, id
-        self.detach()
+        await self.detach()
         self.prepared = True
 
-    def roll_back(self) -> Mixed | None:
+    async def roll_back(self) -> Mixed | None:
         """Returns an error if some work may have committed.
 
         It never fails: a lost connection ends an open branch, and the participant ends a prepared one.
@@ -178,5 +177,6 @@ class OpenBranch(ABC):
             self.note_reconnection()
             self.guard.release()
             with suppress(Exception):
-                self.undo()
+                await self.undo()
+                self.undone = True
         return self.ended

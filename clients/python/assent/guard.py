@@ -7,6 +7,8 @@ from functools import lru_cache, partial
 from typing import Any, Callable, NoReturn
 from weakref import ref
 
+from . import rules
+
 COMMON = ("SELECT ", "INSERT ", "UPDATE ", "DELETE ", "SAVEPOINT ", "RELEASE ")
 MAY_END = re.compile(r"\b(?:COMMIT|END|ABORT|ROLLBACK|PREPARE)\b", re.I)
 ENDS = re.compile(r"(?:^|;)\s*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b))\b", re.I)
@@ -66,9 +68,12 @@ def screened(base: Any) -> type:
                 parameters = arguments[1] if arguments[1:] else options.get("params", options.get("vars"))
                 guard.before(query if type(query) is str else text_of(query, self), parameters)
             try:
-                return getattr(base, name)(self, *arguments, **options)
+                result = getattr(base, name)(self, *arguments, **options)
             finally:
                 guard.observe()
+            if not guard.saw_write and name == "execute" and (result is None or result is self):  # It has run.
+                guard.saw_write = bool(rules.CHANGED_ROWS.match(self.statusmessage or ""))
+            return result
 
         return method
 
@@ -101,6 +106,7 @@ def restore(attributes: dict[str, Any], new: dict[str, object], old: dict[str, o
 
 class Guard:
     before: Callable[[str, object], None] | None = None  # It gets each checked statement and its parameters.
+    saw_write = False  # If so, the server need not be asked whether the block has written.
 
     def __init__(self, database: str) -> None:
         self.database = database

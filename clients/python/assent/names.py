@@ -1,15 +1,17 @@
-"""Branch names for MariaDB and MySQL, which need one before it is known whether Assent will commit the branch."""
+"""The names of branches. docs/internals/databases.md explains the spare and the derived ones."""
 
 from __future__ import annotations
 
 import os
 import time
+from collections import defaultdict, deque
+from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
-from .errors import Aborted, Error
+from .errors import Aborted, Error, Refused
 from .transport import Transport
-from .values import Branch
+from .values import Branch, Json
 
 ID_DIGITS = 32  # A name ends with these. The first 12 are the Unix time in milliseconds, and 17 to 27 are random.
 SKEW_MS_MAX = 5000
@@ -24,6 +26,15 @@ class Name(NamedTuple):
         return int(self.text[-ID_DIGITS:][:12], 16) + int((time.monotonic() - self.made) * 1000)
 
 
+class Spare(NamedTuple):
+    """A name under which nothing has been prepared."""
+
+    branch: Branch
+    database: str
+    within: float | None
+    expiry: float
+
+
 class Names:
     """Requests branches from the gateway, and derives further names from the last one for a database and timeout."""
 
@@ -31,12 +42,39 @@ class Names:
         self.transport = transport
         self.last: dict[tuple[str, float | None], Name] = {}
         self.next_try: dict[str, float] = {}
+        # The key begins with the process, because a forked child must not use its parent's names.
+        self.spares: dict[tuple[int, str, float | None], deque[Spare]] = defaultdict(deque)
 
-    def request(self, database: str, within: float | None, briefly: bool = False) -> Branch:
+    def request(self, database: str, within: float | None, briefly: bool = False) -> Spare:
         query = "" if within is None else f"?within={round(within * 1000)}ms"
         answer = self.transport.call("POST", "/v1/branches/" + quote(database, safe="") + query, briefly=briefly)
+        return self.receive(database, within, answer)
+
+    def receive(self, database: str, within: float | None, answer: Json) -> Spare:
         self.last[database, within] = Name(answer["branch"], time.monotonic())
-        return Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
+        branch = Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
+        return Spare(branch, database, within, time.monotonic() + answer.get("keep_ms", 0) / 1000)
+
+    def keep(self, spare: Spare) -> None:
+        if Transport.redirect is None:  # A sandbox may be replaced at any time.
+            self.spares[os.getpid(), spare.database, spare.within].append(spare)
+
+    def take_spare(self, database: str, within: float) -> Spare | None:
+        with suppress(IndexError):
+            while Transport.redirect is None:
+                spare = self.spares[os.getpid(), database, within].popleft()
+                if time.monotonic() < spare.expiry:
+                    return spare
+        return None
+
+    def request_for_block(self, database: str, within: float) -> Spare:
+        slot = [{"op": "name", "database": database}]
+        self.transport.entrance.check(None, slot, "")
+        try:
+            return self.request(database, within)
+        except Refused as error:
+            self.transport.entrance.hear(error, slot, "")
+            raise
 
     def derive(self, database: str, within: float) -> Name:
         """Without any name from the gateway, returns one that participants ignore."""

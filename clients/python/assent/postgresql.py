@@ -1,28 +1,24 @@
-"""A branch in PostgreSQL, on a connection of psycopg 2 or 3."""
+"""A branch in PostgreSQL, with any driver."""
 
 from __future__ import annotations
 
-from contextlib import closing, contextmanager
+from abc import abstractmethod
+from contextlib import contextmanager
 from typing import Iterator
 
-from .drivers import (Connection, OpenBranch, already_in_transaction, is_psycopg, is_xa, report_mixed,
-                      transaction_ended, unknown_commit, wrong_kind)
+from . import rules
+from .drivers import Connection, OpenBranch, is_xa, report_mixed, transaction_ended, unknown_commit, wrong_kind
 from .errors import Aborted, Mixed
 from .values import Branch
 
 IDLE, IN_TRANSACTION, FAILED = 0, 2, 3  # Values of libpq's PGTransactionStatusType.
 IN_FAILED_TRANSACTION, NO_TRANSACTION, NO_SAVEPOINT = "25P02", "25P01", "3B001"  # SQLSTATEs of PostgreSQL.
 
-# COMMIT evaluates a cursor WITH HOLD, so this one makes a COMMIT inside the block fail with a message that says why.
-FORBID_COMMIT = ("DECLARE assent_block CURSOR WITH HOLD FOR "
-                 "SELECT current_setting('Assent commits this transaction, so COMMIT is not allowed')")
+SAVEPOINT = "SAVEPOINT assent_block"
 SHOW_ISOLATION = "SHOW transaction_isolation"
-# A write through a foreign table takes no transaction id.
-HAS_WRITTEN = ("SELECT (pg_catalog.txid_current_if_assigned() IS NOT NULL "
-               "OR EXISTS (SELECT FROM pg_catalog.pg_foreign_table) AND EXISTS ("
-               "SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_foreign_table ON ftrelid = relation "
-               "WHERE pid = pg_catalog.pg_backend_pid() AND mode <> 'AccessShareLock'))::text")
-IS_PREPARED = "SELECT EXISTS (SELECT FROM pg_catalog.pg_prepared_xacts WHERE gid = '{}')::text"
+
+above_read_committed: set[str] = set()
+"""The databases whose last block had such a level. It is only a guess about the next one."""
 
 
 def statement_failed(database: str) -> Aborted:
@@ -36,27 +32,8 @@ def sqlstate_of(error: BaseException | None) -> str | None:
 
 def check_rejected(database: str, error: BaseException | None, closed: bool) -> None:
     """Raises Unknown unless this error of a COMMIT proves that the server has rolled back."""
-    sqlstate = sqlstate_of(error)
-    if closed or sqlstate is None or sqlstate.startswith(("08", "57P", "40003", "XX")):
+    if closed or rules.INCONCLUSIVE_STATE.match(sqlstate_of(error) or ""):
         raise unknown_commit(database, error) from error
-
-
-def begin_statement(connection: Connection) -> str:
-    """Returns the statement with which psycopg 3 would begin a transaction."""
-    level = connection.isolation_level
-    return ("BEGIN" + (f" ISOLATION LEVEL {level.name.replace('_', ' ')}" if level else "")
-            + {None: "", True: " READ ONLY", False: " READ WRITE"}[connection.read_only]
-            + {None: "", True: " DEFERRABLE", False: " NOT DEFERRABLE"}[connection.deferrable])
-
-
-def check_idle(database: str, connection: Connection) -> None:
-    """Raises RuntimeError unless a branch can begin on this connection of psycopg 2 or 3."""
-    if connection.closed:
-        return  # The driver reports that itself.
-    if getattr(connection.info, "pipeline_status", 0):
-        raise RuntimeError(f"the connection to {database} is in pipeline mode; open the pipeline inside the block")
-    if connection.info.transaction_status != IDLE:
-        raise already_in_transaction(database)
 
 
 class Bracket:
@@ -68,10 +45,6 @@ class Bracket:
         self.open = False  # Whether the savepoint must exist, unless the block has ended the transaction.
         self.watching = False  # Whether the connection's status, in place of a savepoint, reveals an early end.
         self.ended: Mixed | None = None
-
-    def opening(self, isolation: str) -> str:
-        self.forbids_commit = isolation.startswith("read ")  # At a higher level, the cursor would fix the snapshot.
-        return f"{FORBID_COMMIT}; " * self.forbids_commit + "SAVEPOINT assent_block"
 
     @contextmanager
     def closing(self, *then: str) -> Iterator[str]:
@@ -92,12 +65,12 @@ class Bracket:
         self.watching = False
 
     def needs_closing(self, status: int) -> bool:
-        """Raises an exception if the status rules out a commit. Returns whether the server must be asked as well."""
+        """Raises an exception if the status rules out a commit. Returns whether the server must explain it."""
         self.note_status(status)
         report_mixed([self.ended])
         if status == FAILED:
             raise statement_failed(self.database)
-        return self.open or status not in (IDLE, IN_TRANSACTION)
+        return self.open if status == IDLE else status != IN_TRANSACTION
 
     @contextmanager
     def verifying(self) -> Iterator[str]:
@@ -117,108 +90,120 @@ class Bracket:
 class PostgresqlBranch(OpenBranch):
     """The isolation level that is set on the connection applies."""
 
-    autocommit = False  # The connection's setting before the branch began.
-    two_phase = False  # In this mode, psycopg 2 refuses commit() and rollback().
+    # Whether the driver sends ROLLBACK even after a prepare. The server logs a warning if no transaction is open then.
+    tracks_transaction = False
 
     def __init__(self, database: str, connection: Connection, branch: Branch, bracketed: bool = True) -> None:
         super().__init__(database, connection, branch)
         self.bracket, self.bracketed = Bracket(database), bracketed
-        self.is_psycopg2 = not hasattr(self.connection, "pgconn")
+        self.has_left = False
+        self.accept(branch)
 
-    def start(self) -> None:
-        if not is_psycopg(self.connection):
-            raise wrong_kind(self.database, self.branch)
-        check_idle(self.database, self.connection)
-        self.autocommit = self.connection.autocommit
-        self.begun = True
-        if self.bracketed:
-            self.open_bracket()
-            return
-        # In these modes, neither driver begins another transaction if the block ends this one.
-        self.connection.autocommit = not self.is_psycopg2
-        if self.is_psycopg2:
-            self.connection.tpc_begin("assent")
-            self.two_phase = True
-        else:
-            self.execute(begin_statement(self.connection))
-        self.adopt()
+    @abstractmethod
+    async def execute(self, statements: str) -> int:
+        """Sends one message. If it ends with a query, returns the number of its rows."""
 
-    def adopt(self) -> None:
-        """Takes charge of the connection's current transaction, without a round trip."""
-        self.begun = True
-        self.bracket.watching = self.connection.info.transaction_status != IDLE
-        self.guard.forbid(self.connection, "commit", "rollback")
-        self.guard.screen(self.connection)
-
-    def open_bracket(self) -> None:
-        self.connection.autocommit = False
-        opening = self.bracket.opening(self.ask(SHOW_ISOLATION))
-        if not self.guard.forbid(self.connection, "commit", "rollback") and not self.bracket.forbids_commit:
-            self.connection.rollback()
-            self.connection.tpc_begin("assent")
-            self.two_phase = True
-        self.execute(opening)
-        self.bracket.open = True
-        self.guard.screen(self.connection)
-
-    def ask(self, query: str) -> str:
+    @abstractmethod
+    async def ask(self, query: str) -> str:
         """Returns the only value of a query, with any row factory."""
-        with closing(self.connection.cursor()) as cursor:
-            if hasattr(cursor, "pgresult"):
-                return str(cursor.execute(query, prepare=False).pgresult.get_value(0, 0), "ascii")
-            cursor.execute(query)
-            row = cursor.fetchone()
-            return str(next(iter(row.values())) if isinstance(row, dict) else row[0])
 
-    def leave(self) -> None:
-        """Until this call, psycopg 2 believes that it is still in the transaction."""
-        two_phase, self.two_phase = self.two_phase, False
-        self.connection.tpc_rollback() if two_phase else self.connection.rollback()
+    @abstractmethod
+    def is_closed(self) -> bool:
+        """Whether the connection has been closed or lost."""
 
-    def verify(self) -> None:
-        status = self.connection.info.transaction_status
+    @abstractmethod
+    def check(self) -> None:
+        """Raises RuntimeError unless a branch can begin on the connection."""
+
+    @abstractmethod
+    async def enter(self) -> None:
+        """Makes the driver begin a transaction, at the latest with the next statement."""
+
+    @abstractmethod
+    async def leave(self, commit: bool = False) -> None:
+        """Ends the driver's transaction and restores the connection's mode. A prepared branch is not affected."""
+
+    async def enter_once(self) -> bool:
+        """Begins a transaction after whose end the driver begins no other. Returns false if that is not possible."""
+        return False
+
+    def status(self) -> int:
+        """Returns libpq's transaction status. A driver without one relies on the bracket."""
+        return IN_TRANSACTION
+
+    def watch(self) -> None:
+        """Shows the block's calls to the guard, if the driver allows that."""
+
+    async def start(self) -> None:
+        self.check()
+        self.begun = True
+        if not self.bracketed and await self.enter_once():
+            self.bracket.watching = self.status() != IDLE
+        else:
+            await self.enter()
+            await self.open_bracket()
+            self.bracket.open = True
+        self.watch()
+
+    async def open_bracket(self) -> None:
+        """Above READ COMMITTED, the cursor would take the snapshot, which must be left to the block's first query."""
+        if self.database in above_read_committed and not (await self.ask(SHOW_ISOLATION)).startswith("read "):
+            await self.open_without_cursor(has_snapshot=False)
+        elif await self.execute(f"{rules.FORBID_COMMIT}; {SAVEPOINT}; {rules.IS_ABOVE_READ_COMMITTED}"):
+            above_read_committed.add(self.database)
+            await self.open_without_cursor(has_snapshot=True)
+        else:
+            above_read_committed.discard(self.database)
+            self.bracket.forbids_commit = True
+
+    async def open_without_cursor(self, has_snapshot: bool) -> None:
+        await self.execute("ROLLBACK AND CHAIN; " * has_snapshot + SAVEPOINT)
+
+    async def close_bracket(self, *then: str) -> int:
+        with self.bracket.closing(*then) as statements:
+            return await self.execute(statements)
+
+    async def verify(self) -> None:
+        status = self.status()
         if self.bracket.needs_closing(status):
-            with self.bracket.closing("SELECT") as statements:
-                self.execute(statements)
+            await self.close_bracket("SELECT")
         self.unused = status == IDLE
 
-    def has_written(self) -> bool:
-        return self.ask(HAS_WRITTEN) != "false"
+    async def has_written(self) -> bool:
+        return self.guard.saw_write or await self.close_bracket(rules.HAS_ONLY_READ) != 1
 
-    def commit(self) -> None:
+    async def commit(self) -> None:
+        if self.bracket.open:
+            await self.close_bracket()
         try:
-            self.connection.tpc_commit() if self.two_phase else self.connection.commit()
+            await self.leave(True)
         except Exception as error:
-            check_rejected(self.database, error, self.connection.closed)
-            if self.two_phase:
-                self.execute("SELECT")  # Psycopg 2 leaves that mode only from within a transaction.
+            check_rejected(self.database, error, self.is_closed())
             raise
-        self.begun = self.two_phase = False
-        self.connection.autocommit = self.autocommit
+        self.begun = False
 
     def accept(self, fresh: Branch) -> None:
         if is_xa(fresh):
-            raise wrong_kind(self.database, fresh)
+            advice = "; with AsyncClient.atomic(), use the transaction's sql() there" * self.is_async
+            raise TypeError(f"{wrong_kind(self.database, fresh)}{advice}")
         self.branch = fresh
 
-    def detach(self) -> None:
-        with self.bracket.closing(*self.branch.prepare) as statements:
-            # Psycopg 2 sends ROLLBACK in leave(), and the server logs a warning if no transaction is open then.
-            self.execute(statements + "; BEGIN" * self.is_psycopg2)
-        self.leave()
-        self.connection.autocommit = self.autocommit
+    async def detach(self) -> None:
+        await self.close_bracket(*self.branch.prepare, *["BEGIN"] * self.tracks_transaction)
+        await self.leave()
+        self.has_left = True
 
-    def undo(self) -> None:
-        self.bracket.note_status(self.connection.info.transaction_status)
+    async def undo(self) -> None:
+        self.bracket.note_status(self.status())
         if self.bracket.open:
             with self.bracket.verifying() as statement:
-                self.execute(statement)
+                await self.execute(statement)
         self.ended = self.ended or self.bracket.ended
-        self.leave()
-        try:
-            if self.may_be_prepared and not self.bracket.open:
-                self.connection.autocommit = True
-                if self.ask(IS_PREPARED.format(self.branch.name)) == "true":  # The server would log an error.
-                    self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")
-        finally:
-            self.connection.autocommit = self.autocommit
+        if not self.has_left:
+            await self.leave()
+        if self.may_be_prepared and not self.bracket.open:
+            await self.roll_back_prepared()
+
+    async def roll_back_prepared(self) -> None:
+        if await self.execute(rules.IS_PREPARED % self.branch.name):
+            await self.execute(f"ROLLBACK PREPARED '{self.branch.name}'")

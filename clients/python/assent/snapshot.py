@@ -6,13 +6,13 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping
 
-from .atomic import check_blocking
+from .block import check_blocking
 from .drivers import (NO_RECONNECTION, Connection, already_in_transaction, driver_connection, is_psycopg,
                       steady_connection)
 from .errors import Error, Refused
 from .guard import Guard
 from .points import at_point
-from .postgresql import check_idle
+from .psycopg_branches import check_idle
 from .transport import Transport, attempts, with_query
 from .values import Data, Entry, Json
 

@@ -21,10 +21,11 @@ from sqlalchemy.orm import Session, SessionTransaction
 
 from .aio import AsyncClient
 from .atomic import WITHIN_SECONDS, Atomic
+from .blocking import Step, run
 from .client import Client
-from .drivers import UNNAMED, OpenBranch
+from .drivers import OpenBranch
 from .errors import Unknown
-from .sqlalchemy_aio import AwaitedBranch, in_thread, run_uninterrupted
+from .sqlalchemy_aio import adapted_branch_on, in_thread, run_uninterrupted, wait_for_step
 from .sqlalchemy_snapshot import AsyncSessionSnapshot, read_session, watch_reads
 
 if TYPE_CHECKING:
@@ -77,11 +78,14 @@ class SessionAtomic(Atomic):
                  for each in (reference() for reference in self._connections)]
         return self._prepared and not self._sent and all(alive)
 
-    def _wait(self, call: Callable[[], T]) -> T:
+    async def _wait(self, call: Callable[[], T]) -> T:
         return in_thread(call) if self._is_async else call()
 
-    def _run(self, step: Callable[[], None]) -> None:
-        run_uninterrupted(step) if self._is_async else step()
+    async def _step(self, open: OpenBranch, step: Step[T]) -> T:
+        return wait_for_step(open, step) if open.is_async else await step
+
+    def _run(self, step: Step[None]) -> None:
+        run_uninterrupted(step) if self._is_async else run(step)
 
     def _ask(self, connection: Connection) -> None:
         """The last connection prepares all branches, after the listeners of each one have run."""
@@ -104,19 +108,19 @@ class SessionAtomic(Atomic):
             raise RuntimeError("another session is already prepared, and two sessions cannot commit atomically; "
                                "use one session with `binds` for all engines")
         try:
-            self._run(partial(self._prepare_all, not for_commit and (root is None or root in binding)))
+            self._run(self._prepare_all(not for_commit and (root is None or root in binding)))
         except BaseException:
-            self._roll_back(*self._branches)  # SQLAlchemy closes a connection after a cancellation.
+            self._abandon(*self._branches)  # SQLAlchemy closes a connection after a cancellation.
             raise
         last_prepared[caller], self._prepared = ref(self), True
 
-    def _decide(self) -> None:
-        self._run(super()._decide)
+    def _finish(self) -> None:
+        self._run(self._decide())
 
-    def _roll_back(self, *branches: OpenBranch) -> None:
+    def _abandon(self, *branches: OpenBranch) -> None:
         self._prepared = False
         if any(open.begun for open in branches):
-            self._run(partial(super()._roll_back, *branches))
+            self._run(self._roll_back(*branches))
 
 
 @contextmanager
@@ -147,10 +151,10 @@ class Keys:
         self.txn._prepare()
 
     def commit(self) -> None:
-        self.txn._decide()
+        self.txn._finish()
 
     def rollback(self) -> None:
-        self.txn._roll_back()
+        self.txn._abandon()
 
     close = invalidate = rollback
 
@@ -171,14 +175,10 @@ class TwoPhase:
     within: float
 
     def branch_on(self, connection: Connection, txn: SessionAtomic) -> OpenBranch:
-        driver, one_phase = connection.connection.dbapi_connection, self.client._one_phase
-        if not connection.dialect.is_async or connection.dialect.name != "postgresql":
-            return txn._branch_on(self.database, driver, self.within, bracketed=False,
-                                  counts_writes=len(databases[self.client]) > 1)
-        open = AwaitedBranch(self.database, driver,
-                             UNNAMED if one_phase else txn._request_branch(self.database, self.within))
-        open.within = self.within if one_phase else None
-        return open
+        is_adapted = connection.dialect.is_async and connection.dialect.name == "postgresql"
+        return run(txn._branch_on(self.database, connection.connection.dbapi_connection, self.within, bracketed=False,
+                                  counts_writes=len(databases[self.client]) > 1,
+                                  make=adapted_branch_on if is_adapted else None))
 
     def do_begin_twophase(self, connection: Connection, xid: object) -> None:
         members.pop(connection, None)
@@ -189,9 +189,9 @@ class TwoPhase:
         branch = self.branch_on(connection, txn)
         branch.errors = partial(errors_of, ref(connection))
         try:
-            txn._run(branch.begin)
+            txn._run(txn._step(branch, branch.begin()))
         except BaseException:
-            txn._roll_back(branch)
+            txn._abandon(branch)
             raise
         members[connection] = connection.info["assent"] = Member(branch, txn)
         txn._join(connection, branch)
@@ -217,7 +217,7 @@ class TwoPhase:
             type(connection.dialect).do_rollback_twophase(connection.dialect, connection, xid, is_prepared, recover)
             return
         member = members.pop(connection)
-        member.txn._roll_back(member.branch)
+        member.txn._abandon(member.branch)
 
     def do_commit_twophase(self, connection: Connection, xid: object, is_prepared: bool = True,
                            recover: bool = False) -> None:
@@ -231,9 +231,9 @@ class TwoPhase:
                 raise RuntimeError("this connection's session has further branches; commit all connections together")
             if not is_prepared:
                 member.txn._prepare(for_commit=True)
-            member.txn._decide()
+            member.txn._finish()
         except BaseException:
-            member.txn._roll_back(member.branch)
+            member.txn._abandon(member.branch)
             raise
 
 
@@ -245,7 +245,7 @@ def roll_back_abandoned(driver: object, record: Any, state: Any) -> None:
     """Ends the branch of a connection that returns to its pool without a commit or a rollback."""
     member = record.info.pop("assent", None) if record is not None else None
     if member is not None and state.asyncio_safe:
-        member.txn._roll_back(member.branch)
+        member.txn._abandon(member.branch)
 
 
 def blocking(client: Client | AsyncClient) -> Client:

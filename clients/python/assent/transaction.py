@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import secrets
 import time
-from contextlib import nullcontext
 from typing import Any, TypeVar
 
+from .errors import Aborted, Refused
 from .payload import payload_text
 from .sql import SqlValue, sql_parameter
 from .tracing import label_preference, trace_headers
@@ -146,8 +146,17 @@ class Operations:
     def _commit(self, body: bytes) -> Commit:
         is_new, self._unsent_id = self.id == self._unsent_id, ""
         label = self._headers.get("Prefer", "")
-        with self._transport.entrance.passing(self.id, self._ops, label) if is_new else nullcontext():
-            commit = commit_of(self._transport.call_id("PUT", self.id, body, self._headers), self._typed)
+        if is_new:
+            self._transport.entrance.check(self.id, self._ops, label)
+        try:
+            return self._commit_of(self._transport.call_id("PUT", self.id, body, self._headers))
+        except (Aborted, Refused) as error:
+            if is_new:
+                self._transport.entrance.hear(error, self._ops, label)
+            raise
+
+    def _commit_of(self, answer: Json) -> Commit:
+        commit = commit_of(answer, self._typed)
         del commit.results[len(self._ops):]
         return commit
 

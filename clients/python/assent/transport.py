@@ -3,17 +3,16 @@
 import json
 import os
 import random
-import selectors
-import socket
 import ssl
 import time
 from collections import defaultdict
 from contextlib import closing, suppress
 from email.utils import mktime_tz, parsedate_tz
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from http.client import HTTPConnection, HTTPException, HTTPResponse
 from typing import Any, Callable, ClassVar, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
+from .connections import PlainConnection, TlsConnection, UnixConnection, has_ended
 from .entrance import Entrance
 from .errors import Aborted, Mixed, Refused, Unknown
 from .values import Json, as_bytes
@@ -21,24 +20,6 @@ from .values import Json, as_bytes
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
 BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
 BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
-
-
-class UnixConnection(HTTPConnection):
-    def __init__(self, path: str) -> None:
-        super().__init__("localhost")
-        self.path = path
-
-    def connect(self) -> None:
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(self.path)
-
-
-def has_ended(idle: socket.socket) -> bool:
-    """Gateways close connections that are not used."""
-    with selectors.DefaultSelector() as selector:
-        selector.register(idle, selectors.EVENT_READ)
-        return bool(selector.select(0))
 
 
 def base_path(url: str) -> str:
@@ -147,8 +128,8 @@ class Transport:
         if parts.scheme not in ("http", "https"):
             raise ValueError(f"{url!r} must be http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH")
         if parts.scheme == "https":
-            return HTTPSConnection(parts.netloc, context=self.tls)
-        return HTTPConnection(parts.netloc)
+            return TlsConnection(parts.netloc, context=self.tls)
+        return PlainConnection(parts.netloc)
 
     def close(self) -> None:
         for connections in self.idle.values():
@@ -212,12 +193,12 @@ class Transport:
                 if repeated and decides:
                     break
                 raise Refused(failure) from error
-            holds.note(url, response)
             status = response.status
             failure = answer_of(status, text, id is not None)
             reason = failure.get("reason")
             if reason is None or (reason == "NOT_FOUND" and not decides):
                 return failure
+            holds.note(url, response)
             failure["repeated"] = repeated
             if failure.get("status") == "aborted":
                 raise Aborted(failure)

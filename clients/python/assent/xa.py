@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import re
 import time
 from binascii import unhexlify
 from contextlib import closing, suppress
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any, Callable, NamedTuple
 
+from . import rules
 from .drivers import Connection, OpenBranch, already_in_transaction, is_psycopg, is_xa, unknown_commit, wrong_kind
 from .errors import Aborted, Mixed
 from .names import ID_DIGITS, Name, renamed
@@ -16,28 +17,13 @@ from .values import Branch
 IN_TRANSACTION = 1  # A bit in the server status of MariaDB and MySQL.
 XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these errors of MariaDB and MySQL begin.
 
-# A rollback to a savepoint warns if the transaction has written a non-transactional table, and Aria refuses the
-# savepoint. Only MariaDB executes the comments, where the test shares a round trip with other statements.
-INCOMPLETE_ROLLBACK = 1196
-PROBE = ("/*M! BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SET @assent_kept = 1; BEGIN */ "
-         "SAVEPOINT assent_probe /*M! ; ROLLBACK TO assent_probe; SET @assent_kept = 0; END; END; {}; "
-         "SELECT 1 FROM DUAL WHERE @assent_kept; END */")
-# Returns a row in MariaDB, which skips the comment, and in MySQL if there is a non-transactional table.
-NEEDS_PROBE = ("SELECT 1 /*!80000 FROM information_schema.tables WHERE engine <> 'InnoDB' "
-               "AND table_schema NOT IN ('mysql', 'performance_schema') */ LIMIT 1")
 SURVEY_SECONDS = 60
-JOURNAL = re.compile(r"(?<=^INSERT INTO )`?([\w-]+)`?(?= )")  # It matches a name without a schema.
-UNREADABLE = ((1054,), (1142,), (1143,), (1146,))  # A table or column does not exist, or the user may not read it.
-
-# Other sources of this knowledge need the PROCESS privilege.
-COUNT_WRITES = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"
-# After these errors of a commit, nothing has committed: a deadlock, a read-only server, and XA's own errors.
-REJECTIONS = (1213, 1290, 1397, 1399, 1402, 1613, 1614)
 
 
 class Survey(NamedTuple):
     """The facts about a server that a prepare needs."""
 
+    is_mariadb: bool
     needs_probe: bool
     journal_prefix: str  # The journal's quoted schema and a dot, or an empty string.
     expiry: float
@@ -46,9 +32,18 @@ class Survey(NamedTuple):
 Surveys = dict[str, Survey]  # The key is the part of a branch name that identifies the cluster and the participant.
 
 
+def is_write(statement: str | bytes) -> bool:
+    start = statement if isinstance(statement, str) else str(statement[:80], "latin-1")
+    return rules.WRITING_STATEMENT.match(start) is not None
+
+
+def is_among(error: Exception, numbers: list[int]) -> bool:
+    return bool(error.args) and error.args[0] in numbers
+
+
 def check_rejected(database: str, error: Exception) -> None:
     """Raises Unknown unless this error of a one-phase commit proves that nothing has committed."""
-    if not error.args or error.args[0] not in REJECTIONS:
+    if not is_among(error, rules.XA_REJECTIONS):
         raise unknown_commit(database, error) from error
 
 
@@ -60,25 +55,47 @@ class XaBranch(OpenBranch):
             self.derived, branch = branch, Branch(branch.text, [f"XA START '{branch.text}'"], [])
         super().__init__(database, connection, branch)
         self.surveys = surveys
-        self.counts_writes = False  # Whether start() calls count_writes().
+        self.counts_writes = False  # Whether it is worth finding out that the branch has only read.
+        self.observed = 0  # The number of statements that observe() has seen, beginning with XA START.
         self.writes_before: list[Any] = []
         self.idle = False  # Whether XA END has run.
 
-    def start(self) -> None:
+    async def start(self) -> None:
         if is_psycopg(self.connection):
             raise wrong_kind(self.database, self.branch)
         self.begun = True
+        if self.counts_writes and hasattr(self.connection, "affected_rows"):
+            self.guard.replace(self.connection, query=partial(self.observe, self.connection.query))
         try:
             self.execute(*self.branch.begin)
         except Exception as error:
             if error.args[:1] in (XAER_RMFAIL, XAER_OUTSIDE):
                 self.begun = False
+                self.guard.release()
                 raise already_in_transaction(self.database) from error
             raise
         self.session = self.current_session()  # The driver may have reconnected for these statements.
         self.adopt()
-        if self.counts_writes:
+        if self.counts_writes and not self.is_empty():
             self.count_writes()
+
+    def observe(self, send: Callable[..., object], statement: str | bytes, *arguments: Any, **options: Any) -> object:
+        """Postpones the count until the block's first statement, which often makes it unnecessary."""
+        is_first = self.is_empty()
+        self.observed += 1
+        self.guard.saw_write = self.guard.saw_write or is_write(statement)
+        if is_first:
+            self.count_writes()
+        return send(statement, *arguments, **options)
+
+    def is_empty(self) -> bool:
+        """The driver's count of rows reveals a statement that has bypassed observe(). Only PyMySQL keeps it."""
+        return self.observed == 1 and not self.connection.affected_rows()
+
+    def execute(self, *statements: str) -> None:
+        with closing(self.connection.cursor()) as cursor:
+            for statement in statements:
+                cursor.execute(statement)
 
     def adopt(self) -> None:
         """Takes charge of the branch after its XA START."""
@@ -93,13 +110,16 @@ class XaBranch(OpenBranch):
 
     def count_writes(self) -> None:
         """Unless this call precedes the block's statements, the branch counts as one that has written."""
-        self.writes_before = self.rows(COUNT_WRITES)
+        if not self.guard.saw_write:
+            self.writes_before = self.rows(rules.COUNT_WRITES)
 
-    def verify(self) -> None:
+    async def verify(self) -> None:
         """XA END does that, on every path to a commit."""
 
-    def has_written(self) -> bool:
-        if not self.writes_before or self.rows(COUNT_WRITES) != self.writes_before:
+    async def has_written(self) -> bool:
+        if self.guard.saw_write:
+            return True
+        if not self.is_empty() and (not self.writes_before or self.rows(rules.COUNT_WRITES) != self.writes_before):
             return True
         self.end()
         return False
@@ -109,7 +129,7 @@ class XaBranch(OpenBranch):
             self.execute(f"XA END '{self.branch.name}'")
             self.idle = True
 
-    def commit(self) -> None:
+    async def commit(self) -> None:
         self.end()
         try:
             self.execute(f"XA COMMIT '{self.branch.name}' ONE PHASE")
@@ -123,46 +143,51 @@ class XaBranch(OpenBranch):
             raise wrong_kind(self.database, fresh)
         self.branch = renamed(self.database, fresh, self.derived)
 
-    def detach(self) -> None:
+    async def detach(self) -> None:
         survey = self.survey()
-        *first, last = (JOURNAL.sub(lambda table: survey.journal_prefix + table[0], statement)
-                        for statement in self.branch.prepare_for(self.id))
-        if survey.needs_probe:
-            self.probe_and_execute(first)
+        statements = [each.replace("INTO ", "INTO " + survey.journal_prefix, 1)
+                      if rules.UNQUALIFIED_JOURNAL.match(each) else each for each in self.branch.prepare_for(self.id)]
+        if survey.is_mariadb:
+            self.probe_and_execute(statements)
         else:
-            self.execute(*first)
-        self.execute(last)
-        self.check_detached()
+            if survey.needs_probe:
+                self.execute("SAVEPOINT assent_probe")
+                self.execute_rollback("ROLLBACK TO assent_probe")
+            self.execute(*statements)
+            self.check_detached()
 
     def survey(self) -> Survey:
         stem, now = self.branch.name[:-ID_DIGITS], time.monotonic()
         if stem not in self.surveys or now >= self.surveys[stem].expiry:
-            self.surveys[stem] = Survey(bool(self.rows(NEEDS_PROBE)), self.find_journal(stem), now + SURVEY_SECONDS)
+            is_mariadb = bool(self.rows(rules.IS_MARIADB))
+            needs_probe = is_mariadb or bool(self.rows(rules.HAS_OTHER_ENGINES))
+            self.surveys[stem] = Survey(is_mariadb, needs_probe, self.find_journal(stem), now + SURVEY_SECONDS)
         return self.surveys[stem]
 
     def find_journal(self, stem: str) -> str:
         """The connection may have another default schema than the participant, and even another journal there."""
-        if not (table := JOURNAL.search(self.branch.prepare[0])):
+        if not (table := rules.UNQUALIFIED_JOURNAL.match(self.branch.prepare[0])):
             return ""
-        schemas = self.rows(f"SELECT HEX(table_schema) FROM information_schema.tables WHERE table_name = '{table[1]}'")
+        schemas = self.rows(rules.JOURNAL_SCHEMAS % table[1])
         for digits, in schemas:
             prefix = "`" + unhexlify(digits).decode().replace("`", "``") + "`."
             try:
-                if len(schemas) == 1 or self.rows(f"SELECT 1 FROM {prefix}{table[0]} WHERE entry = '{stem}identity'"):
+                if len(schemas) == 1 or self.rows(rules.JOURNAL_IDENTITY % (prefix, table[1], stem)):
                     return prefix
             except Exception as error:
-                if error.args[:1] not in UNREADABLE:
+                if not is_among(error, rules.UNREADABLE):
                     raise
         return ""
 
     def probe_and_execute(self, statements: list[str]) -> None:
-        with closing(self.connection.cursor()) as cursor:
-            cursor.execute(PROBE.format("; ".join(statements)))
-            is_mariadb = bool(cursor.description)
-            if is_mariadb and cursor.fetchall():
-                self.note_kept_writes()
-        if not is_mariadb:
-            self.execute_rollback("ROLLBACK TO assent_probe")
+        *first, prepare = statements
+        body = "; ".join([*first, rules.WITHOUT_WARNINGS % prepare])
+        try:
+            self.execute(rules.PROBE_AND_RUN % (rules.STOP_AT_PROBE, body))
+        except Exception as error:
+            if not is_among(error, rules.INCOMPLETE_ROLLBACK):
+                raise
+            self.note_kept_writes()
             self.execute(*statements)
 
     def note_kept_writes(self) -> None:
@@ -176,7 +201,7 @@ class XaBranch(OpenBranch):
         count = connection.warning_count() if hasattr(connection, "warning_count") else getattr(
             getattr(connection, "_result", None), "warning_count", 1)
         warnings = self.rows("SHOW WARNINGS") if count else []
-        if any(int(row[1]) == INCOMPLETE_ROLLBACK for row in warnings):
+        if any(int(row[1]) in rules.INCOMPLETE_ROLLBACK for row in warnings):
             self.note_kept_writes()
 
     def check_detached(self) -> None:
@@ -191,7 +216,7 @@ class XaBranch(OpenBranch):
             why = "the server did not detach the branch from the connection; set xa_detach_on_prepare to ON"
             raise Aborted({"reason": "SQL_FAILED", "message": f"{self.database}: {why}"}) from error
 
-    def undo(self) -> None:
+    async def undo(self) -> None:
         roll_back = f"XA ROLLBACK '{self.branch.name}'"
         with suppress(Exception):
             self.execute(f"XA END '{self.branch.name}'")

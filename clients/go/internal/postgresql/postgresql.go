@@ -7,24 +7,20 @@ package postgresql
 import (
 	"database/sql"
 	"errors"
-	"regexp"
+	"fmt"
 	"strings"
+
+	"assent.example/assent/internal/rules"
 )
 
 const (
 	// ForbidCommit makes a later COMMIT roll back. It takes the transaction's snapshot.
-	ForbidCommit = "DECLARE assent_block CURSOR WITH HOLD FOR " +
-		"SELECT pg_catalog.current_setting('COMMIT is not allowed inside an atomic block')"
+	ForbidCommit = rules.ForbidCommit
 	// AllowCommit undoes ForbidCommit.
 	AllowCommit = "CLOSE assent_block"
 	savepoint   = "SAVEPOINT assent_block"
 	// Commit closes a bracket from OpenWith, and commits. Pass its error to Note.
 	Commit = "RELEASE " + savepoint + "; COMMIT"
-	// A write through a foreign table takes no transaction id.
-	hasOnlyRead = "SELECT 1 WHERE NOT (pg_catalog.txid_current_if_assigned() IS NOT NULL " +
-		"OR EXISTS (SELECT FROM pg_catalog.pg_foreign_table) AND EXISTS (" +
-		"SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_foreign_table ON ftrelid = relation " +
-		"WHERE pid = pg_catalog.pg_backend_pid() AND mode <> 'AccessShareLock'))"
 )
 
 // ErrEnded means that the block has ended the transaction itself.
@@ -49,8 +45,7 @@ func (b *Bracket) Open(exec Exec, level sql.IsolationLevel) error {
 	b.open = true
 	statements := savepoint
 	if level <= sql.LevelReadCommitted {
-		higher, err := exec(ForbidCommit + "; " + savepoint +
-			"; SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') NOT LIKE 'read %'")
+		higher, err := exec(ForbidCommit + "; " + savepoint + "; " + rules.IsAboveReadCommitted)
 		if b.ForbidsCommit = higher == 0; err != nil || b.ForbidsCommit {
 			return err
 		}
@@ -90,7 +85,7 @@ func (b *Bracket) Close(exec Exec) (err error) {
 
 // HasWritten closes the bracket, and asks whether the transaction has written or locked a row.
 func (b *Bracket) HasWritten(exec Exec) (bool, error) {
-	count, err := b.closeWith(exec, hasOnlyRead)
+	count, err := b.closeWith(exec, rules.HasOnlyRead)
 	return count != 1, err
 }
 
@@ -119,16 +114,23 @@ func (b *Bracket) Note(err error) {
 		!b.ForbidsCommit && errors.Is(err, sql.ErrTxDone)
 }
 
-var inconclusive = regexp.MustCompile(`^($|08|57P|40003|XX)`)
-
 // IsRejection reports whether an error proves that its statement had no effect, provided that the session survives.
-func IsRejection(err error) bool { return !inconclusive.MatchString(State(err)) }
+func IsRejection(err error) bool { return !rules.InconclusiveState.MatchString(State(err)) }
 
 // Matches reports whether these statements begin a branch in PostgreSQL.
 func Matches(begin []string) bool { return len(begin) == 1 && begin[0] == "BEGIN" }
 
 // RollbackPrepared returns the statement that rolls a prepared branch back.
 func RollbackPrepared(name string) string { return "ROLLBACK PREPARED '" + name + "'" }
+
+// Withdraw rolls a branch back if it is still prepared.
+func Withdraw(exec Exec, name string) error {
+	count, err := exec(fmt.Sprintf(rules.IsPrepared, name))
+	if count > 0 {
+		_, err = exec(RollbackPrepared(name))
+	}
+	return err
+}
 
 // State returns the SQLSTATE of a driver's error, or "".
 func State(err error) string {

@@ -12,10 +12,12 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import Error
 
 from .. import postgresql, xa
+from ..blocking import run
 from ..drivers import UNNAMED, Connection, OpenBranch, driver_connection
 from ..errors import Mixed
 from ..guard import Guard
 from ..names import Name
+from ..psycopg_branches import psycopg_branch_on
 from . import shortcut
 from .checks import check_driver
 from .config import config
@@ -153,10 +155,10 @@ class PostgresqlAlias(Alias):
 
     def roll_back(self) -> Mixed | None:
         ended = self.guard.outcome_of_rollback()
-        return (self.branch and self.branch.roll_back()) or ended
+        return (self.branch and run(self.branch.roll_back())) or ended
 
     def adopt(self) -> OpenBranch:
-        branch = postgresql.PostgresqlBranch(self.database, self.given, UNNAMED)
+        branch = psycopg_branch_on(self.database, self.given, UNNAMED)
         branch.guard, branch.begun = self.guard, True
         return branch
 
@@ -176,6 +178,7 @@ class MysqlAlias(Alias):
 
     def start(self, frame: Frame, enter: Method) -> None:
         self.send, self.unused, self.name, self.guard.violation = self.driver.query, True, None, None
+        self.guard.saw_write = False
         self.guard.replace_all(self.driver, self.methods)
         try:
             frame.enter_in_autocommit_mode(enter)
@@ -196,6 +199,7 @@ class MysqlAlias(Alias):
 
     def query(self, statement: str | bytes, *arguments: Any, **options: Any) -> Any:
         """All cursors of both drivers send their statements through this method."""
+        self.guard.saw_write = self.guard.saw_write or xa.is_write(statement)
         if self.unused and not sets_transaction(statement):
             self.start_xa()
             self.note_use()
@@ -232,7 +236,7 @@ class MysqlAlias(Alias):
         self.guard.release()
         with suppress(Exception):  # A closed connection has no transaction.
             if self.name is not None:
-                return (self.branch or self.adopt()).roll_back()
+                return run((self.branch or self.adopt()).roll_back())
         return None
 
     def adopt(self) -> OpenBranch:

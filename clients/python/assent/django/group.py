@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from ..atomic import Atomic
+from ..blocking import run
 from ..drivers import report_mixed
 from ..errors import Aborted, Refused
 from .aliases import Alias
@@ -208,9 +209,9 @@ class Group:
         wrappers = [alias.wrapper for alias in self.members]
         if self.discarded is not None:
             with django_errors(wrappers):
-                if not txn._is_read_only():
+                if not run(txn._is_read_only()):
                     raise marked_for_rollback(self.discarded)
         with advice_for_tests(wrappers):
             if self.discarded is None:
-                txn._prepare_all()
-            txn._decide()
+                run(txn._prepare_all())
+            run(txn._decide())

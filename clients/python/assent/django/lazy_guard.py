@@ -32,7 +32,7 @@ class LazyGuard(Guard):
 
     def begin(self) -> None:
         self.is_alone, self.has_begun, self.committed_early, self.violation = True, False, False, None
-        self.before = None
+        self.before, self.saw_write = None, False
         self.replace_all(self.driver, self.methods)
         self.screen(self.driver)
 

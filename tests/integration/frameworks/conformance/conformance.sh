@@ -19,6 +19,10 @@ conformance_tables() {
     for db in "${databases[@]}"; do "$db" 'CREATE TABLE trial (id varchar(80) PRIMARY KEY)'; done
     for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_myisam (n int) ENGINE=MyISAM'; done
     for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_counter AS SELECT 0 AS n'; done
+    for db in "${databases[@]:1}"; do
+        "$db" "DELIMITER //
+            CREATE FUNCTION trial_write(new varchar(80)) RETURNS int BEGIN INSERT INTO trial VALUES (new); RETURN 1; END //"
+    done
     shop 'CREATE TABLE trial_aria (n int) ENGINE=Aria'
     ledger 'CREATE TABLE trial_deferred (n int UNIQUE INITIALLY DEFERRED); GRANT ALL ON trial TO PUBLIC'
     ledger "CREATE TABLE trial_fatal (n int); CREATE FUNCTION trial_die() RETURNS trigger LANGUAGE plpgsql

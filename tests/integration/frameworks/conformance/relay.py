@@ -14,6 +14,8 @@ from pathlib import Path
 
 FORGOTTEN = 504, b'{"status": "unknown", "reason": "FORGOTTEN", "message": "from the relay"}'
 MISPLACED = 409, b'{"status": "aborted", "reason": "SQL_FAILED", "message": "from the relay"}'
+OVERLOADED = {"reason": "OVERLOADED", "message": "from the relay", "retry_after": 1}
+HOUR_MS = 3600000
 NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
 
 
@@ -21,9 +23,9 @@ def background(function, *arguments):
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
-def forward(method, path, body=b""):
+def forward(method, path, body=b"", **headers):
     with closing(HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))) as gateway:
-        gateway.request(method, path, body, {"Assent-Timeout": os.environ["DEADLINE"] + "s"})
+        gateway.request(method, path, body, {"Assent-Timeout": os.environ["DEADLINE"] + "s", **headers})
         response = gateway.getresponse()
         return response.status, response.read()
 
@@ -53,11 +55,23 @@ class Handler(BaseHTTPRequestHandler):
             return
         self.server.step("request", b"POST")
         status, body = forward("POST", self.path.partition("?")[0] + "?within=2s" if self.server.hurried else self.path)
-        branch = json.loads(body)
-        if status == 200 and branch["begin"][0].startswith("XA "):
+        self.answer(status, json.dumps(self.adapt(json.loads(body))).encode() if status == 200 else body)
+
+    def adapt(self, branch):
+        """Makes the id visible in a table, and the life of a name independent of the machine's speed."""
+        branch["keep_ms"] = HOUR_MS if self.server.keeps_names and branch["keep_ms"] else 0
+        if branch["begin"][0].startswith("XA "):
             statements = branch.get("prepare_with_id", branch["prepare"])
             branch["prepare_with_id"] = ["INSERT INTO bank.trial VALUES ('{id}')", *statements]
-        self.answer(status, json.dumps(branch).encode())
+        return branch
+
+    def commit(self, body):
+        wants_names = self.server.keeps_names and "assent-next" in self.headers.get("Prefer", "")
+        status, text = forward("PUT", self.path, body, **{"Prefer": "assent-next"} if wants_names else {})
+        answer = json.loads(text)
+        for branch in filter(None, answer.get("next", [])):
+            self.adapt(branch)
+        return status, json.dumps(answer).encode()
 
     def do_PUT(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -69,7 +83,12 @@ class Handler(BaseHTTPRequestHandler):
         elif fault == "reused":
             forward("PUT", self.path, b'{"ops": [{"op": "delete", "key": "dc1/absent"}]}')
         self.server.step("request", b"PUT")
-        response = MISPLACED if fault == "misplaced" else forward("PUT", self.path, body)
+        if fault == "overloaded":
+            response = 409, json.dumps({"status": "aborted", "closed": {"ms": HOUR_MS, "op": 1}, **OVERLOADED}).encode()
+        elif fault == "denied":
+            response = 403, b'{"status": "refused", "reason": "DENIED", "message": "from the relay"}'
+        else:
+            response = MISPLACED if fault == "misplaced" else self.commit(body)
         self.server.step("response", b"PUT")
         if fault.isdigit():
             response = int(fault), "".join(rest).encode()
@@ -85,8 +104,9 @@ class Relay(ThreadingHTTPServer):
         self.branches = 0  # The number of branches in the last commit request.
         self.points, self.point_fault, self.after_lapse = 0, "", None
         self.down = False  # Whether each connection is closed without an answer.
+        self.keeps_names = False  # Whether a package may keep names for later blocks.
         self.hurried = False  # Whether branches get a short timeout.
-        self.step = lambda moment, request: None  # It is called before a request or its response is forwarded.
+        self.step = lambda *_: None  # It is called before a request or its response is forwarded.
         background(self.serve_forever)
 
     def verify_request(self, *_):
@@ -117,5 +137,5 @@ class Relay(ThreadingHTTPServer):
             request = b""
             while data := (source := select.select([client, server], [], [])[0][0]).recv(65536):
                 request = data if source is client else request
-                self.step("request" if source is client else "response", request)
+                self.step("request" if source is client else "response", request, Path(path).parent.name)
                 (server if source is client else client).sendall(data)

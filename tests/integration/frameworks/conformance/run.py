@@ -17,6 +17,7 @@ import assent
 import psycopg
 import pymysql
 from relay import Relay
+from traffic import Traffic
 
 WORK, DEADLINE = os.environ["WORK"], int(os.environ["DEADLINE"])
 DATABASES = os.environ["SERVERS"].split()
@@ -358,7 +359,7 @@ class Kills:
         """A JVM starts slowly, so java/Crashes.java halts threads at the other steps and kills them together."""
         steps = itertools.count()
 
-        def step(moment, request):
+        def step(moment, request, *_):
             tests = moment == "request", re.search(b"PREPARE |^PUT$", request)
             if (all if self.language == "java" else any)(tests) and next(steps) == number:
                 self.adapter.kill()
@@ -414,6 +415,11 @@ def main(language, *command):
     if "probe" in PACKAGES[language] and "depot" in DATABASES and os.environ.get("SCENARIO", "") in name:
         report(driver, name, needless_probes(command, driver))
     adapter, kills, deadly = Adapter(command), Kills(language, command), []
+    if not chosen and os.environ.get("SCENARIO", "") in "traffic":
+        tapped = Adapter(command, **kills.environment)
+        for result in Traffic(relay, lambda driver: Trial(tapped, driver, [])).check(DRIVERS[language]):
+            report(*result)
+        tapped.close()
     for driver, own in DRIVERS[language].items():
         traits = f"{own} {PACKAGES[language]}".split()
         for name, variants in (each for each in scenarios() if os.environ.get("SCENARIO", "") in each[0]):

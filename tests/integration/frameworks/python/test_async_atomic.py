@@ -10,7 +10,7 @@ from unittest import mock
 import assent
 import asyncpg
 import psycopg
-from assent.aio_drivers import AsyncpgBranch, PsycopgBranch
+from assent.aio_drivers import AsyncpgBranch, AsyncPsycopgBranch
 from assent.transport import Transport
 from bank import DEADLINE, GATEWAY, LEDGER, WORK, connect, db, insert
 from harness import eventually, fresh
@@ -141,6 +141,7 @@ class Cases:
         async def inside():
             step()
 
+        self.db._blocking._names.spares.clear()
         stepping = {name: around(getattr(self.kind, name)) for name in ("enter", "execute", "leave")}
         with mock.patch.multiple(self.kind, **stepping), mock.patch.object(Transport, "exchange", exchange):
             task = asyncio.create_task(self.block(inside))
@@ -163,7 +164,7 @@ class Cases:
 
 
 class Psycopg(Cases, unittest.IsolatedAsyncioTestCase):
-    open, kind = staticmethod(open_psycopg), PsycopgBranch
+    open, kind = staticmethod(open_psycopg), AsyncPsycopgBranch
 
     def as_before(self):
         return [(each.info.transaction_status, each.autocommit) for each in self.c.values()] == [(0, False), (0, True)]

@@ -293,7 +293,7 @@ class Driver(Blocks):
     def test_a_lost_reader_does_not_hide_the_commit(self):
         def lose(original, _):
             query("ledger", f"SELECT pg_terminate_backend({session}, {DEADLINE}000)")
-            original()
+            return original()
 
         for library in nullcontext, Cache:
             with library(), around(assent.Atomic, "_commit_prepared", lose):

@@ -12,7 +12,8 @@ from unittest import mock
 
 import assent.django
 import assent.sqlalchemy
-from assent.drivers import OpenBranch
+from assent.psycopg_branches import Psycopg2Branch, PsycopgBranch
+from assent.xa import XaBranch
 from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, connect, db, engine, execute, insert, prepared, query
 from django.db import connections
 from harness import eventually, fresh
@@ -61,13 +62,21 @@ class Fault:
             self.strike()
 
     def run(self, application, id, within):
-        execute_all = OpenBranch.execute
+        execute_all = XaBranch.execute
 
         def execute_each(branch, *statements):
             self.names.append(branch.branch.name)
             for statement in statements:
                 execute_all(branch, statement)
                 self.step()
+
+        def stepping_in(kind):
+            async def call(branch, statements, original=kind.execute):
+                self.names.append(branch.branch.name)
+                rows = await original(branch, statements)
+                self.step()
+                return rows
+            return mock.patch.object(kind, "execute", call)
 
         def stepping(method):
             def call(connection, *arguments):
@@ -78,9 +87,10 @@ class Fault:
             return call
 
         self.sent = False
-        with mock.patch.object(OpenBranch, "execute", execute_each), mock.patch.multiple(
+        with mock.patch.object(XaBranch, "execute", execute_each), mock.patch.multiple(
                 HTTPConnection, request=stepping(HTTPConnection.request),
-                getresponse=stepping(HTTPConnection.getresponse)):
+                getresponse=stepping(HTTPConnection.getresponse)), stepping_in(PsycopgBranch), stepping_in(
+                Psycopg2Branch):
             application(id, self.step, within)
 
 

@@ -212,6 +212,7 @@ class AsyncSessions(Case):
     def test_an_async_session_that_is_cancelled_at_any_request_commits_everything_or_nothing(self):
         async def cancelled_at(number):
             methods, loop = [], asyncio.get_running_loop()
+            self.db._blocking._names.spares.clear()
 
             async def cancel():
                 task.cancel()

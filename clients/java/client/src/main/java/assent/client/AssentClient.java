@@ -28,11 +28,13 @@ public final class AssentClient {
 
     private final Transport transport;
     private final String idPrefix;
+    private final Blocks blocks;
     private final List<Snapshot.Listener> snapshotListeners = new CopyOnWriteArrayList<>();
 
     private AssentClient(Builder builder) {
         transport = new Transport(builder.urls, builder.token, builder.timeout, builder.tls);
         idPrefix = builder.idPrefix;
+        blocks = new Blocks(this, transport.entrance);
     }
 
     /** Begins to configure a client that tries these gateways in turn. */
@@ -52,14 +54,24 @@ public final class AssentClient {
         return idPrefix;
     }
 
+    /** Returns the calls for a transaction manager. Applications do not need them. */
+    public Blocks blocks() {
+        return blocks;
+    }
+
     public Commit commit(Operations operations) {
         String id = newId();
-        return transport.entrance.pass(id, operations, () -> commit(id, operations));
+        transport.entrance.check(id, operations);
+        return transport.entrance.listen(operations, () -> commit(id, operations));
     }
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
-        Map<String, String> headers = new HashMap<>();
+        return Commit.fromJson(send(id, operations, null));
+    }
+
+    JsonNode send(String id, Operations operations, String preference) {
+        Map<String, String> headers = new HashMap<>(preference == null ? Map.of() : Map.of("Prefer", preference));
         ObjectNode body = Transport.object();
         ArrayNode list = body.putArray("ops").addAll(operations.list);
         if (operations instanceof Transaction transaction) {
@@ -75,7 +87,7 @@ public final class AssentClient {
             headers.merge("Prefer", operations.labelPreference, (first, second) -> first + ", " + second);
         }
         Tracing.traceparent().ifPresent(value -> headers.put("traceparent", value));
-        return Commit.fromJson(call("PUT", id, body.toString().getBytes(UTF_8), headers));
+        return call("PUT", id, body.toString().getBytes(UTF_8), headers);
     }
 
     /** Commits as {@link #commit(String, Operations)} does, and never calls the predicate. */
@@ -149,12 +161,14 @@ public final class AssentClient {
         return newBranches(database, within, 1, false).get(0);
     }
 
-    private List<Branch> newBranches(String database, Duration within, int count, boolean persists) {
-        JsonNode answer = transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
+    JsonNode requestNames(String database, Duration within, int count, boolean persists) {
+        return transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
                 + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, persists, Map.of());
-        Branch first = new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
-                Transport.list(answer.get("prepare"), JsonNode::asText),
-                Transport.list(answer.path("prepare_with_id"), JsonNode::asText));
+    }
+
+    private List<Branch> newBranches(String database, Duration within, int count, boolean persists) {
+        JsonNode answer = requestNames(database, within, count, persists);
+        Branch first = Branch.fromJson(answer);
         List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
         return Stream.concat(Stream.of(first), more.stream()).toList();
     }

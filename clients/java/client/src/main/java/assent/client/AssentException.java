@@ -9,6 +9,7 @@ public abstract sealed class AssentException extends RuntimeException
         permits AbortedException, MixedException, RefusedException, UnknownException {
     private static final long serialVersionUID = 1;
 
+    final transient JsonNode answer;
     private final String reason;
     private final String id;
     private final String txid;
@@ -20,6 +21,7 @@ public abstract sealed class AssentException extends RuntimeException
         super(failure.path("reason").asText() + ": " + failure.path("message").asText()
                 + (id == null ? "" : " (id " + id + ")"));
         this.reason = failure.path("reason").asText();
+        this.answer = failure;
         this.id = id;
         this.txid = failure.path("txid").textValue();
         this.sqlState = failure.path("sqlstate").textValue();

@@ -2,6 +2,7 @@ package assent.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
@@ -18,6 +19,12 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
 
     public Branch(String name, List<String> begin, List<String> prepare) {
         this(name, begin, prepare, List.of());
+    }
+
+    static Branch fromJson(JsonNode answer) {
+        return new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
+                Transport.list(answer.get("prepare"), JsonNode::asText),
+                Transport.list(answer.path("prepare_with_id"), JsonNode::asText));
     }
 
     /** Replaces {@link #prepare} for a branch that will commit under this id, so the database has evidence of it. */

@@ -1,6 +1,7 @@
 package assent.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -18,15 +19,19 @@ final class Entrance {
             return operations.list.path(number - 1).toString();
         }
         StringBuilder key = new StringBuilder().append(operations.labelPreference);
-        operations.list.forEach(op -> key.append(op.get("database")).append(op.get("statement"))
-                .append(op.get("service")));
+        for (JsonNode op : operations.list) {
+            if (!op.path("op").asText().equals("branch")) {
+                key.append(op.get("database")).append(op.get("statement")).append(op.get("service"));
+            }
+        }
         return key.toString();
     }
 
-    /** Surrounds the first commit of a generated id. */
-    Commit pass(String id, Operations operations, Supplier<Commit> send) {
+    /** The caller must not have sent or prepared the transaction. */
+    void check(String id, Operations operations) {
         closures.values().removeIf(closure -> closure.untilNanos - System.nanoTime() < 0);
-        if (!closures.isEmpty() && !operations.list.findValuesAsText("op").contains("branch")) {
+        if (!closures.isEmpty() && !operations.isEmpty()
+                && !operations.list.findValuesAsText("op").contains("branch")) {
             for (int number = 0; number <= operations.list.size(); number++) {
                 Closure closure = closures.get(key(operations, number));
                 if (closure != null) {
@@ -34,13 +39,18 @@ final class Entrance {
                 }
             }
         }
+    }
+
+    /** Makes a request, and takes note of its refusal. */
+    <T> T listen(Operations operations, Supplier<T> send) {
         try {
             return send.get();
-        } catch (RefusedException e) {
+        } catch (AbortedException | RefusedException e) {
             JsonNode closed = e.answer.path("closed");
             if (closed.isObject()) {
+                JsonNode refusal = e.answer.<ObjectNode>deepCopy().put("repeated", false).putNull("txid");
                 closures.putIfAbsent(key(operations, closed.path("op").asInt()),
-                        new Closure(System.nanoTime() + closed.path("ms").asInt() * 1_000_000L, e.answer));
+                        new Closure(System.nanoTime() + closed.path("ms").asInt() * 1_000_000L, refusal));
             }
             throw e;
         }

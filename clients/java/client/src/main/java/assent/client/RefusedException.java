@@ -6,10 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 public final class RefusedException extends AssentException {
     private static final long serialVersionUID = 1;
 
-    final transient JsonNode answer;
-
     RefusedException(JsonNode failure, String id) {
         super(failure, id);
-        answer = failure;
     }
 }

@@ -18,8 +18,6 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
     final Distance distance;
     final Journal journal = new Journal();
     final AssentTransactionManager manager;
-    /** Whether a branch has committed through Assent, which shows that the pool leads to the participant's database. */
-    volatile boolean reachedParticipant;
     private volatile Boolean readOnly;
     private volatile Boolean maySwitchServers;
 

@@ -360,6 +360,7 @@ final class AssentTransaction implements Transaction {
         if (usesCluster) {
             finalId = chosenId == null ? resources.newId() : chosenId;
             hasOperations = !operations.isEmpty();
+            manager.client.blocks().admit(finalId, operations);
             resources.prepare(operations);
             // If an overlapped prepare failed, it would use up a chosen id as aborted.
             databases.prepareWriters(chosenId == null);
@@ -386,7 +387,6 @@ final class AssentTransaction implements Transaction {
         MixedException mixed = null;
         try {
             databases.submit(finalId, operations, chosenId == null);
-            databases.writers.forEach(branch -> branch.source.reachedParticipant = true);
         } catch (AbortedException | RefusedException e) {
             reportAbort(e);
         } catch (MixedException e) {
@@ -412,17 +412,13 @@ final class AssentTransaction implements Transaction {
 
     /** If a prepare has failed in the background, its error explains the abort better than Assent's does. */
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
-        // If another call decided the id before the only copy of this request, the branches can never commit.
-        boolean lostId = !abort.isRepeated() && Set.of("ID_REUSED", "ROLLED_BACK").contains(abort.reason());
-        boolean aborted = !abort.isRepeated() && abort instanceof AbortedException;
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         boolean complete = leavesToRecovery || resources.rollbackIfAborted();
         Throwable cause = abort;
         for (DatabaseBranch branch : databases.writers) {
             Throwable error = branch.awaitHandOver();
             // A participant cannot roll back a branch in another server or PostgreSQL database than its own.
-            boolean mayBeElsewhere = abort.reason().equals("SQL_FAILED") || !branch.source.reachedParticipant;
-            if (lostId || aborted && error == null && mayBeElsewhere) {
+            if (!abort.isRepeated() && error == null) {
                 branch.takeBack();
             }
             complete &= !branch.outlastsRollback();

@@ -1,25 +1,21 @@
 package assent.jta;
 
 import assent.client.AssentException;
+import assent.client.Blocks;
 import assent.client.Branch;
 import java.security.SecureRandom;
 import java.sql.SQLException;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HexFormat;
-import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Supplies the names of one database's branches. Under load it fetches many with one request. A name contains the time
- * at which it was chosen, and participants keep less evidence about old names, so a spare one expires after a second.
- * A branch that may never need the gateway derives its name from the gateway's latest one.
+ * Supplies the names of one database's branches. A branch that may never need the gateway derives its name from the
+ * gateway's latest one.
  */
 final class BranchNames {
     private static final long FRESH_MILLIS = 1000;
-    private static final int BATCH_MAX = 64;
     private static final long FIRST_WAIT_MILLIS = 5000;
     private static final long LATER_WAIT_MILLIS = 200;
     private static final long AHEAD_MILLIS_MAX = 5000;
@@ -45,14 +41,9 @@ final class BranchNames {
         }
     }
 
-    private record Spare(Branch branch, long fetchedMillis) {
-    }
-
     private final AssentTransactionManager manager;
     private final String database;
-    private final Deque<Spare> spares = new ArrayDeque<>();
     private long lastFetchMillis;
-    private int batch = 1;
     private volatile TimedName latest;
     private CompletableFuture<Void> firstFetch;
     private CompletableFuture<Void> firstWait;
@@ -109,33 +100,14 @@ final class BranchNames {
         return answer.renamed(derived.name);
     }
 
-    Branch next() throws SQLException {
-        long now;
-        int count;
-        synchronized (this) {
-            // Unlike nanoTime, this clock also shows the time during which the machine was suspended.
-            now = System.currentTimeMillis();
-            while (!spares.isEmpty()) {
-                Spare spare = spares.remove();
-                if (isFresh(spare.fetchedMillis, now)) {
-                    return spare.branch;
-                }
-            }
-            batch = isFresh(lastFetchMillis, now) ? Math.min(2 * batch, BATCH_MAX) : Math.max(batch / 2, 1);
-            lastFetchMillis = now;
-            count = batch;
-        }
-        List<Branch> fetched;
+    Blocks.Name next() throws SQLException {
         try {
-            fetched = manager.client.newBranches(database, manager.branchTimeout, count);
+            Blocks.Name name = manager.client.blocks().takeName(database, manager.branchTimeout);
+            latest = new TimedName(name.branch().name(), name.receivedNanos());
+            return name;
         } catch (AssentException e) {
             throw new SQLException("cannot begin a branch in " + database + ": " + e.getMessage(), e);
         }
-        latest = new TimedName(fetched.get(0).name(), System.nanoTime());
-        synchronized (this) {
-            fetched.subList(1, fetched.size()).forEach(branch -> spares.add(new Spare(branch, now)));
-        }
-        return fetched.get(0);
     }
 
     private static boolean isFresh(long thenMillis, long nowMillis) {

@@ -1,6 +1,6 @@
 package assent.jta;
 
-import assent.client.Branch;
+import assent.client.Blocks;
 import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -35,17 +35,20 @@ final class DatabaseBranch {
     final Session session;
     /** Whether the server has reported changed rows, which saves asking it. */
     volatile boolean changedRows;
+    /** The gateway's name, or null while the branch needs none. */
+    volatile Blocks.Name supplied;
     private final ReentrantLock lock = new ReentrantLock();
     private volatile boolean usable = true;
     private volatile CompletableFuture<Void> background;
     private volatile Throwable backgroundError;
     private boolean madeReadOnly;
+    private boolean mayBePrepared;
     private boolean prepared;
     private boolean released;
 
     /** Takes a connection from the pool, and begins the branch. */
     DatabaseBranch(AssentTransaction transaction, AssentDataSource source) throws SQLException {
-        Branch named = transaction.mayAvoidCluster() ? null : source.names.next();
+        this.supplied = transaction.mayAvoidCluster() ? null : source.names.next();
         this.transaction = transaction;
         this.source = source;
         this.connection = source.pool.getConnection();
@@ -60,8 +63,8 @@ final class DatabaseBranch {
                 return;
             }
             session = Session.of(transaction, source, connection);
-            if (named != null) {
-                session.setName(named);
+            if (supplied != null) {
+                session.setName(supplied.branch());
             }
             session.begin();
         } catch (SQLException | RuntimeException | Error e) {
@@ -77,8 +80,8 @@ final class DatabaseBranch {
     /** Asks the gateway for the statements of the prepare, unless the branch began with them. */
     void obtainName() throws SQLException {
         if (session.named == null) {
-            Branch answer = source.names.next();
-            run(() -> session.setName(answer));
+            supplied = source.names.next();
+            run(() -> session.setName(supplied.branch()));
         }
     }
 
@@ -213,6 +216,7 @@ final class DatabaseBranch {
             run(() -> {
                 usable = false;
                 closeStatements();
+                mayBePrepared = true;
                 session.prepare(overlapped);
                 prepared = true;
             });
@@ -284,6 +288,9 @@ final class DatabaseBranch {
                 session.rollbackPrepared(connection);
             } else {
                 session.rollback();
+                if (supplied != null && !mayBePrepared && !session.outlastsRollback) {
+                    transaction.manager.client.blocks().keep(supplied);
+                }
             }
         });
     }

@@ -72,7 +72,8 @@ final class DatabaseBranches {
         }
         if (!operations.isEmpty()) {
             writers.forEach(DatabaseBranch::handOver);
-            manager.client.commit(id, manager.waitsForDatabases ? operations : operations.noWait());
+            manager.client.blocks().commit(id, manager.waitsForDatabases ? operations : operations.noWait(),
+                    writers.stream().map(branch -> branch.supplied).toList());
         }
     }
 

@@ -9,10 +9,6 @@ import java.util.UUID;
 final class PostgresqlSession extends Session {
     private static final String ENDED = "the application has ended the transaction of this Assent branch";
     private static final String MARKER = "current_setting('assent.branch', true)";
-    /** A write or a row lock assigns a transaction id, except in a foreign table. */
-    private static final String HAS_WRITTEN = "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL"
-            + " OR EXISTS (SELECT FROM pg_foreign_table) AND EXISTS (SELECT FROM pg_locks JOIN pg_foreign_table"
-            + " ON relation = ftrelid WHERE pid = pg_backend_pid() AND mode <> 'AccessShareLock')";
     private static final int PING_SECONDS = 10;
 
     /** This is null until the branch is watched. */
@@ -47,8 +43,7 @@ final class PostgresqlSession extends Session {
     void watch() throws SQLException {
         if (marker == null) {
             String value = UUID.randomUUID().toString();
-            // The first value becomes visible only after a commit. The second lasts as long as the transaction.
-            execute("SET assent.branch = 'committed " + value + "'; SET LOCAL assent.branch = '" + value + "'");
+            execute(Rules.MARK_TRANSACTION.formatted(value, value));
             marker = value;
         }
     }
@@ -63,7 +58,7 @@ final class PostgresqlSession extends Session {
         if (marker != null) {
             executeIfIntact("");
         }
-        return !query(connection, HAS_WRITTEN).isEmpty();
+        return query(connection, Rules.HAS_ONLY_READ).isEmpty();
     }
 
     @Override
@@ -84,8 +79,8 @@ final class PostgresqlSession extends Session {
     /** A deferred trigger can raise any error. An error after the commit record ends the session. */
     @Override
     boolean provesRollback(SQLException error) throws SQLException {
-        return super.provesRollback(error)
-                || !state(error).matches("null|40003|(08|57P|58|XX).*") && connection.isValid(PING_SECONDS);
+        return super.provesRollback(error) || error.getSQLState() != null
+                && !Rules.INCONCLUSIVE_STATE.matcher(state(error)).find() && connection.isValid(PING_SECONDS);
     }
 
     @Override
@@ -132,6 +127,9 @@ final class PostgresqlSession extends Session {
     /** After SET LOCAL ROLE, the branch belongs to that role, and only that role can finish it. */
     @Override
     void rollbackPrepared(Connection through) throws SQLException {
+        if (query(through, Rules.IS_PREPARED.formatted(named.name())).isEmpty()) {
+            return;
+        }
         String rollback = "ROLLBACK PREPARED '" + named.name() + "'";
         try (Statement statement = through.createStatement()) {
             try {

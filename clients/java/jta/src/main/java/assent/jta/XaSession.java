@@ -9,13 +9,7 @@ import java.util.List;
 
 /** A branch's commands in MariaDB and MySQL, which need the branch's name before its first statement. */
 final class XaSession extends Session {
-    private static final int INCOMPLETE_ROLLBACK = 1196;
     private static final int TEMPORARY_TABLE_IN_XA = 4091;
-    /** Returns a row if MariaDB warns of a write to a non-transactional table, or if Aria refuses the savepoint. */
-    private static final String PROBE = "BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 SELECT 1;"
-            + " BEGIN SAVEPOINT assent_probe; ROLLBACK TO assent_probe; END; END; ";
-    private static final String WRITE_COUNTS =
-            "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
     private static final String READ_ONLY =
             "SHOW SESSION VARIABLES WHERE Variable_name IN ('tx_read_only', 'transaction_read_only')";
 
@@ -90,7 +84,7 @@ final class XaSession extends Session {
     @Override
     void watch() throws SQLException {
         if (!hasRun && transaction.looksForReaders()) {
-            initialWriteCounts = query(connection, WRITE_COUNTS);
+            initialWriteCounts = query(connection, Rules.COUNT_WRITES);
         }
         hasRun = true;
     }
@@ -106,7 +100,8 @@ final class XaSession extends Session {
         if (!hasRun || transaction.isReadOnly() && transaction.onePhase && query(connection, READ_ONLY).contains("ON")) {
             return false;
         }
-        return initialWriteCounts.isEmpty() || !initialWriteCounts.equals(query(connection, WRITE_COUNTS));
+        return initialWriteCounts.isEmpty()
+                || !initialWriteCounts.equals(query(connection, Rules.COUNT_WRITES));
     }
 
     /** Unless there is a reason to check the branch first, MariaDB ends and commits it in one round trip. */
@@ -122,6 +117,13 @@ final class XaSession extends Session {
     void commit() throws SQLException {
         String commit = "XA COMMIT '" + name + "' ONE PHASE";
         execute(idle ? commit : "BEGIN NOT ATOMIC XA END '" + name + "'; " + commit + "; END");
+    }
+
+    /** A driver that reconnects may have repeated the commit, and then reports the error of the second one. */
+    @Override
+    boolean provesRollback(SQLException error) throws SQLException {
+        return super.provesRollback(error)
+                || Rules.XA_REJECTIONS.contains(error.getErrorCode()) && !source.maySwitchServers(connection);
     }
 
     /** MySQL needs a round trip for each statement, and cannot tell its participant when the last has ended. */
@@ -155,7 +157,7 @@ final class XaSession extends Session {
         String body = !overlapped ? commands
                 : "DO GET_LOCK('" + name + "', 0); " + commands + "; DO RELEASE_LOCK('" + name + "')";
         holdsUserLock = overlapped;
-        outlastsRollback = execute("BEGIN NOT ATOMIC " + PROBE + body + "; END");
+        outlastsRollback = execute(Rules.PROBE_AND_RUN.formatted("SELECT 1", body));
         holdsUserLock = false;
     }
 
@@ -174,7 +176,7 @@ final class XaSession extends Session {
         try (Statement statement = through.createStatement()) {
             statement.execute("XA ROLLBACK '" + name + "'");
             for (SQLWarning each = statement.getWarnings(); each != null; each = each.getNextWarning()) {
-                outlastsRollback |= each.getErrorCode() == INCOMPLETE_ROLLBACK;
+                outlastsRollback |= Rules.INCOMPLETE_ROLLBACK.contains(each.getErrorCode());
             }
         }
     }

@@ -1,0 +1,57 @@
+package assent.jta;
+
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/** Code generated from clients/rules/rules.ini. DO NOT EDIT. */
+final class Rules {
+    /** The first value becomes visible only after a commit. The second lasts as long as the transaction. */
+    static final String MARK_TRANSACTION =
+            "SET assent.branch = 'committed %s'; SET LOCAL assent.branch = '%s'";
+
+    /** It returns a row unless there was a write or a row lock. A foreign table takes no transaction id. */
+    static final String HAS_ONLY_READ =
+            "SELECT 1 WHERE NOT (pg_catalog.txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM "
+            + "pg_catalog.pg_foreign_table) AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN "
+            + "pg_catalog.pg_foreign_table ON ftrelid = relation WHERE pid = pg_catalog.pg_backend_pid() AND mode "
+            + "<> 'AccessShareLock'))";
+
+    /** It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error. */
+    static final String IS_PREPARED =
+            "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'";
+
+    /** After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed. */
+    static final Pattern INCONCLUSIVE_STATE = Pattern.compile("(?i)^($|08|40003|57P|58|XX)");
+
+    /** It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege. */
+    static final String COUNT_WRITES =
+            "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
+
+    /** MariaDB runs the first parameter if a rollback would be incomplete, and then the second one. */
+    static final String PROBE_AND_RUN =
+            "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 %s; BEGIN SAVEPOINT assent_probe; "
+            + "ROLLBACK TO assent_probe; END; END; %s; END";
+
+    /** The transaction has written a non-transactional table. */
+    static final Set<Integer> INCOMPLETE_ROLLBACK = Set.of(1196);
+
+    /** It matches the gateway's statement for the journal, if that names no schema. */
+    static final Pattern UNQUALIFIED_JOURNAL = Pattern.compile("(?i)^INSERT INTO `?([\\w-]+)`?\\s");
+
+    /** It lists the schemas that have a table, in hexadecimal UTF-8. */
+    static final String JOURNAL_SCHEMAS =
+            "SELECT HEX(table_schema) FROM information_schema.tables WHERE table_name = '%s'";
+
+    /** It takes a schema with a dot, a table and the stem of a name. The participant's journal has this row. */
+    static final String JOURNAL_IDENTITY =
+            "SELECT 1 FROM %s`%s` WHERE entry = '%sidentity'";
+
+    /** A table or a column does not exist, or the user may not read it. */
+    static final Set<Integer> UNREADABLE = Set.of(1054, 1142, 1143, 1146);
+
+    /** After these errors of a commit, nothing has committed: a deadlock, a read-only server, and XA's own. */
+    static final Set<Integer> XA_REJECTIONS = Set.of(1213, 1290, 1397, 1399, 1402, 1613, 1614);
+
+    private Rules() {
+    }
+}

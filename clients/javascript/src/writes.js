@@ -1,0 +1,71 @@
+// Finds out whether a branch has written, and asks the server only if its connection has not shown that.
+import * as rules from "./rules.js";
+
+/** @typedef {import("./drivers.js").Session} Session */
+
+export class PostgresqlWrites {
+  #seen = false;
+  #note = (/** @type {{text: string}} */ { text }) => void (this.#seen ||= rules.CHANGED_ROWS.test(text));
+
+  /** @param {Session} session */
+  constructor(session) {
+    this.session = session;
+  }
+
+  async begun() {
+    this.session.connection.connection?.on("commandComplete", this.#note);
+  }
+
+  async hasWritten() {
+    return this.#seen || (await this.session.query(rules.HAS_ONLY_READ)).rowCount !== 1;
+  }
+
+  close() {
+    this.session.connection.connection?.off("commandComplete", this.#note);
+  }
+}
+
+/** The server counts writes only for the whole session, so a first count must precede the branch's statements. */
+export class XaWrites {
+  #seen = false;
+  /** Whether the driver has shown the statements that begin the branch, as mysql2 does. */
+  #observes = false;
+  #isEmpty = false;
+  /** @type {Promise<string | undefined> | undefined} */ #before;
+  close = () => {};
+
+  /**
+   * Call this before XA START. All commands of mysql2 pass through addCommand(), and run in that order.
+   * @param {Session} session
+   */
+  constructor(session) {
+    this.session = session;
+    const { connection } = session;
+    const add = connection.addCommand;
+    if (typeof add !== "function" || Object.hasOwn(connection, "addCommand")) return;
+    const observe = (connection.addCommand = (/** @type {{sql?: string, query?: string}} */ command) => {
+      const isFirst = this.#isEmpty;
+      [this.#observes, this.#isEmpty] = [true, false];
+      this.#seen ||= rules.WRITING_STATEMENT.test(command.sql ?? command.query ?? "");
+      if (isFirst && !this.#seen) this.#before = this.#count().catch(() => undefined);
+      return add.call(connection, command);
+    });
+    this.close = () => void (connection.addCommand === observe && delete connection.addCommand);
+  }
+
+  async #count() {
+    return JSON.stringify(await this.session.query(rules.COUNT_WRITES));
+  }
+
+  async begun() {
+    this.#isEmpty = this.#observes;
+    if (!this.#observes) await (this.#before = this.#count());
+  }
+
+  async hasWritten() {
+    this.close();
+    if (this.#seen || this.#isEmpty) return this.#seen;
+    const before = await this.#before;
+    return !before || before === "[]" || before !== (await this.#count());
+  }
+}

@@ -1,0 +1,18 @@
+export function MARK_TRANSACTION(...values: string[]): string;
+export const HAS_ONLY_READ: string;
+export const CHANGED_ROWS: RegExp;
+export function IS_PREPARED(...values: string[]): string;
+export const INCONCLUSIVE_STATE: RegExp;
+export const COUNT_WRITES: "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
+export const WRITING_STATEMENT: RegExp;
+export const IS_MARIADB: "SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */";
+export const HAS_OTHER_ENGINES: string;
+export function PROBE_AND_RUN(...values: string[]): string;
+export const STOP_AT_PROBE: "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196";
+export const INCOMPLETE_ROLLBACK: number[];
+export const UNQUALIFIED_JOURNAL: RegExp;
+export function JOURNAL_SCHEMAS(...values: string[]): string;
+export function JOURNAL_IDENTITY(...values: string[]): string;
+export const UNREADABLE: number[];
+export const XA_REJECTIONS: number[];
+export const XA_GONE: number[];

@@ -1,0 +1,280 @@
+"""The steps of a transaction whose SQL runs on the application's own connections, blocking or with asyncio."""
+
+from __future__ import annotations
+
+import inspect
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, TypeVar
+
+from .blocking import Step
+from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
+from .errors import Aborted, Refused, Unknown
+from .names import Spare
+from .psycopg_branches import psycopg_branch_on
+from .transaction import Operations
+from .values import Branch, Commit
+from .xa import XaBranch
+
+if TYPE_CHECKING:
+    from .client import Client
+
+Self = TypeVar("Self", bound="Block")
+T = TypeVar("T")
+MakeBranch = Callable[[str, Connection, Branch, bool], OpenBranch]
+
+
+class Block(Operations):
+    """The keys and events that commit together with a block's branches.
+
+    After the block, `committed` has the commit, or None if Assent had nothing to commit.
+    """
+
+    committed: Commit | None = None
+    _sent = False
+    _id: str
+    _id_known = False  # Whether the application has seen or chosen the id, and so may look up the outcome.
+    _local = False  # Whether the transaction commits without Assent.
+
+    def __init__(self, client: Client, id: str | None = None) -> None:
+        Operations.__init__(self, client._transport, client._id_prefix)
+        if id is not None:
+            self.id = id
+        self._client = client
+        self._branches: list[OpenBranch] = []
+        self._readers: list[OpenBranch] = []  # These branches are not prepared, and end after the others.
+        self._failure: BaseException | None = None  # The error of a one-phase commit.
+
+    @property
+    def id(self) -> Any:
+        """Reading or setting the id rules out a one-phase commit. After such a commit, it is None."""
+        self._id_known = True
+        return None if self._local else self._id
+
+    @id.setter
+    def id(self, id: str) -> None:
+        if self._local:
+            raise RuntimeError("this transaction has ended")
+        self._id_known, self._id = hasattr(self, "_id"), id
+
+    @property
+    def _needs_assent(self) -> bool:
+        return self._id_known or not self.empty
+
+    def commit(self, id: str | None = None) -> NoReturn:
+        """Raises RuntimeError, because the transaction commits when its block ends."""
+        raise RuntimeError("this transaction commits together with its connections; do not call its commit()")
+
+    def _op(self: Self, op: str, **members: object) -> Self:
+        if self._sent or self._local:
+            raise RuntimeError("this transaction has ended")
+        return super()._op(op, **members)
+
+    async def _wait(self, call: Callable[[], T]) -> T:
+        """Makes a call that may wait for the gateway."""
+        return call()
+
+    async def _step(self, open: OpenBranch, step: Step[T]) -> T:
+        """Runs a step of one branch."""
+        return await step
+
+    async def _take_name(self, database: str, within: float) -> Spare:
+        names = self._client._names
+        if spare := names.take_spare(database, within):
+            return spare
+        with nothing_sent():
+            return await self._wait(lambda: names.request_for_block(database, within))
+
+    async def _branch_on(self, database: str, connection: Connection, within: float, *, bracketed: bool,
+                         counts_writes: bool, make: MakeBranch | None) -> OpenBranch:
+        """Returns a branch that has not begun. The two flags cost round trips, and apply with `one_phase`.
+
+        Without `make`, the connection must be a blocking one.
+        """
+        client = self._client
+        if make is None:
+            check_blocking(database, connection)
+        name = None if client._one_phase else await self._take_name(database, within)
+        open: OpenBranch
+        if make or (not is_xa(name.branch) if name else is_psycopg(driver_connection(connection))):
+            make = make or psycopg_branch_on
+            open = make(database, connection, name.branch if name else UNNAMED, bracketed or name is not None)
+        elif name:
+            open = XaBranch(database, connection, name.branch, client._surveys)
+        else:
+            derived = await self._wait(lambda: client._names.derive(database, within))
+            open = xa = XaBranch(database, connection, derived, client._surveys)
+            xa.counts_writes = counts_writes
+        open.name, open.within = name, None if name else within
+        return open
+
+    async def _begin_all(self, connections: Mapping[str, Connection], within: float,
+                         make: MakeBranch | None = None) -> None:
+        if self._id_known:
+            await self._wait(lambda: refuse_reuse(self._client, self._id))
+        many = len(connections) > 1
+        for database, connection in connections.items():
+            open = await self._branch_on(database, connection, within, bracketed=many, counts_writes=many, make=make)
+            self._branches.append(open)
+            await self._step(open, open.begin())
+
+    def _writers(self) -> list[OpenBranch]:
+        return [open for open in self._branches if open not in self._readers]
+
+    async def _find_readers(self) -> None:
+        """The last branch is not asked if it can commit alone anyway. Asking costs more in MariaDB and MySQL."""
+        self._readers = [open for open in self._branches if open.unused]
+        for open in sorted(self._writers(), key=lambda each: is_xa(each.branch)):
+            is_alone = len(self._writers()) == 1 and self.empty
+            with open.errors():
+                if not is_alone and not await self._step(open, open.has_written()):
+                    self._readers.append(open)
+        if self._id_known and self.empty and not self._writers():
+            self._readers = self._readers[1:]  # The id gets an outcome only if something commits under it.
+
+    async def _verify_all(self) -> None:
+        for open in self._branches:
+            if open.within is not None:
+                with open.errors():
+                    open.settle()
+                    await self._step(open, open.verify())
+
+    async def _is_read_only(self) -> bool:
+        """If so, _decide() can follow without _prepare_all()."""
+        await self._verify_all()
+        self._readers = [open for open in self._branches
+                         if open.unused or not await self._step(open, open.has_written())]
+        self._local = not self._needs_assent and not self._writers()
+        return self._local
+
+    async def _prepare_all(self, binding: bool = False) -> None:
+        """Chooses between one and two phases. With `binding`, the caller relies on a prepare of every write."""
+        await self._verify_all()
+        self._transport.entrance.check(self._id, self._ops, self._headers.get("Prefer", ""))
+        if self._client._one_phase:
+            await self._find_readers()
+            self._local = not binding and not self._needs_assent and len(self._writers()) <= 1
+        if self._local:
+            return
+        # All requests come first, so that one abort replaces all outdated names.
+        for open in self._writers():
+            if open.within is not None:
+                open.name = await self._take_name(open.database, open.within)
+        for open in self._writers():
+            if open.within is not None and open.name is not None:
+                open.accept(open.name.branch)
+        for open in self._writers():
+            with open.errors():
+                await self._step(open, open.prepare(self._id))
+
+    async def _decide(self) -> None:
+        """Commits after _prepare_all(). A second call gets the same outcome.
+
+        Readers end last, so that they keep their locks, and send their notifications only after a commit. PostgreSQL
+        reports the serialization failure of a reader at a query, never at its COMMIT.
+        """
+        try:
+            await self._commit_locally() if self._local else await self._commit_prepared()
+            for open in self._readers:
+                with suppress(Exception):
+                    if open.begun:
+                        await self._step(open, open.commit())
+        finally:
+            await self._undo(self._readers)
+
+    async def _commit_locally(self) -> None:
+        if self._failure is not None:
+            raise self._failure
+        try:
+            if len(self._writers()) > 1:
+                raise RuntimeError("a branch has begun after the prepare; commit all connections together")
+            for open in [] if self._sent else self._writers():
+                with open.errors():
+                    open.settle()
+                    await self._step(open, open.commit())
+            self._sent = True
+        except BaseException as error:
+            self._failure = error
+            await self._roll_back(*self._branches)
+            raise
+
+    async def _commit_prepared(self) -> None:
+        if self.committed is not None:
+            return
+        writers = self._writers()
+        for open in writers:
+            if not open.prepared and not self._sent:
+                raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
+            if open.id != self._id:
+                raise RuntimeError("the id has changed after the prepare; set it earlier")
+        is_first = not self._sent
+        if is_first:
+            for open in writers:
+                self.branch(open.branch.name)
+            self._request = self._body()
+            self._sent = True  # From now on, only Assent may finish the branches.
+        try:
+            if not self.empty:
+                await self._wait(lambda: self._send(writers))
+        except (Aborted, Refused) as error:
+            await self._undo(writers if is_first and cannot_commit(error) else [])
+            report_mixed(open.ended for open in writers)
+            raise
+
+    def _send(self, writers: list[OpenBranch]) -> None:
+        names, label = self._client._names, self._headers.get("Prefer", "")
+        prefer = ", ".join(filter(None, [label or self._transport.headers.get("Prefer"), "assent-next"]))
+        try:
+            answer = self._transport.call_id("PUT", self.id, self._request, {**self._headers, "Prefer": prefer})
+        except (Aborted, Refused) as error:
+            self._transport.entrance.hear(error, self._ops[:len(self._ops) - len(writers)], label)
+            if error.reason == "MAP_CHANGED":
+                names.spares.clear()
+            raise
+        self.committed = self._commit_of(answer)
+        for open, offer in zip(reversed(writers), reversed(answer.get("next", [])), strict=False):
+            if offer and open.name:
+                names.keep(names.receive(open.database, open.name.within, offer))
+
+    async def _undo(self, branches: list[OpenBranch]) -> None:
+        for open in branches:
+            if open.begun:
+                await self._step(open, open.roll_back())
+                if open.name and open.undone and not open.may_be_prepared and not open.ended:
+                    self._client._names.keep(open.name)
+
+    async def _roll_back(self, *branches: OpenBranch) -> None:
+        if not self._sent:
+            try:
+                await self._undo(list(branches))
+            finally:
+                report_mixed(open.ended for open in branches)
+
+
+def cannot_commit(error: BaseException) -> bool:
+    """Whether the only copy of a commit request has failed for certain.
+
+    The package then rolls back the branches itself, because no participant ends one that is in the wrong database.
+    """
+    return isinstance(error, (Aborted, Refused)) and not error._repeated
+
+
+@contextmanager
+def nothing_sent() -> Iterator[None]:
+    """Reports an unreachable gateway as Refused before the commit request, when no outcome is in doubt."""
+    try:
+        yield
+    except Unknown as error:
+        raise Refused({"reason": error.reason, "message": error.message}) from error
+
+
+def refuse_reuse(client: Client, id: str) -> None:
+    with nothing_sent():
+        if client.outcome(id) is not None:
+            raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
+
+
+def check_blocking(database: str, connection: Connection) -> None:
+    if not hasattr(connection, "commit") or not hasattr(connection, "cursor"):
+        raise TypeError(f"{database} needs a DB-API connection, not a {type(connection).__name__}")
+    if inspect.iscoroutinefunction(connection.commit):
+        raise TypeError(f"{database} needs a blocking connection, not a {type(connection).__name__}; use AsyncClient")

@@ -1,0 +1,79 @@
+"""Code generated from clients/rules/rules.ini. DO NOT EDIT."""
+
+import re
+
+# COMMIT evaluates a cursor WITH HOLD, and therefore fails. The declaration takes the snapshot.
+FORBID_COMMIT = (
+    "DECLARE assent_block CURSOR WITH HOLD FOR SELECT pg_catalog.current_setting('COMMIT is not allowed "
+    "inside an atomic block')")
+
+# It returns a row if the transaction has one snapshot for all statements.
+IS_ABOVE_READ_COMMITTED = (
+    "SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') IN ('repeatable read', "
+    "'serializable')")
+
+# It returns a row unless there was a write or a row lock. A foreign table takes no transaction id.
+HAS_ONLY_READ = (
+    "SELECT 1 WHERE NOT (pg_catalog.txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM "
+    "pg_catalog.pg_foreign_table) AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN "
+    "pg_catalog.pg_foreign_table ON ftrelid = relation WHERE pid = pg_catalog.pg_backend_pid() AND mode "
+    "<> 'AccessShareLock'))")
+
+# It matches the command tag of a statement that has written.
+CHANGED_ROWS = re.compile(r"^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]", re.I)
+
+# It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error.
+IS_PREPARED = (
+    "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'")
+
+# After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
+INCONCLUSIVE_STATE = re.compile(r"^($|08|40003|57P|58|XX)", re.I)
+
+# It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege.
+COUNT_WRITES = (
+    "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')")
+
+# A branch in MariaDB or MySQL that has sent such a statement counts as one that has written.
+WRITING_STATEMENT = re.compile(r"^\s*(INSERT|UPDATE|DELETE|REPLACE)\b", re.I)
+
+# It returns a row in MariaDB. MySQL skips the comment.
+IS_MARIADB = (
+    "SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */")
+
+# It returns a row if MySQL has a non-transactional table.
+HAS_OTHER_ENGINES = (
+    "SELECT 1 FROM information_schema.tables WHERE engine <> 'InnoDB' AND table_schema NOT IN ('mysql', "
+    "'performance_schema') LIMIT 1")
+
+# MariaDB runs the first parameter if a rollback would be incomplete, and then the second one.
+PROBE_AND_RUN = (
+    "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 %s; BEGIN SAVEPOINT assent_probe; "
+    "ROLLBACK TO assent_probe; END; END; %s; END")
+
+# It ends a compound statement with the error of an incomplete rollback.
+STOP_AT_PROBE = (
+    "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196")
+
+# In a compound statement, detaching a branch causes a harmless warning, which some drivers would log.
+WITHOUT_WARNINGS = (
+    "BEGIN DECLARE CONTINUE HANDLER FOR SQLWARNING BEGIN END; %s; END")
+
+# The transaction has written a non-transactional table.
+INCOMPLETE_ROLLBACK = [1196]
+
+# It matches the gateway's statement for the journal, if that names no schema.
+UNQUALIFIED_JOURNAL = re.compile(r"^INSERT INTO `?([\w-]+)`?\s", re.I)
+
+# It lists the schemas that have a table, in hexadecimal UTF-8.
+JOURNAL_SCHEMAS = (
+    "SELECT HEX(table_schema) FROM information_schema.tables WHERE table_name = '%s'")
+
+# It takes a schema with a dot, a table and the stem of a name. The participant's journal has this row.
+JOURNAL_IDENTITY = (
+    "SELECT 1 FROM %s`%s` WHERE entry = '%sidentity'")
+
+# A table or a column does not exist, or the user may not read it.
+UNREADABLE = [1054, 1142, 1143, 1146]
+
+# After these errors of a commit, nothing has committed: a deadlock, a read-only server, and XA's own.
+XA_REJECTIONS = [1213, 1290, 1397, 1399, 1402, 1613, 1614]
