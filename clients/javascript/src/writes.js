@@ -28,8 +28,8 @@ export class PostgresqlWrites {
 /** The server counts writes only for the whole session, so a first count must precede the branch's statements. */
 export class XaWrites {
   #seen = false;
-  /** Whether the driver has shown the statements that begin the branch, as mysql2 does. */
-  #observes = false;
+  /** The number of commands that the driver has shown, including those that begin the branch. */
+  #observed = 0;
   #isEmpty = false;
   /** @type {Promise<string | undefined> | undefined} */ #before;
   close = () => {};
@@ -45,9 +45,13 @@ export class XaWrites {
     if (typeof add !== "function" || Object.hasOwn(connection, "addCommand")) return;
     const observe = (connection.addCommand = (/** @type {{sql?: string, query?: string}} */ command) => {
       const isFirst = this.#isEmpty;
-      [this.#observes, this.#isEmpty] = [true, false];
+      const number = ++this.#observed;
+      this.#isEmpty = false;
       this.#seen ||= rules.WRITING_STATEMENT.test(command.sql ?? command.query ?? "");
-      if (isFirst && !this.#seen) this.#before = this.#count().catch(() => undefined);
+      if (isFirst && !this.#seen) {
+        const count = this.#count().catch(() => undefined);
+        if (this.#observed > number) this.#before = count; // A wrapper of query() could delay it.
+      }
       return add.call(connection, command);
     });
     this.close = () => void (connection.addCommand === observe && delete connection.addCommand);
@@ -58,8 +62,8 @@ export class XaWrites {
   }
 
   async begun() {
-    this.#isEmpty = this.#observes;
-    if (!this.#observes) await (this.#before = this.#count());
+    this.#isEmpty = this.#observed > 0;
+    if (!this.#isEmpty) await (this.#before = this.#count());
   }
 
   async hasWritten() {

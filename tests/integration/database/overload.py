@@ -54,6 +54,27 @@ class Overload(unittest.TestCase):
                          (503, "refused", "prepared"))
         eventually(lambda: name().code == 200)
 
+    def test_a_commit_names_the_next_branch_on_request_and_while_slots_are_free(self):
+        def name():
+            return self.gateway.call("POST", "/v1/branches/ledger?within=1h").body.get("branch")
+
+        id, used = fresh(), eventually(name)
+        subprocess.run([os.environ["PSQL"], "-Xqc", f"BEGIN; PREPARE TRANSACTION '{used}'", os.environ["LEDGER"]],
+                       check=True)
+        ops = [{"op": "branch", "name": used}]
+        plain = self.put(id, ops)
+        self.assertEqual((plain.code, "next" in plain.body), (200, False))
+
+        def offer():
+            return self.put(id, ops, Prefer="assent-next").body["next"][0]
+
+        spare = eventually(offer)
+        self.assertNotEqual(spare["branch"], used)
+        self.assertEqual((spare["branch"][-4:], spare["prepare"]),
+                         (used[-4:], [f"PREPARE TRANSACTION '{spare['branch']}'"]))
+        eventually(lambda: None in at_once(20, offer))
+        eventually(offer)
+
     def test_a_hot_row_refuses_its_excess_and_the_tools_name_it(self):
         over = threading.Event()
 

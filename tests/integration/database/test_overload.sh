@@ -11,7 +11,7 @@ server_start ledger -c max_prepared_transactions=8
 shop_root 'SET GLOBAL max_connections = 24'
 databases_cluster c
 ok 'the cluster starts' start_all || finish
-export ASSENT
+export ASSENT LEDGER PSQL=$PG_BIN/psql
 PYTHONPATH=tests/integration/database python_tests overload
 is 'PostgreSQL always had a slot' "$(grep -c 'maximum number of prepared' "$WORK/ledger.log")" 0
 ok 'MariaDB always had connections left' test "$(shop_root "SHOW GLOBAL STATUS LIKE 'Max_used_connections'" | cut -f 2)" -le 22

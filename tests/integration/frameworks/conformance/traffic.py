@@ -28,6 +28,11 @@ class Traffic:
         if not holds:
             self.faults.append(f"it sent {self.http} and {len(self.sql)} others: {[each[:60] for each in self.sql]}")
 
+    def expired_names(self, driver):
+        for _ in range(2):
+            self.run(driver, "row ledger", "raise failed")
+        self.require(b"POST" in self.http)
+
     def warm_block(self, driver, modes):
         """After a pause, a pool tests its connections and a gateway its participants, so a block may be repeated."""
         end = time.monotonic() + int(os.environ["DEADLINE"])
@@ -47,7 +52,10 @@ class Traffic:
 
     def check(self, drivers):
         """Yields the driver, the name and the faults of each check."""
-        before, self.relay.step, self.relay.keeps_names = self.relay.step, self.note, True
+        before, self.relay.step = self.relay.step, self.note
+        self.expired_names(first := next(iter(drivers)))
+        yield first, "a block does not use an expired name", self.faults
+        self.relay.keeps_names = True
         for driver in (each for each in drivers if each in BUDGETS):
             for modes in [], ["one-phase"]:
                 for name, check in (("a warm block stays within its budget of requests", self.warm_block),

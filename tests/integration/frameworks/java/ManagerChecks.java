@@ -372,8 +372,8 @@ final class ManagerChecks {
     }
 
     private static void load(Relay relay) {
-        relay.passesCount = true;
-        check("names are fetched in batches, used once, and not used when they are old", () -> {
+        relay.keepsNames = true;
+        check("names come with commits, are used once, and are not used when they are old", () -> {
             Bank relayed = new Bank(AssentClient.builder(relay.url).timeout(Bank.PATIENT).build(), Duration.ofHours(1));
             AtomicInteger requests = new AtomicInteger();
             relay.hook = (step, path) -> {
@@ -385,7 +385,7 @@ final class ManagerChecks {
             Checks.Body transaction = () -> {
                 relayed.manager.begin();
                 relayed.sql("shop", "SELECT 1");
-                relayed.manager.rollback();
+                relayed.manager.commit();
             };
             while (begins.size() < requests.get() + 2) {
                 transaction.run();

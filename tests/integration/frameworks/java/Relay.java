@@ -23,8 +23,8 @@ final class Relay {
     volatile String body = "from the relay";
     volatile String within;
     volatile String lastRequest;
-    /** Without this, the relay asks for one name at a time, so that it sees a request for every branch. */
-    volatile boolean passesCount;
+    /** Without this, a client may keep no name, so the relay sees a request for every branch. */
+    volatile boolean keepsNames;
     final String url;
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
@@ -54,9 +54,6 @@ final class Relay {
         byte[] request = exchange.getRequestBody().readAllBytes();
         byte[] answer = body.getBytes();
         lastRequest = new String(request, StandardCharsets.UTF_8);
-        if (!passesCount) {
-            path = path.replaceAll("count=\\d+", "count=1");
-        }
         if (within != null) {
             path = path.replaceAll("within=.*", "within=" + within);
         }
@@ -73,7 +70,8 @@ final class Relay {
             status = hook.at("after " + method, path);
             if (status == 0) {
                 status = response.statusCode();
-                answer = response.body();
+                answer = keepsNames ? response.body() : new String(response.body(), StandardCharsets.UTF_8)
+                        .replace("\"keep_ms\"", "\"ignored\"").getBytes(StandardCharsets.UTF_8);
             }
         }
         exchange.sendResponseHeaders(status, answer.length);

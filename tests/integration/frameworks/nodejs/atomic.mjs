@@ -8,7 +8,7 @@ import knex from "knex";
 import mysql from "mysql2";
 import pg from "pg";
 
-import { KINDS, NAMES, PATIENT_MS, close, db, insert, intercept, open } from "./harness.mjs";
+import { KINDS, NAMES, PATIENT_MS, close, db, insert, intercept, keepNoNames, open } from "./harness.mjs";
 import { settings, sql, writeEverywhere } from "./harness.mjs";
 
 const observers = await open("pools");
@@ -19,6 +19,7 @@ const refused = (message) => ({ name: "Refused", reason: "INVALID", message });
 const pause = () => new Promise((resolve) => setTimeout(resolve, 20));
 
 after(() => close(observers));
+keepNoNames();
 afterEach(() => intercept());
 
 async function placesOf(id) {

@@ -139,7 +139,18 @@ export function intercept(around) {
   interceptor = around;
 }
 
-const realFetch = globalThis.fetch;
+let realFetch = globalThis.fetch;
+
+/** Makes every block request its names, so that its steps do not depend on the machine's speed. */
+export function keepNoNames() {
+  const original = realFetch;
+  realFetch = async (url, init) => {
+    const response = await original(url, init);
+    if (!["POST", "PUT"].includes(init.method)) return response;
+    return new Response((await response.text()).replaceAll('"keep_ms"', '"ignored"'), response);
+  };
+}
+
 globalThis.fetch = async (url, init) =>
   interceptor ? interceptor(`${init.method} ${url}`, () => realFetch(url, init)) : realFetch(url, init);
 

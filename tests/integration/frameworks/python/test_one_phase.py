@@ -171,6 +171,23 @@ class OnePhase(Case):
             execute(self.c["shop"], insert(self.id_).replace("item", "bank.item"))
         self.assertEqual((places(self.id_), query("shop", "SELECT * FROM trial_schema.assent_journal")), (["shop"], []))
 
+    def test_a_forked_process_does_not_use_the_names_of_its_parent(self):
+        names = self.db._names
+        names.keep(spare := names.request("ledger", DEADLINE)._replace(expiry=float("inf")))
+        if (child := os.fork()) == 0:
+            os._exit(names.take_spare("ledger", DEADLINE) is not None)
+        self.assertEqual((os.waitpid(child, 0)[1], names.take_spare("ledger", DEADLINE)), (0, spare))
+
+    def test_a_write_that_bypasses_the_package_is_not_taken_for_a_read(self):
+        for drivers in DRIVERS:
+            with closing(connect("shop", drivers)) as shop:
+                bypass = shop.query
+                with self.db.atomic(ledger=self.c["ledger"], shop=shop, within=DEADLINE) as t:
+                    bypass(insert(self.fresh()))
+                    execute(shop, "SELECT 1")
+                    execute(self.c["ledger"], insert(self.id_))
+                self.assertIsNotNone(t.committed)
+
     def test_an_async_client_works_in_a_forked_process(self):
         client = assent.AsyncClient(GATEWAY, concurrency=1)
         asyncio.run(client.get("dc1/absent"))

@@ -41,11 +41,12 @@ final class Handle {
         this.source = source;
         this.branch = branch;
         this.connection = connection;
-        this.proxy = (Connection) wrap(Connection.class, connection, null);
+        this.proxy = (Connection) wrap(Connection.class, connection, null, "");
     }
 
-    private Object wrap(Class<?> type, Object target, Object parent) {
-        return Proxy.newProxyInstance(Handle.class.getClassLoader(), new Class<?>[] {type}, new Calls(target, parent));
+    private Object wrap(Class<?> type, Object target, Object parent, String sql) {
+        return Proxy.newProxyInstance(Handle.class.getClassLoader(), new Class<?>[] {type},
+                new Calls(target, parent, sql));
     }
 
     /** These calls are the most frequent ones, and they do not use the connection. */
@@ -58,8 +59,10 @@ final class Handle {
     private final class Calls implements InvocationHandler {
         private final Object target;
         private final Object parent;
+        private final String preparedSql;
 
-        Calls(Object target, Object parent) {
+        Calls(Object target, Object parent, String preparedSql) {
+            this.preparedSql = preparedSql;
             this.target = target;
             this.parent = parent;
         }
@@ -96,7 +99,8 @@ final class Handle {
             if (escapes && branch != null) {
                 branch.watch(); // These objects of the driver use the connection directly.
             }
-            return result != null && leadsToConnection ? wrap(type, result, self) : result;
+            return result != null && leadsToConnection
+                    ? wrap(type, result, self, first instanceof String sql ? sql : "") : result;
         }
 
         private void requireOwnTransaction() throws SQLException {
@@ -169,9 +173,11 @@ final class Handle {
 
         private Object execute(Method method, Object[] arguments) throws SQLException {
             long start = System.nanoTime();
-            Object result = branch.session.runStatement(method.getName(), () -> forward(method, arguments));
+            String sql = arguments != null && arguments[0] instanceof String text ? text : preparedSql;
+            Object result = branch.session.runStatement(method.getName(), sql, () -> forward(method, arguments));
             branch.source.distance.noteStatement(start);
-            if (result instanceof Number rows && rows.longValue() > 0) {
+            if (result instanceof Number rows && rows.longValue() > 0 || Boolean.FALSE.equals(result)
+                    && Rules.WRITING_STATEMENT.matcher(sql).lookingAt() && ((Statement) target).getUpdateCount() > 0) {
                 branch.changedRows = true;
             }
             return result;

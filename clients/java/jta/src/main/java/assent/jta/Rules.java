@@ -27,6 +27,9 @@ final class Rules {
     static final String COUNT_WRITES =
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
 
+    /** A branch in MariaDB or MySQL that has sent such a statement counts as one that has written. */
+    static final Pattern WRITING_STATEMENT = Pattern.compile("(?i)^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b");
+
     /** MariaDB runs the first parameter if a rollback would be incomplete, and then the second one. */
     static final String PROBE_AND_RUN =
             "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 %s; BEGIN SAVEPOINT assent_probe; "

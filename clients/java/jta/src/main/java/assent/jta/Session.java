@@ -76,7 +76,7 @@ class Session {
     }
 
     /** Runs a statement for which the application has called this method of JDBC. */
-    <T> T runStatement(String method, DatabaseBranch.Call<T> call) throws SQLException {
+    <T> T runStatement(String method, String sql, DatabaseBranch.Call<T> call) throws SQLException {
         return call.run();
     }
 

@@ -55,10 +55,14 @@ final class XaSession extends Session {
      * a transaction, so the branch can begin again without it only if it is still empty.
      */
     @Override
-    <T> T runStatement(String method, DatabaseBranch.Call<T> call) throws SQLException {
+    <T> T runStatement(String method, String sql, DatabaseBranch.Call<T> call) throws SQLException {
         boolean isBatch = method.endsWith("Batch");
         boolean mayBeginAgain = !hasRun && !isBatch && !mariadb && transaction.onePhase && derived != null;
         hasRun |= isBatch || method.endsWith("Update");
+        if (Rules.WRITING_STATEMENT.matcher(sql).lookingAt()) {
+            hasRun = true;
+            initialWriteCounts = List.of();
+        }
         watch();
         try {
             return call.run();
