@@ -105,7 +105,7 @@ func (h *history) commonestCause() (commonest string) {
 }
 
 func (s scenario) capacity() float64 {
-	const warm, end = time.Second, 4 * time.Second
+	const warm, end = 3 * time.Second, 6 * time.Second
 	h := &history{began: time.Now()}
 	for range s.clients {
 		h.busy.Add(1)

@@ -133,7 +133,7 @@ func scenarios() []scenario {
 		{"slots, statements", 6, true, heavy.statements(nothing, statement{"scarce", slowUpdate, anyRow}, shop),
 			light.statements(nothing, scarce)},
 		{"service, statements", 8, false, heavy.statements(callService, shop), light.statements(callService, shop)},
-		{"processor, statements", 64, true, heavy.statements(nothing, ledger, shop), transfer},
+		{"processor, statements", 256, false, heavy.statements(nothing, ledger, shop), transfer},
 		{"row, blocks", 8, false, heavy.block(32, nothing, hot, shop), blockTransfer},
 		{"key, blocks", 8, true, heavy.block(150, lingerOnKey, ledger), blockTransfer},
 		{"database, blocks", 8, false,

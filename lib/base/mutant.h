@@ -428,6 +428,7 @@
     X(LOAD_NEVER_SUSTAINED, "a queue stays long for as long as the overload lasts") \
     X(LOAD_BURST_IS_SUSTAINED, "one burst counts as sustained overload") \
     X(LOAD_PATIENCE_IGNORED, "the overload of hurried clients also refuses patient ones") \
+    X(LOAD_SOCKETS_UNSEEN, "a gateway ignores the wait in its sockets") \
     X(LOAD_STAYS_SUSTAINED, "a queue stays short after the overload has ended") \
     X(LOAD_STALL_SETS_PACE, "one stall is taken for the pace of a queue") \
     X(LOAD_TAIL_STAYS, "a request is not judged again after it has been queued") \

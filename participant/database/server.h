@@ -2,8 +2,8 @@
  * its own. A call reports a failure through its job.
  *
  * Statements, lookups and decisions are exchanged on the daemon's event loop, without blocking.
- * Everything else is rare, and blocks in an errand (errand.h). The pool ends any call that takes too long by
- * shutting down the connection's socket. */
+ * Everything else is rare, and blocks in an errand (errand.h). The pool ends any call that takes
+ * too long by shutting down the connection's socket. */
 #ifndef PARTICIPANT_DATABASE_SERVER_H
 #define PARTICIPANT_DATABASE_SERVER_H
 

@@ -5,7 +5,7 @@
 
 #include <assent/uv.h>
 
-#include "lib/protocol/causes/cause.h"
+#include "lib/protocol/admission/socket_queue.h"
 #include "tools/gateway/ids/machine.h"
 #include "tools/gateway/options.h"
 
@@ -38,6 +38,8 @@ struct gateway {
     struct exporter *exporter;  /* It is NULL unless spans are exported. */
     bool probing;               /* A readiness probe is asking the nodes. */
     struct known_losses losses;
+    struct once *unsent_fetch; /* This request is about to ask for them, or it is NULL. */
+    struct socket_queue socket_queue;
     struct liveness *liveness;
     struct slots *slots;
     struct server *server;

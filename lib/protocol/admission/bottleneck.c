@@ -129,11 +129,17 @@ static void end_period(struct bottleneck *b, uint64_t now_us)
     const bool is_long = b->waiting * pace_us(b) > b->long_wait_us;
     const bool stands = b->holds_locks && is_long && b->waiting >= SUSTAINED_EXCESS &&
                         8 * arrivals >= 7 * departures;
-    b->growth = b->period.refused || stands || arrivals > departures + departures / 8
-                    ? MIN(b->growth + 1, SUSTAINED_GROWTH)
-                    : MAX(b->growth, 1) - 1;
+    /* The arrivals at a long queue come in lumps, so it counts as growing at each new record. */
+    const bool rises = b->period.refused || stands ||
+                       (is_long ? b->waiting > b->record + b->record / 16
+                                : arrivals > departures + departures / 8);
+    if (rises)
+        b->growth = MIN(b->growth + 1, SUSTAINED_GROWTH);
+    else if (!is_long)
+        b->growth = MAX(b->growth, 1) - 1;
+    b->record = !is_long ? 0 : rises ? MAX(b->record, b->waiting) : b->record;
     b->excess = b->growth == 0 ? 0 : b->excess + arrivals - departures;
-    bool grows = b->growth == SUSTAINED_GROWTH &&
+    bool grows = rises && b->growth == SUSTAINED_GROWTH &&
                  (b->period.refused || stands || (b->excess >= SUSTAINED_EXCESS && is_long));
     if (MUTANT(LOAD_NEVER_SUSTAINED))
         grows = false;

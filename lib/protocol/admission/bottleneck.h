@@ -40,7 +40,8 @@ struct bottleneck {
         bool refused;
     } period;
     uint32_t growth;       /* It rises with each period in which demand has exceeded the pace. */
-    int64_t excess;        /* The number of requests by which it has done so. */
+    uint32_t record;       /* The length of a long queue when `growth` last rose. */
+    int64_t excess;        /* The number of requests by which demand has exceeded the pace. */
     uint64_t long_wait_us; /* A shorter queue is no overload for the latest request. */
     bool holds_locks;      /* That of the latest request. */
     uint64_t sustained_until_us;

@@ -19,6 +19,7 @@ static const struct {
     [BOTTLENECK_SERVICE] = {"service", "a connection to the service",
                             "speed up the service, or raise 'connections' in the cluster file"},
     [BOTTLENECK_RETRIES] = {"retries", "a retry", "reduce the conflicts between transactions"},
+    [BOTTLENECK_GATEWAY] = {"gateway", "the gateway's processor", "add gateways"},
 };
 
 const char *bottleneck_name(enum bottleneck_kind kind)

@@ -26,7 +26,8 @@ enum bottleneck_kind {
     BOTTLENECK_CONNECTIONS = 4,
     BOTTLENECK_PREPARED = 5,
     BOTTLENECK_SERVICE = 6,
-    BOTTLENECK_RETRIES = 7, /* This one is in the client. */
+    BOTTLENECK_RETRIES = 7, /* These two are in the client. */
+    BOTTLENECK_GATEWAY = 8,
     BOTTLENECK_KINDS,
 };
 

@@ -4,6 +4,9 @@
 #include "lib/wire/ops_codec.h"
 #include "tests/sim/overload/peak.h"
 
+#define GATEWAY_COMMIT_US  2500u
+#define GATEWAY_REFUSAL_US 25u
+
 static void try(struct world *w, const struct action *a);
 
 struct attempt *peak_attempt(const struct peak *peak, const struct txid *txid)
@@ -91,6 +94,25 @@ void peak_hears(struct world *w, const struct msg *m)
     end_attempt(w, a->request, m->result.status, m->result.cause.overload);
 }
 
+static void turn_away(struct world *w, const struct action *a)
+{
+    end_attempt(w, a->arg, ASSENT_OVERLOADED, (struct overload){.at = BOTTLENECK_GATEWAY});
+}
+
+/* The gateway reads the requests in order, so its verdict can be computed in advance. */
+static void pass_gateway(struct world *w, struct request *r)
+{
+    struct peak *peak = w->peak;
+    const uint64_t read_us = MAX(MAX(w->now_us, peak->read_until_us), peak->stalled_until_us);
+    const struct time_limit limit = {w->now_us, r->retry.deadline_us, false};
+    const bool refused =
+        socket_queue_judge(&peak->socket_queue, r->stream->light, limit, read_us).at !=
+        BOTTLENECK_NONE;
+    peak->read_until_us = read_us + (refused ? GATEWAY_REFUSAL_US : GATEWAY_COMMIT_US);
+    sim_after(w, peak->read_until_us - w->now_us,
+              (struct action){.run = refused ? turn_away : try, .arg = r});
+}
+
 /* The intervals have a geometric distribution, so the arrivals are almost a Poisson process. */
 static uint64_t next_interval_us(struct world *w, uint64_t mean_us)
 {
@@ -117,7 +139,10 @@ void peak_request(struct world *w, const struct action *a)
     r->retry.budget = &peak->budget[r->home - 1];
     if (stream->interval_us != 0)
         sim_after(w, next_interval_us(w, stream->interval_us), *a);
-    try(w, &(struct action){.arg = r});
+    if (peak->limits.contention == ON_GATEWAY)
+        pass_gateway(w, r);
+    else
+        try(w, &(struct action){.arg = r});
 }
 
 void peak_free(struct peak *peak)

@@ -7,10 +7,11 @@
 #include <uthash.h>
 
 #include "lib/protocol/admission/entrance.h"
+#include "lib/protocol/admission/socket_queue.h"
 #include "lib/protocol/retry.h"
 #include "tests/sim/replacement/world.h"
 
-enum contention { ON_NOTHING, ON_ROW, ON_GUARD, ON_UNSEEN_LOCK, ON_PROCESSOR };
+enum contention { ON_NOTHING, ON_ROW, ON_GUARD, ON_UNSEEN_LOCK, ON_PROCESSOR, ON_GATEWAY };
 
 /* What limits the transfers of the heavy client. */
 struct limits {
@@ -57,6 +58,8 @@ struct peak {
     struct attempt *attempts;
     struct entrance entrance[COORDINATORS];
     struct retry_budget budget[COORDINATORS];
+    struct socket_queue socket_queue;
+    uint64_t read_until_us; /* The gateway is busy until then. */
     uint32_t prepared[2];
     uint32_t sharers;            /* So many statements share the ledger's processor. */
     const struct remote *locker; /* It has the contended row. */

@@ -135,6 +135,20 @@ static void patience(struct run *r)
     demand_all(r, patient, "patient clients are refused because of hurried ones");
 }
 
+/* The requests wait in the gateway's sockets. */
+static void unread(struct run *r)
+{
+    const struct stream *burst = offer_burst(r, r->timeout_us / 2);
+    pass(r, r->timeout_us);
+    demand_all(r, burst, "a burst that fits its deadlines is refused");
+    struct stream *heavy = offer_peak(r), *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
+    light->light = true;
+    pass(r, 3 * SECOND_US);
+    const struct tally t = demand_capacity(r, heavy);
+    require(&r->w, t.slow == 0, "requests pile up in the sockets");
+    demand_all(r, light, "a light client starves");
+}
+
 /* A burst that does not fit is cut down as soon as the pace is known. */
 static void flood(struct run *r)
 {
@@ -279,6 +293,7 @@ static const struct trial {
     {"pool/long-work", crush, {ON_NOTHING, 700, 0, 2, 1000, 0, 2000, 1}},
     {"unseen-lock/storm", storm, {ON_UNSEEN_LOCK, 20, 0, 0, 1000, 0, 3000, 1}},
     {"row/few-slots", crush, {ON_ROW, 20, 0, 0, 8, 0, 5000, 1}},
+    {"gateway/peak", unread, {ON_GATEWAY, 0, 0, 0, 1000, 0, 5000, 1}},
     {"row/steady", steady, {ON_ROW, 100, 0, 0, 1000, 0, 5000, 1}},
     {"key/steady", steady, GUARD(1)},
     {"pool/steady", steady, POOL(1)},
@@ -303,7 +318,8 @@ static void measure_capacity(struct run *r)
         MAX(3 * SECOND_US, UINT64_C(20000) * (limits.ledger_ms + limits.shop_ms));
     r->peak.limits.homes = 1;
     r->peak.limits.timeout_ms = 30000;
-    const struct stream *s = offer(r, 0, SECOND_US + for_us, limits.shop_ms > 0 ? 10 : 3);
+    const struct stream *s = offer(r, 0, SECOND_US + for_us,
+                                   limits.shop_ms > 0 || limits.contention == ON_GATEWAY ? 10 : 3);
     pass(r, SECOND_US);
     const uint64_t commits = watch(r, s, for_us).committed;
     require(&r->w, commits > 0, "nothing commits");

@@ -15,6 +15,7 @@
 #define BODIES_BYTES_MAX  (256u << 20) /* of all requests together */
 #define DROPPED_BYTES_MAX (64u << 20)  /* read of a refused body, so its sender sees why */
 #define TICK_MS           250u
+#define ACCEPTED_AT_ONCE  100u
 #define GATHER_MS         10u
 
 struct server {
@@ -29,6 +30,7 @@ struct server {
     uv_poll_t hangups;
     int handles;
     struct callers callers;
+    uint64_t accepted; /* The number of connections since the start. */
     size_t bodies_bytes;
     void (*stopped)(struct gateway *g);
 };
@@ -41,6 +43,7 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **c
 {
     struct server *s = arg;
     if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        s->accepted++;
         *context = callers_add(
             &s->callers,
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
@@ -249,6 +252,17 @@ static void gather_requests(struct server *s)
     uv_timer_start(&s->gather, on_gathered, GATHER_MS, 0);
 }
 
+/* One run accepts only ten connections. That is too few if the loop is busy or gathers requests. */
+static void run_daemon(struct server *s)
+{
+    uint64_t accepted;
+    const uint64_t most = s->accepted + ACCEPTED_AT_ONCE;
+    do {
+        accepted = s->accepted;
+        MHD_run(s->daemon);
+    } while (s->accepted != accepted && s->accepted < most);
+}
+
 static void on_work(uv_idle_t *work)
 {
     struct server *s = work->data;
@@ -256,7 +270,7 @@ static void on_work(uv_idle_t *work)
     uv_idle_stop(work);
     if (uv_is_active((uv_handle_t *)&s->gather))
         return;
-    MHD_run(s->daemon);
+    run_daemon(s);
     if (MHD_get_timeout(s->daemon, &wait_ms) == MHD_YES && wait_ms == 0)
         uv_idle_start(work, on_work);
     else if (s->stopped != NULL && s->callers.served + s->callers.spares == 0)

@@ -31,6 +31,7 @@ struct once {
     struct commit_trace trace;
     struct once_error attempt, read; /* The last of each that has failed. */
     struct loss_text loss;           /* That of the verdict. */
+    struct once *fetches_too;        /* The next request that shares its question about losses. */
     int questions;                   /* So many participants have yet to answer. */
     bool forced;                     /* As in struct id_result. */
     struct slot_claim *slots;

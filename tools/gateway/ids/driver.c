@@ -276,10 +276,36 @@ static void ask_for_parts(struct once *o)
 
 static void on_fetched(uint32_t map, struct bytes history, void *arg)
 {
-    step(arg, &(struct id_result){.of = ID_FETCHING,
-                                  .status = map != 0 ? ASSENT_OK : ASSENT_UNREACHABLE,
-                                  .map = map,
-                                  .history = history});
+    for (struct once *o = arg, *next; o != NULL; o = next) {
+        next = o->fetches_too;
+        step(o, &(struct id_result){.of = ID_FETCHING,
+                                    .status = map != 0 ? ASSENT_OK : ASSENT_UNREACHABLE,
+                                    .map = map,
+                                    .history = history});
+    }
+}
+
+static void send_fetch(uv_timer_t *pause)
+{
+    struct once *o = pause->data;
+    o->request->gateway->unsent_fetch = NULL;
+    admin_history_uv(o->db, timeout_ms(o), on_fetched, o);
+}
+
+/* Every late request needs the losses, so under overload they share one question. It is sent only
+ * after they have all asked, which makes its answer as fresh as their own would be. */
+static void fetch_losses(struct once *o)
+{
+    struct once *first = o->request->gateway->unsent_fetch;
+    if (first != NULL &&
+        8 * (uint32_t)abs((int)(timeout_ms(first) - timeout_ms(o))) <= timeout_ms(o)) {
+        o->fetches_too = first->fetches_too;
+        first->fetches_too = o;
+        return;
+    }
+    o->fetches_too = NULL;
+    o->request->gateway->unsent_fetch = o;
+    uv_timer_start(&o->pause, send_fetch, 0, 0);
 }
 
 static void on_paused(uv_timer_t *pause)
@@ -313,7 +339,7 @@ static void step(struct once *o, const struct id_result *result)
         read_receipt(o);
         break;
     case ID_FETCHING:
-        admin_history_uv(o->db, timeout_ms(o), on_fetched, o);
+        fetch_losses(o);
         break;
     case ID_INQUIRING:
         ask_for_evidence(o);

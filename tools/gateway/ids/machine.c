@@ -281,7 +281,8 @@ static void on_new(struct id_machine *m, const struct id_context *now)
         reads = false;
     m->inquired_ms = MIN(request->seen_ms, now->wall_ms);
     m->abort = request->verb == ID_DELETE ? ID_ABORT_CANCELLED : ID_ABORT_NONE;
-    move(m, request->verb != ID_PUT || reads ? ID_READING : ID_COMMITTING);
+    move(m,
+         request->verb != ID_PUT || reads || m->failure != ASSENT_OK ? ID_READING : ID_COMMITTING);
 }
 
 static void on_failed(struct id_machine *m, const struct id_context *now, const struct id_result *r)
@@ -326,6 +327,9 @@ static void on_read(struct id_machine *m, const struct id_context *now, const st
     } else if (r->status == ASSENT_NOT_FOUND && m->finding == INQUIRY_COMMITTED) {
         m->facts = inquiry_facts(&m->inquiry, &m->request, &now->losses->recorded);
         replay(m, now, m->inquiry.evidence.same_body);
+    } else if (r->status == ASSENT_NOT_FOUND && m->overload.at == BOTTLENECK_GATEWAY &&
+               can_turn_away(m)) {
+        retry_failure(m, now); /* An inquiry would cost the gateway more than a commit. */
     } else if (r->status == ASSENT_NOT_FOUND) {
         inquire(m, now);
     } else if (r->status != ASSENT_DENIED && r->status != ASSENT_MALFORMED &&

@@ -107,7 +107,7 @@ struct id_machine {
     struct retry retry;
     enum id_state state;
     enum id_abort abort;
-    assent_status failure; /* That of the last attempt that has failed, or ASSENT_OK. */
+    assent_status failure; /* That of the last attempt, or of the gateway's own refusal. */
     bool too_slow;
     struct overload overload;
     bool has_read;        /* It has looked for the receipt since its last pause. */

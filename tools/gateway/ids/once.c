@@ -6,9 +6,11 @@
 #include "clients/c/admin.h"
 #include "lib/base/number.h"
 #include "lib/base/text.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/system/clock.h"
 #include "lib/wire/hash.h"
 #include "lib/wire/random.h"
+#include "tools/gateway/api/overload.h"
 #include "tools/gateway/ids/driver.h"
 
 #define ID_BYTES_MAX     256
@@ -131,6 +133,17 @@ static void start(struct once *o, enum id_verb verb)
     once_drive(o);
 }
 
+/* The gateway's own refusal takes the place of a first attempt that has failed. */
+static void judge_wait(struct once *o)
+{
+    struct id_machine *m = &o->machine;
+    m->overload = overload_of_gateway(o->request, &o->plan, o->trace.context.label, &m->retry);
+    if (m->overload.at == BOTTLENECK_NONE)
+        return;
+    m->failure = o->attempt.status = ASSENT_OVERLOADED;
+    snprintf(o->attempt.why, sizeof o->attempt.why, "%s", overload_describe(m->overload).text);
+}
+
 void once_commit(struct request *r)
 {
     const struct bytes receipts = bytes_of_text(r->gateway->options.receipts);
@@ -145,6 +158,7 @@ void once_commit(struct request *r)
         return;
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
+    judge_wait(o);
     o->slots = slots_claim(r, &o->plan);
     start(o, ID_PUT);
 }
