@@ -13,8 +13,7 @@ static char *cut(char *text, char mark)
     return at;
 }
 
-/* Replaces each %XX, in place. NULL is fine. */
-static bool unescape(char *text)
+bool database_url_unescape(char *text)
 {
     for (; text != NULL && (text = strchr(text, '%')) != NULL; text++) {
         char digits[3];
@@ -119,7 +118,8 @@ static bool read_options(char *option, struct mariadb_url *out)
     for (char *next; option != NULL; option = next) {
         next = cut(option, '&');
         char *value = cut(option, '=');
-        if (value == NULL || *value == '\0' || !unescape(value) || has_line_break(value))
+        if (value == NULL || *value == '\0' || !database_url_unescape(value) ||
+            has_line_break(value))
             return false;
         if (!read_option(option, value, out)) {
             out->bad_option = option;
@@ -156,9 +156,9 @@ bool mariadb_url_read(const char *url, struct mariadb_url *out)
     out->database = cut(out->text, '/');
     char *host = cut(out->text, '@');
     out->user = host == NULL ? NULL : out->text;
-    return out->database != NULL && *out->database != '\0' && unescape(out->database) &&
-           unescape(out->user) && read_address(host == NULL ? out->text : host, out) &&
-           read_options(options, out);
+    return out->database != NULL && *out->database != '\0' &&
+           database_url_unescape(out->database) && database_url_unescape(out->user) &&
+           read_address(host == NULL ? out->text : host, out) && read_options(options, out);
 }
 
 /* ---- PostgreSQL ---- */
@@ -282,26 +282,10 @@ static bool has_password_before_host(const char *url)
     return value == NULL || value > last || !has_only_ports(hosts, end);
 }
 
-char *database_url_take_password(char *url)
+bool database_url_has_password(const char *url)
 {
-    char *user = strstr(url, "://");
-    if (user == NULL)
-        return NULL;
-    user += strlen("://");
-    char *end = memrchr(user, '@', strcspn(user, "/?"));
-    char *colon = end == NULL ? NULL : memchr(user, ':', (size_t)(end - user));
-    if (colon == NULL)
-        return NULL;
-    char *password = xstrdup(colon + 1);
-    password[end - colon - 1] = '\0';
-    if (!unescape(password)) {
-        free(password);
-        return NULL;
-    }
-    const size_t rest = strlen(end);
-    memmove(colon, end, rest);
-    memset(colon + rest, 0, (size_t)(end - colon));
-    return password;
+    return sql_dialect_of(url) != SQL_NONE &&
+           (has_password_option(url) || has_password_before_host(url));
 }
 
 const char *database_url_refusal(const char *url)
@@ -312,7 +296,7 @@ const char *database_url_refusal(const char *url)
         return "is not a URL that begins with mysql://, postgresql:// or mariadb://";
     if (strlen(url) > SQL_URL_BYTES_MAX)
         return "has a URL of more than 1024 bytes";
-    if (has_password_option(url) || has_password_before_host(url))
+    if (database_url_has_password(url))
         return "has a password, but every client can read the cluster file: move the password to "
                "~/.pgpass or ~/.my.cnf of the user that runs the participant";
     for (const char *c = url; *c != '\0'; c++)

@@ -8,9 +8,9 @@
 /* NULL if it may stand in a cluster file; else a sentence that goes on after "its database". It
  * contains no value from the URL, and is valid until the calling thread's next call. */
 const char *database_url_refusal(const char *url);
-/* Removes the password of USER:PASSWORD@ from the URL, and returns it decoded. The caller frees it.
- * Returns NULL and changes nothing if there is no such password, or if it is wrongly escaped. */
-char *database_url_take_password(char *url);
+bool database_url_has_password(const char *url);
+/* Replaces each %XX in place. Returns false at an invalid or zero byte. `text` may be NULL. */
+bool database_url_unescape(char *text);
 
 /* Each level demands more than the one before it. */
 enum mariadb_tls { TLS_DEFAULT, TLS_PREFERRED, TLS_REQUIRED, TLS_VERIFIED };

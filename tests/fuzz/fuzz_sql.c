@@ -84,7 +84,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_outcomes(all, (const char *)again.data + strlen("mariadb://"));
     database_url_refusal((const char *)again.data);
     free(postgresql_url_for_libpq((const char *)again.data));
-    free(database_url_take_password((char *)again.data));
     writer_free(&again);
     return 0;
 }

@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "lib/cluster/database_password.h"
 #include "lib/system/file.h"
 #include "participant/database/mariadb/session.h"
 #include "participant/database/option_file.h"
@@ -28,8 +29,8 @@ void maria_close(struct connection *c)
 }
 
 /* The library reads options only from a file, so it gets one that exists only in memory. */
-static void log_in(struct mariadb *m, const struct mariadb_url *url, struct bytes options,
-                   struct job *job)
+static void log_in(struct mariadb *m, const struct mariadb_url *url, const char *password,
+                   struct bytes options, struct job *job)
 {
     const unsigned seconds = SERVER_CONNECT_S;
     const size_t stack_bytes = CALL_STACK_BYTES;
@@ -43,24 +44,25 @@ static void log_in(struct mariadb *m, const struct mariadb_url *url, struct byte
         mysql_options(m->conn, MYSQL_OPT_NONBLOCK, &stack_bytes) != 0)
         job_fail(job, ASSENT_OVERLOADED,
                  "the participant has no memory or open files left, or /proc is not mounted");
-    else if (mysql_real_connect(m->conn, host, url->user, NULL, url->database, url->port,
+    else if (mysql_real_connect(m->conn, host, url->user, password, url->database, url->port,
                                 url->socket, CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS) == NULL)
         job_fail(job, ASSENT_UNREACHABLE, "no connection to the database: %s%s",
                  mysql_error(m->conn),
-                 mysql_errno(m->conn) == ER_ACCESS_DENIED_ERROR
-                     ? " (the password comes from ~/.my.cnf, defaults-file or MYSQL_PWD)"
-                     : "");
+                 mysql_errno(m->conn) != ER_ACCESS_DENIED_ERROR ? ""
+                 : password != NULL
+                     ? " (the password was given in the URL or in " DATABASE_PASSWORD_FILE ")"
+                     : " (the password comes from ~/.my.cnf, defaults-file or MYSQL_PWD)");
     if (file >= 0)
         close(file);
 }
 
-static void log_in_with(struct mariadb *m, const struct mariadb_url *url,
+static void log_in_with(struct mariadb *m, const struct mariadb_url *url, const char *password,
                         struct client_options *options, struct job *job)
 {
     if (options->names_authority && options->tls < TLS_REQUIRED && url->socket == NULL &&
         mysql_get_client_version() >= LIBRARY_IGNORING_CA)
         writer_format(&options->text, "ssl-verify-server-cert=1\n");
-    log_in(m, url, writer_view(&options->text), job);
+    log_in(m, url, password, writer_view(&options->text), job);
     if (mysql_errno(m->conn) != ER_ACCESS_DENIED_ERROR || *options->uncut_password == '\0')
         return;
     mysql_close(m->conn);
@@ -69,7 +71,7 @@ static void log_in_with(struct mariadb *m, const struct mariadb_url *url,
         abort();
     job_rewind(job);
     writer_format(&options->text, "%s", options->uncut_password);
-    log_in(m, url, writer_view(&options->text), job);
+    log_in(m, url, password, writer_view(&options->text), job);
 }
 
 static void check_greeting(struct mariadb *m, enum mariadb_tls tls, struct job *job)
@@ -86,6 +88,11 @@ static void check_greeting(struct mariadb *m, enum mariadb_tls tls, struct job *
 
 struct connection *maria_connect(const struct setup *setup, struct job *job)
 {
+    char *password, why[512];
+    if (!database_password_read(setup->data_dir, &password, why, sizeof why)) {
+        job_fail(job, ASSENT_UNREACHABLE, "%s", why);
+        return NULL;
+    }
     struct mariadb_url url;
     struct client_options options;
     struct mariadb *m = xcalloc(1, sizeof *m);
@@ -96,10 +103,11 @@ struct connection *maria_connect(const struct setup *setup, struct job *job)
     if (m->conn == NULL)
         abort(); /* as xmalloc() */
     if (option_file_read(&url, &options))
-        log_in_with(m, &url, &options, job);
+        log_in_with(m, &url, password, &options, job);
     else
         job_fail(job, ASSENT_UNREACHABLE, "%s", options.why);
     writer_free(&options.text);
+    free(password);
     if (job->status == ASSENT_OK)
         check_greeting(m, options.tls, job);
     if (job->status != ASSENT_OK) {
@@ -232,8 +240,9 @@ void maria_take_slot(struct connection *c, uint32_t slot, struct job *job)
     struct mariadb *m = maria_of(c);
     /* In MySQL, only a privileged user may set the switch, and it is on by default. */
     const char *detach = m->is_mysql ? "xa_detach_on_prepare" : "pseudo_slave_mode";
+    const bool reported_later = m->is_mysql && c->setup->checking; /* See inspect_settings(). */
     if (maria_number(maria_query(m, job, "SELECT @@%s", detach)) == 0 &&
-        !maria_command(m, "SET %s = 1", detach) && !c->broken)
+        !maria_command(m, "SET %s = 1", detach) && !c->broken && !reported_later)
         job_fail(job, ASSENT_SQL_FAILED, "%s is off, and cannot be turned on for the session: %s",
                  detach,
                  m->is_mysql ? "run \"SET PERSIST xa_detach_on_prepare = ON\""

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/cluster/database_password.h"
 #include "lib/cluster/database_url.h"
 #include "participant/database/postgresql/session.h"
 
@@ -32,26 +33,32 @@ void pg_close(struct connection *c)
 
 struct connection *pg_connect(const struct setup *setup, struct job *job)
 {
+    char *password, why[512];
+    if (!database_password_read(setup->data_dir, &password, why, sizeof why)) {
+        job_fail(job, ASSENT_UNREACHABLE, "%s", why);
+        return NULL;
+    }
+    const char *source =
+        password != NULL ? "(the password was given in the URL or in " DATABASE_PASSWORD_FILE ")"
+                         : "(the password comes from ~/.pgpass, PGPASSFILE or PGPASSWORD)";
     char seconds[16];
     snprintf(seconds, sizeof seconds, "%d", SERVER_CONNECT_S);
     char *url = postgresql_url_for_libpq(setup->url);
     /* the URL may change what stands before it */
-    const char *const keys[] = {"connect_timeout", "target_session_attrs", "dbname",
-                                "client_encoding", NULL};
-    const char *const values[] = {seconds, "primary", url, "UTF8", NULL};
+    const char *const keys[] = {
+        "connect_timeout", "target_session_attrs", "dbname", "client_encoding", "password", NULL};
+    const char *const values[] = {seconds, "primary", url, "UTF8", password, NULL};
     struct postgresql *pg = xcalloc(1, sizeof *pg);
     pg->c.setup = setup;
     pg->kept = pg_kept();
     pg->conn = PQconnectdbParams(keys, values, 1);
     free(url);
+    free(password);
     pg->c.socket = PQsocket(pg->conn);
     PQsetNoticeReceiver(pg->conn, on_notice, pg);
     if (PQstatus(pg->conn) != CONNECTION_OK)
         job_fail(job, ASSENT_UNREACHABLE, "no connection to the database: %s%s",
-                 PQerrorMessage(pg->conn),
-                 PQconnectionUsedPassword(pg->conn)
-                     ? "(the password comes from ~/.pgpass, PGPASSFILE or PGPASSWORD)"
-                     : "");
+                 PQerrorMessage(pg->conn), PQconnectionUsedPassword(pg->conn) ? source : "");
     else if (PQserverVersion(pg->conn) < VERSION_MIN)
         job_fail(job, ASSENT_SQL_FAILED, "the server is PostgreSQL %d: upgrade it to %d or later",
                  PQserverVersion(pg->conn) / 10000, VERSION_MIN / 10000);

@@ -29,6 +29,16 @@ fails 'a wrong password is reported' 69 'password authentication failed' \
 fails 'so is a wrong URL' 64 'is not a URL' "${sandbox[@]}" --database sqlite:///bank -- true
 fails 'and a missing command' 127 'cannot run no-such-program' "${sandbox[@]}" -- no-such-program
 
+port=$(free_ports 5)
+PGPASSFILE=/nonexistent "$ASSENT" up "$WORK/bank" "${both[@]}" --gateway-port "$port" --base-port $((port + 1)) >"$WORK/up.out" 2>&1 &
+durable=$!
+children+=("$durable")
+eventually grep -sq Gateway: "$WORK/up.out"
+ok 'assent up takes the same URLs' "$ASSENT" txn -c "$WORK/bank/cluster.yaml" --timeout "${DEADLINE}s" \
+    sql ledger 'SELECT 1' , sql shop 'SELECT 1'
+kill "$durable"
+wait "$durable"
+
 # The sandbox waits for a stopped server, so its gateway has not started. Its port precedes those of the nodes.
 kill -STOP "${server[ledger]}"
 "${sandbox[@]}" "${both[@]}" -- true &

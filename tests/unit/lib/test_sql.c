@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "lib/cluster/database_url.h"
+#include "lib/cluster/pasted_url.h"
 #include "lib/protocol/sql/sql_text.h"
 
 static void statements_are_read_as_each_server_reads_them(void **state)
@@ -134,6 +135,42 @@ static void no_spelling_of_a_password_is_accepted(void **state)
     assert_null(database_url_refusal("postgresql://h:5432,[::1]:5433/d?user=app@h&passfile=/p"));
 }
 
+static void a_pasted_url_is_separated_from_its_password(void **state)
+{
+    static const char *const cases[][3] = {
+        {"a=postgres://u:p%40%2Fw@h:1/d?sslmode=require", "a=postgres://u@h:1/d?sslmode=require",
+         "p@/w"},
+        {" a=\"postgresql+psycopg2://u:p@s/s?#:@h/d\"\r\n", "a=postgresql+psycopg2://u@h/d",
+         "p@s/s?#:"},
+        {"'a=MySQL://u@azure:100%@[::1]:1/d'", "a=mysql://u%40azure@[::1]:1/d", "100%"},
+        {"postgres://u:12/3+4==@h", "postgres://u@h", "12/3+4=="},
+        {"postgres://u:p@/d@e?host=/job@2/s", "postgres://u@/d@e?host=/job@2/s", "p"},
+        {"jdbc:postgresql://h:1/d?password=a@%26&user=u@x", "jdbc:postgresql://h:1/d?user=u@x",
+         "a@&"},
+        {"jdbc:mariadb://h/d?user=u&amp;Password=%41&", "jdbc:mariadb://h/d?user=u", "%41"},
+        {"mysql+pymysql://root:@h/d?", "mysql+pymysql://root@h/d", "none"},
+        {"postgresql://u@h:1,i:2/d", "postgresql://u@h:1,i:2/d", "none"},
+        {"postgres://u:a?b=secret@h/d"},
+        {"postgres://u:a@secret?b=c@h/d"},
+        {"postgres://h/d?sslpassword=secret"},
+        {"u:secret@tcp(h)/d"},
+        {""}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct pasted_url pasted;
+        char *text = xstrdup(cases[i][0]);
+        const char *why = pasted_url_take(text, &pasted);
+        if (cases[i][1] == NULL) {
+            assert_true(why != NULL);
+        } else {
+            assert_string_equal(why != NULL ? why : pasted.argument, cases[i][1]);
+            assert_string_equal(pasted.password != NULL ? pasted.password : "none", cases[i][2]);
+        }
+        pasted_url_free(&pasted);
+        free(text);
+    }
+}
+
 static void urls_of_other_drivers_are_translated(void **state)
 {
     static const char *const pairs[][2] = {
@@ -191,6 +228,7 @@ int main(void)
         cmocka_unit_test(only_names_of_this_cluster_are_read),
         cmocka_unit_test(urls_are_read_whole_or_refused),
         cmocka_unit_test(no_spelling_of_a_password_is_accepted),
+        cmocka_unit_test(a_pasted_url_is_separated_from_its_password),
         cmocka_unit_test(urls_of_other_drivers_are_translated),
         cmocka_unit_test(a_branch_carries_its_timeout),
         cmocka_unit_test(a_timestamp_is_a_real_time_in_utc),

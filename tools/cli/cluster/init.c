@@ -3,7 +3,7 @@
  *
  * The plan is checked as a cluster file, with stand-ins for the keys, before anything is made; what
  * was made is removed again if a later step fails, and nothing else is. */
-#include "tools/cli/subcommands.h"
+#include "tools/cli/cluster/init.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,6 +20,7 @@
 #include "tools/cli/cluster/node_files.h"
 #include "lib/daemon/daemon.h"
 #include "lib/wire/random.h"
+#include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
 
 enum {
@@ -48,6 +49,8 @@ struct init_call {
     const char *database[PARTICIPANTS_MAX]; /* "[NAME=]URL" */
     bool is_service[PARTICIPANTS_MAX];
 
+    const struct init_request *request; /* It is NULL for `assent init` itself. */
+    const char *command;
     const char *dir;
     const char *state_dir; /* NULL: the nodes' directories are in dir */
     struct cluster plan;   /* filled by hand: nothing of it is cluster_free()'s */
@@ -236,8 +239,8 @@ static int plan_nodes(struct init_call *own)
     if (own->standbys > 0 && own->databases == 0)
         return command_fail(EX_USAGE, "--standbys: only a database has standbys: add --database");
     if (nodes > NODES_MAX)
-        return command_fail(EX_USAGE, "init: %d nodes are too many: a cluster has at most %d",
-                            nodes, NODES_MAX);
+        return command_fail(EX_USAGE, "%s: %d nodes are too many: a cluster has at most %d",
+                            own->command, nodes, NODES_MAX);
     if (own->base_port + nodes > 65536)
         return command_fail(EX_USAGE,
                             "--base-port: %d nodes starting at port %d would exceed port 65535: "
@@ -276,6 +279,8 @@ static void plan_placements(struct init_call *own)
         int number = i % per_dc + 1;
         if (number == 1 && all->replicas < REPLICAS_MAX)
             all->replica[all->replicas++] = node->id;
+        if (own->request != NULL)
+            continue;
         if (number == 1)
             snprintf(prefix, sizeof prefix, "%s/", plan->datacenter[node->datacenter]);
         else
@@ -314,7 +319,7 @@ static int plan(struct init_call *own)
         cluster_parse((const char *)text.data, text.len, "the plan", why, sizeof why);
     writer_free(&text);
     if (check == NULL)
-        return command_fail(EX_USAGE, "init: %s", why);
+        return command_fail(EX_USAGE, "%s: %s", own->command, why);
     cluster_free(check);
     return 0;
 }
@@ -356,12 +361,12 @@ static int make_dir(struct init_call *own)
         return 0;
     }
     if (errno != EEXIST)
-        return command_fail(EX_CANTCREAT, "init: %s: %s: specify a directory that can be created",
-                            own->dir, strerror(errno));
+        return command_fail(EX_CANTCREAT, "%s: %s: %s: specify a directory that can be created",
+                            own->command, own->dir, strerror(errno));
     DIR *dir = opendir(own->dir);
     if (dir == NULL)
-        return command_fail(EX_CANTCREAT, "init: %s: %s: specify a directory that can be created",
-                            own->dir, strerror(errno));
+        return command_fail(EX_CANTCREAT, "%s: %s: %s: specify a directory that can be created",
+                            own->command, own->dir, strerror(errno));
     const struct dirent *entry;
     bool empty = true;
     while ((entry = readdir(dir)) != NULL)
@@ -369,9 +374,9 @@ static int make_dir(struct init_call *own)
     closedir(dir);
     return empty ? 0
                  : command_fail(EX_CANTCREAT,
-                                "init: %s: the directory already has something in it: specify a "
+                                "%s: %s: the directory already has something in it: specify a "
                                 "new or empty one, so that nothing is lost",
-                                own->dir);
+                                own->command, own->dir);
 }
 
 static int make_keys(const struct command_call *call)
@@ -381,8 +386,8 @@ static int make_keys(const struct command_call *call)
         struct cluster_node *node = &own->plan.node[i];
         struct path dir = path_of(own, node, ""), key = path_of(own, node, NODE_KEY_FILE);
         if (mkdir(dir.text, 0700) != 0)
-            return command_fail(EX_CANTCREAT, "init: %s: %s: could not create the node's directory",
-                                dir.text, strerror(errno));
+            return command_fail(EX_CANTCREAT, "%s: %s: %s: could not create the node's directory",
+                                own->command, dir.text, strerror(errno));
         own->made_nodes++;
         int rc = node_files_key(call, key.text, node->key[0]);
         if (rc != 0)
@@ -402,7 +407,7 @@ static int make_stores(const struct command_call *call)
     struct path file = path_of(own, NULL, "cluster.yaml");
     struct cluster *cluster = cluster_load(file.text, why, sizeof why);
     if (cluster == NULL)
-        return command_fail(EX_CONFIG, "init: %s", why);
+        return command_fail(EX_CONFIG, "%s: %s", own->command, why);
     int rc = 0;
     for (int i = 0; rc == 0 && i < cluster->nodes; i++) {
         struct path dir = path_of(own, &cluster->node[i], "");
@@ -423,7 +428,7 @@ static int make(const struct command_call *call)
     if (rc != 0)
         return rc;
     if (cluster_write(&own->plan, file.text, why, sizeof why) != ASSENT_OK)
-        return command_fail(EX_CANTCREAT, "init: %s", why);
+        return command_fail(EX_CANTCREAT, "%s: %s", own->command, why);
     own->made_cluster_file = true;
     return make_stores(call);
 }
@@ -494,37 +499,65 @@ static void print_next(const struct command_call *call, const struct init_call *
                    path_of(own, node, SERVICE_SECRET_FILE).text);
     printf("\nNext:\n");
     print_start(own);
-    printf("  export ASSENT_CLUSTER=%s/cluster.yaml\n"
-           "  assent put hello world\n"
-           "  assent get hello\n",
-           own->dir);
+    printf("  export ASSENT_CLUSTER=%s/cluster.yaml\n", own->dir);
+    if (own->databases > 0) {
+        puts(
+            "  assent status\n"
+            "  assent-gateway    # serves applications and the live page at http://127.0.0.1:7080");
+        return;
+    }
+    puts("  assent put hello world\n  assent get hello");
     printf("\n"
            "Keys that begin with \"%s/\" are stored only in %s, and likewise for each datacenter. "
            "All other keys are replicated in every datacenter.\n",
            p->datacenter[0], p->datacenter[0]);
 }
 
-static int run(struct command_call *call)
+static int create(const struct command_call *call)
 {
     struct init_call *own = call->own;
-    own->dir = call->word[0];
+    own->command = call->command->name;
     if (own->participants_per_dc == 0)
         own->participants_per_dc = 1;
     if (own->base_port == 0)
         own->base_port = CLUSTER_PORT_DEFAULT;
     if (*own->dir == '\0' || strlen(own->dir) > sizeof(struct path) / 2)
-        return command_fail(
-            EX_USAGE, "init: '%.40s' is not a valid directory name: give a shorter one", own->dir);
+        return command_fail(EX_USAGE,
+                            "%s: '%.40s' is not a valid directory name: give a shorter one",
+                            own->command, own->dir);
     int rc = plan(own);
     if (rc == 0) {
         rc = make(call);
-        if (rc == 0)
+        if (rc == 0 && own->request != NULL)
+            rc = own->request->accept(&own->plan, own->request->arg);
+        else if (rc == 0)
             print_next(call, own);
-        else
+        if (rc != 0)
             unmake(own);
     }
     plan_free(own);
     return rc;
+}
+
+int init_for_databases(const struct command_call *call, const struct init_request *request)
+{
+    const char *name = basename(request->dir);
+    struct init_call own = {.request = request,
+                            .dir = request->dir,
+                            .name = cluster_name_valid(name) ? name : NULL,
+                            .datacenters = "1",
+                            .base_port = request->base_port,
+                            .databases = request->databases};
+    for (int i = 0; i < request->databases; i++)
+        own.database[i] = request->database[i].argument;
+    return create(&(struct command_call){.command = call->command, .own = &own});
+}
+
+static int run(struct command_call *call)
+{
+    struct init_call *own = call->own;
+    own->dir = call->word[0];
+    return create(call);
 }
 
 const struct command command_init = {

@@ -13,10 +13,12 @@
 #include <uv.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/cluster/database_url.h"
+#include "lib/cluster/database_password.h"
+#include "lib/cluster/pasted_url.h"
 #include "lib/system/file.h"
 #include "lib/system/process.h"
 #include "lib/wire/random.h"
+#include "tools/cli/cluster/runner.h"
 #include "tools/cli/subcommands.h"
 
 #define DATABASES_MAX 32
@@ -32,7 +34,8 @@ enum { OPTION_DATABASE = 256 };
 
 struct sandbox {
     int databases, daemons;
-    char *database[DATABASES_MAX], *password[DATABASES_MAX];
+    char *given[DATABASES_MAX];
+    struct pasted_url database[DATABASES_MAX];
     pid_t daemon[OWN_NODES + DATABASES_MAX + 1];
     char dir[PATH_MAX / 2], file[PATH_MAX], url[32];
 };
@@ -50,7 +53,7 @@ static int option(struct command_call *call, int key, char *arg)
     (void)key;
     if (s->databases == DATABASES_MAX)
         return command_fail(EX_USAGE, "--database: a sandbox has at most %d", DATABASES_MAX);
-    s->database[s->databases++] = arg;
+    s->given[s->databases++] = arg;
     return 0;
 }
 
@@ -69,8 +72,7 @@ static struct path path_of(const struct sandbox *s, const char *name, const char
 
 /* Returns -1 if the system cannot start a process. The child ends if this process is killed. One of
  * Assent's programs has a `log`, and Ctrl-C does not reach it. */
-static pid_t spawn(const struct sandbox *s, const char *log, const char *password,
-                   const char *const argv[])
+static pid_t spawn(const struct sandbox *s, const char *log, const char *const argv[])
 {
     char program[PATH_MAX];
     const pid_t pid = fork();
@@ -84,10 +86,6 @@ static pid_t spawn(const struct sandbox *s, const char *log, const char *passwor
             _exit(EX_CANTCREAT);
         setpgid(0, 0);
         setenv("ASSENT_LOG", "text", 1);
-    }
-    if (password != NULL) {
-        setenv("PGPASSWORD", password, 1);
-        setenv("MYSQL_PWD", password, 1);
     }
     const bool beside = log != NULL && process_sibling(argv[0], program, sizeof program);
     execvp(beside ? program : argv[0], (char *const *)(uintptr_t)argv);
@@ -128,10 +126,9 @@ static bool has_logged(const struct sandbox *s, const char *name, const char *ev
     return found;
 }
 
-static int start_daemon(struct sandbox *s, const char *name, const char *password,
-                        const char *const argv[])
+static int start_daemon(struct sandbox *s, const char *name, const char *const argv[])
 {
-    const pid_t pid = spawn(s, name, password, argv);
+    const pid_t pid = spawn(s, name, argv);
     while (pid < 0 || (!caught && !has_logged(s, name, ".listening"))) {
         if (pid < 0 || waitpid(pid, NULL, WNOHANG) != 0) {
             show_log(s, name);
@@ -188,11 +185,13 @@ static int create(struct sandbox *s, int first_port)
     const char *argv[6 + 2 * DATABASES_MAX] = {"assent", "init", "--datacenters=1", port, dir.text};
     snprintf(port, sizeof port, "--base-port=%d", first_port);
     for (int i = 0; i < s->databases; i++) {
-        s->password[i] = database_url_take_password(s->database[i]);
+        const char *why = pasted_url_take(s->given[i], &s->database[i]);
+        if (why != NULL)
+            return command_fail(EX_USAGE, "--database: it %s", why);
         argv[5 + 2 * i] = "--database";
-        argv[6 + 2 * i] = s->database[i];
+        argv[6 + 2 * i] = s->database[i].argument;
     }
-    const int rc = await(spawn(s, ".command", NULL, argv));
+    const int rc = await(spawn(s, ".command", argv));
     if (rc != 0)
         show_log(s, ".command");
     return rc;
@@ -210,7 +209,9 @@ static int start_node(struct sandbox *s, const struct cluster_node *node, const 
                                 "--data",
                                 data.text,
                                 NULL};
-    return start_daemon(s, node->name, password, argv);
+    if (password != NULL && !database_password_write(data.text, password))
+        return command_fail(EX_CANTCREAT, "sandbox: %s: %s", data.text, strerror(errno));
+    return start_daemon(s, node->name, argv);
 }
 
 /* Waits until the participant takes part in a transaction. The wait is shorter if it has
@@ -221,7 +222,7 @@ static int reach(const struct sandbox *s, const struct cluster_node *node)
     const char *const key[] = {"assent", "txn", "--once", "absent", "sandbox", NULL};
     const bool database = cluster_has_database(node);
     const uint64_t began = uv_hrtime();
-    while (!caught && await(spawn(s, ".command", NULL, database ? sql : key)) != 0) {
+    while (!caught && await(spawn(s, ".command", database ? sql : key)) != 0) {
         if (uv_hrtime() - began >
             (has_logged(s, node->name, "warn: database.") ? FAULTY_NS : REACH_NS)) {
             show_log(s, node->name);
@@ -237,11 +238,7 @@ static int reach(const struct sandbox *s, const struct cluster_node *node)
 /* No program may reach the user's real cluster by accident. */
 static void point_environment(const struct sandbox *s)
 {
-    static const char *const others[] = {
-        "ASSENT_CREDENTIALS", "ASSENT_CLIENT", "ASSENT_KEY_FILE", "ASSENT_DC",
-        "ASSENT_LOG_LEVEL",   "ASSENT_LISTEN", "NOTIFY_SOCKET"};
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        unsetenv(others[i]);
+    runner_clear_environment();
     setenv("ASSENT_CLUSTER", s->file, 1);
     setenv("ASSENT_URL", s->url, 1);
 }
@@ -258,13 +255,13 @@ static int start(struct sandbox *s)
     if (c == NULL)
         return rc != 0 ? rc : command_fail(EX_CONFIG, "sandbox: %s", why);
     for (int i = 0; rc == 0 && i < c->nodes; i++)
-        rc = start_node(s, &c->node[i], i < OWN_NODES ? NULL : s->password[i - OWN_NODES]);
+        rc = start_node(s, &c->node[i], i < OWN_NODES ? NULL : s->database[i - OWN_NODES].password);
     for (int i = 0; rc == 0 && i < c->nodes; i++)
         if (c->node[i].role == ROLE_PARTICIPANT)
             rc = reach(s, &c->node[i]);
     cluster_free(c);
     const char *const gateway[] = {"assent-gateway", "--listen", s->url + strlen("http://"), NULL};
-    return rc != 0 ? rc : start_daemon(s, ".gateway", NULL, gateway);
+    return rc != 0 ? rc : start_daemon(s, ".gateway", gateway);
 }
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *where)
@@ -284,7 +281,7 @@ static void stop(struct sandbox *s)
     }
     nftw(s->dir, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
     for (int i = 0; i < s->databases; i++)
-        free(s->password[i]);
+        pasted_url_free(&s->database[i]);
 }
 
 /* ---- the subcommand ---- */
@@ -306,7 +303,7 @@ static int run_command(const struct sandbox *s, const struct command_call *call)
     const char **argv = xcalloc((size_t)call->words + 1, sizeof *argv);
     for (int i = 0; i < call->words; i++)
         argv[i] = call->word[i];
-    const int rc = await(spawn(s, NULL, NULL, argv));
+    const int rc = await(spawn(s, NULL, argv));
     free(argv);
     return rc;
 }
@@ -336,7 +333,7 @@ static int run(struct command_call *call)
 static const struct argp_option options[] = {
     {"database", OPTION_DATABASE, "[NAME=]URL", 0,
      "Add a participant for this existing database; may be repeated. The URL may contain "
-     "USER:PASSWORD@",
+     "the password",
      0},
     {0},
 };
