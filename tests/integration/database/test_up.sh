@@ -47,7 +47,7 @@ fails 'and a repeated name' 64 'two databases are named ledger' attempt "${both[
 
 bring_up "${ports[@]}" "${both[@]}"
 like 'the same command then works' "$(<up.out)" "Gateway: +$gateway$" "Live page: $gateway/$" 'does not survive the loss'
-is 'it prints no routine log lines' "$(grep ' info: ' up.out)" ''
+is 'it prints no routine log lines' "$(grep -E 'listening|peer.up' up.out)" ''
 ok '... but keeps them' grep -q 'shop .*daemon.listening' bank/assent.log
 ok 'a transaction commits in both databases' transfer first
 is 'only two private files have the password' "$(grep -rl s3cret bank up.out "/proc/$runner/cmdline" | sort | xargs stat -c '%a %n' | xargs)" \

@@ -104,11 +104,15 @@ static bool log_line(struct runner *r, struct bytes line)
            fflush(r->log) == 0;
 }
 
-/* The nodes miss each other while they start and stop. */
+/* A log line begins with the time, and names its level only from "warn" on. The nodes miss each
+ * other while they start and stop. */
 static bool is_routine(const struct runner *r, struct bytes line)
 {
-    return contains(line, " info: ") ||
-           (contains(line, " warn: peer.") && (r->stopping || !r->said_ready));
+    const size_t zone = strlen("00:00:00.000");
+    if (contains(line, " warn: peer."))
+        return r->stopping || !r->said_ready;
+    return line.len > zone && line.data[2] == ':' && line.data[zone] == 'Z' &&
+           !contains(line, " warn: ") && !contains(line, " error: ");
 }
 
 static void take_line(struct child *c)
