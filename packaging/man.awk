@@ -69,6 +69,7 @@ BEGIN {
 /^$/ { begin("", section); next }
 summary == "" { summary = line }
 /^ [A-Z].*:$/ { begin("", "OPTIONS"); add(".SS " text(substr(line, 1, length(line) - 1))); next }
+/^[A-Z].*:$/ && body["SYNOPSIS"] ~ /SUBCOMMAND/ { begin("", "COMMANDS"); add(".SS " text(substr(line, 1, length(line) - 1))); next }
 block == "item" && /^        / { add(text(line)); next }
 /^  / && block != "lines" && match(line, /^(-[^ ]+, )*--[^ ]*[^ :]/) { item("OPTIONS", RLENGTH); next }
 /^  [a-z]/ && body["SYNOPSIS"] ~ /SUBCOMMAND/ && match(line, / +[A-Z]/) { item("COMMANDS", RSTART - 1); next }

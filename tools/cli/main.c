@@ -13,79 +13,83 @@
 #include "tools/common/output.h"
 #include "tools/common/waiting.h"
 
-static const struct command *const commands[] = {
-    &command_init,
-    &command_init_node,
-    &command_init_client,
-    &command_up,
-    &command_sandbox,
-    &command_cluster_create,
-    &command_join,
-    &command_health,
-    &command_node_add,
-    &command_node_replace,
-    &command_node_remove,
-    &command_datacenter_add,
-    &command_datacenter_replace,
-    &command_datacenter_remove,
-    &command_cluster_recover,
-    &command_wait,
-    &command_status,
-    &command_top,
-    &command_explain,
-    &command_map,
-    &command_apply,
-    &command_get,
-    &command_put,
-    &command_del,
-    &command_add,
-    &command_scan,
-    &command_txn,
-    &command_outcome,
-    &command_load,
-    &command_backup,
-    &command_backup_list,
-    &command_backup_verify,
-    &command_restore,
-    &command_point_create,
-    &command_point_list,
-    &command_point_reorder,
-    &command_point_restore,
-    &command_bench,
-    &command_watch,
-    &command_feed,
-    &command_conflicts,
-    &command_shell,
-    &command_failover,
-    &command_leftovers,
-    &command_indoubt,
-    &command_resolve,
-    &command_force,
-    &command_rescue,
-    &command_accept_loss,
-    &command_doctor,
-    &command_verify,
-    &command_debug,
-    &command_branch,
-    &command_mended,
-    &command_database_drain,
-    &command_database_resume,
-    &command_service_check,
-    &command_service_abandon,
-    &command_prefix_set,
-    &command_prefix_remove,
-    &command_change_show,
-    &command_change_wait,
-    &command_change_resume,
-    &command_change_cancel,
-    &command_client_add,
-    &command_client_grant,
-    &command_client_revoke,
-    &command_client_remove,
-    &command_client_rotate,
-    &command_client_refresh,
-    &command_client_recover,
-    &command_names,
+/* In the help, a heading begins each group. The everyday subcommands come first. */
+static const struct {
+    const struct command *command;
+    const char *heading;
+} commands[] = {
+    {&command_up, "Run and inspect a cluster"},
+    {&command_status, NULL},
+    {&command_top, NULL},
+    {&command_explain, NULL},
+    {&command_doctor, NULL},
+    {&command_sandbox, NULL},
+    {&command_init, NULL},
+    {&command_txn, "Read and write data"},
+    {&command_shell, NULL},
+    {&command_get, NULL},
+    {&command_put, NULL},
+    {&command_del, NULL},
+    {&command_add, NULL},
+    {&command_scan, NULL},
+    {&command_outcome, NULL},
+    {&command_branch, NULL},
+    {&command_watch, NULL},
+    {&command_feed, NULL},
+    {&command_load, NULL},
+    {&command_cluster_create, "Add, replace and remove machines"},
+    {&command_join, NULL},
+    {&command_node_add, NULL},
+    {&command_node_replace, NULL},
+    {&command_node_remove, NULL},
+    {&command_datacenter_add, NULL},
+    {&command_datacenter_replace, NULL},
+    {&command_datacenter_remove, NULL},
+    {&command_map, "Change the configuration"},
+    {&command_prefix_set, NULL},
+    {&command_prefix_remove, NULL},
+    {&command_apply, NULL},
+    {&command_init_node, NULL},
+    {&command_change_show, NULL},
+    {&command_change_wait, NULL},
+    {&command_change_resume, NULL},
+    {&command_change_cancel, NULL},
+    {&command_client_add, "Manage clients"},
+    {&command_client_grant, NULL},
+    {&command_client_revoke, NULL},
+    {&command_client_remove, NULL},
+    {&command_client_rotate, NULL},
+    {&command_client_refresh, NULL},
+    {&command_client_recover, NULL},
+    {&command_init_client, NULL},
+    {&command_database_drain, "Maintain databases and services"},
+    {&command_database_resume, NULL},
+    {&command_mended, NULL},
+    {&command_service_check, NULL},
+    {&command_service_abandon, NULL},
+    {&command_backup, "Back up and restore"},
+    {&command_backup_list, NULL},
+    {&command_backup_verify, NULL},
+    {&command_restore, NULL},
+    {&command_point_create, NULL},
+    {&command_point_list, NULL},
+    {&command_point_reorder, NULL},
+    {&command_point_restore, NULL},
+    {&command_indoubt, "Recover from failures"},
+    {&command_resolve, NULL},
+    {&command_force, NULL},
+    {&command_failover, NULL},
+    {&command_leftovers, NULL},
+    {&command_conflicts, NULL},
+    {&command_cluster_recover, NULL},
+    {&command_rescue, NULL},
+    {&command_accept_loss, NULL},
+    {&command_wait, "Check, measure and automate"},
+    {&command_health, NULL},
+    {&command_verify, NULL},
+    {&command_bench, NULL},
+    {&command_debug, NULL},
+    {&command_names, NULL},
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])
@@ -304,11 +308,15 @@ static int run(const struct command *command, int argc, char **argv)
 static void print_help(void)
 {
     puts("Usage: assent SUBCOMMAND [OPTION...] [ARGUMENT...]\n"
-         "Run atomic transactions across datacenters, and manage an Assent cluster.\n");
-    for (size_t i = 0; i < COMMANDS; i++)
-        printf("  %-18s %s\n", commands[i]->name, commands[i]->summary);
-    puts("  help               Show the help of a subcommand: assent help SUBCOMMAND\n"
-         "  --version          Show the version\n");
+         "Run atomic transactions across databases and datacenters, and manage a cluster.");
+    for (size_t i = 0; i < COMMANDS; i++) {
+        if (commands[i].heading != NULL)
+            printf("\n%s:\n", commands[i].heading);
+        printf("  %-18s %s\n", commands[i].command->name, commands[i].command->summary);
+    }
+    puts("\nGet help:\n"
+         "  help               Show the help of a subcommand: assent help SUBCOMMAND\n"
+         "  --version          Show the version\n\nAliases:");
     for (size_t i = 0; i < ALIASES; i++)
         printf("  %-26s Alias for 'assent %s'\n", aliases[i].name, aliases[i].command->name);
     puts("\n"
@@ -323,8 +331,8 @@ static void print_help(void)
 static const struct command *find(const char *name)
 {
     for (size_t i = 0; i < COMMANDS; i++)
-        if (strcmp(commands[i]->name, name) == 0)
-            return commands[i];
+        if (strcmp(commands[i].command->name, name) == 0)
+            return commands[i].command;
     for (size_t i = 0; i < ALIASES; i++)
         if (strcmp(aliases[i].name, name) == 0)
             return aliases[i].command;
@@ -363,17 +371,17 @@ static int fail_unknown(const char *name)
 {
     char words[256] = "";
     for (size_t i = 0, len = 0; i < COMMANDS && len < sizeof words; i++)
-        if (strncmp(name, commands[i]->name, strlen(name)) == 0 &&
-            commands[i]->name[strlen(name)] == ' ')
+        if (strncmp(name, commands[i].command->name, strlen(name)) == 0 &&
+            commands[i].command->name[strlen(name)] == ' ')
             len += (size_t)snprintf(words + len, sizeof words - len, "%s'assent help %s'",
-                                    len == 0 ? "" : ", ", commands[i]->name);
+                                    len == 0 ? "" : ", ", commands[i].command->name);
     if (words[0] != '\0')
         return command_fail(EX_USAGE, "'%s' is an incomplete subcommand: see %s", name, words);
     for (size_t i = 0; i < COMMANDS; i++)
-        if (is_slip(name, commands[i]->name))
+        if (is_slip(name, commands[i].command->name))
             return command_fail(EX_USAGE,
                                 "'%s' is no subcommand: did you mean %s? See 'assent help'", name,
-                                commands[i]->name);
+                                commands[i].command->name);
     return command_fail(EX_USAGE, "'%.40s' is no subcommand of assent: see 'assent help'", name);
 }
 

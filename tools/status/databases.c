@@ -10,6 +10,15 @@ static const char *obstacle_of(const struct node_state *standby)
                                              : "it does not have the current cluster map";
 }
 
+static const char *kind_of(const struct cluster_database *database)
+{
+    if (database->dialect == SQL_POSTGRESQL)
+        return "PostgreSQL";
+    return memmem(database->url, strcspn(database->url, "+/"), "mysql", strlen("mysql")) != NULL
+               ? "MySQL"
+               : "MariaDB";
+}
+
 bool database_state_of(const struct cluster_state *state, node_id owner, struct database_state *out)
 {
     const struct cluster *c = state->view->cluster;
@@ -18,6 +27,7 @@ bool database_state_of(const struct cluster_state *state, node_id owner, struct 
         view_owner(state->view, cluster_node_named(c, cluster_database_name(entry))) != entry)
         return false;
     *out = (struct database_state){.name = cluster_database_name(entry),
+                                   .kind = kind_of(&entry->database),
                                    .owner = cluster_state_node(state, owner)};
     for (int i = 0; i < c->nodes; i++) {
         if (&c->node[i] == entry || strcmp(cluster_database_name(&c->node[i]), out->name) != 0)
@@ -43,8 +53,15 @@ json_t *databases_json(const struct cluster_state *state)
                                   json_pack("{s:s, s:b, s:o*}", "node", d.standby[i].node->name,
                                             "ready", d.standby[i].obstacle == NULL, "obstacle",
                                             json_string(d.standby[i].obstacle)));
-        json_array_append_new(all, json_pack("{s:s, s:s, s:o}", "database", d.name, "owner",
-                                             node->name, "standbys", standbys));
+        json_t *json = json_pack("{s:s, s:s, s:s, s:o}", "database", d.name, "kind", d.kind,
+                                 "owner", node->name, "standbys", standbys);
+        if (node->has.database_own_prepared)
+            json_object_set_new(json, "prepared",
+                                json_integer((json_int_t)node->database_own_prepared));
+        if (node->database_own_prepared > 0)
+            json_object_set_new(json, "oldest_ms",
+                                json_integer((json_int_t)node->database_oldest_ms));
+        json_array_append_new(all, json);
     }
     return all;
 }

@@ -9,6 +9,7 @@
 /* The pointers and strings live as long as the cluster's state. */
 struct database_state {
     const char *name;
+    const char *kind; /* "PostgreSQL", "MariaDB" or "MySQL", according to its URL. */
     const struct node_state *owner;
     int standbys, ready;
     struct {

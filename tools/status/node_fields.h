@@ -24,6 +24,8 @@
     X(database_draining)                                                                           \
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
+    X(database_oldest_ms)                                                                          \
+    X(database_own_prepared)                                                                       \
     X(database_owner)                                                                              \
     X(database_points)                                                                             \
     X(database_slots)                                                                              \

@@ -363,6 +363,34 @@ static void report_others(const struct liaison *l, struct writer *text, int *war
     writer_format(text, "database_prepared %u\n", l->surveyed->listed);
 }
 
+/* Other databases of the cluster may share the server. The owner inherits from a removed node. */
+static bool is_of_database(const struct liaison *l, node_id node)
+{
+    for (uint32_t i = 0; i < l->ownership.peers; i++)
+        if (l->ownership.peer[i].report.node == node)
+            return true;
+    return node == l->config.self || l->host.node_name(l->host.arg, node) == NULL;
+}
+
+static void report_prepared(const struct liaison *l, struct writer *text)
+{
+    const uint64_t surveyed_ms = l->wall_ms - (l->now_us - l->surveyed_us) / 1000;
+    uint64_t oldest_ms = surveyed_ms;
+    unsigned prepared = 0;
+    for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {
+        node_id node;
+        struct txid id;
+        const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
+        if (reader_u8(&r) == 0 || !sql_name_read(l->config.cluster, name, &node, &id) ||
+            !is_of_database(l, node))
+            continue;
+        prepared++;
+        oldest_ms = MIN(oldest_ms, txid_ms(&id));
+    }
+    writer_format(text, "database_own_prepared %u\ndatabase_oldest_ms %llu\n", prepared,
+                  (unsigned long long)(surveyed_ms - oldest_ms));
+}
+
 void survey_status(const struct liaison *l, struct writer *text, int *warnings)
 {
     char problem[DETAIL_BYTES_MAX + 1], txid[TXID_TEXT_BYTES];
@@ -372,6 +400,8 @@ void survey_status(const struct liaison *l, struct writer *text, int *warnings)
         return;
     if (l->surveyed->status != ASSENT_OK)
         liaison_warning(text, warnings, "%s", l->surveyed->detail);
+    else if (is_owner(l) && !breaker_is_open(l))
+        report_prepared(l, text);
     for (struct bytes rest = writer_view(&l->surveyed->problems); next_problem(&rest, problem);)
         liaison_warning(text, warnings, "%s", problem);
     for (const struct stray *s = l->strays; s != NULL; s = s->hh.next)

@@ -14,7 +14,7 @@ for node in "${nodes[@]}"; do
 done
 gateway_start
 for at in "${databases[@]}"; do ok "the standby of $at becomes ready" eventually stands_by "$at-2" || finish; done
-like 'the status shows the owner' "$("$ASSENT" status)" 'database ledger is owned by ledger; ledger-2 can take over'
+like 'the status shows the owner' "$("$ASSENT" status)" '^ledger +PostgreSQL +ledger .* ledger-2 can take over'
 name_from_gateway() { curl -sf -X POST "$gateway_url/v1/branches/$1?within=5m" | jq -er .branch; }
 put() { curl -s -X PUT "$gateway_url/v1/txn/$1?timeout=${DEADLINE}s" --json "$(printf '%s\n' "${@:2}" | jq -Rn '{ops: [inputs | {op: "branch", name: .}]}')"; }
 
@@ -42,11 +42,15 @@ like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1
 
 ledger "BEGIN; INSERT INTO item VALUES (4); PREPARE TRANSACTION '$late'"
 branch_prepare 'INSERT INTO item VALUES (4)' shop --within 5m
+status_has() { "$ASSENT" status | grep -E "$1"; }
+ok 'the status counts a prepared branch, and gives its age' eventually status_has '^shop +MariaDB +shop-2 +1 +[0-9.]+ m?s '
+overview_has() { curl -s "$gateway_url/overview.json" | jq -e ".databases | any($1)"; }
+ok '... as does the live page' eventually overview_has '.kind == "MariaDB" and .prepared == 1 and .oldest_ms > 0'
 like 'a block that was open during the takeover aborts' "$(put late "$late" "$branch")" '"aborted".*MAP_CHANGED'
 ok '... and frees both databases' eventually nothing_prepared
 like 'a point names the databases, not their owners' "$(curl -s -X POST "$gateway_url/v1/points?timeout=${DEADLINE}s" | jq -c '.databases | keys')" '"ledger","shop"]'
 like 'the status and doctor warn that the old owner is down' "$("$ASSENT" status 2>&1; "$ASSENT" doctor 2>&1)" \
-    'ledger is owned by ledger-2' 'WARNING: ledger cannot take over' 'databases.*shop cannot take over'
+    '^ledger +PostgreSQL +ledger-2 ' 'WARNING: ledger cannot take over' 'databases.*shop cannot take over'
 metrics_have() { curl -s "$gateway_url/metrics" | grep -qxF "$1"; }
 ok '... and so do the metrics' eventually metrics_have 'assent_standby_ready{database="ledger",node="ledger"} 0'
 fails 'the owner cannot be removed' 64 'ledger-2 owns the database ledger' "$ASSENT" node remove ledger-2 --yes

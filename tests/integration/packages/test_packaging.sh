@@ -39,7 +39,7 @@ lost=$({ ls "$usr/bin" && echo assent-chaos run && assent help | sed -nE '/^  he
     done)
 is 'each program and subcommand has one, with every word of its help' "$lost" ''
 like 'in sections' "$(shown assent-txn)" '^ +assent-txn - Commits checks' '^OPTIONS' '^ +-f, --file=FILE$' '^ +put KEY VALUE, del KEY$'
-like "the command's leads to the others" "$(shown assent)" '^COMMANDS' '^EXIT STATUS' 'assent-node-init\(1\)' 'assent-cluster-create\(1\)'
+like "the command's leads to the others" "$(shown assent)" '^COMMANDS' '^   Back up and restore$' '^EXIT STATUS' 'assent-node-init\(1\)' 'assent-cluster-create\(1\)'
 is "the CLI reference is current (if not, run 'make cli-reference')" \
     "$(packaging/cli-reference "$usr"/bin/* | diff docs/reference/cli.md -)" ''
 

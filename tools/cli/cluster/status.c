@@ -157,6 +157,7 @@ static void show(const struct command_call *call, const struct cluster_state *st
         return;
     }
     print_table(state);
+    status_databases_print_table(state);
     char misfit[OWN_FILE_TEXT];
     if (own_file_misfits(command_cluster_file(call), state, misfit))
         command_print_line(stdout, "WARNING: %s", misfit);
@@ -211,9 +212,11 @@ static int run(struct command_call *call)
 const struct command command_status = {
     .name = "status",
     .words = "",
-    .summary = "Show the state of every node",
+    .summary = "Show the state of every node and database",
     .detail = "For each node, the table shows whether it is reachable, how many transactions it "
               "has in doubt, is leading or is recovering, and which version it runs. "
+              "For each database, it shows the participant that owns it, how many of the cluster's "
+              "transactions are prepared there, and how long ago the oldest began. "
               "For each prefix with 'writes: majority', "
               "the command shows the primary, the standbys and, if known, the fastest primary. "
               "Use -o json to see all of the nodes' "

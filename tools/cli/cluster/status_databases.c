@@ -1,17 +1,47 @@
 #include "tools/cli/cluster/status_databases.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "tools/common/show.h"
 #include "tools/status/databases.h"
 
-static void print_database(const struct database_state *d)
+#define COLUMNS "%-*s  %-10s  %-*s  %8s  %8s  "
+
+static void print_row(const struct database_state *d, int width)
 {
-    printf("database %s is owned by %s", d->name, d->owner->name);
+    char prepared[24] = "-", oldest[COMMAND_TIME_TEXT] = "-";
+    if (d->owner->has.database_own_prepared)
+        snprintf(prepared, sizeof prepared, "%" PRIu64, d->owner->database_own_prepared);
+    if (d->owner->database_own_prepared > 0)
+        command_us_text((double)d->owner->database_oldest_ms * 1000, oldest);
+    printf(COLUMNS, width, d->name, d->kind, width, d->owner->name, prepared, oldest);
     for (int i = 0, named = 0; i < d->standbys; i++)
         if (d->standby[i].obstacle == NULL)
-            printf("%s%s", named++ == 0 ? "; " : " or ", d->standby[i].node->name);
-    puts(d->ready > 0 ? " can take over" : d->standbys == 0 ? ", and has no standby" : "");
+            printf("%s%s", named++ == 0 ? "" : " or ", d->standby[i].node->name);
+    puts(d->ready > 0 ? " can take over" : d->standbys == 0 ? "none" : "none is ready");
+}
+
+void status_databases_print_table(const struct cluster_state *state)
+{
+    struct database_state d;
+    size_t width = 0;
+    EACH_NODE (node, state)
+        if (database_state_of(state, node->id, &d))
+            width = MAX(width, MAX(strlen(d.name), strlen(node->name)));
+    if (width == 0)
+        return;
+    width = MAX(width, strlen("database"));
+    printf("\n" COLUMNS "standbys\n", (int)width, "database", "kind", (int)width, "owner",
+           "prepared", "oldest");
+    EACH_NODE (node, state)
+        if (database_state_of(state, node->id, &d))
+            print_row(&d, (int)width);
+}
+
+static void print_obstacles(const struct database_state *d)
+{
     for (int i = 0; i < d->standbys; i++)
         if (d->standby[i].obstacle != NULL)
             command_print_line(stdout, "WARNING: %s cannot take over the database %s: %s",
@@ -23,7 +53,7 @@ void status_databases_print(const struct cluster_state *state)
     struct database_state d;
     EACH_NODE (node, state)
         if (database_state_of(state, node->id, &d))
-            print_database(&d);
+            print_obstacles(&d);
     EACH_NODE (node, state)
         EACH_ROW (row, &node->database_warning)
             command_print_line(stdout, "WARNING: %s: %s", node->name, row->text);

@@ -4,9 +4,11 @@
 
 #include "tools/status/cluster_state.h"
 
-/* Prints the owners and standbys, and then the warnings of the nodes. */
+/* Prints the warnings about standbys and databases. */
 void status_databases_print(const struct cluster_state *state);
 /* Prints what could affect a replica or a restore, although the databases work. */
 void status_databases_print_notices(FILE *out, const struct cluster_state *state);
+/* Prints a row for each database, or nothing if the cluster has none. */
+void status_databases_print_table(const struct cluster_state *state);
 
 #endif

@@ -18,9 +18,19 @@ interface Overview {
   advice: { text: string }[];
   impairments: Impairment[];
   slow: SlowCommit[];
-  databases: { database: string; owner: string; standbys: { node: string; ready: boolean; obstacle?: string }[] }[];
+  databases: Database[];
   doubts: Doubt[];
   more_doubts: boolean;
+}
+
+interface Database {
+  database: string;
+  kind: string;
+  owner: string;
+  /** It is missing if the owner cannot tell. */
+  prepared?: number;
+  oldest_ms?: number;
+  standbys: { node: string; ready: boolean; obstacle?: string }[];
 }
 
 /** A slow or failed disk or link. */

@@ -21,6 +21,7 @@ const MAJORITY_CHANGES = {
   handover: 'is being handed over to another primary',
   members: 'is changing its standbys',
 };
+const DATABASE_HEADS = ['Database', 'Kind', 'Owner', 'Prepared', 'Oldest', 'Standbys'];
 const PHASES = /** @type {const} */ (['network', 'locks', 'disk', 'decision']);
 
 /** @type {(level: Level, text: string) => Element} */
@@ -92,10 +93,11 @@ export const tiles = (o, rates) => {
 
 /** @param {Overview} o */
 export const databases = (o) => [
-  table('Databases', ['Database', 'Owner', 'Standbys'], o.databases.map(({ database, owner, standbys }) => [
-    database,
+  table('Databases', DATABASE_HEADS, o.databases.map(({ database, kind, owner, prepared, oldest_ms, standbys }) => [
+    database, kind,
     o.nodes.some((node) => node.name === owner && node.database_up === 1) ?
       badge('good', owner) : badge('critical', `${owner}: not working`),
+    known(prepared, String), known(oldest_ms, (ms) => (ms < 1000 ? `${ms} ms` : age(ms))),
     standbys.length === 0 ? 'None' : wraps(...standbys.map(({ node, ready, obstacle }) => el('div', {},
       badge(ready ? 'good' : 'warning', node), ready ? 'can take over' : `cannot take over: ${obstacle}`))),
   ])),
