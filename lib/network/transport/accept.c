@@ -70,11 +70,42 @@ static void warn_if_cut_off(const struct transport *t, const struct cluster_node
             LOG_TEXT("address", text), LOG_TEXT("host", self->host));
 }
 
+static void close_one(uv_tcp_t **listener)
+{
+    if (*listener != NULL)
+        uv_close((uv_handle_t *)*listener, on_listener_closed);
+    *listener = NULL;
+}
+
+static int open_one(struct transport *t, uv_tcp_t **listener,
+                    const struct sockaddr_storage *address, uint16_t *bound)
+{
+    *listener = xcalloc(1, sizeof **listener);
+    (*listener)->data = t;
+    t->handles++;
+    uv_tcp_init(t->loop, *listener);
+    return listen_on(*listener, (const struct sockaddr *)address, on_connection, bound);
+}
+
 void listener_close(struct transport *t)
 {
-    if (t->listener != NULL)
-        uv_close((uv_handle_t *)t->listener, on_listener_closed);
-    t->listener = NULL;
+    close_one(&t->listener);
+    close_one(&t->moved);
+}
+
+/* The first listener stays, for programs that have an older file. A failure is normal, because the
+ * node may be about to move to another machine. Resolving a host name would block the loop. */
+void listener_follow(struct transport *t, const struct cluster *before)
+{
+    struct sockaddr_storage address;
+    const struct cluster_node *was = cluster_node(before, t->config.self.node),
+                              *is = cluster_node(t->config.cluster, t->config.self.node);
+    if (!t->listens_by_file || t->closing || was == NULL || is == NULL ||
+        !cluster_share_key(was, is) || (was->port == is->port && strcmp(was->host, is->host) == 0))
+        return;
+    close_one(&t->moved);
+    if (dialer_numeric(is->host, is->port, &address) && open_one(t, &t->moved, &address, NULL) != 0)
+        close_one(&t->moved);
 }
 
 int transport_listen(struct transport *t, const char *host, uint16_t port, uint16_t *bound,
@@ -92,13 +123,9 @@ int transport_listen(struct transport *t, const char *host, uint16_t port, uint1
     }
     struct sockaddr_storage address;
     int err = listen_address(t->loop, host, port, &address);
-    if (err == 0) {
-        t->listener = xcalloc(1, sizeof *t->listener);
-        t->listener->data = t;
-        t->handles++;
-        uv_tcp_init(t->loop, t->listener);
-        err = listen_on(t->listener, (struct sockaddr *)&address, on_connection, bound);
-    }
+    if (err == 0)
+        err = open_one(t, &t->listener, &address, bound);
+    t->listens_by_file = own && err == 0;
     if (err == 0 && own)
         warn_if_cut_off(t, node, &address);
     if (err == 0)

@@ -25,7 +25,7 @@ static void contact_change(struct contact *s)
     contact_down(s, "the new cluster file does not have it, or only with another key");
 }
 
-/* A connection to the former address stays: nodes listen at a new one when they start again. */
+/* A connection to the former address stays, because the node listens there until it restarts. */
 static void dial_change(struct dial *dial)
 {
     struct transport *t = dial->t;
@@ -57,6 +57,7 @@ void transport_change(struct transport *t, const struct cluster *cluster)
     struct contact *s;
     t->config.cluster = cluster;
     t->config.self.understands |= FILE_CAME_WITH_MAP;
+    listener_follow(t, before);
     for (node_id id = 1; id <= NODES_MAX; id++)
         if (!cluster_share_key(cluster_node(before, id), cluster_node(cluster, id)))
             t->incarnation[id] = 0; /* whoever comes is another one */

@@ -54,6 +54,9 @@ struct transport {
     void *closed_arg;
     uint32_t handles;
     uv_tcp_t *listener;
+    uv_tcp_t
+        *moved; /* It listens at the node's new address, if that has changed since the start. */
+    bool listens_by_file; /* No option has overridden the address in the cluster file. */
     uint32_t handshakes;
     TAILQ_HEAD(, contact) contacts;
     /* accepted, and neither up nor closed: unproven, or being told why not; oldest first */
@@ -112,5 +115,7 @@ void dial_no_more(struct dial *dial);
 
 /* accept.c */
 void listener_close(struct transport *t);
+/* Also listens at the node's address in the current cluster file, if `before` had another. */
+void listener_follow(struct transport *t, const struct cluster *before);
 
 #endif

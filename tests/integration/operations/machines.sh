@@ -113,7 +113,7 @@ type_line() {
     wait $typist
 }
 
-is_task() { [[ $1 =~ ^assent\ (cluster|datacenter|node|prefix|client)\  ]]; }
+is_task() { [[ $1 =~ ^assent\ (cluster|datacenter|node|prefix|client)\  && $1 != 'assent client refresh'* ]]; }
 
 # follow GUIDE HEADING [STEP...]: types the section's commands word for word; their output is in the file `said`. Each task
 # command must first die at each STEP in turn (task_step), and must change nothing when it is repeated at the end.
@@ -126,6 +126,7 @@ follow() {
     while read -r line <&4; do
         case $line in
         'assent join '*) continue ;;
+        'assent-gateway '*) join_at "$(commands_of "$1" "$2" | grep -F "$line" | sed 's/.*# on //'):7080" "$line" && continue ;;
         export\ * | cd\ *) eval "$line" && continue ;;
         esac
         ! is_task "$line" || for step in "${@:3}"; do

@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Types the guide that grows the cluster of `assent up` while an application runs, and destroys the first machine.
+# The test's own namespace is that machine. The database servers have an address there that outlives it.
+# shellcheck disable=SC1091,SC2016,SC2034,SC2119,SC2154 # The sourced files set and use variables.
+[ "$(id -u)" = 0 ] || { # In a user namespace, PostgreSQL would have to run as root.
+    . "$(dirname "$0")/../lib.sh"
+    skip 'growing a cluster: the test needs root'
+    finish
+}
+. "$(dirname "$0")/machines.sh"
+. "$ROOT/tests/integration/databases.sh"
+
+ip address add 10.1.0.5/8 dev switch || exit 1
+servers_make
+echo 'host all app 10.0.0.0/8 scram-sha-256' >>ledger/data/pg_hba.conf
+shop_root "GRANT ALL ON bank.* TO app@'10.%' IDENTIFIED BY 'sesame'"
+server_kill ledger && server_start ledger -h 10.0.0.1
+server_kill shop && server_start shop --skip-networking=0 --skip-name-resolve --bind-address=10.0.0.1
+for at in ledger shop; do "$at" "DELETE FROM account; INSERT INTO account VALUES ('dc1', 1e6), ('fra', 1e6), ('lhr', 1e6)"; done
+rm "$PGPASSFILE" bank # The nodes must use the passwords from the URLs, and the guide needs the name.
+export LEDGER=${LEDGER/app@/app:sesame@} WORK DEADLINE PYTHONPATH=$ROOT/clients/python
+mkdir bin && printf '#!/bin/sh\ncp "$1" "$2" "$WORK/${3%%%%:*}/${3#*:}"\n' >bin/scp && chmod +x bin/scp || exit 1
+PATH=$WORK/bin:$PATH
+
+application=(/usr/bin/python3 -B "$ROOT/tests/integration/operations/transfers.py" http://127.0.0.1:7080)
+count() { grep -c "$2" "$1.out"; }
+has_more() { [ "$(count "$1" committed)" -gt "$2" ]; }
+commits() { eventually has_more "$1" $(($(count "$1" committed) + 5)); }
+bring_up() {
+    : >up.out
+    assent up bank --database ledger=postgres://app:sesame@10.0.0.1/bank --database shop=mysql://app:sesame@10.0.0.1/bank \
+        >>up.out 2>&1 3>&- &
+    joiner["10.1.0.5:7100"]=$!
+    children+=($!)
+    eventually grep -q Gateway: up.out
+}
+
+ok 'the cluster starts on one machine' bring_up || finish
+"${application[@]}" dc1 >dc1.out 2>&1 3>&- &
+first=$!
+children+=($!)
+ok 'the application commits' commits dc1
+ok 'the cluster grows' follow deploy 'Grow from one machine to three' || finish
+as_shown deploy 'Grow from one machine to three' 1 "$(cat said)"
+ok 'the application still commits' commits dc1
+cut -d ' ' -f 2- dc1.out | sort | uniq -c | sed 's/^/# /'
+
+others=()
+for place in fra=10.2.0.5 lhr=10.3.0.5; do
+    become "${place#*=}" "${application[@]}" "${place%=*}" >"${place%=*}.out" 2>&1 3>&- &
+    others+=($!) children+=($!)
+    ok "the gateway in ${place%=*} commits" commits "${place%=*}"
+done
+
+halt 10.1.0.5:7100
+ok 'the first command resumes its part of the grown cluster' bring_up
+is '... and no longer speaks of one machine' "$(grep 'one machine' up.out)" ''
+for address in 10.2.0.5:7102 10.3.0.5:7102; do # This returns the databases to the first machine.
+    assent wait --timeout "${DEADLINE}s" >/dev/null
+    halt $address
+    join_at $address "${join_line[$address]}"
+done
+ok 'all nodes are ready again' assent wait --timeout "${DEADLINE}s"
+commits dc1
+
+kill -KILL $first
+halt 10.1.0.5:7100 KILL
+ip address delete 10.1.0.5/8 dev switch && rm -r bank || exit 1
+export ASSENT_CREDENTIALS=$WORK/admin.credentials
+for place in fra lhr; do ok "$place commits without the first machine" commits $place; done
+ok 'the machine can be replaced' run_task 'assent datacenter replace dc1=10.1.0.6'
+kill "${others[@]}"
+wait "${others[@]}"
+ok 'nothing stays prepared' eventually nothing_prepared
+for place in dc1 fra lhr; do
+    is "the total of $place is right" $(($(balance ledger $place) + $(balance shop $place))) 2000000
+    extra=$(($(balance shop $place) - 1000000 - $(count $place committed)))
+    unknown=$(count $place Unknown)
+    [ $place != dc1 ] || unknown=$((unknown + 1)) # It was killed during a transfer.
+    ok '... and agrees with what the application was told' test $extra -ge 0 -a $extra -le "$unknown"
+done
+finish
