@@ -35,6 +35,11 @@ install: all $(INSTALLED) ## install: install the programs, libassent, the manua
 uninstall: ## install: remove what `make install` installed, but no data; prefix=/usr/local DESTDIR=
 	$(Q)packaging/uninstall '$(call absolute,$(MANIFEST))' '$(call absolute,$(DESTDIR))'
 
+.PHONY: pictures
+pictures: with-servers ## develop: regenerate the README's two pictures from a run that loses a datacenter
+	@$(call install-missing,python3-psycopg2 python3-pymysql python3-selenium chromium chromium-driver gnuplot-nox)
+	packaging/pictures $(BUILD) docs/plots
+
 cli-reference: all $(INSTALLED) ## develop: regenerate docs/reference/cli.md from the programs' --help
 	packaging/cli-reference $(INSTALLED) >$(BUILD)/cli.md
 	cp $(BUILD)/cli.md docs/reference/cli.md

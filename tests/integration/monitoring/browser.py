@@ -117,6 +117,13 @@ class Page:
             shot = self.cdp("Page.captureScreenshot", {"captureBeyondViewport": True, "clip": clip})
             (self.shots / f"{name}-{device}.png").write_bytes(base64.b64decode(shot["data"]))
 
+    def photograph(self, file: str, last: str) -> None:
+        """Saves a picture of the page down to the end of the element `last`."""
+        height = self.js("return document.querySelector(arguments[0]).getBoundingClientRect().bottom", last)
+        clip = {"x": 0, "y": 0, "width": 1280, "height": height, "scale": 1}
+        shot = self.cdp("Page.captureScreenshot", {"captureBeyondViewport": True, "clip": clip})
+        Path(file).write_bytes(base64.b64decode(shot["data"]))
+
     def unnamed(self) -> list[str]:
         """Roles that are missing, or lack a name, in the tree that a screen reader gets."""
         names: dict[str, list[str]] = {}
