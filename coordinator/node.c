@@ -344,7 +344,7 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
     else if (status != ASSENT_OK)
         snprintf(why, why_size,
                  "a record in the log is damaged; replace this node "
-                 "(docs/guides/replace-a-node.md), do not edit its database");
+                 "(docs/guides/nodes.md), do not edit its database");
     if (status != ASSENT_OK)
         return status;
     if (n->leased && start->cluster->lease_ms == 0) {

@@ -396,7 +396,7 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
     if (r.damaged) {
         snprintf(why, why_size,
                  "a prepared record is damaged; replace this node "
-                 "(docs/guides/replace-a-node.md), do not edit its database");
+                 "(docs/guides/nodes.md), do not edit its database");
         return ASSENT_CORRUPT;
     }
     if (n->leased && start->cluster->lease_ms == 0) {

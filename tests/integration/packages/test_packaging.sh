@@ -19,7 +19,7 @@ like 'the newest release in the changelog is this version' \
 like "so does Debian's" "$(head -1 debian/changelog)" "^assent \($version\)"
 is 'every program has a package' "$(ls "$usr/bin" | sed 's/^assent-service-check$/assent-service/' | grep -vxFf <(sed -n 's/^Package: //p' debian/control))" ''
 cited=$(grep -rahoE '\bdocs/[a-z/-]+\.md' "$usr/bin" "$usr/include" | sort -u)
-like 'programs and headers refer to pages' "$cited" docs/reference/cluster-file.md docs/guides/replace-a-node.md docs/reference/c-api.md
+like 'programs and headers refer to pages' "$cited" docs/reference/cluster-file.md docs/guides/nodes.md docs/reference/c-api.md
 ok 'which are installed' env -C "$usr/share/doc/assent" ls $cited
 ok "the installed README is the project's, not that of a folder" cmp README.md "$usr/share/doc/assent/README.md"
 

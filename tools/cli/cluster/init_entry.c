@@ -140,7 +140,7 @@ static bool is_lost_one(const struct entry_call *own)
 static const char *replacement_of(const struct entry_call *own, char out[128])
 {
     if (own->cluster->lease_ms == 0)
-        return "replace the node (docs/guides/replace-a-node.md)";
+        return "replace the node (docs/guides/nodes.md)";
     snprintf(out, 128, "replace the node with 'assent node replace %s'", own->name);
     return out;
 }

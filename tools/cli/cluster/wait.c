@@ -104,7 +104,8 @@ const struct command command_wait = {
     .detail = "The command waits until all nodes are up, all replicas are in sync, and no change "
               "is in progress. With --can-stop, it waits until the cluster would keep its quorum "
               "and could serve all of the nodes' keys without them. That never holds for the only "
-              "replica of a prefix, or for the participant of a database or service. The default "
+              "replica of a prefix, or for the participant of a service or of a database without "
+              "standbys. The default "
               "--timeout is 5m. If the condition does not hold by then, the command lists the "
               "obstacles and exits with status 1.",
     .connects = true,

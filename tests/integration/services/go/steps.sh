@@ -8,7 +8,7 @@ go_build() {
     directory=$(packaging/current-go) || return
     PATH=$directory:$PATH
     cp -r "$here/go" "$WORK/go" && mkdir "$WORK/go/seats" "$WORK/bin" || return
-    blocks_of service-libraries Go go >"$WORK/go/seats/main.go"
+    cp "$ROOT/examples/go/seats/main.go" "$WORK/go/seats/main.go"
     cat >"$WORK/go/seats/call.go" <<END
 package main
 import ("context"; "assent.example/assent")

@@ -9,7 +9,7 @@ java_build() {
     libraries=$("$JAVA_FRAMEWORKS/classpath" | tr : '\n' |
         grep -E '/(jackson|postgresql|mariadb|mysql|HikariCP|slf4j-api|jakarta.transaction)[^/]*$' | paste -sd :)
     echo "-cp \"$WORK/classes:$libraries\" ${JVM[*]}" >"$WORK/java.options"
-    blocks_of service-libraries Java java 1 >"$WORK/Seats.java"
+    cp "$ROOT/examples/services/Seats.java" "$WORK/Seats.java"
     cat >"$WORK/Trip.java" <<END
 import assent.client.*;
 import java.util.Map;

@@ -22,7 +22,7 @@ javascript_build() {
 javascript_rooms() { exec node "$NODE_APP/rooms.mjs" "$1"; }
 
 javascript_seats() {
-    blocks_of service-libraries JavaScript js | sed "s/8001/$seats_port/" >"$NODE_APP/seats.js"
+    sed "s/8001/$seats_port/" "$ROOT/examples/services/seats.mjs" >"$NODE_APP/seats.js"
     exec node "$NODE_APP/seats.js"
 }
 
