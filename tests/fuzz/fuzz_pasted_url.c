@@ -1,6 +1,6 @@
 /* libFuzzer target: any bytes as a pasted URL, and as the percent-encoded password of one. */
 #include "lib/cluster/database_url.h"
-#include "lib/cluster/pasted_url.h"
+#include "tools/common/pasted_url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

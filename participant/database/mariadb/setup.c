@@ -3,7 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/cluster/database_password.h"
+#include "lib/daemon/database_password.h"
 #include "lib/system/file.h"
 #include "participant/database/mariadb/session.h"
 #include "participant/database/option_file.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/cluster/database_password.h"
+#include "lib/daemon/database_password.h"
 #include "lib/cluster/database_url.h"
 #include "participant/database/postgresql/session.h"
 

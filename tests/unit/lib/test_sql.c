@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "lib/cluster/database_url.h"
-#include "lib/cluster/pasted_url.h"
+#include "tools/common/pasted_url.h"
 #include "lib/protocol/sql/sql_text.h"
 
 static void statements_are_read_as_each_server_reads_them(void **state)

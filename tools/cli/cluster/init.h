@@ -3,7 +3,7 @@
 #define TOOLS_CLI_CLUSTER_INIT_H
 
 #include "lib/cluster/cluster.h"
-#include "lib/cluster/pasted_url.h"
+#include "tools/common/pasted_url.h"
 #include "tools/common/command.h"
 
 struct init_request {

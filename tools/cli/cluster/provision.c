@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cluster/database_password.h"
+#include "lib/daemon/database_password.h"
 #include "lib/system/file.h"
 #include "lib/system/process.h"
 #include "tools/cli/join/link.h"

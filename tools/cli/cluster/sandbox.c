@@ -13,8 +13,8 @@
 #include <uv.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/cluster/database_password.h"
-#include "lib/cluster/pasted_url.h"
+#include "lib/daemon/database_password.h"
+#include "tools/common/pasted_url.h"
 #include "lib/system/file.h"
 #include "lib/system/process.h"
 #include "lib/wire/random.h"

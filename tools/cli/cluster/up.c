@@ -134,7 +134,7 @@ static int choose_nodes(struct up_call *up)
     struct local_node *local;
     const int locals = local_nodes(up->dir, &local);
     const int listed = up->cluster == NULL ? 0 : up->cluster->nodes;
-    up->node = xcalloc((size_t)(locals + listed + 1), sizeof *up->node);
+    up->node = xcalloc((size_t)locals + (size_t)listed + 1, sizeof *up->node);
     int rc = choose_joined(up, local, locals);
     free(local);
     if (rc != 0)

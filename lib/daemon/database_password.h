@@ -1,6 +1,6 @@
 /* The password of a participant's database, in a file of the participant's data directory. */
-#ifndef LIB_CLUSTER_DATABASE_PASSWORD_H
-#define LIB_CLUSTER_DATABASE_PASSWORD_H
+#ifndef LIB_DAEMON_DATABASE_PASSWORD_H
+#define LIB_DAEMON_DATABASE_PASSWORD_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "lib/cluster/database_password.h"
+#include "lib/daemon/database_password.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* A database as a user names it on the command line: [NAME=]URL, where the URL may have been pasted
  * from an application's settings, with its quotes and its password. */
-#ifndef LIB_CLUSTER_PASTED_URL_H
-#define LIB_CLUSTER_PASTED_URL_H
+#ifndef TOOLS_COMMON_PASTED_URL_H
+#define TOOLS_COMMON_PASTED_URL_H
 
 struct pasted_url {
     char *argument;  /* This is [NAME=]URL without quotes or a password. */

@@ -1,4 +1,4 @@
-#include "lib/cluster/pasted_url.h"
+#include "tools/common/pasted_url.h"
 
 #include <ctype.h>
 #include <strings.h>
