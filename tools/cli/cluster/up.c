@@ -224,10 +224,11 @@ static void summarize(const struct up_call *up, const struct cluster *active, co
                       struct writer *text)
 {
     bool alone = true;
+    const char *quote = strpbrk(up->dir, " '()&;") != NULL ? "\"" : "";
     writer_format(text,
                   "  Gateway:   http://%s\n  Live page: http://%s/\n"
-                  "  Commands:  export ASSENT_CLUSTER=%s/cluster.yaml\n",
-                  address, address, up->dir);
+                  "  Commands:  export ASSENT_CLUSTER=%s%s/cluster.yaml%s\n",
+                  address, address, quote, up->dir, quote);
     for (int i = 0; i < active->nodes; i++)
         alone &= is_here(up, &active->node[i]);
     if (alone)
