@@ -196,7 +196,10 @@ static void on_signal(uv_signal_t *handle, int signum)
     struct runner *r = handle->data;
     (void)signum;
     if (!r->stopping) {
-        runner_say(r, "stopping%s", r->summary == NULL ? "" : "; if an application is committing now, its rows can stay locked until the cluster runs again");
+        runner_say(r, "stopping%s",
+                   r->summary == NULL ? ""
+                                      : "; if an application is committing now, its rows can stay "
+                                        "locked until the cluster runs again");
         stop(r);
         return;
     }
