@@ -17,8 +17,9 @@ from contextlib import suppress
 from pathlib import Path
 
 # The kernel shortens a program's name to 15 characters.
-PROGRAMS = {"postgres": "PostgreSQL", "mariadbd": "MariaDB", "assent-postgres": "adapters", "assent-mariadb": "adapters",
-            "assent-gateway": "gateway", "assent-coordina": "coordinator", "assent-particip": "receipts"}
+PROGRAMS = {"postgres": "PostgreSQL", "mariadbd": "MariaDB", "assent-postgres": "adapters",
+            "assent-mariadb": "adapters", "assent-gateway": "gateway", "assent-coordina": "coordinator",
+            "assent-particip": "receipts"}
 JOURNAL_SECONDS = 62  # From then on, the participants delete the rows of commits as fast as they are written.
 WARM_UP_ROUNDS_MAX = 15
 

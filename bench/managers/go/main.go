@@ -44,7 +44,8 @@ func bare(ctx context.Context, ledger, shop session, account int) {
 
 func main() {
 	ctx := context.Background()
-	client := must(assent.NewClient(os.Getenv("GATEWAY"), assent.Config{OnePhase: true}))
+	client := must(assent.NewClient(os.Getenv("GATEWAY"), assent.Config{}))
+	client.OnePhase = true
 	ledger := must(sql.Open("pgx", os.Getenv("LEDGER_URL")))
 	shop := must(sql.Open("mysql", "root@tcp(127.0.0.1:"+os.Getenv("SHOP_PORT")+")/bench"))
 	databases := assent.Databases{"ledger": assent.DB(ledger), "shop": assent.DB(shop)}

@@ -98,10 +98,10 @@ void pg_learn(struct connection *c, struct job *run)
 
 static void plan_finish(struct postgresql *pg, const struct job *job)
 {
-    for (uint8_t step = job->records && job->journaled ? STEP_RECORD_BEGIN : STEP_FINISH;
+    for (enum step step = job->records && job->journaled ? STEP_RECORD_BEGIN : STEP_FINISH;
          step <= STEP_FINISH_SYNC; step++)
         if (step != STEP_RECORD_DEFINE || !pg->query_parsed[QUERY_RECORD])
-            writer_u8(&pg->steps, step);
+            writer_u8(&pg->steps, (uint8_t)step);
 }
 
 static void plan_run(struct writer *steps, const struct job *run, uint32_t targets)
