@@ -149,6 +149,24 @@ json_t *readiness_of_nodes(const struct cluster_state *state, const struct node_
     return check_nodes(all, state, others);
 }
 
+json_t *readiness_of_databases(const struct cluster_state *state)
+{
+    json_t *all = json_array();
+    struct database_state d;
+    EACH_NODE (node, state) {
+        if (!database_state_of(state, node->id, &d))
+            continue;
+        if (!node->has.database_own_prepared)
+            OBSTACLE(all, "%s does not report its prepared transactions", d.name);
+        else if (node->database_own_prepared > 0)
+            OBSTACLE(
+                all,
+                "%s has prepared transactions, which keep their locks while the cluster is stopped",
+                d.name);
+    }
+    return all;
+}
+
 /* Without leases, no replica is ever dropped, so writes need all of them. */
 static int replicas_needed(const struct view *view, int placement)
 {

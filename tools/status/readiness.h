@@ -15,6 +15,8 @@ bool readiness_is_complete(const struct cluster_state *state, node_id node, int 
 json_t *readiness_of_cluster(const struct cluster_state *state);
 /* Are these nodes up and their replicas in sync, as confirmed by a quorum? */
 json_t *readiness_of_nodes(const struct cluster_state *state, const struct node_set *nodes);
+/* Its obstacles are the databases that may have had a prepared transaction at their last scan. */
+json_t *readiness_of_databases(const struct cluster_state *state);
 /* Would everything that these nodes serve remain readable and writable without them? */
 json_t *readiness_to_stop(const struct cluster_state *state, const struct node_set *nodes);
 

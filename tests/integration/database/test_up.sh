@@ -53,7 +53,11 @@ ok 'a transaction commits in both databases' transfer first
 is 'only two private files have the password' "$(grep -rl s3cret bank up.out "/proc/$runner/cmdline" | sort | xargs stat -c '%a %n' | xargs)" \
     '600 bank/ledger/database.password 600 bank/shop/database.password'
 fails 'a second command does not disturb the first' 64 'already running' attempt "${both[@]}"
+for db in ledger shop; do
+    ASSENT_CLUSTER=bank/cluster.yaml branch_prepare 'UPDATE account SET balance = 0' $db --within 3s
+done
 ok 'the cluster stops' bring_down
+ok '... after it has rolled back the branches that got no commit request' nothing_prepared
 
 fails 'another URL is not ignored' 78 'has ledger at postgres://web@' attempt --database "ledger=postgres://web@$pg/other"
 fails 'nor is another database' 78 'has no database db1' attempt --database "postgres://web@$pg/bank"

@@ -40,9 +40,11 @@ struct runner {
     struct child *child;
     const struct child *failed; /* It has ended during a quiet start. */
     bool coloured, stopping, listening, can_commit, said_ready;
+    bool closed; /* The closer has had its turn. */
 };
 
 static void advance(struct runner *r);
+static int spawn(struct child *c);
 
 /* ---- output ---- */
 
@@ -172,6 +174,16 @@ static void on_patience(uv_timer_t *timer)
         }
 }
 
+/* Returns whether there is one, and it has started. */
+static bool start_closer(struct runner *r)
+{
+    r->closed = true;
+    for (struct child *c = r->child; c < r->child + r->children; c++)
+        if (c->kind == CHILD_CLOSER)
+            return spawn(c) == 0;
+    return false;
+}
+
 /* A quiet runner stops one kind after another, so that the gateway's transactions finish, and
  * release their locks in the databases. */
 static void stop(struct runner *r)
@@ -181,6 +193,9 @@ static void stop(struct runner *r)
     for (const struct child *c = r->child; c < r->child + r->children; c++)
         if (r->summary != NULL && c->running && c->kind > last)
             last = c->kind;
+    if (last == CHILD_CLOSER ||
+        (last == CHILD_PARTICIPANT && r->said_ready && !r->closed && start_closer(r)))
+        return;
     for (struct child *c = r->child; c < r->child + r->children; c++)
         if (c->running && !c->stopping && c->kind >= last) {
             c->stopping = true;
@@ -197,12 +212,11 @@ static void on_signal(uv_signal_t *handle, int signum)
     (void)signum;
     if (!r->stopping) {
         runner_say(r, "stopping%s",
-                   r->summary == NULL ? ""
-                                      : "; if an application is committing now, its rows can stay "
-                                        "locked until the cluster runs again");
+                   r->summary == NULL ? "" : " after the open transactions; Ctrl-C stops at once");
         stop(r);
         return;
     }
+    r->closed = true;
     for (struct child *c = r->child; c < r->child + r->children; c++)
         if (c->running)
             uv_process_kill(&c->process, SIGKILL);
@@ -240,7 +254,7 @@ static void on_exit_of(uv_process_t *process, int64_t status, int signum)
     } else if (r->summary != NULL && !r->said_ready) {
         r->failed = r->stopping ? r->failed : c;
         r->stopping = true;
-    } else {
+    } else if (c->kind != CHILD_CLOSER) {
         report_exit(c, status, signum);
     }
     if (r->stopping)
@@ -282,7 +296,7 @@ static int spawn(struct child *c)
         return failed;
     uv_stdio_container_t stdio[3] = {
         {.flags = UV_IGNORE},
-        {.flags = c->kind == CHILD_PROBE ? UV_IGNORE : UV_INHERIT_FD, .data.fd = output},
+        {.flags = c->kind >= CHILD_PROBE ? UV_IGNORE : UV_INHERIT_FD, .data.fd = output},
         {.flags = UV_INHERIT_FD, .data.fd = output},
     };
     if (process_sibling(c->argv[0], sibling, sizeof sibling)) {

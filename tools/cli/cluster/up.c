@@ -220,18 +220,23 @@ static int run_nodes(const struct up_call *up)
     return runner_run(r);
 }
 
+static bool is_alone(const struct up_call *up, const struct cluster *active)
+{
+    bool alone = true;
+    for (int i = 0; i < active->nodes; i++)
+        alone &= is_here(up, &active->node[i]);
+    return alone;
+}
+
 static void summarize(const struct up_call *up, const struct cluster *active, const char *address,
                       struct writer *text)
 {
-    bool alone = true;
     const char *quote = strpbrk(up->dir, " '()&;") != NULL ? "\"" : "";
     writer_format(text,
                   "  Gateway:   http://%s\n  Live page: http://%s/\n"
                   "  Commands:  export ASSENT_CLUSTER=%s%s/cluster.yaml%s\n",
                   address, address, quote, up->dir, quote);
-    for (int i = 0; i < active->nodes; i++)
-        alone &= is_here(up, &active->node[i]);
-    if (alone)
+    if (is_alone(up, active))
         writer_format(
             text,
             "This cluster runs on one machine, so it does not survive the loss of that machine.\n");
@@ -255,6 +260,11 @@ static int run_with_gateway(const struct up_call *up, const struct cluster *acti
     add_nodes(up, r);
     runner_add(r, CHILD_GATEWAY, "gateway", gateway);
     runner_add(r, CHILD_PROBE, "up", probe);
+    /* No other machine would roll back a branch whose commit request has missed the gateway. */
+    if (is_alone(up, active))
+        runner_add(r, CHILD_CLOSER, "up",
+                   (const char *[]){"assent", "wait", "--cluster", file, "--client=app",
+                                    "--timeout=20s", "--idle", NULL});
     runner_clear_environment();
     const int rc = runner_run(r);
     writer_free(&summary);

@@ -11,17 +11,19 @@
 #define WAIT_MS   300000u
 #define ANSWER_MS 3000u /* This is enough for handshakes across the world. */
 #define TURN_MS   250u
+#define SCAN_MS   1500u /* A participant scans its database once a second. */
 
-enum { OPTION_CHECK = 256, OPTION_CAN_STOP, OPTION_READY };
+enum { OPTION_CHECK = 256, OPTION_CAN_STOP, OPTION_READY, OPTION_IDLE };
 
 struct wait_call {
-    bool check, can_stop, ready;
+    bool check, can_stop, ready, idle;
 };
 
 static const struct argp_option options[] = {
     {"check", OPTION_CHECK, NULL, 0, "Test once, and do not wait", 0},
     {"can-stop", OPTION_CAN_STOP, NULL, 0, "Wait until the given nodes can be stopped together", 0},
     {"ready", OPTION_READY, NULL, 0, "Wait only until the given nodes are up and in sync", 0},
+    {"idle", OPTION_IDLE, NULL, 0, "Wait only until nothing is prepared in the databases", 0},
     {0},
 };
 
@@ -32,6 +34,7 @@ static int option(struct command_call *call, int key, char *arg)
     own->check |= key == OPTION_CHECK;
     own->can_stop |= key == OPTION_CAN_STOP;
     own->ready |= key == OPTION_READY;
+    own->idle |= key == OPTION_IDLE;
     return 0;
 }
 
@@ -49,6 +52,8 @@ static json_t *obstacles_of(const struct command_call *call, const struct cluste
         }
         node_set_add(&nodes, id);
     }
+    if (own->idle)
+        return readiness_of_databases(state);
     if (own->ready)
         return readiness_of_nodes(state, &nodes);
     return own->can_stop ? readiness_to_stop(state, &nodes) : readiness_of_cluster(state);
@@ -61,7 +66,8 @@ static int report(const struct command_call *call, json_t *obstacles)
     if (call->output == OUTPUT_JSON)
         command_json_print(json_pack("{s:b, s:O}", "ready", n == 0, "obstacles", obstacles));
     else if (n == 0)
-        puts(own->ready ? "up and in sync"
+        puts(own->idle    ? "nothing is prepared"
+             : own->ready ? "up and in sync"
              : own->can_stop
                  ? "safe to stop"
                  : "all nodes are up, all replicas are in sync, and no change is in progress");
@@ -79,10 +85,14 @@ static int run(struct command_call *call)
     if (own->can_stop + own->ready != (call->words > 0))
         return command_fail(
             EX_USAGE, "wait: give either --ready or --can-stop together with the names of nodes");
+    if (own->idle && call->words > 0)
+        return command_fail(EX_USAGE, "wait: --idle covers all databases: leave out the nodes");
     assent *db;
     const int rc = command_open(call, &db);
     if (rc != 0)
         return rc;
+    if (own->idle)
+        uv_sleep(SCAN_MS);
     for (;;) {
         struct cluster_state *state = cluster_state_ask(db, MIN(wait_ms, ANSWER_MS));
         json_t *obstacles = obstacles_of(call, state);
@@ -98,7 +108,7 @@ static int run(struct command_call *call)
 
 const struct command command_wait = {
     .name = "wait",
-    .words = "[--can-stop NODE... | --ready NODE...]",
+    .words = "[--can-stop NODE... | --ready NODE... | --idle]",
     .words_max = -1,
     .summary = "Wait until the cluster is healthy, or until nodes can be stopped",
     .detail = "The command waits until all nodes are up, all replicas are in sync, and no change "
