@@ -22,7 +22,7 @@ static struct closure *find(struct entrance *e, uint64_t key, uint64_t deadline_
 uint32_t entrance_closes_ms(struct overload overload)
 {
     if (overload.at == BOTTLENECK_GATEWAY) /* It has yet to read the requests of that time. */
-        return MIN(overload.wait_ms, 2 * WAIT_MS_MAX);
+        return MIN(overload.wait_ms, 2 * WAIT_MS_MAX) / 2;
     return MIN(overload.wait_ms, WAIT_MS_MAX) / 4;
 }
 
@@ -38,6 +38,7 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
     /* The nodes keep about a third of a timeout as margins. */
     const uint64_t left_us =
         MAX(overload.wait_ms * UINT64_C(1500), (MAX(deadline_us, now_us) - now_us) / 8 * 9);
+    const uint64_t covered_us = known != NULL ? known->left_us : 0;
     e->until_us = now_us + CALM_US;
     e->closure[key % ENTRANCE_CLOSURES] =
         (struct closure){.key = key,
@@ -45,7 +46,7 @@ void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct ov
                          .ends_us = e->until_us,
                          .due_us = known != NULL ? known->due_us : 0,
                          .excess_us = known != NULL ? known->excess_us : 0,
-                         .left_us = overload.sustained ? 2 * left_us : left_us,
+                         .left_us = overload.sustained ? MAX(2 * left_us, covered_us) : left_us,
                          .culprit = culprit,
                          .overload = overload};
 }

@@ -109,7 +109,7 @@ static bool precedes(const struct pass *a, const struct pass *b)
     return a->rank != b->rank ? a->rank < b->rank : a->limit.arrived_us < b->limit.arrived_us;
 }
 
-/* A pass that has already waited elsewhere is not the last in its flow, so rule A3 judges it. */
+/* A pass that has already waited elsewhere may not be the last in its flow. A3 then judges it. */
 enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t key,
                                  uint64_t now_us)
 {
@@ -132,8 +132,8 @@ enum pass_state fair_queue_enter(struct fair_queue *q, struct pass *p, uint64_t 
         TAILQ_INSERT_AFTER(&f->queue, ahead, p, link);
     p->state = PASS_WAITING;
     q->waiting++;
-    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && p->limit.arrived_us == now_us) ||
-        !has_memory)
+    const bool is_new = p->limit.arrived_us == now_us || TAILQ_NEXT(p, link) == NULL;
+    if ((!bottleneck_arrives(&f->bottleneck, p->limit, now_us) && is_new) || !has_memory)
         fair_queue_refuse(q, p, now_us);
     return p->state;
 }
