@@ -4,8 +4,8 @@
 
 #define RUNNER_LOG_FILE "assent.log"
 
-/* The nodes start first. The probe then waits until they can commit, and exits. At the end, the closer runs
- * between the gateway's exit and that of the nodes. */
+/* The nodes start first. The probe then waits until they can commit, and exits. At the end, the
+ * closer runs between the gateway's exit and that of the nodes. */
 enum child_kind { CHILD_COORDINATOR, CHILD_PARTICIPANT, CHILD_GATEWAY, CHILD_PROBE, CHILD_CLOSER };
 
 struct runner;
