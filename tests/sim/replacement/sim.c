@@ -9,7 +9,7 @@
 #include "lib/base/mutant.h"
 #include "tests/sim/replacement/world.h"
 
-#define MUTANT_SEEDS 20000
+#define MUTANT_SEEDS 100000
 #define HEAL_US      20000000u
 #define LAST_US      2000000u
 #define PAUSED_US    50000u
