@@ -504,7 +504,8 @@ static void status(void *arg, uint64_t now_us, struct writer *text)
                   (unsigned long long)s.votes_asked);
     if (rollback(arg)->stage != ROLLBACK_OVER) /* It listens to no other node. */
         return;
-    refusals_status(coordinator_refusals(((struct coordinator_node *)arg)->core), now_us, text);
+    refusals_status(coordinator_refusals(((struct coordinator_node *)arg)->core), "bottleneck",
+                    now_us, text);
     say_abandoned(arg, text);
     say_change(arg, text);
     say_silent(arg, now_us, text);

@@ -298,7 +298,8 @@ enum connect_cause admin_node_cause(const assent_node *nodes, size_t n, size_t i
 struct nodes_question {
     enum msg_type type;
     struct blob *body;
-    node_id only; /* 0: to all */
+    node_id only;           /* 0: to all */
+    struct overload report; /* A STATUS tells the nodes of this refusal by a gateway. */
 };
 
 struct node_answer {

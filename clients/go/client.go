@@ -52,6 +52,7 @@ type Client struct {
 	timeout  time.Duration
 	idPrefix string
 	entrance entrance
+	start    slowStart
 	spares   spares
 
 	surveys   sync.Map // a survey for each stem of a branch name

@@ -128,13 +128,14 @@ type request struct {
 	method, path string
 	body         []byte
 	id           string
-	preference   string    // It is an element of the Prefer header, or empty.
-	untimed      bool      // The gateway takes no timeout for this path.
-	brief        bool      // Each gateway gets one short attempt.
-	sent         bool      // A copy has been given to a connection.
-	inDoubt      bool      // A copy may have had an effect, or may still have one.
-	first        time.Time // The time of the first attempt.
-	next         []*offer  // The answer has these names for the next block.
+	preference   string        // It is an element of the Prefer header, or empty.
+	untimed      bool          // The gateway takes no timeout for this path.
+	brief        bool          // Each gateway gets one short attempt.
+	sent         bool          // A copy has been given to a connection.
+	inDoubt      bool          // A copy may have had an effect, or may still have one.
+	first        time.Time     // The time of the first attempt.
+	waited       time.Duration // This much of the client's timeout has passed before the call.
+	next         []*offer      // The answer has these names for the next block.
 }
 
 func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }
@@ -279,6 +280,7 @@ func (r *request) isAnswer(status int, body []byte) bool {
 func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	failure := &Error{Kind: ErrUnavailable, Reason: "CANCELLED", Message: "the context has ended"}
 	tries, attempts := c.newRetry(), 0
+	tries.end = tries.end.Add(-r.waited)
 	for more := ctx.Err() == nil; more; more = tries.waitForGateway(ctx, c) {
 		index := c.current.Load()
 		limit := max(min(time.Until(tries.end), c.timeout/3, 299*time.Second), time.Millisecond)

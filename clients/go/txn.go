@@ -238,10 +238,16 @@ func (c *Client) newID() string {
 }
 
 // Commit commits the transaction at most once. After [ErrUnknown], call it again to learn the outcome.
-func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
-	isNew := t.ID == t.unsent && t.err == nil
+func (t *Txn) Commit(ctx context.Context) (commit *Commit, err error) {
+	isNew, began := t.ID == t.unsent && t.err == nil, time.Now()
 	if isNew {
-		if refusal := t.client.entrance.check(&t.Ops, t.ID); refusal != nil {
+		refusal := t.client.entrance.check(&t.Ops, t.ID)
+		if refusal == nil {
+			t.client.start.enter(ctx, t.client.timeout/3)
+			defer func() { t.client.start.leave(commit != nil) }()
+			refusal = t.client.entrance.check(&t.Ops, t.ID)
+		}
+		if refusal != nil {
 			return nil, refusal
 		}
 	}
@@ -250,10 +256,11 @@ func (t *Txn) Commit(ctx context.Context) (*Commit, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.waited = time.Since(began)
 	if t.inDoubt == t.ID {
 		r.inDoubt, r.first = true, t.first
 	}
-	commit, err := t.client.callTxn(ctx, r)
+	commit, err = t.client.callTxn(ctx, r)
 	if isNew {
 		t.client.entrance.hear(&t.Ops, err)
 	}

@@ -407,6 +407,7 @@
     X(ID_RUNS_WITHOUT_PROOF, "an old request runs although no database has proof") \
     X(ID_KEYS_WRITTEN_AGAIN, "keys that have outlived their receipt are written again") \
     X(ID_LOST_ABORT_COMMITS, "an id commits after the loss of its abort") \
+    X(ID_REFUSED_UNINQUIRED, "a busy gateway refuses a committed id whose receipt is lost") \
     X(ID_REPEAT_TURNED_AWAY, "a repeat is told that nothing was done, although a copy can commit") \
     X(ID_NEW_IDS_SUSPECTED, "an id that is younger than a loss is reported as forgotten") \
     X(ID_SUCCESSOR_CONFIRMS, "a replacement confirms its predecessor's parts without the journal") \
@@ -428,7 +429,7 @@
     X(LOAD_NEVER_SUSTAINED, "a queue stays long for as long as the overload lasts") \
     X(LOAD_BURST_IS_SUSTAINED, "one burst counts as sustained overload") \
     X(LOAD_PATIENCE_IGNORED, "the overload of hurried clients also refuses patient ones") \
-    X(LOAD_SOCKETS_UNSEEN, "a gateway ignores the wait in its sockets") \
+    X(LOAD_SOCKETS_UNSEEN, "a gateway starts all it reads, so requests wait in its sockets") \
     X(LOAD_STAYS_SUSTAINED, "a queue stays short after the overload has ended") \
     X(LOAD_STALL_SETS_PACE, "one stall is taken for the pace of a queue") \
     X(LOAD_TAIL_STAYS, "a request is not judged again after it has been queued") \
@@ -441,6 +442,7 @@
     X(LOAD_FOREIGN_SLOTS, "the prepared transactions of other programs are not counted") \
     X(LOAD_NO_KEY_QUEUE, "the writers of a hot key only conflict and retry") \
     X(LOAD_NO_EXTRA_SLOT, "two databases give all slots to different transactions, and deadlock") \
+    X(LOAD_ANY_WAIT_IS_DEADLOCK, "a wait for a connection counts as a deadlock on slots") \
     X(LOAD_SLOTS_BY_ARRIVAL, "each database gives out its slots in another order") \
     X(LOAD_KEY_NEVER_RESTS, "a key's queue runs empty through conflicts with another coordinator") \
     X(LOAD_ENTRANCE_OPEN, "the client sends what a bottleneck has just refused") \

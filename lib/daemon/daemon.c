@@ -29,6 +29,7 @@
 #include "lib/daemon/crashpoint.h"
 #include "lib/daemon/identity.h"
 #include "lib/daemon/daemon_args.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/daemon/disk_probe.h"
 #include "lib/daemon/database.h"
 #include "lib/daemon/driver.h"
@@ -78,6 +79,7 @@ struct daemon {
     uv_timer_t deadline, beat, stopping, crash, follow;
     struct signals signals;
     struct figures figures;
+    struct refusals gateways; /* It counts their reports. */
     struct disk_probe disk;
     struct reload reload;
     struct active_file active_file;
@@ -375,6 +377,10 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
     writer_format(&text, "features %u\n", understands());
     say_clock(d, &text);
     driver_status(&d->driver, now_us(), &text);
+    const struct overload reported = overload_reported(ask->status.request);
+    if (reported.at != BOTTLENECK_NONE)
+        refusals_count(&d->gateways, reported, &peer->name, now_us());
+    refusals_status(&d->gateways, "gateway_bottleneck", now_us(), &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)
         say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;

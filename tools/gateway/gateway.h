@@ -5,7 +5,7 @@
 
 #include <assent/uv.h>
 
-#include "lib/protocol/admission/socket_queue.h"
+#include "lib/protocol/admission/intake.h"
 #include "tools/gateway/ids/machine.h"
 #include "tools/gateway/options.h"
 
@@ -32,6 +32,7 @@ struct gateway {
         uint64_t loaded, seen;
     } tokens, certificate;
     uint64_t overloaded_until_ms; /* By uv_now(). It has recently turned a request away. */
+    uint64_t next_report_ms;      /* By uv_now(). It may then tell the nodes of a refusal. */
     bool revoked;                 /* It has logged that the cluster refuses its key. */
     struct monitor *monitor;
     struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */
@@ -39,7 +40,8 @@ struct gateway {
     bool probing;               /* A readiness probe is asking the nodes. */
     struct known_losses losses;
     struct once *unsent_fetch; /* This request is about to ask for them, or it is NULL. */
-    struct socket_queue socket_queue;
+    struct intake intake;
+    uv_idle_t intake_turn; /* It is active while the intake is spent. */
     struct liveness *liveness;
     struct slots *slots;
     struct server *server;

@@ -44,6 +44,9 @@ static void start_parts(struct gateway *g)
     g->sweeper = sweeper_start(g);
     g->verifier = verifier_start(g);
     g->watchers = watchers_start(g);
+    g->intake = intake_new();
+    uv_idle_init(g->loop, &g->intake_turn);
+    g->intake_turn.data = g;
     admin_map_uv(g->db, 0, on_map, NULL); /* The cluster file on disk may be out of date. */
     uv_timer_init(g->loop, &check);
     check.data = g;
@@ -57,6 +60,7 @@ static void stop_parts(struct gateway *g)
     sweeper_stop(g->sweeper);
     verifier_stop(g->verifier);
     watchers_free(g->watchers);
+    uv_close((uv_handle_t *)&g->intake_turn, NULL);
     assent_close_uv(g->db, NULL, NULL);
     g->db = NULL;
 }

@@ -122,6 +122,7 @@
     X(database_warning, ROW_BY_NAME, 0)                                                            \
     X(ended, ROW_BY_NAME, 1)                                                                       \
     X(full_disk, ROW_BY_NODE, 1)                                                                   \
+    X(gateway_bottleneck, ROW_BY_NAME, 3)                                                          \
     X(incomplete, ROW_BY_PREFIX, 1)                                                                \
     X(interrupted, ROW_BY_NODE, 1)                                                                 \
     X(keeps, ROW_BY_NAME, 1)                                                                       \

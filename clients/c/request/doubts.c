@@ -11,7 +11,8 @@ static void ask(struct doubts_call *c, enum doubt_topic topic, void (*then)(stru
                                        writer_view(&c->txids)};
     struct blob *body = doubt_ask_encode(&question);
     c->round = (struct nodes_call){.call = {.finished = then, .arg = c}};
-    engine_start_question(c->engine, &c->round, &(struct nodes_question){MSG_DOUBT_ASK, body, 0},
+    engine_start_question(c->engine, &c->round,
+                          &(struct nodes_question){.type = MSG_DOUBT_ASK, .body = body},
                           engine_time_us(c->engine) + c->query.timeout_ms * UINT64_C(1000));
     blob_unref(body);
 }

@@ -14,6 +14,7 @@
 #include "clients/c/request/views.h"
 #include "clients/c/txn/closures.h"
 #include "clients/c/txn/context.h"
+#include "lib/protocol/admission/refusals.h"
 #include "lib/cluster/keys.h"
 #include "lib/protocol/clocks.h"
 #include "lib/network/transport.h"
@@ -553,7 +554,7 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
         id = m->watch_result.request;
         break;
     case MSG_STATUS_RESULT:
-        id = m->status_result.request & ~FIGURES_WANTED;
+        id = m->status_result.request & ~(FIGURES_WANTED | OVERLOAD_REPORT_BITS);
         kind = CALL_NODES;
         break;
     case MSG_DOUBTS:
@@ -748,6 +749,8 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
 {
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
+    if (question != NULL)
+        c->nodes.request |= overload_report(question->report);
     if (question != NULL && question->type == MSG_STATUS && question->only != 0)
         nodes_ask_one(&c->nodes, question->only);
     else if (question != NULL && question->type == MSG_STATUS)

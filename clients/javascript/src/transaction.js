@@ -40,7 +40,7 @@ export class Transaction {
 
   /**
    * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
-   *   {entrance?: import("./entrance.js").Entrance}} transport @param {string} idPrefix
+   *   Partial<Pick<import("./transport.js").Transport, "commitNew">>} transport @param {string} idPrefix
    */
   constructor(transport, idPrefix) {
     this.#transport = transport;
@@ -214,10 +214,12 @@ export class Transaction {
     this.id = id;
     const [ops] = contentOf(this);
     const body = `{"ops":[${ops.join()}]}`;
-    const send = () => this.#transport.callId("PUT", id, body, undefined, this.#preference);
-    const entrance = id === this.#unsentId ? this.#transport.entrance : undefined;
+    const isNew = id === this.#unsentId;
     this.#unsentId = "";
-    const commit = commitOf(await (entrance?.pass(id, ops, this.#preference, send) ?? send()), this.#typed);
+    const answer =
+      (isNew && this.#transport.commitNew?.(id, ops, body, this.#preference)) ||
+      this.#transport.callId("PUT", id, body, undefined, this.#preference);
+    const commit = commitOf(await answer, this.#typed);
     commit.results.splice(this.#ops.length);
     this.committed = commit;
     return commit;

@@ -1,6 +1,7 @@
 // Requests to gateways, repeated until one of them answers.
 import { Entrance } from "./entrance.js";
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
+import { SlowStart } from "./slow-start.js";
 import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
 
@@ -138,6 +139,7 @@ export class Transport {
     this.url = this.urls[0];
     this.timeoutMs = timeoutMs;
     this.entrance = new Entrance();
+    this.start = new SlowStart(timeoutMs / 3);
     /** @type {Record<string, string>} */
     this.headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token.trim()}` }) };
   }
@@ -164,7 +166,8 @@ export class Transport {
   /**
    * The answer, also that a key or an outcome was not found.
    * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-   * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
+   * @param {{possible: boolean, repeated?: boolean, waitedMs?: number}} [delivery] Records whether a gateway may act on
+   *   the request. Its wait counts toward the timeout.
    * @param {Record<string, string>} [headers]
    */
   async call(method, path, body, id, delivery = { possible: false }, headers = {}) {
@@ -173,7 +176,8 @@ export class Transport {
     const holds = new Holds();
     const decides = ["PUT", "DELETE"].includes(method);
     const first = performance.now();
-    for await (const left of attempts(this.timeoutMs)) {
+    const timeoutMs = this.timeoutMs - (delivery.waitedMs ?? 0);
+    for await (const left of attempts(timeoutMs)) {
       const url = this.url;
       if (holds.has(url)) {
         this.#passOver(url);
@@ -197,7 +201,7 @@ export class Transport {
       if (json.reason === "FORGOTTEN") break;
       if (json.status === "refused" && json.retry_after && !repeated) {
         delivery.possible = false;
-        if (!isWorthRepeating(json, first + this.timeoutMs - performance.now())) break;
+        if (!isWorthRepeating(json, first + timeoutMs - performance.now())) break;
         holds.noteAll(this.urls, 1000 * json.retry_after);
         continue;
       }
@@ -219,7 +223,22 @@ export class Transport {
     return Promise.any(answers.map((answer) => answer.then(({ json }) => (json.reason ? Promise.reject(json) : json))));
   }
 
-  /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */
+  /**
+   * Sends the first commit of a generated id, which can wait or be refused here.
+   * @param {string} id @param {string[]} ops @param {string} body @param {string} preference
+   */
+  commitNew(id, ops, body, preference) {
+    return this.start.run((waitedMs) =>
+      this.entrance.pass(id, ops, preference, () =>
+        this.callId("PUT", id, body, { possible: false, waitedMs }, preference),
+      ),
+    );
+  }
+
+  /**
+   * @param {string} method @param {string} id @param {string} [body]
+   * @param {{possible: boolean, waitedMs?: number}} [delivery]
+   */
   callId(method, id, body, delivery, preference = "") {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     if (body !== undefined && body.length > BODY_LENGTH_MAX) {

@@ -4,11 +4,9 @@ export let contentOf: (txn: Transaction) => [string[], string];
 export class Transaction {
     /**
      * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
-     *   {entrance?: import("./entrance.js").Entrance}} transport @param {string} idPrefix
+     *   Partial<Pick<import("./transport.js").Transport, "commitNew">>} transport @param {string} idPrefix
      */
-    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId"> & {
-        entrance?: import("./entrance.js").Entrance;
-    }, idPrefix: string);
+    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId"> & Partial<Pick<import("./transport.js").Transport, "commitNew">>, idPrefix: string);
     id: string;
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     snapshot: string | undefined;

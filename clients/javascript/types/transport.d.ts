@@ -12,26 +12,38 @@ export class Transport {
     url: string;
     timeoutMs: number;
     entrance: Entrance;
+    start: SlowStart;
     /** @type {Record<string, string>} */
     headers: Record<string, string>;
     /**
      * The answer, also that a key or an outcome was not found.
      * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-     * @param {{possible: boolean, repeated?: boolean}} [delivery] Records whether a gateway may act on the request.
+     * @param {{possible: boolean, repeated?: boolean, waitedMs?: number}} [delivery] Records whether a gateway may act on
+     *   the request. Its wait counts toward the timeout.
      * @param {Record<string, string>} [headers]
      */
     call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: {
         possible: boolean;
         repeated?: boolean | undefined;
+        waitedMs?: number | undefined;
     } | undefined, headers?: Record<string, string> | undefined): Promise<any>;
     /**
      * Gives each gateway one short try.
      * @param {string} method @param {string} path
      */
     callOnce(method: string, path: string): Promise<any>;
-    /** @param {string} method @param {string} id @param {string} [body] @param {{possible: boolean}} [delivery] */
+    /**
+     * Sends the first commit of a generated id, which can wait or be refused here.
+     * @param {string} id @param {string[]} ops @param {string} body @param {string} preference
+     */
+    commitNew(id: string, ops: string[], body: string, preference: string): Promise<any>;
+    /**
+     * @param {string} method @param {string} id @param {string} [body]
+     * @param {{possible: boolean, waitedMs?: number}} [delivery]
+     */
     callId(method: string, id: string, body?: string | undefined, delivery?: {
         possible: boolean;
+        waitedMs?: number | undefined;
     } | undefined, preference?: string): Promise<any>;
     /** @param {object} parameters */
     pages(parameters: object): AsyncGenerator<any, void, unknown>;
@@ -46,3 +58,4 @@ export class Transport {
     #private;
 }
 import { Entrance } from "./entrance.js";
+import { SlowStart } from "./slow-start.js";

@@ -21,8 +21,6 @@ static struct closure *find(struct entrance *e, uint64_t key, uint64_t deadline_
 
 uint32_t entrance_closes_ms(struct overload overload)
 {
-    if (overload.at == BOTTLENECK_GATEWAY) /* It has yet to read the requests of that time. */
-        return MIN(overload.wait_ms, 2 * WAIT_MS_MAX) / 2;
     return MIN(overload.wait_ms, WAIT_MS_MAX) / 4;
 }
 

@@ -250,7 +250,10 @@ uint64_t pass_moved_us(const struct pass *p)
     return MAX(p->flow->bottleneck.moved_us, p->limit.arrived_us);
 }
 
-uint32_t pass_flow_running(const struct pass *p)
+bool pass_awaits_holders(const struct fair_queue *q, const struct pass *p)
 {
-    return p->flow->running;
+    bool lacks_place = !has_place(q, p->flow);
+    if (MUTANT(LOAD_ANY_WAIT_IS_DEADLOCK))
+        lacks_place = true;
+    return lacks_place && p->flow->running == 0 && q->running < q->running_max;
 }

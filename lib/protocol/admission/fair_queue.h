@@ -67,7 +67,7 @@ void fair_queue_refuse(struct fair_queue *q, struct pass *p, uint64_t now_us);
 struct pass *fair_queue_next(struct fair_queue *q, uint64_t now_us);
 /* Returns when the flow of a waiting pass last moved, or its own arrival if that was later. */
 uint64_t pass_moved_us(const struct pass *p);
-/* Returns how many passes of its flow are running. */
-uint32_t pass_flow_running(const struct pass *p);
+/* Returns whether it lacks only a place, and none of its flow's passes is still running. */
+bool pass_awaits_holders(const struct fair_queue *q, const struct pass *p);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 static const struct {
     const char *name, *subject, *remedy;
@@ -55,11 +56,24 @@ void refusals_count(struct refusals *r, struct overload o, const struct client_n
     r->at[o.at].client = *client;
 }
 
-void refusals_status(const struct refusals *r, uint64_t now_us, struct writer *text)
+void refusals_status(const struct refusals *r, const char *list, uint64_t now_us,
+                     struct writer *text)
 {
     for (int i = BOTTLENECK_NODE; i < BOTTLENECK_KINDS; i++)
         if (r->at[i].count > 0)
-            writer_format(text, "bottleneck.%s %" PRIu64 " %" PRIu64 " %u %s\n", kinds[i].name,
+            writer_format(text, "%s.%s %" PRIu64 " %" PRIu64 " %u %s\n", list, kinds[i].name,
                           r->at[i].count, (now_us - r->at[i].last_us) / 1000, r->at[i].wait_ms,
                           r->at[i].client.text);
+}
+
+uint64_t overload_report(struct overload o)
+{
+    return (uint64_t)o.at << 56 | MIN((o.wait_ms + UINT64_C(99)) / 100, 0xff) << 48;
+}
+
+struct overload overload_reported(uint64_t request)
+{
+    const unsigned at = request >> 56 & 0xf, tenths = request >> 48 & 0xff;
+    return at < BOTTLENECK_KINDS ? (struct overload){.at = at, .wait_ms = 100 * tenths}
+                                 : (struct overload){0};
 }

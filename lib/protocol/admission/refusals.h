@@ -33,8 +33,16 @@ struct overload_text overload_describe(struct overload o);
 
 void refusals_count(struct refusals *r, struct overload o, const struct client_name *client,
                     uint64_t now_us);
-/* Appends the status line "bottleneck.NAME COUNT AGE_MS WAIT_MS CLIENT" for each that has refused.
- * The last three describe its latest refusal. */
-void refusals_status(const struct refusals *r, uint64_t now_us, struct writer *text);
+/* Appends the status line "LIST.NAME COUNT AGE_MS WAIT_MS CLIENT" for each that has refused. The
+ * last three describe its latest refusal. */
+void refusals_status(const struct refusals *r, const char *list, uint64_t now_us,
+                     struct writer *text);
+
+/* A gateway reports the refusals of its own queues in these bits of the request number of a STATUS,
+ * which older nodes only echo. They have the bottleneck, and the wait in tenths of a second. */
+#define OVERLOAD_REPORT_BITS (UINT64_C(0xfff) << 48)
+uint64_t overload_report(struct overload o);
+/* Returns zeros if the request number has no report. */
+struct overload overload_reported(uint64_t request);
 
 #endif

@@ -418,6 +418,6 @@ void liaison_status(const struct liaison *l, struct writer *text)
                   server.n, server.us, recent_total(&l->votes.sync, l->now_us).us);
     writer_format(text, "breaker_open %d\nbreaker_refused %" PRIu64 "\n", breaker_is_open(l),
                   l->breaker.refused);
-    refusals_status(&l->refusals, l->now_us, text);
+    refusals_status(&l->refusals, "bottleneck", l->now_us, text);
     l->kind->status(l, text);
 }

@@ -152,8 +152,7 @@ void places_lend_extra(struct liaison *l)
  * a lock that this part's transaction holds. A point stops them too, but only briefly. */
 static bool may_be_deadlocked(const struct liaison *l, const struct part *p)
 {
-    return pass_flow_running(&p->pass) == 0 && l->places.running < l->places.running_max &&
-           p->participants.n > 1 && l->holds.n == 0 &&
+    return pass_awaits_holders(&l->places, &p->pass) && p->participants.n > 1 && l->holds.n == 0 &&
            l->now_us - MAX(pass_moved_us(&p->pass), l->holds.ended_us) >= STANDSTILL_US;
 }
 

@@ -65,7 +65,7 @@ def send(request):
     name, kind, gateway, method, body, prefer = request
     timeout = {"hurried": "15ms", "blocked": "2500ms"}.get(kind, "120s")
     answer = call(gateway, method, f"/v1/txn/{name}?timeout={timeout}", body, prefer)
-    if answer["status"] == "unknown" and timeout != "120s":
+    if timeout != "120s" and (answer["status"] == "unknown" or answer.get("reason") == "OVERLOADED"):
         answer = call(gateway, "DELETE", f"/v1/txn/{name}?timeout=120s")
     assert answer.get("reason") in KINDS[kind][1], (kind, answer)
     assert kind not in ("duplicate", "no-row") or "statement 2:" in answer["message"], answer

@@ -1,6 +1,9 @@
 """The checks of test_overload.sh. The ledger has eight prepared slots, and the shop takes 24 connections."""
 
+import json
 import os
+import re
+import signal
 import subprocess
 import threading
 import time
@@ -52,7 +55,21 @@ class Overload(unittest.TestCase):
         refused = eventually(lambda: [answer for answer in at_once(20, name) if answer.code != 200])[0]
         self.assertEqual((refused.code, refused.body["status"], refused.body["bottleneck"]),
                          (503, "refused", "prepared"))
+        eventually(lambda: at_once(20, name) and re.search("ledger refuses [^:]* for a slot", assent("top")))
         eventually(lambda: name().code == 200)
+
+    def test_a_busy_gateway_refuses_hurried_requests_and_the_tools_name_it(self):
+        ops = [{"op": "delete", "key": "dc1/k"}]
+
+        def flood():
+            self.gateway.process.send_signal(signal.SIGSTOP)
+            connections = [self.gateway.send("PUT", f"/v1/txn/{fresh()}?timeout=1ms", ops, Connection="close")
+                           for _ in range(200)]
+            self.gateway.process.send_signal(signal.SIGCONT)
+            return [json.load(each.getresponse()) for each in connections]
+
+        eventually(lambda: ("refused", "gateway") in [(each["status"], each.get("bottleneck")) for each in flood()])
+        eventually(lambda: flood() and assent("top").count("for the gateway's processor") == 1)
 
     def test_a_commit_names_the_next_branch_on_request_and_while_slots_are_free(self):
         def name():

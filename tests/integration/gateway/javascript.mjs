@@ -73,3 +73,16 @@ test("refuses what it would misread", async () => {
   assert.throws(() => new Client(process.env.GATEWAY, { timeout: 5 }), /timeoutMs/);
   assert.throws(() => new Client(process.env.GATEWAY.replace("//", "//:secret@")), /token/);
 });
+
+test("a flood of commits starts gradually and shares a refusal", async (t) => {
+  const refusal = { status: "refused", reason: "OVERLOADED", sustained: true, retry_after: 1 };
+  const body = JSON.stringify({ ...refusal, closed: { ms: 3_600_000, op: 0 } });
+  const unanswered = [];
+  const fake = t.mock.method(globalThis, "fetch", async () => {
+    await new Promise((answer) => unanswered.push(answer) >= 300 && unanswered.forEach((each) => each()));
+    return new Response(body, { status: 503 });
+  });
+  const client = new Client("http://gateway.invalid", { timeoutMs: 3_600_000 });
+  await Promise.all(Array.from({ length: 2000 }, () => assert.rejects(client.txn().put("k", "v").commit(), Refused)));
+  assert.ok(fake.mock.callCount() < 1000);
+});

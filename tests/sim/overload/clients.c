@@ -46,6 +46,7 @@ static void end_attempt(struct world *w, struct request *r, assent_status status
     }
     r->status = status;
     r->ended_us = w->now_us;
+    fair_queue_leave(&w->peak->intake.queue, &r->pass, w->now_us);
     if (r->stream->interval_us == 0 && w->now_us < r->stream->until_us)
         sim_after(w, status == ASSENT_OK ? sim_latency_us(w) : SECOND_US / 50,
                   (struct action){.run = peak_request, .arg = r->stream});
@@ -99,18 +100,40 @@ static void turn_away(struct world *w, const struct action *a)
     end_attempt(w, a->arg, ASSENT_OVERLOADED, (struct overload){.at = BOTTLENECK_GATEWAY});
 }
 
-/* The gateway reads the requests in order, so its verdict can be computed in advance. */
+static void end_wait(struct world *w, struct request *r, uint64_t *turn_us)
+{
+    const bool refused = r->pass.state == PASS_NONE;
+    *turn_us += refused ? GATEWAY_REFUSAL_US : GATEWAY_COMMIT_US;
+    sim_after(w, *turn_us, (struct action){.run = refused ? turn_away : try, .arg = r});
+}
+
+/* One turn of the gateway's loop. It does not know how long a request has been in its socket. */
+static void turn(struct world *w, const struct action *a)
+{
+    struct peak *peak = w->peak;
+    uint64_t turn_us = 0;
+    intake_turn(&peak->intake);
+    for (const struct pass *p; (p = intake_next(&peak->intake, w->now_us)) != NULL;)
+        end_wait(w, p->owner, &turn_us);
+    for (struct request *r; (r = peak->unread) != NULL; peak->unread = r->next_unread) {
+        const uint64_t deadline_us = w->now_us + r->stream->timeout_ms * UINT64_C(1000);
+        r->pass = (struct pass){.owner = r, .limit = {w->now_us, deadline_us, false}};
+        if (intake_enter(&peak->intake, &r->pass, r->stream->light, w->now_us) != PASS_WAITING)
+            end_wait(w, r, &turn_us);
+    }
+    peak->turning = turn_us > 0;
+    if (peak->turning)
+        sim_after(w, turn_us, *a);
+}
+
 static void pass_gateway(struct world *w, struct request *r)
 {
     struct peak *peak = w->peak;
-    const uint64_t read_us = MAX(MAX(w->now_us, peak->read_until_us), peak->stalled_until_us);
-    const struct time_limit limit = {w->now_us, r->retry.deadline_us, false};
-    const bool refused =
-        socket_queue_judge(&peak->socket_queue, r->stream->light, limit, read_us).at !=
-        BOTTLENECK_NONE;
-    peak->read_until_us = read_us + (refused ? GATEWAY_REFUSAL_US : GATEWAY_COMMIT_US);
-    sim_after(w, peak->read_until_us - w->now_us,
-              (struct action){.run = refused ? turn_away : try, .arg = r});
+    *(peak->unread == NULL ? &peak->unread : &peak->last_unread->next_unread) = r;
+    peak->last_unread = r;
+    if (!peak->turning)
+        sim_after(w, 0, (struct action){.run = turn});
+    peak->turning = true;
 }
 
 /* The intervals have a geometric distribution, so the arrivals are almost a Poisson process. */
@@ -153,6 +176,8 @@ void peak_free(struct peak *peak)
         next = a->hh.next;
         free(a);
     }
-    for (struct request *r; (r = peak->latest) != NULL; free(r))
+    for (struct request *r; (r = peak->latest) != NULL; free(r)) {
+        fair_queue_leave(&peak->intake.queue, &r->pass, 0);
         peak->latest = r->earlier;
+    }
 }

@@ -7,7 +7,7 @@
 #include <uthash.h>
 
 #include "lib/protocol/admission/entrance.h"
-#include "lib/protocol/admission/socket_queue.h"
+#include "lib/protocol/admission/intake.h"
 #include "lib/protocol/retry.h"
 #include "tests/sim/replacement/world.h"
 
@@ -31,7 +31,8 @@ struct stream {
 };
 
 struct request {
-    struct request *earlier;
+    struct request *earlier, *next_unread;
+    struct pass pass;
     struct stream *stream;
     node_id home;
     struct retry retry;
@@ -58,8 +59,9 @@ struct peak {
     struct attempt *attempts;
     struct entrance entrance[COORDINATORS];
     struct retry_budget budget[COORDINATORS];
-    struct socket_queue socket_queue;
-    uint64_t read_until_us; /* The gateway is busy until then. */
+    struct intake intake;
+    struct request *unread, *last_unread; /* These are in the gateway's sockets. */
+    bool turning;                         /* The next turn of the gateway's loop is planned. */
     uint32_t prepared[2];
     uint32_t sharers;            /* So many statements share the ledger's processor. */
     const struct remote *locker; /* It has the contended row. */

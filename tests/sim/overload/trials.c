@@ -135,7 +135,7 @@ static void patience(struct run *r)
     demand_all(r, patient, "patient clients are refused because of hurried ones");
 }
 
-/* The requests wait in the gateway's sockets. */
+/* The gateway's processor is the bottleneck. */
 static void unread(struct run *r)
 {
     const struct stream *burst = offer_burst(r, r->timeout_us / 2);
@@ -143,9 +143,11 @@ static void unread(struct run *r)
     demand_all(r, burst, "a burst that fits its deadlines is refused");
     struct stream *heavy = offer_peak(r), *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
     light->light = true;
-    pass(r, 3 * SECOND_US);
+    pass(r, 5 * SECOND_US);
     const struct tally t = demand_capacity(r, heavy);
-    require(&r->w, t.slow == 0, "requests pile up in the sockets");
+    require(&r->w, t.late_refusals == 0 && t.longest_us < SECOND_US,
+            "requests pile up in the gateway");
+    require(&r->w, count(r, light, 0).slow == 0, "a light client waits for a heavy one");
     demand_all(r, light, "a light client starves");
 }
 
@@ -176,6 +178,22 @@ static void stall(struct run *r)
     r->peak.stalled_until_us = r->w.now_us + r->timeout_us / 3;
     pass(r, 2 * r->timeout_us);
     demand_all(r, s, "requests are refused after a stall that they could outlast");
+}
+
+/* A busy participant hears of a free connection and of a long wait for it in the same step. */
+static void late_step(struct run *r)
+{
+    r->peak.stalled_until_us = r->w.now_us + SECOND_US * 11 / 10;
+    offer(r, 0, SECOND_US / 10, 4);
+    pass(r, SECOND_US / 20);
+    struct stream *light = offer(r, 0, SECOND_US / 10, 1);
+    light->light = true;
+    pass(r, SECOND_US * 8 / 10);
+    r->w.node[FIRST_OWNER].misses_timers = true;
+    pass(r, SECOND_US * 3 / 10);
+    r->w.node[FIRST_OWNER].misses_timers = false;
+    pass(r, r->timeout_us);
+    demand_all(r, light, "a wait for a connection is taken for a deadlock on slots");
 }
 
 /* The peak begins while the row is locked. */
@@ -280,6 +298,7 @@ static const struct trial {
     {"slots/crossing", crossing, {ON_NOTHING, 0, 50, 0, 8, 0, 5000, 2}},
     {"row/blockade", blockade, {ON_ROW, 20, 0, 20, 1000, 0, 5000, 1}},
     {"pool/stall", stall, POOL(1)},
+    {"pool/late-step", late_step, POOL(1)},
     {"row/patience", patience, {ON_ROW, 20, 0, 0, 1000, 0, 1000, 1}},
     {"pool/patience", patience, {ON_NOTHING, 50, 0, 2, 1000, 0, 1000, 1}},
     {"pool/peak", peak, POOL(1)},
@@ -352,7 +371,7 @@ static const char *run_trial(const struct trial *t, uint64_t seed)
                            .peak = &r.peak,
                            .connections = t->limits.connections,
                            .standbys = t->shape == takeover},
-                     .peak.limits = t->limits,
+                     .peak = {.limits = t->limits, .intake = intake_new()},
                      .timeout_us = t->limits.timeout_ms * UINT64_C(1000)};
     if (verbose)
         puts(t->name);

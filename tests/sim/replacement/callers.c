@@ -35,6 +35,11 @@ static struct call *send_request(struct world *w, struct payment *p, enum id_ver
     retry_begin(&c->machine.retry, RETRY_SPARE_END,
                 w->now_us < w->faults_until_us ? 200 + (uint32_t)below(w, 5000) : 1800, w->now_us,
                 wall_ms(w), prng_u64(&w->prng));
+    c->must_know = p->generated && p->told_committed && keys_losses_known(w, c->gateway->map);
+    if (verb == ID_PUT && !has_branch && fault(w, aged ? 16 : 4)) {
+        c->machine.failure = ASSENT_OVERLOADED;
+        c->machine.overload = (struct overload){.at = BOTTLENECK_GATEWAY, .sustained = true};
+    }
     sim_after(w, 0, (struct action){.run = gateway_begin, .call = c});
     return c;
 }
@@ -205,6 +210,10 @@ void callers_hear(struct world *w, struct call *c)
             m->answer != ID_TURNED_AWAY || !m->request.may_have_copies ||
                 (!p->committed && p->holder == NULL),
             "a repeat is told that nothing was done while another copy commits");
+    require(w,
+            m->answer != ID_TURNED_AWAY || !c->must_know || !p->in_ledger || p->part_lost_us != 0 ||
+                !keys_losses_known(w, c->gateway->map),
+            "a generated id that has committed is refused");
     if (m->answer == ID_JUDGED)
         check_verdict(w, c);
     require(w, m->answer != ID_REUSED || c->other_body, "a repeat is refused as another body");

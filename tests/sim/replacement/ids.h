@@ -49,8 +49,9 @@ struct call {
     struct gateway *gateway;
     struct bytes write;
     bool other_body;
-    bool last;     /* It is sent after all faults have healed. */
-    uint32_t turn; /* It counts the waits, so that a late answer is ignored. */
+    bool must_know; /* Its id has committed, and its gateway has heard of all losses. */
+    bool last;      /* It is sent after all faults have healed. */
+    uint32_t turn;  /* It counts the waits, so that a late answer is ignored. */
     struct id_result result;
     uint32_t awaited; /* It has a bit for each participant that has been asked. */
     struct order history;
@@ -83,6 +84,7 @@ void gateway_begin(struct world *w, const struct action *a);
 
 /* keys.c */
 void keys_plan(struct world *w);
+bool keys_losses_known(const struct world *w, const struct map *map);
 /* Returns ASSENT_OK if a transaction may write the receipt, and with `commits` also the key. */
 assent_status keys_check(struct world *w, const struct payment *p, const struct txid *txid,
                          bool commits);

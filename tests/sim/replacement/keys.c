@@ -118,6 +118,11 @@ static void discard(struct world *w, const struct disaster *d, struct payment *p
     }
 }
 
+bool keys_losses_known(const struct world *w, const struct map *map)
+{
+    return w->ids->disaster.began_us == 0 && disasters_in(map) == w->ids->disasters;
+}
+
 /* The first coordinator to adopt the map is often cut off before it can tell anybody else. */
 void keys_observe(struct node *n)
 {

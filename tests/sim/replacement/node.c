@@ -90,7 +90,7 @@ void node_step(struct node *n, struct event e)
 
 uint64_t node_deadline_us(const struct node *n)
 {
-    if (!n->running || n->paused)
+    if (!n->running || n->paused || n->misses_timers)
         return UINT64_MAX;
     return is_coordinator(n->id) ? coordinator_deadline(n->coordinator)
                                  : MIN(liaison_deadline(n->liaison), participant_deadline(n->core));

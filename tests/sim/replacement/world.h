@@ -82,7 +82,7 @@ struct point {
 struct node {
     struct world *w;
     node_id id;
-    bool running, paused;
+    bool running, paused, misses_timers;
     bool has_sessions;
     uint64_t serverless_until_us; /* It cannot reach its server until then. */
     bool confirmed;               /* It has been connected to most coordinators since it started. */

@@ -10,7 +10,8 @@ uint32_t query_timeout_ms(const struct command_call *call)
 void query_nodes(const struct command_call *call, assent *db, struct activity_query query,
                  struct records *out)
 {
-    const struct nodes_question question = {MSG_ACTIVITY, activity_query_encode(&query), 0};
+    const struct nodes_question question = {.type = MSG_ACTIVITY,
+                                            .body = activity_query_encode(&query)};
     struct node_answers answers;
     admin_ask(db, &question, query_timeout_ms(call), &answers); /* A failure leaves no answers. */
     records_free(out);

@@ -61,7 +61,8 @@ int name_find(const struct command_call *call, assent *db, const char *word,
     out->is_branch = sql_is_branch(&out->txid);
     out->has_txid = !out->is_branch;
     command_learn_map(db);
-    const struct nodes_question question = {MSG_NAME_ASK, name_ask_encode(node, &out->txid), 0};
+    const struct nodes_question question = {.type = MSG_NAME_ASK,
+                                            .body = name_ask_encode(node, &out->txid)};
     const assent_status status = admin_ask(db, &question, ASK_MS, &answers);
     blob_unref(question.body);
     if (status == ASSENT_OK)

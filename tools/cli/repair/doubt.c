@@ -46,7 +46,8 @@ int doubt_accept_loss(const struct command_call *call, assent *db, node_id node,
     struct node_answers nodes;
     struct writer w = {0};
     writer_u32(&w, map);
-    const struct nodes_question question = {MSG_ACCEPT_LOSS, writer_blob(&w), node};
+    const struct nodes_question question = {
+        .type = MSG_ACCEPT_LOSS, .body = writer_blob(&w), .only = node};
     const assent_status status = admin_ask(db, &question, doubt_timeout_ms(call), &nodes);
     int rc = status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
     for (size_t i = 0; rc == 0 && i < nodes.n; i++)

@@ -81,8 +81,9 @@ static int force_at(const struct command_call *call, assent *db, const struct tx
 {
     char text[TXID_TEXT_BYTES];
     struct node_answers nodes;
-    assent_status status = admin_ask(db, &(struct nodes_question){MSG_FORCE, order, node},
-                                     doubt_timeout_ms(call), &nodes);
+    assent_status status =
+        admin_ask(db, &(struct nodes_question){.type = MSG_FORCE, .body = order, .only = node},
+                  doubt_timeout_ms(call), &nodes);
     int rc = status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
     for (size_t i = 0; rc == 0 && i < nodes.n; i++) {
         status = nodes.answer[i].status;
@@ -109,7 +110,8 @@ static bool complete_keys(const struct command_call *call, assent *db, const str
     if (complete)
         return true;
     const struct doubt_ask ask = {.topic = DOUBT_LOCKS, .named = bytes_of(txid->b, TXID_BYTES)};
-    const struct nodes_question question = {MSG_DOUBT_ASK, doubt_ask_encode(&ask), part->node};
+    const struct nodes_question question = {
+        .type = MSG_DOUBT_ASK, .body = doubt_ask_encode(&ask), .only = part->node};
     struct node_answers nodes;
     struct reader r = {.bad = true};
     const assent_status status = admin_ask(db, &question, doubt_timeout_ms(call), &nodes);

@@ -64,8 +64,9 @@ static int ask(const struct command_call *call, enum msg_type type, struct blob 
 {
     struct rescue_call *own = call->own;
     admin_answers_free(&own->nodes);
-    assent_status status = admin_ask(own->next, &(struct nodes_question){type, body, only},
-                                     doubt_timeout_ms(call), &own->nodes);
+    assent_status status =
+        admin_ask(own->next, &(struct nodes_question){.type = type, .body = body, .only = only},
+                  doubt_timeout_ms(call), &own->nodes);
     blob_unref(body);
     return status == ASSENT_OK ? 0 : command_fail_status(call, status, assent_error());
 }

@@ -39,7 +39,7 @@ static int find_newest_map(struct recover_call *own)
     struct change *c = &own->growth.change;
     struct node_answers all;
     const struct nodes_question question = {
-        MSG_DOUBT_ASK, doubt_ask_encode(&(struct doubt_ask){.topic = DOUBT_MAP}), 0};
+        .type = MSG_DOUBT_ASK, .body = doubt_ask_encode(&(struct doubt_ask){.topic = DOUBT_MAP})};
     const assent_status status = admin_ask(c->db, &question, doubt_timeout_ms(c->call), &all);
     int rc = status == ASSENT_OK ? 0 : command_fail_status(c->call, status, assent_error());
     for (size_t i = 0; rc == 0 && i < all.n; i++) {

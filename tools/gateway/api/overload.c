@@ -1,27 +1,29 @@
 #include "tools/gateway/api/overload.h"
 
+#include "clients/c/admin.h"
 #include "lib/protocol/admission/entrance.h"
-#include "lib/protocol/admission/fair_queue.h"
 #include "lib/protocol/admission/refusals.h"
 
 #define OVERLOADED_MS 50u
+#define REPORT_MS     500u
 
-static uint64_t with_text(uint64_t flow, const char *text)
+static void on_reported(struct node_answers answers, void *arg)
 {
-    return text == NULL ? flow : flow_key(flow, text, strlen(text));
+    (void)arg;
+    admin_answers_free(&answers);
 }
 
-struct overload overload_of_gateway(const struct request *r, const struct plan *plan,
-                                    const char *label, const struct retry *retry)
+void overload_count(struct gateway *g, struct overload overload, node_id slots_of)
 {
-    const uint64_t waited_us = request_waited_ms(r) * UINT64_C(1000);
-    if (plan->has_branch || waited_us > retry->began_us)
-        return (struct overload){0};
-    return socket_queue_judge(
-        &r->gateway->socket_queue,
-        with_text(with_text(plan->steps, request_header(r, "Authorization")), label),
-        (struct time_limit){retry->began_us - waited_us, retry->deadline_us - waited_us, false},
-        retry->began_us);
+    const bool is_own =
+        slots_of != 0 || overload.at == BOTTLENECK_GATEWAY || overload.at == BOTTLENECK_RETRIES;
+    g->counts.overloads[overload.at]++;
+    if (!is_own || g->db == NULL || uv_now(g->loop) < g->next_report_ms)
+        return;
+    g->next_report_ms = uv_now(g->loop) + REPORT_MS;
+    admin_ask_uv(g->db,
+                 &(struct nodes_question){.type = MSG_STATUS, .only = slots_of, .report = overload},
+                 REPORT_MS, on_reported, NULL);
 }
 
 json_t *overload_closure(struct overload overload, uint32_t hot_op)

@@ -87,7 +87,7 @@ static void turn_away(struct slot_claim *c)
     char why[DETAIL_BYTES_MAX];
     snprintf(why, sizeof why, "%.100s: %s", (const char *)c->request->rest.data,
              overload_describe(c->pass.refusal).text);
-    c->of->gateway->counts.overloads[BOTTLENECK_PREPARED]++;
+    overload_count(c->of->gateway, c->pass.refusal, (node_id)(c->of - c->of->gateway->slots->of));
     request_answer_json(c->request, 503, overload_answer(c->request, c->pass.refusal, 0, why));
     claim_free(c);
 }

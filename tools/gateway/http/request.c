@@ -1,6 +1,5 @@
 #include "tools/gateway/http/request.h"
 
-#include <netinet/tcp.h>
 #include <poll.h>
 
 #include "tools/gateway/http/exchange.h"
@@ -97,15 +96,6 @@ bool request_is_abandoned(const struct request *r)
 {
     const struct exchange *x = (const struct exchange *)r;
     return poll(&(struct pollfd){.fd = x->caller->fd, .events = POLLRDHUP}, 1, 0) > 0;
-}
-
-uint32_t request_waited_ms(const struct request *r)
-{
-    const struct exchange *x = (const struct exchange *)r;
-    struct tcp_info info;
-    socklen_t len = sizeof info;
-    return getsockopt(x->caller->fd, SOL_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_last_data_recv
-                                                                          : 0;
 }
 
 bool request_only_if_absent(const struct request *r)

@@ -58,7 +58,5 @@ bool request_overfull(const struct request *r);
 void request_end(struct request *r);
 /* Returns whether the caller has closed its side of the connection. */
 bool request_is_abandoned(const struct request *r);
-/* Returns how long ago its last byte reached this machine, or 0 on a Unix socket. */
-uint32_t request_waited_ms(const struct request *r);
 
 #endif

@@ -24,6 +24,7 @@ static void answer(struct once *o, unsigned code, json_t *json)
 {
     json_object_set_new(json, "id", json_string((const char *)o->request->rest.data));
     slots_release(o->slots);
+    fair_queue_leave(&o->request->gateway->intake.queue, &o->pass, clock_now_us());
     if (code == 200 && o->preferences.next_names)
         json_object_set_new(json, "next", branches_next(o->request, &o->plan));
     commit_trace_end(&o->trace, json);
@@ -246,8 +247,8 @@ void answer_machine(struct once *o, const struct id_context *now)
 {
     const struct id_machine *m = &o->machine;
     struct refusal no;
-    o->request->gateway->counts
-        .overloads[m->overload.at != BOTTLENECK_NONE ? m->overload.at : m->retry.overload.at]++;
+    overload_count(o->request->gateway,
+                   m->overload.at != BOTTLENECK_NONE ? m->overload : m->retry.overload, 0);
     switch (o->machine.answer) {
     case ID_JUDGED:
         answer_verdict(o);

@@ -35,6 +35,7 @@ struct once {
     int questions;                   /* So many participants have yet to answer. */
     bool forced;                     /* As in struct id_result. */
     struct slot_claim *slots;
+    struct pass pass; /* That of the gateway's intake. */
     uv_timer_t pause;
 };
 

@@ -173,6 +173,11 @@ static bool can_turn_away(const struct id_machine *m)
     return m->abort == ID_ABORT_NONE && !m->request.has_branch && is_only_copy(&m->request);
 }
 
+static bool is_turned_away(const struct id_machine *m)
+{
+    return m->overload.at != BOTTLENECK_NONE && can_turn_away(m);
+}
+
 static void retry_failure(struct id_machine *m, const struct id_context *now)
 {
     const bool has_time =
@@ -250,14 +255,18 @@ static void inquire(struct id_machine *m, const struct id_context *now)
         m->abort != ID_ABORT_NONE || id_is_refused(m, now) || m->failure == SQL_ID_USED;
     /* A copy may have committed, and lost its receipt, while this request was waiting. */
     const bool waited = m->inquired_ms + ID_REPEAT_MS < now->wall_ms;
-    /* An idle gateway can read a receipt without hearing of the newest map. */
-    const bool fresh = request->verb == ID_DELETE || request->may_be_repeat || waited ||
-                       m->finding == INQUIRY_NO_HISTORY;
+    /* An idle gateway can read a receipt without hearing of the newest map. An overloaded one is
+     * not idle, and a fetch would cost it more than a commit. */
+    const bool fresh = request->verb == ID_DELETE || m->finding == INQUIRY_NO_HISTORY ||
+                       ((request->may_be_repeat || waited) && !is_turned_away(m));
     if (waited)
         m->request.seen_ms = MIN(request->seen_ms, m->inquired_ms);
     m->inquired_ms = now->wall_ms;
     inquiry_begin(&m->inquiry, aborts);
-    if (request->verb == ID_PUT && !aborts && !fresh && request->seen_ms > now->map_made_ms)
+    bool follows_map = request->seen_ms > now->map_made_ms;
+    if (MUTANT(ID_REFUSED_UNINQUIRED))
+        follows_map |= is_turned_away(m);
+    if (request->verb == ID_PUT && !aborts && !fresh && follows_map)
         use_id(m, now);
     else if (!fetch_losses(m, now, fresh))
         weigh_losses(m, now);
@@ -292,8 +301,8 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
     m->overload = r->attempt.overload;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
-    else if (m->overload.at != BOTTLENECK_NONE && m->has_read && can_turn_away(m))
-        retry_failure(m, now); /* It stores nothing, so it needs no inquiry. */
+    else if (m->has_read && is_turned_away(m))
+        retry_failure(m, now); /* It stores nothing, so it needs no second inquiry. */
     else if (is_new_block(&m->request) &&
              (r->status == ASSENT_MAP_CHANGED || r->status == ASSENT_STOPPING))
         inquire(m, now); /* During a takeover, the read would wait for about half a second. */
@@ -327,9 +336,6 @@ static void on_read(struct id_machine *m, const struct id_context *now, const st
     } else if (r->status == ASSENT_NOT_FOUND && m->finding == INQUIRY_COMMITTED) {
         m->facts = inquiry_facts(&m->inquiry, &m->request, &now->losses->recorded);
         replay(m, now, m->inquiry.evidence.same_body);
-    } else if (r->status == ASSENT_NOT_FOUND && m->overload.at == BOTTLENECK_GATEWAY &&
-               can_turn_away(m)) {
-        retry_failure(m, now); /* An inquiry would cost the gateway more than a commit. */
     } else if (r->status == ASSENT_NOT_FOUND) {
         inquire(m, now);
     } else if (r->status != ASSENT_DENIED && r->status != ASSENT_MALFORMED &&

@@ -10,7 +10,6 @@
 #include "lib/system/clock.h"
 #include "lib/wire/hash.h"
 #include "lib/wire/random.h"
-#include "tools/gateway/api/overload.h"
 #include "tools/gateway/ids/driver.h"
 
 #define ID_BYTES_MAX     256
@@ -134,14 +133,47 @@ static void start(struct once *o, enum id_verb verb)
 }
 
 /* The gateway's own refusal takes the place of a first attempt that has failed. */
-static void judge_wait(struct once *o)
+static void end_wait(struct once *o)
 {
     struct id_machine *m = &o->machine;
-    m->overload = overload_of_gateway(o->request, &o->plan, o->trace.context.label, &m->retry);
-    if (m->overload.at == BOTTLENECK_NONE)
-        return;
-    m->failure = o->attempt.status = ASSENT_OVERLOADED;
-    snprintf(o->attempt.why, sizeof o->attempt.why, "%s", overload_describe(m->overload).text);
+    m->overload = o->pass.refusal;
+    if (m->overload.at != BOTTLENECK_NONE) {
+        m->failure = o->attempt.status = ASSENT_OVERLOADED;
+        snprintf(o->attempt.why, sizeof o->attempt.why, "%s", overload_describe(m->overload).text);
+    }
+    start(o, ID_PUT);
+}
+
+static void on_turn(uv_idle_t *turn)
+{
+    struct gateway *g = turn->data;
+    const uint64_t now_us = clock_now_us();
+    intake_turn(&g->intake);
+    for (const struct pass *p; (p = intake_next(&g->intake, now_us)) != NULL;)
+        end_wait(p->owner);
+    if (!intake_is_spent(&g->intake))
+        uv_idle_stop(turn);
+}
+
+static uint64_t flow_of(const struct once *o)
+{
+    const char *token = request_header(o->request, "Authorization");
+    const char *label = o->trace.context.label;
+    const uint64_t flow = flow_key(o->plan.steps, label, strlen(label));
+    return token == NULL ? flow : flow_key(flow, token, strlen(token));
+}
+
+/* A block does not wait, because it has prepared. */
+static void await_turn(struct once *o)
+{
+    struct gateway *g = o->request->gateway;
+    const struct retry *retry = &o->machine.retry;
+    o->pass = (struct pass){.owner = o, .limit = {retry->began_us, retry->deadline_us, false}};
+    if (o->plan.has_branch ||
+        intake_enter(&g->intake, &o->pass, flow_of(o), retry->began_us) != PASS_WAITING)
+        end_wait(o);
+    if (intake_is_spent(&g->intake))
+        uv_idle_start(&g->intake_turn, on_turn);
 }
 
 void once_commit(struct request *r)
@@ -158,9 +190,8 @@ void once_commit(struct request *r)
         return;
     }
     memcpy(o->receipt.fingerprint, o->plan.fingerprint, RECEIPT_FINGERPRINT_TEXT);
-    judge_wait(o);
     o->slots = slots_claim(r, &o->plan);
-    start(o, ID_PUT);
+    await_turn(o);
 }
 
 void once_outcome(struct request *r)

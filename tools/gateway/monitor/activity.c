@@ -9,7 +9,8 @@
 static void ask(struct gateway *g, struct activity_query query,
                 void (*done)(struct node_answers answers, void *arg), void *arg)
 {
-    const struct nodes_question question = {MSG_ACTIVITY, activity_query_encode(&query), 0};
+    const struct nodes_question question = {.type = MSG_ACTIVITY,
+                                            .body = activity_query_encode(&query)};
     admin_ask_uv(g->db, &question, ASK_MS, done, arg);
     blob_unref(question.body);
 }

@@ -304,3 +304,40 @@ func TestResponses_are_classified_by_what_may_have_committed(t *testing.T) {
 		equal(t, int(calls.Load()), len(each.statuses)+1)
 	}
 }
+
+// silentGateway refuses all requests, but only when it is told to.
+type silentGateway struct {
+	requests atomic.Int64
+	answer   chan struct{}
+}
+
+func (g *silentGateway) RoundTrip(*http.Request) (*http.Response, error) {
+	g.requests.Add(1)
+	<-g.answer
+	return &http.Response{StatusCode: 503, Body: io.NopCloser(strings.NewReader(`{"status": "refused",
+		"reason": "OVERLOADED", "sustained": true, "retry_after": 1, "closed": {"ms": 3600000, "op": 0}}`))}, nil
+}
+
+func TestA_flood_of_commits_starts_gradually_and_shares_a_refusal(t *testing.T) {
+	const flood = 20000
+	gateway := &silentGateway{answer: make(chan struct{})}
+	c := must(assent.NewClient("http://gateway.invalid", assent.Config{Timeout: time.Hour,
+		WrapTransport: func(http.RoundTripper) http.RoundTripper { return gateway }}))
+	var begun atomic.Int64
+	errs := make(chan error, flood)
+	for range flood {
+		go func() {
+			begun.Add(1)
+			_, err := put(c, "k", "v")
+			errs <- err
+		}()
+	}
+	for begun.Load() < flood || gateway.requests.Load() < 300 {
+		time.Sleep(time.Millisecond)
+	}
+	close(gateway.answer)
+	for range flood {
+		equal(t, errors.Is(<-errs, assent.ErrUnavailable), true)
+	}
+	equal(t, gateway.requests.Load() < flood*9/10, true)
+}
