@@ -183,14 +183,13 @@ static void stall(struct run *r)
 /* A busy participant hears of a free connection and of a long wait for it in the same step. */
 static void late_step(struct run *r)
 {
+    r->w.node[FIRST_OWNER].misses_timers = true;
+    offer(r, 0, SECOND_US / 2, 10); /* One of these gets the extra slot. */
+    pass(r, SECOND_US / 5 + below(&r->w, SECOND_US / 10));
     r->peak.stalled_until_us = r->w.now_us + SECOND_US * 11 / 10;
-    offer(r, 0, SECOND_US / 10, 4);
-    pass(r, SECOND_US / 20);
     struct stream *light = offer(r, 0, SECOND_US / 10, 1);
     light->light = true;
-    pass(r, SECOND_US * 8 / 10);
-    r->w.node[FIRST_OWNER].misses_timers = true;
-    pass(r, SECOND_US * 3 / 10);
+    pass(r, SECOND_US * 12 / 10);
     r->w.node[FIRST_OWNER].misses_timers = false;
     pass(r, r->timeout_us);
     demand_all(r, light, "a wait for a connection is taken for a deadlock on slots");
