@@ -446,6 +446,7 @@
     X(LOAD_SLOTS_BY_ARRIVAL, "each database gives out its slots in another order") \
     X(LOAD_KEY_NEVER_RESTS, "a key's queue runs empty through conflicts with another coordinator") \
     X(LOAD_ENTRANCE_OPEN, "the client sends what a bottleneck has just refused") \
+    X(LOAD_LATE_REFUSAL_IGNORED, "a client that reads its refusals late never closes") \
     X(LOAD_ENTRANCE_STAYS_CLOSED, "the client never asks a bottleneck again") \
     X(LOAD_ENTRANCE_OPENS_WIDE, "a crowd rushes in whenever the entrance opens") \
     X(LOAD_REFUSAL_RETRIED, "the refusal of a queue is retried") \

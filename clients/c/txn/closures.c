@@ -25,12 +25,18 @@ static struct op_keys keys_of(const assent_txn *t, const struct txn_op *op)
     return keys;
 }
 
-/* It separates at least the transactions that the nodes put into different flows. */
-static uint64_t flow_of(const assent_txn *t)
+static uint64_t sum_of_shapes(const assent_txn *t)
 {
-    uint64_t key = flow_key(0, t->participants.id, t->participants.n * sizeof(node_id));
+    uint64_t shapes = 0;
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
-        key += op->op.kind == OP_SQL ? keys_of(t, op).shape : 0;
+        shapes += op->op.kind == OP_SQL ? keys_of(t, op).shape : 0;
+    return shapes;
+}
+
+/* It separates at least the transactions that the nodes put into different flows. */
+static uint64_t flow_of(const assent_txn *t, uint64_t shapes)
+{
+    const uint64_t key = flow_key(shapes, t->participants.id, t->participants.n * sizeof(node_id));
     return flow_key(key, t->context.label, strlen(t->context.label));
 }
 
@@ -54,25 +60,29 @@ void closures_hear(struct entrance *e, assent_txn *t, node_id culprit,
 {
     const struct txn_op *op = refused_op(t, culprit, cause);
     t->hot_op = op == NULL ? 0 : (uint32_t)(op - t->op) + 1;
-    entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t), culprit, cause->overload,
-                   deadline_us, now_us);
+    entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t, sum_of_shapes(t)), culprit,
+                   cause->overload, (struct time_limit){t->entered_us, deadline_us, false}, now_us);
 }
 
 const struct closure *closures_find(struct entrance *e, assent_txn *t, uint64_t deadline_us,
                                     uint64_t now_us)
 {
+    t->entered_us = now_us;
     if (now_us >= e->until_us)
         return NULL;
     const struct closure *found = NULL;
+    uint64_t shapes = 0;
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++) {
         if (op->op.kind == OP_BRANCH)
             return NULL;
         if (found != NULL)
             continue;
-        found = entrance_closure(e, keys_of(t, op).lock, deadline_us, now_us);
+        const struct op_keys keys = keys_of(t, op);
+        shapes += keys.shape;
+        found = entrance_closure(e, keys.lock, deadline_us, now_us);
         t->hot_op = found == NULL ? 0 : (uint32_t)(op - t->op) + 1;
     }
-    return found != NULL ? found : entrance_closure(e, flow_of(t), deadline_us, now_us);
+    return found != NULL ? found : entrance_closure(e, flow_of(t, shapes), deadline_us, now_us);
 }
 
 uint32_t assent_txn_retry_after_ms(const assent_txn *t)

@@ -104,6 +104,7 @@ struct assent_txn {
     assent_status results_status;
     node_id culprit; /* the participant that refused it; 0: none */
     uint32_t hot_op; /* The queue of this operation's row or key has refused it. From 1 on, or 0. */
+    uint64_t entered_us; /* When closures_find() last saw it. */
     assent_list *results[PARTICIPANTS_MAX];
     struct txn_result *joined; /* See ranges.h. NULL: no range read was split. */
     size_t joined_n;

@@ -25,18 +25,25 @@ uint32_t entrance_closes_ms(struct overload overload)
 }
 
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
-                    uint64_t deadline_us, uint64_t now_us)
+                    struct time_limit limit, uint64_t now_us)
 {
-    const struct closure *known = find(e, key, deadline_us, now_us);
+    const struct closure *known = find(e, key, limit.deadline_us, now_us);
     if (MUTANT(LOAD_ENTRANCE_OPEN))
         return;
     /* The refusals of requests that were under way do not extend a closure. */
     if (overload.at == BOTTLENECK_NONE || (known != NULL && now_us < known->opens_us))
         return;
-    /* The nodes keep about a third of a timeout as margins. */
-    const uint64_t left_us =
-        MAX(overload.wait_ms * UINT64_C(1500), (MAX(deadline_us, now_us) - now_us) / 8 * 9);
+    /* A late refusal may be due to a stall. It covers new requests with its timeout only if the
+     * overload is sustained, or if they are covered already. */
     const uint64_t covered_us = known != NULL ? known->left_us : 0;
+    const bool covers_new =
+        overload.sustained || limit.arrived_us + covered_us >= limit.deadline_us;
+    uint64_t since_us = covers_new ? limit.arrived_us : now_us;
+    if (MUTANT(LOAD_LATE_REFUSAL_IGNORED))
+        since_us = now_us;
+    /* The nodes keep about a third of a timeout as margins. */
+    const uint64_t left_us = MAX(overload.wait_ms * UINT64_C(1500),
+                                 (MAX(limit.deadline_us, since_us) - since_us) / 8 * 9);
     e->until_us = now_us + CALM_US;
     e->closure[key % ENTRANCE_CLOSURES] =
         (struct closure){.key = key,
@@ -58,8 +65,8 @@ static bool lets_pass(struct closure *c, uint64_t now_us)
     if (now_us < c->opens_us || c->due_us > now_us + MAX(BURST_US, 2 * pace_us))
         return false;
     if (!MUTANT(LOAD_ENTRANCE_OPENS_WIDE))
-        c->due_us =
-            MAX(c->due_us, now_us) + (pace_us >> MIN(1 + (now_us - c->opens_us) / DOUBLING_US, 32));
+        c->due_us = MAX(c->due_us, now_us) +
+                    (pace_us * 3 / 4 >> MIN((now_us - c->opens_us) / DOUBLING_US, 32));
     return true;
 }
 

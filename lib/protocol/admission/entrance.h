@@ -1,12 +1,12 @@
 /* A client's memory of the queues that are full. It is pure, and begins as zeros.
  *
  *   A6  after a refusal, the client itself refuses the requests that the queue would refuse too,
- *       for a time in which the queue cannot run empty. It then sends them at no more than twice
- *       the pace of the queue, and doubles that rate every half second */
+ *       for a time in which the queue cannot run empty. It then sends them a third faster than the
+ *       queue moves, and doubles that rate every half second */
 #ifndef LIB_PROTOCOL_ADMISSION_ENTRANCE_H
 #define LIB_PROTOCOL_ADMISSION_ENTRANCE_H
 
-#include "lib/protocol/causes/cause.h"
+#include "lib/protocol/admission/bottleneck.h"
 #include "lib/protocol/protocol.h"
 
 #define ENTRANCE_CLOSURES 61
@@ -28,9 +28,9 @@ struct entrance {
 
 /* Returns for how long nothing is sent after this refusal. */
 uint32_t entrance_closes_ms(struct overload overload);
-/* Takes a node's refusal of a request with this deadline. It may displace another closure. */
+/* Takes a node's refusal of a request with this time limit. It may displace another closure. */
 void entrance_hears(struct entrance *e, uint64_t key, node_id culprit, struct overload overload,
-                    uint64_t deadline_us, uint64_t now_us);
+                    struct time_limit limit, uint64_t now_us);
 /* Returns NULL if a request with this key may be sent, and then counts it as sent. */
 const struct closure *entrance_closure(struct entrance *e, uint64_t key, uint64_t deadline_us,
                                        uint64_t now_us);

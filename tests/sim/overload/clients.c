@@ -78,21 +78,29 @@ static void try(struct world *w, const struct action *a)
         .ops = {statement(r, ON_NOTHING),
                 statement(r, r->stream->light ? ON_NOTHING : peak->limits.contention)}};
     r->sent++;
+    r->sent_us = w->now_us;
     net_request(home, m);
 }
 
-void peak_hears(struct world *w, const struct msg *m)
+static void hear(struct world *w, const struct action *a)
+{
+    struct request *r = a->arg;
+    const struct msg_result *m = &a->msg->result;
+    entrance_hears(&w->peak->entrance[r->home - 1], r->stream->light, m->culprit, m->cause.overload,
+                   (struct time_limit){r->sent_us, r->retry.deadline_us, false}, w->now_us);
+    if (m->status == ASSENT_TIMED_OUT)
+        retry_spare(&r->retry, w->now_us - r->retry.began_us);
+    end_attempt(w, r, m->status, m->cause.overload);
+}
+
+void peak_hears(struct world *w, struct msg *m)
 {
     struct attempt *a = m->type == MSG_RESULT ? peak_attempt(w->peak, &m->head.txid) : NULL;
     if (a == NULL || a->answered)
         return;
     a->answered = true;
-    entrance_hears(&w->peak->entrance[a->request->home - 1], a->request->stream->light,
-                   m->result.culprit, m->result.cause.overload, a->request->retry.deadline_us,
-                   w->now_us);
-    if (m->result.status == ASSENT_TIMED_OUT)
-        retry_spare(&a->request->retry, w->now_us - a->request->retry.began_us);
-    end_attempt(w, a->request, m->result.status, m->result.cause.overload);
+    sim_after(w, w->peak->lag_us,
+              (struct action){.run = hear, .arg = a->request, .msg = msg_ref(m)});
 }
 
 static void turn_away(struct world *w, const struct action *a)

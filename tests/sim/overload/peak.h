@@ -36,7 +36,7 @@ struct request {
     struct stream *stream;
     node_id home;
     struct retry retry;
-    uint64_t ended_us;
+    uint64_t sent_us, ended_us;
     assent_status status;
     uint32_t sent, commits[2];
 };
@@ -62,6 +62,7 @@ struct peak {
     struct intake intake;
     struct request *unread, *last_unread; /* These are in the gateway's sockets. */
     bool turning;                         /* The next turn of the gateway's loop is planned. */
+    uint64_t lag_us;                      /* The clients read their answers this late. */
     uint32_t prepared[2];
     uint32_t sharers;            /* So many statements share the ledger's processor. */
     const struct remote *locker; /* It has the contended row. */

@@ -246,6 +246,16 @@ static void crowd(struct run *r)
     require(&r->w, t.sent < 3 * t.committed, "a crowd reaches the cluster");
 }
 
+/* The clients' own process is overloaded too. */
+static void lag(struct run *r)
+{
+    const struct stream *s = offer(r, r->pace_us / 20, FOREVER_US, 1);
+    r->peak.lag_us = r->timeout_us * 3 / 4;
+    pass(r, 5 * SECOND_US);
+    const struct tally t = demand_capacity(r, s);
+    require(&r->w, t.sent < 4 * t.committed, "most refused requests reach the cluster");
+}
+
 static void storm(struct run *r)
 {
     const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
@@ -306,6 +316,7 @@ static const struct trial {
     {"key/peak", peak, GUARD(1)},
     {"slots/stuck", stuck, {ON_NOTHING, 0, 1500, 0, 16, 0, 5000, 1}},
     {"pool/crowd", crowd, {ON_NOTHING, 50, 0, 2, 100, 0, 1000, 1}},
+    {"pool/lag", lag, {ON_NOTHING, 50, 0, 2, 100, 0, 1000, 1}},
     {"pool/thrashing", thrash, {ON_PROCESSOR, 100, 0, 64, 1000, 0, 3000, 1}},
     {"row/long-work", crush, {ON_ROW, 700, 0, 0, 1000, 0, 2000, 1}},
     {"pool/long-work", crush, {ON_NOTHING, 700, 0, 2, 1000, 0, 2000, 1}},

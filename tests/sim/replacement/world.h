@@ -217,7 +217,7 @@ void sim_end(struct world *w);
 
 /* tests/sim/overload. The first two replace server_submit() and load_hears(). */
 void peak_submit(void *node, struct job *job);
-void peak_hears(struct world *w, const struct msg *m);
+void peak_hears(struct world *w, struct msg *m);
 /* Runs each trial with these seeds, and then looks for the mutants. Returns the exit status. */
 int peak_main(unsigned long seeds, unsigned long first);
 
