@@ -181,6 +181,16 @@ static error_t parse_cluster(int key, char *arg, struct argp_state *state)
     }
 }
 
+/* A URL can contain a password, so the message leaves it out. */
+static int refuse_option(const struct command_call *call, const char *option)
+{
+    const size_t len = strstr(option, "://") != NULL ? strcspn(option, "=:") : strnlen(option, 80);
+    return command_fail(EX_USAGE,
+                        "%s: '%.*s' is an unknown option or lacks its argument: see 'assent help "
+                        "%s'. Put -- before arguments that begin with a dash",
+                        call->command->name, (int)len, option, call->command->name);
+}
+
 static error_t parse_general(int key, char *arg, struct argp_state *state)
 {
     struct command_call *call = state->input;
@@ -206,12 +216,7 @@ static error_t parse_general(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ERROR:
         if (call->rc == 0)
-            call->rc = command_fail(
-                EX_USAGE,
-                "%s: '%.80s' is an unknown option or lacks its argument: see 'assent help %s'. Put "
-                "-- before arguments that begin with a dash",
-                call->command->name, state->argv[state->next > 1 ? state->next - 1 : 1],
-                call->command->name);
+            call->rc = refuse_option(call, state->argv[state->next > 1 ? state->next - 1 : 1]);
         return 0;
     default:
         if (key < '0' || key > '9')

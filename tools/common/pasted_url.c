@@ -68,7 +68,8 @@ static const char *password_in(const char *option)
     return NULL;
 }
 
-static void copy_options(char *options, bool encoded, struct writer *url, struct pasted_url *out)
+/* Returns false if an option looks like the end of a password, followed by the host. */
+static bool copy_options(char *options, bool encoded, struct writer *url, struct pasted_url *out)
 {
     char separator = '?';
     for (const char *option; (option = strsep(&options, "&")) != NULL;) {
@@ -76,11 +77,14 @@ static void copy_options(char *options, bool encoded, struct writer *url, struct
         const char *password = password_in(option);
         if (password != NULL) {
             set_password(out, password, encoded);
+        } else if (strpbrk(option + strcspn(option, "@"), ":/") != NULL) {
+            return false;
         } else if (*option != '\0') {
             writer_format(url, "%c%s", separator, option);
             separator = '&';
         }
     }
+    return true;
 }
 
 /* Returns false if a part of the password may have been taken for the host. */
@@ -99,8 +103,8 @@ static bool copy_url(char *text, struct writer *url, struct pasted_url *out)
         return false;
     writer_raw(url, place, strlen(place));
     /* MariaDB Connector/J does not decode its options. */
-    copy_options(options, strncmp(text, "jdbc:mariadb", strlen("jdbc:mariadb")) != 0, url, out);
-    return true;
+    return copy_options(options, strncmp(text, "jdbc:mariadb", strlen("jdbc:mariadb")) != 0, url,
+                        out);
 }
 
 const char *pasted_url_take(char *text, struct pasted_url *out)

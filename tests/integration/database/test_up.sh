@@ -24,7 +24,7 @@ both=(--database "ledger=postgres://web:$encoded@$pg/bank" --database "shop=mysq
 attempt() { timeout "$DEADLINE" "${up[@]}" "$@"; }
 launch() {
     : >up.out
-    "${up[@]}" "$@" >>up.out 2>&1 &
+    nohup "${up[@]}" "$@" </dev/null >>up.out 2>&1 &
     runner=$!
     children+=("$runner")
 }
@@ -44,12 +44,21 @@ shop_root 'SET GLOBAL sync_binlog = 1'
 fails 'a wrong password is reported' 78 'authentication failed' attempt "${ports[@]}" --database "postgres://web:wrong@$pg/bank"
 fails 'so is a port in use' 78 'another with --gateway-port' attempt "${ports[@]}" "${both[@]}" --gateway-port "$PGPORT"
 fails 'and a repeated name' 64 'two databases are named ledger' attempt "${both[@]}" "${both[@]}"
+is 'a mistyped command does not print the password' "$({
+    attempt "--databse=postgres://web:s3cret@$pg/bank"
+    attempt "${ports[@]}" --database "postgres://$pg/s3cret?k=v@$pg/bank"
+    "$ASSENT" up "postgres://web:s3cret@$pg/bank"
+} 2>&1 | grep -c s3cret)" 0
+mkdir -p bank/lost+found && touch bank/unfinished
+fails 'an interrupted creation has a remedy' 78 'remove the directory' attempt "${ports[@]}" "${both[@]}"
+rm bank/unfinished
 
 bring_up "${ports[@]}" "${both[@]}"
+kill -HUP "$runner"
 like 'the same command then works' "$(<up.out)" "Gateway: +$gateway$" "Live page: $gateway/$" 'does not survive the loss'
 is 'it prints no routine log lines' "$(grep -E 'listening|peer.up' up.out)" ''
 ok '... but keeps them' grep -q 'shop .*daemon.listening' bank/assent.log
-ok 'a transaction commits in both databases' transfer first
+ok 'a transaction commits in both databases, also after a hangup' transfer first
 is 'only two private files have the password' "$(grep -rl s3cret bank up.out "/proc/$runner/cmdline" | sort | xargs stat -c '%a %n' | xargs)" \
     '600 bank/ledger/database.password 600 bank/shop/database.password'
 fails 'a second command does not disturb the first' 64 'already running' attempt "${both[@]}"
@@ -62,6 +71,10 @@ ok '... after it has rolled back the branches that got no commit request' nothin
 fails 'another URL is not ignored' 78 'has ledger at postgres://web@' attempt --database "ledger=postgres://web@$pg/other"
 fails 'nor is another database' 78 'has no database db1' attempt --database "postgres://web@$pg/bank"
 fails 'a gateway that cannot start ends the command' 69 'gateway did not start' attempt --gateway-port "$PGPORT"
+like 'a mistyped password is refused, and other ports are not ignored silently' \
+    "$(attempt --base-port "$PGPORT" --database "ledger=postgres://web:typo@$pg/bank" 2>&1)" \
+    'only with its stored password' 'base-port has no effect'
+is '... and the stored password stays' "$(<bank/ledger/database.password)" "$raw"
 echo outdated >bank/ledger/database.password
 bring_up "${ports[@]}" "${both[@]}"
 ok 'repeating the command resumes the cluster, with the given passwords' transfer second

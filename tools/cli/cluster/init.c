@@ -370,7 +370,8 @@ static int make_dir(struct init_call *own)
     const struct dirent *entry;
     bool empty = true;
     while ((entry = readdir(dir)) != NULL)
-        empty &= strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
+        empty &= strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                 strcmp(entry->d_name, "lost+found") == 0;
     closedir(dir);
     return empty ? 0
                  : command_fail(EX_CANTCREAT,
@@ -417,20 +418,32 @@ static int make_stores(const struct command_call *call)
     return rc;
 }
 
-static int make(const struct command_call *call)
+static int fill_dir(const struct command_call *call)
 {
     struct init_call *own = call->own;
     char why[512];
     struct path file = path_of(own, NULL, "cluster.yaml");
-    int rc = make_dir(own);
-    if (rc == 0)
-        rc = make_keys(call);
+    int rc = make_keys(call);
     if (rc != 0)
         return rc;
     if (cluster_write(&own->plan, file.text, why, sizeof why) != ASSENT_OK)
         return command_fail(EX_CANTCREAT, "%s: %s", own->command, why);
     own->made_cluster_file = true;
     return make_stores(call);
+}
+
+static int make(const struct command_call *call)
+{
+    struct init_call *own = call->own;
+    const struct path marker = path_of(own, NULL, INIT_UNFINISHED_FILE);
+    int rc = make_dir(own);
+    if (rc != 0)
+        return rc;
+    const bool marked = own->request != NULL && mknod(marker.text, S_IFREG | 0644, 0) == 0;
+    rc = fill_dir(call);
+    if (marked)
+        unlink(marker.text);
+    return rc;
 }
 
 /* Removes what was made, and only that: a node's directory holds files only. */

@@ -6,6 +6,9 @@
 #include "tools/common/pasted_url.h"
 #include "tools/common/command.h"
 
+/* The directory has this file while init_for_databases() fills it. */
+#define INIT_UNFINISHED_FILE "unfinished"
+
 struct init_request {
     const char *dir;
     int64_t base_port; /* 0 selects the default. */

@@ -41,17 +41,14 @@ static struct name name_of(const struct provision *p, int index)
     return name;
 }
 
-static int store_passwords(const struct provision *p)
+/* The directory is gone if the participant has moved to another machine. */
+static int store_password(const struct provision *p, int index, const char *password)
 {
-    for (int i = 0; i < p->databases; i++) {
-        const struct path data = path_of(p, name_of(p, i).text);
-        /* The directory is gone if the participant has moved to another machine. */
-        if (p->database[i].password != NULL &&
-            !database_password_write(data.text, p->database[i].password) && errno != ENOENT)
-            return command_fail(EX_CANTCREAT, "up: cannot store the password in %s: %s", data.text,
-                                strerror(errno));
-    }
-    return 0;
+    const struct path data = path_of(p, name_of(p, index).text);
+    if (password == NULL || database_password_write(data.text, password) || errno == ENOENT)
+        return 0;
+    return command_fail(EX_CANTCREAT, "up: cannot store the password in %s: %s", data.text,
+                        strerror(errno));
 }
 
 /* ---- a new cluster ---- */
@@ -67,7 +64,8 @@ static void handle_signals(void (*handler)(int))
 {
     signal(SIGINT, handler);
     signal(SIGTERM, handler);
-    signal(SIGHUP, handler);
+    if (signal(SIGHUP, SIG_IGN) != SIG_IGN) /* Otherwise it runs under nohup. */
+        signal(SIGHUP, handler);
 }
 
 static bool check_port(uint16_t port, const char *option)
@@ -107,7 +105,9 @@ static bool check_server(const struct provision *p, const char *name)
 static int check_all(const struct cluster *cluster, void *arg)
 {
     const struct provision *p = arg;
-    const int rc = store_passwords(p);
+    int rc = 0;
+    for (int i = 0; rc == 0 && i < p->databases; i++)
+        rc = store_password(p, i, p->database[i].password);
     if (rc != 0)
         return rc;
     bool good = true;
@@ -147,6 +147,12 @@ static int read_urls(struct provision *p)
 int provision_create(struct provision *p, const struct command_call *call)
 {
     int rc = read_urls(p);
+    if (rc == 0 && access(path_of(p, GATEWAY_PORT_FILE).text, F_OK) != 0 && p->databases > 0 &&
+        access(path_of(p, INIT_UNFINISHED_FILE).text, F_OK) == 0)
+        return command_fail(EX_CONFIG,
+                            "up: the creation of the cluster in %s has not finished: if that "
+                            "command was killed, remove the directory, and repeat the command",
+                            p->dir);
     if (rc != 0 || access(path_of(p, "cluster.yaml").text, F_OK) == 0)
         return rc;
     if (p->databases == 0)
@@ -183,6 +189,37 @@ static int compare_database(const struct provision *p, const struct cluster *clu
     return 0;
 }
 
+/* A password that fails does not replace one that works. */
+static int update_password(const struct provision *p, int index)
+{
+    char why[512], *stored;
+    const struct name name = name_of(p, index);
+    const char *given = p->database[index].password;
+    database_password_read(path_of(p, name.text).text, &stored, why, sizeof why);
+    const bool differs = given != NULL && stored != NULL && strcmp(given, stored) != 0;
+    int rc = store_password(p, index, given);
+    if (rc == 0 && differs && !check_server(p, name.text) &&
+        (rc = store_password(p, index, stored)) == 0)
+        rc = check_server(p, name.text)
+                 ? command_fail(EX_CONFIG,
+                                "up: %s works only with its stored password: correct the URL, or "
+                                "leave out --database",
+                                name.text)
+                 : store_password(p, index, given);
+    free(stored);
+    return rc;
+}
+
+static void compare_base_port(const struct provision *p, const struct cluster *cluster)
+{
+    bool is_used = p->base_port == 0;
+    for (int i = 0; i < cluster->nodes; i++)
+        is_used |= cluster->node[i].port == p->base_port;
+    if (!is_used)
+        command_fail(0, "up: --base-port has no effect, because the nodes in %s keep their ports",
+                     p->dir);
+}
+
 static int remember_gateway_port(struct provision *p)
 {
     char text[16] = "";
@@ -208,8 +245,13 @@ int provision_resume(struct provision *p, const struct cluster *cluster)
     int rc = 0;
     for (int i = 0; rc == 0 && i < p->databases; i++)
         rc = compare_database(p, cluster, i);
-    if (rc == 0)
-        rc = store_passwords(p);
+    compare_base_port(p, cluster);
+    handle_signals(on_signal);
+    for (int i = 0; rc == 0 && i < p->databases; i++)
+        rc = update_password(p, i);
+    handle_signals(SIG_DFL);
+    if (caught)
+        return 128 + caught;
     return rc == 0 ? remember_gateway_port(p) : rc;
 }
 

@@ -370,7 +370,8 @@ static void init_handles(struct runner *r)
     r->sigint.data = r->sigterm.data = r->sighup.data = r->patience.data = r;
     uv_signal_start(&r->sigint, on_signal, SIGINT);
     uv_signal_start(&r->sigterm, on_signal, SIGTERM);
-    uv_signal_start(&r->sighup, on_signal, SIGHUP);
+    if (signal(SIGHUP, SIG_IGN) != SIG_IGN) /* Otherwise it runs under nohup. */
+        uv_signal_start(&r->sighup, on_signal, SIGHUP);
 }
 
 struct runner *runner_new(const char *dir, const char *summary)

@@ -175,10 +175,12 @@ static int check_idle(const struct up_call *up)
         writer_raw(&names, name, strlen(name));
     }
     if (served > 0 && served == up->nodes && up->only == 0)
-        rc = command_fail(EX_USAGE,
-                          "up: %s: the cluster is already running: stop it first, with Ctrl-C in "
-                          "the terminal that runs 'assent up'",
-                          up->dir);
+        rc = command_fail(
+            EX_USAGE,
+            "up: %s: the cluster is already running: stop it first, with Ctrl-C in "
+            "the terminal that runs 'assent up'. If that command was killed, find this "
+            "directory's processes with 'pgrep -a assent-', and stop them with 'kill'",
+            up->dir);
     else if (served > 0)
         rc = command_fail(EX_USAGE,
                           "up: %s: already running: %.*s: stop those nodes first, with Ctrl-C in "
@@ -355,6 +357,10 @@ static int run(struct command_call *call)
     struct up_call *up = call->own;
     struct provision *p = &up->provision;
     up->dir = p->dir = call->word[0];
+    if (strstr(up->dir, "://") != NULL) { /* The message must not repeat a password. */
+        free(up->only_name);
+        return command_fail(EX_USAGE, "up: give a directory first, and then --database NAME=URL");
+    }
     int rc = up->only > 0 && (p->databases > 0 || p->gateway_port != 0)
                  ? command_fail(EX_USAGE,
                                 "up: --only starts existing nodes: leave out the other options")
