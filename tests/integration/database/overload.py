@@ -111,7 +111,8 @@ class Overload(unittest.TestCase):
                 forwarded = eventually(lambda: refusal(generated, X_Forwarded_Proto="http"))
                 repeated = eventually(lambda: refusal(fresh, Idempotency_Age="5"))
                 for command in "top", "doctor":
-                    eventually(lambda name=command: "ledger refuses transactions of the client app" in assent(name))
+                    eventually(lambda name=command: re.search(
+                        "ledger refuses transactions of the client app[^:]* for one row", assent(name)))
                 metrics = self.gateway.call("GET", "/metrics").body.decode()
             finally:
                 over.set()
