@@ -20,8 +20,9 @@ static const struct cluster_node *database_named(const struct view *v, const cha
     if (node != NULL && cluster_has_database(node))
         return view_owner(v, node);
     error_set(ASSENT_INVALID,
-              "the cluster file has no participant \"%.40s\" with a database; if it was added "
-              "recently, get the active file with 'assent map --save FILE'",
+              "the cluster file has no participant \"%.40s\" with a database; 'assent status' "
+              "lists the databases. If it was added recently, get the active file with "
+              "'assent map --save FILE'",
               name == NULL ? "" : name);
     return NULL;
 }

@@ -302,7 +302,8 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
         return;
     if (*PQgetvalue(is, 0, 0) == 't')
         job_problem(job, "max_prepared_transactions is 0: run \"ALTER SYSTEM SET "
-                         "max_prepared_transactions = 1000\" and restart the server");
+                         "max_prepared_transactions = 1000\" as a superuser, and restart the "
+                         "server");
     if (*PQgetvalue(is, 0, 1) == 't')
         job_problem(job, "fsync is off, so a power failure could lose prepared transactions: run "
                          "\"ALTER SYSTEM SET fsync = on\" and reload the server");

@@ -18,6 +18,7 @@ leave_many_unfinished() {
     [ "$(unsettled)" -gt 4096 ]
 }
 
+export ASSENT_TEST_PLACES=10000 # A coordinator admits so many if its participants are 140 ms away.
 leases=1 cluster_make local
 sed -i 's/^  lease: .*/  lease: 5s/' local/cluster.yaml # The participant must not count as failed too early.
 start_all

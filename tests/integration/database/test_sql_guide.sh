@@ -14,7 +14,7 @@ port=$(free_ports 9)
 # shellcheck disable=SC2016
 PATH=$PG_BIN:$PATH type_page docs/guides/postgresql-mariadb.md '^tail|/v1/branches' \
     's|=postgresql://app:secret@localhost/bank|="$LEDGER"|; s|=mariadb://app:secret@localhost/bank|="$SHOP"|; s|psql bank|psql -X "$LEDGER"|
-    '"s/assent up bank /&--base-port $port --gateway-port $((port + 8)) /; $(gateway_on $((port + 8)))"
+    '"s|/srv/bank|$WORK/bank|; s/assent up bank /&--base-port $port --gateway-port $((port + 8)) /; $(gateway_on $((port + 8)))"
 is 'the guide has moved the money once in each step' "$(balance ledger alice) $(balance shop bob)" '910 1030'
 for name in ledger shop; do server_kill $name; done
 

@@ -95,7 +95,7 @@ static bool check_server(const struct provision *p, const char *name)
                "--data", path_of(p, name).text, (char *)NULL);
     }
     if (pid <= 0)
-        command_fail(0, "up: cannot run %s: %s", program, strerror(errno));
+        command_fail(0, "up: cannot run %s: %s: install that package", program, strerror(errno));
     if (pid == 0)
         _exit(EX_OSERR);
     return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;

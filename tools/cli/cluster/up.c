@@ -3,6 +3,7 @@
 #include "tools/cli/cluster/up.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -233,11 +234,13 @@ static bool is_alone(const struct up_call *up, const struct cluster *active)
 static void summarize(const struct up_call *up, const struct cluster *active, const char *address,
                       struct writer *text)
 {
-    const char *quote = strpbrk(up->dir, " '()&;") != NULL ? "\"" : "";
+    char absolute[PATH_MAX];
+    const char *dir = realpath(up->dir, absolute) != NULL ? absolute : up->dir;
+    const char *quote = strpbrk(dir, " '()&;") != NULL ? "\"" : "";
     writer_format(text,
                   "  Gateway:   http://%s\n  Live page: http://%s/\n"
                   "  Commands:  export ASSENT_CLUSTER=%s%s/cluster.yaml%s\n",
-                  address, address, quote, up->dir, quote);
+                  address, address, quote, dir, quote);
     if (is_alone(up, active))
         writer_format(
             text,
