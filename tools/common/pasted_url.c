@@ -68,6 +68,13 @@ static const char *password_in(const char *option)
     return NULL;
 }
 
+/* The path of a socket or a certificate can contain an at sign too. */
+static bool ends_with_host(const char *option)
+{
+    const char *value = option + strcspn(option, "=");
+    return strncmp(value, "=/", 2) != 0 && strpbrk(value + strcspn(value, "@"), ":/") != NULL;
+}
+
 /* Returns false if an option looks like the end of a password, followed by the host. */
 static bool copy_options(char *options, bool encoded, struct writer *url, struct pasted_url *out)
 {
@@ -77,7 +84,7 @@ static bool copy_options(char *options, bool encoded, struct writer *url, struct
         const char *password = password_in(option);
         if (password != NULL) {
             set_password(out, password, encoded);
-        } else if (strpbrk(option + strcspn(option, "@"), ":/") != NULL) {
+        } else if (ends_with_host(option)) {
             return false;
         } else if (*option != '\0') {
             writer_format(url, "%c%s", separator, option);

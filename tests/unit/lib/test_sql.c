@@ -151,6 +151,7 @@ static void a_pasted_url_is_separated_from_its_password(void **state)
         {"mysql+pymysql://root:@h/d?", "mysql+pymysql://root@h/d", "none"},
         {"postgresql://u@h:1,i:2/d", "postgresql://u@h:1,i:2/d", "none"},
         {"postgres://u:a?b=secret@h/d"},
+        {"postgres://u:12?b=secret@h/d"},
         {"postgres://u:a@secret?b=c@h/d"},
         {"postgres://h/d?sslpassword=secret"},
         {"u:secret@tcp(h)/d"},
