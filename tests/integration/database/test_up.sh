@@ -43,6 +43,7 @@ restart_ledger
 shop_root 'SET GLOBAL sync_binlog = 1'
 fails 'a wrong password is reported' 78 'authentication failed' attempt "${ports[@]}" --database "postgres://web:wrong@$pg/bank"
 fails 'so is a port in use' 78 'another with --gateway-port' attempt "${ports[@]}" "${both[@]}" --gateway-port "$PGPORT"
+fails "and a node's port for the gateway" 78 "port $port belongs to" attempt "${ports[@]}" "${both[@]}" --gateway-port "$port"
 fails 'and a repeated name' 64 'two databases are named ledger' attempt "${both[@]}" "${both[@]}"
 is 'a mistyped command does not print the password' "$({
     attempt "--databse=postgres://web:s3cret@$pg/bank"
@@ -70,14 +71,17 @@ ok '... after it has rolled back the branches that got no commit request' nothin
 
 fails 'another URL is not ignored' 78 'has ledger at postgres://web@' attempt --database "ledger=postgres://web@$pg/other"
 fails 'nor is another database' 78 'has no database db1' attempt --database "postgres://web@$pg/bank"
-fails 'a gateway that cannot start ends the command' 69 'gateway did not start' attempt --gateway-port "$PGPORT"
+fails 'a busy port for the gateway is refused' 78 'another with --gateway-port' attempt --gateway-port "$PGPORT"
+is '... and is not stored' "$(<bank/gateway.port)" "${gateway##*:}"
+echo "$PGPORT" >bank/gateway.port
+fails 'a gateway that cannot start ends the command' 69 'gateway did not start' attempt
 like 'a mistyped password is refused, and other ports are not ignored silently' \
     "$(attempt --base-port "$PGPORT" --database "ledger=postgres://web:typo@$pg/bank" 2>&1)" \
     'only with its stored password' 'base-port has no effect'
 is '... and the stored password stays' "$(<bank/ledger/database.password)" "$raw"
 echo outdated >bank/ledger/database.password
-bring_up "${ports[@]}" "${both[@]}"
-ok 'repeating the command resumes the cluster, with the given passwords' transfer second
+bring_up "${ports[@]}" "${both[@]/postgres:/postgresql:}"
+ok 'repeating the command resumes the cluster, with the given passwords and either scheme' transfer second
 ok '... and it remembers its transactions' transfer first
 is '... so that each was applied once' "$(balance ledger alice) $(balance shop bob)" '998 1002'
 bring_down

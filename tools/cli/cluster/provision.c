@@ -80,6 +80,19 @@ static bool check_port(uint16_t port, const char *option)
     return listener >= 0;
 }
 
+static bool check_gateway_port(const struct provision *p, const struct cluster *cluster)
+{
+    const uint16_t port = p->gateway_port != 0 ? (uint16_t)p->gateway_port : GATEWAY_PORT_DEFAULT;
+    for (const struct cluster_node *n = cluster->node; n < cluster->node + cluster->nodes; n++) {
+        if (n->port == port) {
+            command_fail(0, "up: port %u belongs to %s: choose another with --gateway-port", port,
+                         n->name);
+            return false;
+        }
+    }
+    return check_port(port, "--gateway-port");
+}
+
 /* Ctrl-C does not reach the check, which could otherwise leave its test transaction prepared. */
 static bool check_server(const struct provision *p, const char *name)
 {
@@ -113,8 +126,7 @@ static int check_all(const struct cluster *cluster, void *arg)
     bool good = true;
     for (int i = 0; good && i < cluster->nodes; i++)
         good = check_port(cluster->node[i].port, "--base-port");
-    good &= check_port(p->gateway_port != 0 ? (uint16_t)p->gateway_port : GATEWAY_PORT_DEFAULT,
-                       "--gateway-port");
+    good &= check_gateway_port(p, cluster);
     for (int i = 0; !caught && i < p->databases; i++)
         good &= check_server(p, name_of(p, i).text);
     if (caught)
@@ -171,6 +183,13 @@ int provision_create(struct provision *p, const struct command_call *call)
 
 /* ---- an existing cluster ---- */
 
+/* A server has several schemes, such as postgres and postgresql. */
+static bool is_same_database(const char *url, const char *other)
+{
+    return sql_dialect_of(url) == sql_dialect_of(other) &&
+           strcmp(url + strcspn(url, "/"), other + strcspn(other, "/")) == 0;
+}
+
 static int compare_database(const struct provision *p, const struct cluster *cluster, int index)
 {
     const struct name name = name_of(p, index);
@@ -180,7 +199,7 @@ static int compare_database(const struct provision *p, const struct cluster *clu
                             "up: the cluster in %s has no database %s: start it without "
                             "--database, and add the database with 'assent node add'",
                             p->dir, name.text);
-    if (strcmp(node->database.url, p->database[index].url) != 0)
+    if (!is_same_database(node->database.url, p->database[index].url))
         return command_fail(
             EX_CONFIG,
             "up: the cluster in %s has %s at %s: start it without --database. If the database has "
@@ -220,7 +239,7 @@ static void compare_base_port(const struct provision *p, const struct cluster *c
                      p->dir);
 }
 
-static int remember_gateway_port(struct provision *p)
+static int remember_gateway_port(struct provision *p, const struct cluster *cluster)
 {
     char text[16] = "";
     const struct path path = path_of(p, GATEWAY_PORT_FILE);
@@ -234,6 +253,8 @@ static int remember_gateway_port(struct provision *p)
         p->gateway_port = GATEWAY_PORT_DEFAULT;
     if (p->gateway_port == strtol(text, NULL, 10))
         return 0;
+    if (!check_gateway_port(p, cluster))
+        return EX_CONFIG;
     snprintf(text, sizeof text, "%d\n", (int)p->gateway_port);
     return file_put(path.text, 0644, bytes_of_text(text))
                ? 0
@@ -252,7 +273,7 @@ int provision_resume(struct provision *p, const struct cluster *cluster)
     handle_signals(SIG_DFL);
     if (caught)
         return 128 + caught;
-    return rc == 0 ? remember_gateway_port(p) : rc;
+    return rc == 0 ? remember_gateway_port(p, cluster) : rc;
 }
 
 void provision_free(struct provision *p)
