@@ -60,12 +60,14 @@ deb: ## install: build the Debian packages, in build/deb
 	@rm -rf build/deb/$(RELEASE)
 	@ls build/deb/*.deb
 
+APPLICATION_TOOLS = python3-pip $(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven)
+
 test-deb: deb ## long: run lintian, and test the packages on a fresh Debian in a container (as root)
-	@$(call install-missing,lintian debootstrap systemd-container chromium procps)
+	@$(call install-missing,lintian debootstrap systemd-container chromium procps $(APPLICATION_TOOLS))
 	bash tests/integration/packages/debian.sh build/deb
 
 test-fresh: ## long: type the README's commands on fresh Debian systems, as a user with sudo (as root); SUITES="bookworm trixie"
-	@$(call install-missing,mmdebstrap git python3)
+	@$(call install-missing,mmdebstrap git $(APPLICATION_TOOLS))
 	@mkdir -p build/fresh
 	set -e; for suite in $(or $(SUITES),bookworm trixie); do bash tests/integration/packages/fresh.sh build/fresh $$suite; done
 

@@ -5,6 +5,7 @@
 #     tests/integration/packages/debian.sh DIR_WITH_PACKAGES
 [ "$(id -u)" = 0 ] || { echo "$0: a container needs root" >&2 && exit 1; }
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/applications.sh"
 
 base=$BUILD/../bookworm
 nspawn=(systemd-nspawn --quiet --register=no --keep-unit --link-journal=no --directory="$WORK/root"
@@ -51,7 +52,17 @@ echo 'APT::Install-Recommends "false"; Binary::apt::APT::Keep-Downloaded-Package
     >"$WORK/root/etc/apt/apt.conf.d/test"
 tools='man-db bash-completion zsh gcc libc6-dev pkg-config redis-server curl postgresql mariadb-server'
 ok 'what the packages depend on is downloaded' "${nspawn[@]}" --pipe --bind-ro=/etc/hosts \
-    sh -c "apt-get update && apt-get install -y --download-only /mnt/*.deb $tools" </dev/null || finish
+    sh -c "apt-get update && apt-get install -y --download-only /mnt/*.deb $tools $APPLICATION_PACKAGES" </dev/null || finish
+
+# ---- one command for two databases, on a system of its own ----
+
+cp -a "$WORK/root" "$WORK/unused"
+boot
+ok "the guide's packages for assent up are installed" \
+    inside "apt-get install -y $APPLICATION_PACKAGES $(grep -oP '^`\K\./assent.*\.deb' docs/guides/install.md)"
+check_applications "$WORK/root" inside
+kill "$container" && wait "$container"
+mv "$WORK/root" "$WORK/used" && mv "$WORK/unused" "$WORK/root" || exit 1
 boot
 
 # ---- nodes ----

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Types the README's quick start and its example on a freshly bootstrapped Debian, as a user with sudo. It tests the
+# Types the README's quick start and its examples on a freshly bootstrapped Debian, as a user with sudo. It tests the
 # last commit. Run it as root. The base system is kept in DIR, and MIRROR says where mmdebstrap takes it from.
 #
 #     tests/integration/packages/fresh.sh DIR SUITE
 [ "$(id -u)" = 0 ] || { echo "$0: a fresh system needs root" >&2 && exit 1; }
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/applications.sh"
 
 suite=${2:?usage: bash $0 DIR SUITE}
 root=$WORK/root
@@ -57,4 +58,9 @@ report $? "$suite: make try-databases starts and ends" "$(tail -n 30 "$WORK/scre
 is "$suite: the example prints what the README shows" \
     "$(sed -E '1,/^Press Ctrl-D/d; /databases> /d; s/\x1b\[[?0-9]*[a-zA-Z]|\r//g; /^$/d' "$WORK/screen")" \
     "$(example console | grep -vE '^(\$|databases>) ')"
+
+# The servers use their default ports, so they get a network of their own.
+isolated() { "$WORK/enter" . "sudo unshare --net sh -c 'ip link set lo up && $1'"; }
+ok "$suite: the applications' packages are installed" "$WORK/enter" . "sudo apt-get install -y $APPLICATION_PACKAGES" </dev/null
+check_applications "$root" isolated
 finish
