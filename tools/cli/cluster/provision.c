@@ -183,11 +183,10 @@ int provision_create(struct provision *p, const struct command_call *call)
 
 /* ---- an existing cluster ---- */
 
-/* A server has several schemes, such as postgres and postgresql. */
-static bool is_same_database(const char *url, const char *other)
+/* PostgreSQL's schemes are synonyms, whereas those of MariaDB and MySQL differ in their TLS. */
+static const char *without_synonyms(const char *url)
 {
-    return sql_dialect_of(url) == sql_dialect_of(other) &&
-           strcmp(url + strcspn(url, "/"), other + strcspn(other, "/")) == 0;
+    return sql_dialect_of(url) == SQL_POSTGRESQL ? url + strcspn(url, "/") : url;
 }
 
 static int compare_database(const struct provision *p, const struct cluster *cluster, int index)
@@ -199,7 +198,7 @@ static int compare_database(const struct provision *p, const struct cluster *clu
                             "up: the cluster in %s has no database %s: start it without "
                             "--database, and add the database with 'assent node add'",
                             p->dir, name.text);
-    if (!is_same_database(node->database.url, p->database[index].url))
+    if (strcmp(without_synonyms(node->database.url), without_synonyms(p->database[index].url)) != 0)
         return command_fail(
             EX_CONFIG,
             "up: the cluster in %s has %s at %s: start it without --database. If the database has "
