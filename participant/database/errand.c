@@ -126,8 +126,9 @@ void errand_start(struct errand *e, enum errand_kind kind, bool inspects)
 
 void errand_join(struct errand *e)
 {
-    if (e->busy)
-        await(&e->ended);
+    if (!e->busy) /* A dismissed thread may still be reading this flag. */
+        return;
+    await(&e->ended);
     e->busy = false;
 }
 
