@@ -13,7 +13,7 @@ RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb service service-check)))
 UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
 DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples tools/gateway/openapi.json participant/service/openapi.json \
-            packaging/monitoring $(wildcard */README.md tests/*/README.md) \
+            packaging/monitoring $(wildcard */README.md tests/*/README.md tests/integration/*/*/README.md) \
             $(addprefix clients/python/,pyproject.toml README.md LICENSE assent) \
             $(addprefix clients/javascript/,package.json README.md LICENSE src types) \
             clients/go $(wildcard $(addprefix clients/java/,README.md LICENSE pom.xml */pom.xml */src))

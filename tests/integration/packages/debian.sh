@@ -6,6 +6,7 @@
 [ "$(id -u)" = 0 ] || { echo "$0: a container needs root" >&2 && exit 1; }
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/applications.sh"
+. "$(dirname "$0")/links.sh"
 
 base=$BUILD/../bookworm
 nspawn=(systemd-nspawn --quiet --register=no --keep-unit --link-journal=no --directory="$WORK/root"
@@ -124,8 +125,7 @@ ok 'a transaction commits in both' inside 'assent txn --timeout 1m sql ledger "I
 is 'they have its rows' "$(inside 'runuser -u assent -- psql bank -Atc "TABLE t"; mariadb bank -Nse "SELECT n FROM t"' | xargs)" '1 2'
 ok 'all packages go together' inside 'apt-get install -y $(ls ./*.deb | grep -v dbgsym)'
 ok 'each program runs, and has a man page' inside 'for p in /usr/bin/assent*; do $p --help; man -w ${p##*/}; done'
-is 'all links of the manual lead somewhere' "$(cd "$WORK/root/usr/share/doc/assent" && grep -oE '\]\([^)#:]+[)#]' ./*.md docs/*.md docs/*/*.md |
-    sed -E 's|[^/]*:\]\((.*).|\1|' | xargs ls -dL 2>&1 >/dev/null)" ''
+is 'all links of the manual lead somewhere' "$(broken_links "$WORK/root/usr/share/doc/assent")" ''
 ok 'assent-chaos finds its scenarios' inside 'assent-chaos run mix --dry-run'
 ok 'an example of the manual builds and commits' says 'moved 5' 'assent put dc1/a 9
     cc -o /tmp/transfer /usr/share/doc/assent/examples/transfer.c $(pkg-config --cflags --libs assent)

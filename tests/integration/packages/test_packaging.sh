@@ -4,6 +4,7 @@
 #
 #     tests/integration/packages/test_packaging.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/links.sh"
 
 usr=$WORK/usr
 # -o: nothing is built while other tests run
@@ -21,6 +22,7 @@ is 'every program has a package' "$(ls "$usr/bin" | sed 's/^assent-service-check
 cited=$(grep -rahoE '\bdocs/[a-z/-]+\.md' "$usr/bin" "$usr/include" | sort -u)
 like 'programs and headers refer to pages' "$cited" docs/reference/cluster-file.md docs/guides/nodes.md docs/reference/c-api.md
 ok 'which are installed' env -C "$usr/share/doc/assent" ls $cited
+is 'all links of the installed manual lead somewhere' "$(broken_links "$usr/share/doc/assent")" ''
 ok "the installed README is the project's, not that of a folder" cmp README.md "$usr/share/doc/assent/README.md"
 
 # ---- man pages ----
