@@ -26,12 +26,29 @@ function has(object, ...methods) {
   return methods.every((method) => typeof object?.[method] === "function");
 }
 
+/** @type {WeakMap<object, string | undefined>} */
+const transactionStatuses = new WeakMap();
+
+/**
+ * Older versions of node-postgres do not keep the server's status. It is then unknown until the next query has ended.
+ * @param {any} client @returns {string | undefined}
+ */
+function transactionStatus(client) {
+  if (client.getTransactionStatus) return client.getTransactionStatus();
+  if (!transactionStatuses.has(client)) {
+    transactionStatuses.set(client, undefined);
+    const note = (/** @type {{status: string}} */ { status }) => transactionStatuses.set(client, status);
+    client.connection?.prependListener("readyForQuery", note);
+  }
+  return transactionStatuses.get(client);
+}
+
 /** @param {any} client @returns {Session} */
 function pgSession(client) {
   return {
     connection: client,
     query: client.query.bind(client),
-    isIdle: () => client.readyForQuery && client.getTransactionStatus?.() === "I",
+    isIdle: () => transactionStatus(client) === "I" && client.readyForQuery,
     expose: async (guard) => ({ handle: guard.wrap(client) }),
     discard: () => void client.end().catch(() => {}),
   };
