@@ -72,4 +72,17 @@ join_at 10.2.0.8:7100 "assent join 10.2.0.8 $(cat tokens/fra-c.token)"
 join_at 10.3.0.8:7100 "assent join 10.3.0.8 $(cat tokens/lhr-c.token)"
 wait $admin
 like 'the recovery stops before it forces anything' "$? $(tail -n 1 waiting.out)" '^1 .*nothing to recover'
+
+# ---- coordinators that only pause ----
+
+assent node add patient=10.4.0.5 --datacenter ams --yes --no-wait --token-dir tokens >paused.out 2>&1 3>&- &
+admin=$!
+children+=($!)
+eventually test -s tokens/patient.token
+for host in 10.1.0.6 10.2.0.6; do signal_coordinator STOP $host; done
+join_at 10.4.0.5:7100 "assent join 10.4.0.5 $(cat tokens/patient.token)"
+eventually grep -q 'no coordinator' paused.out
+for host in 10.1.0.6 10.2.0.6; do signal_coordinator CONT $host; done
+wait $admin
+report $? 'a task outlasts a pause of all coordinators' "$(<paused.out)"
 finish

@@ -19,6 +19,7 @@
 /* As in status.c. */
 #define START_LOOKS     6 /* at new coordinators */
 #define LOOK_TIMEOUT_MS 3000u
+#define LATER_LOOKS     15
 
 bool change_option(struct change *c, int key)
 {
@@ -73,18 +74,30 @@ const struct cluster *change_base(const struct change *c)
     return c->wanted.file != NULL ? c->wanted.file : c->before;
 }
 
+/* A task that is under way outlasts a pause of the coordinators. */
+static void ask_nodes(struct change *c)
+{
+    const uint32_t timeout_ms = c->call->timeout_ms == 0 ? LOOK_TIMEOUT_MS : c->call->timeout_ms;
+    const int looks = c->state == NULL ? 1 : LATER_LOOKS;
+    for (int look = 1;; look++) {
+        cluster_state_free(c->state);
+        c->state = cluster_state_ask(c->db, timeout_ms);
+        if (look == looks || cluster_state_coordinators(c->state) > 0)
+            return;
+        if (look == 1)
+            fputs("waiting: no coordinator answers\n", stderr);
+        sleep(1);
+    }
+}
+
 /* Asked for their status, coordinators tell the newest map, too. */
 int change_refresh(struct change *c)
 {
     const struct command_call *call = c->call;
-    bool reached = false, told = false;
-    uint32_t timeout_ms = call->timeout_ms == 0 ? LOOK_TIMEOUT_MS : call->timeout_ms;
-    cluster_state_free(c->state);
-    c->state = cluster_state_ask(c->db, timeout_ms);
-    EACH_NODE (node, c->state) {
-        reached |= node->role == ROLE_COORDINATOR && node->answered;
+    bool told = false;
+    ask_nodes(c);
+    EACH_NODE (node, c->state)
         told |= node->has.map;
-    }
     const struct view *view = c->state->view;
     free(c->waits);
     c->waits = waits_find(c->state);
@@ -96,7 +109,7 @@ int change_refresh(struct change *c)
     origin_write_cancellation(view, &back);
     target_set(&c->origin, writer_view(&back), (char[DETAIL_BYTES_MAX]){0});
     writer_free(&back);
-    if (reached && !told)
+    if (!told && cluster_state_coordinators(c->state) > 0)
         return command_fail(EX_CONFIG,
                             "%s: the coordinators run a version of Assent that cannot change the "
                             "cluster online: upgrade all nodes first",
