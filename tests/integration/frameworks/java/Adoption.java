@@ -88,6 +88,7 @@ final class Adoption {
         if (!plain) {
             application.starter();
             FlywayChecks.run();
+            SpringFailedReads.run();
         }
         if (List.of(args).contains("coverage")) {
             SpringUnits.run();

@@ -95,6 +95,7 @@ final class HibernateEnlister {
     void enlist(LocalContainerEntityManagerFactoryBean factory, Map<DataSource, DataSource> routes) {
         Map<String, Object> properties = factory.getJpaPropertyMap();
         properties.put("hibernate.transaction.jta.platform", new HibernatePlatform(manager));
+        properties.put("hibernate.jta.prefer_user_transaction", "true");
         properties.put("hibernate.transaction.coordinator_class", "jta");
         properties.put("jakarta.persistence.transactionType", "JTA");
         properties.putIfAbsent("hibernate.connection.handling_mode", "DELAYED_ACQUISITION_AND_RELEASE_AFTER_STATEMENT");
