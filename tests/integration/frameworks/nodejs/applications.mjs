@@ -6,7 +6,6 @@ import { after, test } from "node:test";
 
 import { Client } from "assent-client";
 import { sandbox } from "assent-client/testing";
-import pg from "pg";
 import { Sequelize } from "sequelize";
 
 import { NAMES, PATIENT_MS, afterCommit, close, db, intercept, nested, newClient, open, sql } from "./harness.mjs";
@@ -164,8 +163,6 @@ testWith(
     const steps = [];
     intercept((step, perform) => steps.push(step) && perform());
     await run().finally(() => intercept());
-    // Older versions of pg do not say whether a transaction is open, so the package has to ask the server.
-    if (!pg.Client.prototype.getTransactionStatus) assert.match(steps.shift(), /AS idle$/);
     assert.deepEqual(steps, ["BEGIN", "SELECT 1", "COMMIT"]);
   },
 );
