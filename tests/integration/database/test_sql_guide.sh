@@ -21,5 +21,5 @@ for name in ledger shop; do server_kill $name; done
 cp chaos/scenarios/regions.csv "$WORK"
 sed 's/^duration: .*/duration: 18s/; s/^calm: .*/calm: 3s/; s/kinds: .*/kinds: [kill, reset]/; s/^participants: .*/participants: 1/' \
     chaos/scenarios/databases.yaml >"$WORK/short.yaml"
-like 'the bank holds' "$(SCENARIO=$WORK/short.yaml chaos/databases "$BUILD" --dir "$WORK/run" --seed 3 2>&1)" '^11 passed, 0 failed'
+like 'the bank holds' "$(SCENARIO=$WORK/short.yaml chaos/databases "$BUILD" --dir "$WORK/run" --seed 3 2>&1)" '^12 passed, 0 failed'
 finish
