@@ -75,6 +75,7 @@ struct storage {
     uint64_t patient_us; /* when a patient job may go before others */
     uint64_t between_us; /* and when between them */
     uint64_t others_us;  /* when their last batch began; 0: there was none */
+    bool patient_was_last;
     struct storage_jobs kept;
     struct storage_jobs lost; /* of the batch that broke the storage */
     uint64_t retry_at_ms;     /* 0: the disk is not full */
@@ -270,6 +271,9 @@ static uint64_t patient_due_us(const struct storage *s)
 {
     uint64_t alone_us = s->others_us + PATIENT_ALONE_US;
     if (TAILQ_EMPTY(&s->patient))
+        return UINT64_MAX;
+    /* On a slow disk, the rest of a turn can use up the time that was meant for other jobs. */
+    if (queue_ripe(s) && s->patient_was_last)
         return UINT64_MAX;
     if (queue_ripe(s) || !TAILQ_EMPTY(&s->kept))
         return s->patient_us;
@@ -475,6 +479,7 @@ enum storage_turn storage_turn(struct storage *s)
     if (!TAILQ_EMPTY(&batch)) {
         uint64_t bytes, rows = rows_waiting(s, &bytes), begun_us = patient ? now_us(s) : 0;
         good = run_batch(s, &batch, waiting, &finished);
+        s->patient_was_last = patient;
         if (patient)
             patient_ran(s, TAILQ_FIRST(&batch), begun_us);
         else

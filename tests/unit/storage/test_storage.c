@@ -374,6 +374,22 @@ static void a_patient_job_has_a_fifth_of_the_time_while_others_are_queued(void *
     assert_int_equal(job[0].runs, 1);
 }
 
+static void patient_jobs_do_not_starve_a_write_if_turns_are_slow(void **state)
+{
+    struct bench b;
+    bench_start_turns(&b, *state);
+    struct job job[] = {reader_of_bench(&b), job_of(&b, 1), reader_of_bench(&b)};
+    job[0].base.patient = job[2].base.patient = true;
+    job[0].takes_us = 100;
+    for (int i = 0; i < 3; i++)
+        submit(&b, &job[i]);
+    for (int i = 0; i < 3; i++) {
+        b.clock_us += 500000;
+        assert_ptr_equal(turn(&b, job, 3), &job[i]);
+    }
+    storage_stop(b.storage);
+}
+
 static void a_batch_ends_with_a_mib_of_copied_pieces(void **state)
 {
     struct bench b;
@@ -794,6 +810,7 @@ int main(void)
         STORE_TEST(while_the_disk_is_full_refusable_jobs_fail_without_a_try),
         STORE_TEST(jobs_are_done_in_the_order_of_their_submission),
         STORE_TEST(a_patient_job_has_a_fifth_of_the_time_while_others_are_queued),
+        STORE_TEST(patient_jobs_do_not_starve_a_write_if_turns_are_slow),
         STORE_TEST(a_batch_ends_with_a_mib_of_copied_pieces),
         STORE_TEST(a_slow_patient_job_reads_40_mib_a_second_between_others),
         STORE_TEST(queued_jobs_share_one_sync),
