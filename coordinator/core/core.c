@@ -439,12 +439,15 @@ static void on_inquire(struct coordinator *c, const struct event *e, struct txn 
 {
     if (!txn_participants(t, &e->msg->inquire.participants))
         return;
+    const bool is_standby = participants_index(&t->participants, e->from.node) < 0;
     if (maps_closed(c, t) && maps_remember(c, t)) {
         send_abort_if_in_doubt(c, t, e->from.node);
     } else if (t->outcome.kind != OUTCOME_NONE) {
         send_decide(c, t, e->from.node);
+    } else if (is_standby && carry_is_settled(c, t)) {
+        send_abort_if_in_doubt(c, t, e->from.node);
     } else {
-        if (participants_index(&t->participants, e->from.node) < 0)
+        if (is_standby)
             t->standby_asks = e->from.node;
         recovery_asked(c, t, true);
     }

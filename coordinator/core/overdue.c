@@ -94,6 +94,15 @@ static uint64_t gone(const struct coordinator *c, const struct txn *t)
     return mask;
 }
 
+/* A recovery may lack a quorum because others have forgotten the transaction, and a standby that
+ * missed the outcome keeps restarting it. It must therefore not keep the record from finishing. */
+static bool may_settle(const struct coordinator *c, const struct txn *t)
+{
+    const bool waits = recovery_lacks_quorum(t) && !names_orphaned(c, t);
+    return (t->state == TXN_KNOWN || t->state == TXN_DECIDED || waits) &&
+           below_watermark(c, &t->head.txid);
+}
+
 void overdue_ask_participants(struct coordinator *c)
 {
     struct txn *t, *next;
@@ -101,8 +110,7 @@ void overdue_ask_participants(struct coordinator *c)
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {
         if (n + PARTICIPANTS_MAX > ASK_BATCH)
             break;
-        bool open = t->state == TXN_KNOWN || t->state == TXN_DECIDED;
-        if (!open || !below_watermark(c, &t->head.txid))
+        if (!may_settle(c, t))
             continue;
         if (!t->has_record && !t->listed) {
             if (t->state == TXN_DECIDED && !t->decider)
@@ -135,8 +143,7 @@ void overdue_settled(struct coordinator *c, const struct msg *m, node_id from)
         carry_settled(c, &m->settled.txid[k], from);
         struct txn *t = txn_find(c, &m->settled.txid[k]);
         int i = t == NULL ? -1 : participants_index(&t->participants, from);
-        bool open = t != NULL && (t->state == TXN_KNOWN || t->state == TXN_DECIDED);
-        if (i < 0 || !open || !(t->has_record || t->listed) || !below_watermark(c, &t->head.txid))
+        if (i < 0 || !may_settle(c, t) || !(t->has_record || t->listed))
             continue;
         t->settled |= UINT64_C(1) << i;
         if (t->settled == participants_all(&t->participants))

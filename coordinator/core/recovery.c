@@ -217,8 +217,12 @@ static void propose(struct coordinator *c, struct txn *t)
     msg_unref(m);
 }
 
-/* Nothing is decided: who waits is told EXPIRED. */
-static void give_up(struct coordinator *c, struct txn *t)
+bool recovery_lacks_quorum(const struct txn *t)
+{
+    return t->participants.n > 0 && (t->state == TXN_BACKOFF || t->state == TXN_PROMISING);
+}
+
+void recovery_give_up(struct coordinator *c, struct txn *t)
 {
     answer_expired(c, t);
     lead_free(c, t);
@@ -236,7 +240,7 @@ static void presume(struct coordinator *c, struct txn *t)
         send_abort_if_in_doubt(c, t, t->participants.id[i]);
     if (t->standby_asks != 0)
         send_abort_if_in_doubt(c, t, t->standby_asks);
-    give_up(c, t);
+    recovery_give_up(c, t);
     if (t->has_record && below_watermark(c, &t->head.txid))
         settle_finish_old(c, t);
     else
@@ -395,7 +399,7 @@ void recovery_timer(struct coordinator *c, struct txn *t)
          * who were there: whoever is still in doubt asks again */
         if ((below_watermark(c, &t->head.txid) || quorum_of(c, t) > c->config.coordinators) &&
             !t->recovery->in_doubt) {
-            give_up(c, t);
+            recovery_give_up(c, t);
             txn_drop_if_empty(c, t);
             break;
         }

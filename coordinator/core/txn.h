@@ -315,6 +315,10 @@ void recovery_home_answer(struct coordinator *c, struct txn *t, const struct msg
 void recovery_start(struct coordinator *c, struct txn *t);
 /* The same after a second or two, unless something is under way already. */
 void recovery_soon(struct coordinator *c, struct txn *t);
+/* Whether a recovery has too few promises so far, and the participants are known. */
+bool recovery_lacks_quorum(const struct txn *t);
+/* Ends the recovery without a decision. Clients that wait are told EXPIRED. */
+void recovery_give_up(struct coordinator *c, struct txn *t);
 void recovery_promise(struct coordinator *c, struct txn *t, const struct msg *m, node_id from);
 void recovery_own_promise_stored(struct coordinator *c, struct txn *t, struct ballot b);
 void recovery_accepted(struct coordinator *c, struct txn *t, struct ballot b, int acceptor);

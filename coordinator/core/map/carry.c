@@ -40,6 +40,14 @@ void carry_settled(struct coordinator *c, const struct txid *txid, node_id from)
     s->settled[l - s->map->list] |= UINT64_C(1) << i;
 }
 
+bool carry_is_settled(const struct coordinator *c, const struct txn *t)
+{
+    const struct maps *s = &c->maps;
+    const struct map_listed *l = s->settled == NULL ? NULL : map_find(s->map, &t->head.txid);
+    return l != NULL && l->outcome.kind == OUTCOME_NONE && l->participants.n > 0 &&
+           s->settled[l - s->map->list] == participants_all(&l->participants);
+}
+
 bool carry_entry(struct coordinator *c, uint32_t entry, struct map_listed *out)
 {
     *out = c->maps.map->list[entry];

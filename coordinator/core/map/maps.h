@@ -327,6 +327,9 @@ void leases_cover(struct coordinator *c, hlc_ts ts);
 /* Asks the participants of what the map leaves open whether they have settled; and their answer. */
 void carry_ask(struct coordinator *c);
 void carry_settled(struct coordinator *c, const struct txid *txid, node_id from);
+/* Whether the map leaves it open, but all participants have settled. Only a standby can then be in
+ * doubt, and it no longer needs the writes (K3). */
+bool carry_is_settled(const struct coordinator *c, const struct txn *t);
 /* Whether the next map must list this entry of the present one's list again, as *out. */
 bool carry_entry(struct coordinator *c, uint32_t entry, struct map_listed *out);
 

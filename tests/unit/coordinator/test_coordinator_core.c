@@ -1397,6 +1397,25 @@ static void a_participant_settles_only_old_records_that_it_takes_part_in(void **
     assert_true(txid_equal(&persisted(RECORD_FINISHED)->record.txid, &old));
 }
 
+static void a_recovery_for_a_standby_does_not_keep_an_old_record_open(void **state)
+{
+    (void)state;
+    create(3);
+    restore_watermark(BASE_MS);
+    struct txid t = id_at(BASE_MS - 1000, 1);
+    assert_true(restore_accept(&t, &two, (struct ballot){0}));
+    start(3);
+    struct msg *m = message(MSG_INQUIRE, &t, 2);
+    m->inquire.participants = two;
+    receive(P3, m);
+    wait_us(SECOND);
+    assert_int_equal(settle_asks(), 2);
+    receive(P1, settled_msg(&t));
+    assert_string_equal(state_of(&t), "PROMISING");
+    receive(P2, settled_msg(&t));
+    assert_true(txid_equal(&persisted(RECORD_FINISHED)->record.txid, &t));
+}
+
 /* Between "forgotten, without an outcome" and that being durable. */
 static void what_is_being_forgotten_learns_no_outcome_any_more(void **state)
 {
@@ -1693,6 +1712,7 @@ int main(void)
         TEST(not_more_than_a_batch_of_questions_about_old_records_is_asked_in_a_second),
         TEST(participants_that_are_away_do_not_keep_the_others_from_being_asked),
         TEST(a_participant_settles_only_old_records_that_it_takes_part_in),
+        TEST(a_recovery_for_a_standby_does_not_keep_an_old_record_open),
         TEST(what_is_being_forgotten_learns_no_outcome_any_more),
         TEST(what_was_only_learnt_below_the_watermark_is_let_go),
         TEST(a_question_that_outlives_the_watermark_is_no_record_to_ask_about),

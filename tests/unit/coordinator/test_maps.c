@@ -18,6 +18,7 @@
 #define BASE_MS UINT64_C(1700000000000)
 #define P1      11
 #define P2      12
+#define STANDBY 14
 #define RECORDS 8
 
 #define MAP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -30,6 +31,7 @@ static struct {
     uint64_t passed_ms;
     uint32_t lease_ms;
     int coordinators; /* 3 or 5 */
+    bool has_standby;
     const struct coordinator_files *files;
 } r;
 
@@ -68,14 +70,14 @@ static void stop_node(void)
 /* With all that is on the disk. */
 static void start(void)
 {
-    static const node_id participant[] = {P1, P2};
+    static const node_id participant[] = {P1, P2, STANDBY};
     struct map *map = map_of(1);
     const struct coordinator_config config = {.self = 1,
                                               .incarnation = 1,
                                               .epoch = 1,
                                               .coordinators = r.coordinators,
                                               .coordinator = {1, 2, 3, 4, 5},
-                                              .participants = 2,
+                                              .participants = r.has_standby ? 3 : 2,
                                               .participant = participant,
                                               .retention_ms = 3600000,
                                               .txid_skew_ms = 300000,
@@ -108,6 +110,7 @@ static int setup(void **state)
 {
     (void)state;
     r.coordinators = 3;
+    r.has_standby = false;
     r.files = NULL;
     r.lease_ms = 1200;
     return 0;
@@ -893,9 +896,8 @@ static uint32_t listed_by_next_map(void)
     return listed;
 }
 
-static void what_is_open_is_listed_again_until_all_have_settled(void **state)
+static void start_with_an_open_transaction(void)
 {
-    (void)state;
     struct map *map = map_of(2);
     struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
     start();
@@ -906,15 +908,38 @@ static void what_is_open_is_listed_again_until_all_have_settled(void **state)
     map_free(map);
     receive(2, m);
     store(RECORD_MAP_CHOSEN);
+}
+
+static void settled_at(node_id node)
+{
+    struct msg *m = msg_new(MSG_SETTLED, NULL);
+    m->settled.n = 1;
+    m->settled.txid = xcalloc(1, sizeof *m->settled.txid);
+    m->settled.txid[0] = head_of(1).txid;
+    receive(node, m);
+}
+
+static void a_standby_is_released_when_all_have_settled_what_is_open(void **state)
+{
+    (void)state;
+    r.has_standby = true;
+    start_with_an_open_transaction();
+    settled_at(P1);
+    inquire(STANDBY, 1);
+    assert_null(sent(MSG_DECIDE));
+    settled_at(P2);
+    inquire(STANDBY, 1);
+    assert_true(outcome_expired(&must_send(MSG_DECIDE)->decide.outcome));
+}
+
+static void what_is_open_is_listed_again_until_all_have_settled(void **state)
+{
+    (void)state;
+    start_with_an_open_transaction();
     for (node_id upto = P1; upto <= P2; upto++) {
         restart();
-        for (node_id node = P1; node <= upto; node++) {
-            m = msg_new(MSG_SETTLED, NULL);
-            m->settled.n = 1;
-            m->settled.txid = xcalloc(1, sizeof *m->settled.txid);
-            m->settled.txid[0] = head_of(1).txid;
-            receive(node, m);
-        }
+        for (node_id node = P1; node <= upto; node++)
+            settled_at(node);
         assert_int_equal(listed_by_next_map(), upto == P1);
     }
 }
@@ -1431,6 +1456,7 @@ int main(void)
         MAP_TEST(votes_from_when_there_were_more_are_no_decision_of_the_last_one),
         MAP_TEST(a_driver_with_a_slow_clock_dates_no_change_before_a_commit),
         MAP_TEST(coordinators_do_not_change_while_something_stays_open),
+        MAP_TEST(a_standby_is_released_when_all_have_settled_what_is_open),
         MAP_TEST(what_is_open_is_listed_again_until_all_have_settled),
         MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_coordinator_that_only_sends_is_not_heard),
