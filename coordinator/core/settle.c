@@ -175,6 +175,7 @@ void settle_finish_old(struct coordinator *c, struct txn *t)
 {
     if (recovery_lacks_quorum(t))
         recovery_give_up(c, t);
-    answer_expired(c, t);
+    else
+        answer_expired(c, t);
     settle_finish(c, t);
 }

@@ -42,10 +42,9 @@ void carry_settled(struct coordinator *c, const struct txid *txid, node_id from)
 
 bool carry_is_settled(const struct coordinator *c, const struct txn *t)
 {
-    const struct maps *s = &c->maps;
-    const struct map_listed *l = s->settled == NULL ? NULL : map_find(s->map, &t->head.txid);
+    const struct map_listed *l = map_find(c->maps.map, &t->head.txid);
     return l != NULL && l->outcome.kind == OUTCOME_NONE && l->participants.n > 0 &&
-           s->settled[l - s->map->list] == participants_all(&l->participants);
+           unsettled(c, (uint32_t)(l - c->maps.map->list)) == 0;
 }
 
 bool carry_entry(struct coordinator *c, uint32_t entry, struct map_listed *out)

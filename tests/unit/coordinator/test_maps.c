@@ -896,14 +896,14 @@ static uint32_t listed_by_next_map(void)
     return listed;
 }
 
-static void start_with_an_open_transaction(void)
+static void start_with_an_open_transaction(node_id second)
 {
     struct map *map = map_of(2);
     struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
     start();
     map->listed = 1;
     map->list = xcalloc(1, sizeof *map->list);
-    *map->list = (struct map_listed){.head = head_of(1), .participants = {2, {P1, P2}}};
+    *map->list = (struct map_listed){.head = head_of(1), .participants = {2, {P1, second}}};
     m->map.body = map_encode(map, true);
     map_free(map);
     receive(2, m);
@@ -923,7 +923,7 @@ static void a_standby_is_released_when_all_have_settled_what_is_open(void **stat
 {
     (void)state;
     r.has_standby = true;
-    start_with_an_open_transaction();
+    start_with_an_open_transaction(P2);
     settled_at(P1);
     inquire(STANDBY, 1);
     assert_null(sent(MSG_DECIDE));
@@ -932,10 +932,23 @@ static void a_standby_is_released_when_all_have_settled_what_is_open(void **stat
     assert_true(outcome_expired(&must_send(MSG_DECIDE)->decide.outcome));
 }
 
+static void a_standby_does_not_wait_for_a_removed_participant(void **state)
+{
+    (void)state;
+    const node_id removed = STANDBY + 1;
+    r.has_standby = true;
+    start_with_an_open_transaction(removed);
+    inquire(STANDBY, 1);
+    assert_null(sent(MSG_DECIDE));
+    settled_at(P1);
+    inquire(STANDBY, 1);
+    assert_true(outcome_expired(&must_send(MSG_DECIDE)->decide.outcome));
+}
+
 static void what_is_open_is_listed_again_until_all_have_settled(void **state)
 {
     (void)state;
-    start_with_an_open_transaction();
+    start_with_an_open_transaction(P2);
     for (node_id upto = P1; upto <= P2; upto++) {
         restart();
         for (node_id node = P1; node <= upto; node++)
@@ -1457,6 +1470,7 @@ int main(void)
         MAP_TEST(a_driver_with_a_slow_clock_dates_no_change_before_a_commit),
         MAP_TEST(coordinators_do_not_change_while_something_stays_open),
         MAP_TEST(a_standby_is_released_when_all_have_settled_what_is_open),
+        MAP_TEST(a_standby_does_not_wait_for_a_removed_participant),
         MAP_TEST(what_is_open_is_listed_again_until_all_have_settled),
         MAP_TEST(a_later_map_decides_what_one_has_left_open),
         MAP_TEST(a_coordinator_that_only_sends_is_not_heard),
