@@ -98,7 +98,11 @@ static uint64_t gone(const struct coordinator *c, const struct txn *t)
  * missed the outcome keeps restarting it. It must therefore not keep the record from finishing. */
 static bool may_settle(const struct coordinator *c, const struct txn *t)
 {
-    const bool waits = recovery_lacks_quorum(t) && !names_orphaned(c, t);
+    bool waits = recovery_lacks_quorum(t) && !names_orphaned(c, t);
+    if (MUTANT(RECOVERY_KEEPS_RECORD))
+        waits = false;
+    if (MUTANT(ORPHAN_SETTLES_EARLY))
+        waits = recovery_lacks_quorum(t);
     return (t->state == TXN_KNOWN || t->state == TXN_DECIDED || waits) &&
            below_watermark(c, &t->head.txid);
 }

@@ -66,6 +66,9 @@
     X(SECURED_NOT_STORED, "a standby answers SECURE without storing the outcome")                  \
     X(OUTCOMES_NOT_SECURED, "commits behind a transaction in doubt are never settled")             \
     X(FOLLOWED_TXIDS_ALTERED, "a standby lists commits under other txids")                         \
+    X(STANDBY_AWAITS_OPEN, "a standby waits although all participants have settled")               \
+    X(RECOVERY_KEEPS_RECORD, "a standby's inquiries keep an old record open")                      \
+    X(ORPHAN_SETTLES_EARLY, "a record ends while a lost participant needs its outcome")            \
     X(PRIMARY_NOT_CLOSED, "the map that deposes a primary fences nothing")                         \
     X(COLLECTS_FROM_TOO_FEW, "a successor collects from less than a majority")                     \
     X(COLLECTS_UNRESOLVED, "kept writes are collected before their outcomes are known")            \

@@ -42,6 +42,8 @@ void carry_settled(struct coordinator *c, const struct txid *txid, node_id from)
 
 bool carry_is_settled(const struct coordinator *c, const struct txn *t)
 {
+    if (MUTANT(STANDBY_AWAITS_OPEN))
+        return false;
     const struct map_listed *l = map_find(c->maps.map, &t->head.txid);
     return l != NULL && l->outcome.kind == OUTCOME_NONE && l->participants.n > 0 &&
            unsettled(c, (uint32_t)(l - c->maps.map->list)) == 0;

@@ -395,20 +395,27 @@ static struct msg *forget_of(const struct txid *txid, struct outcome outcome)
 /* ---- records ---- */
 
 /* Home 2; every participant has voted prepared at ballot 0. */
-static bool restore_accept(const struct txid *txid, const struct participants *p,
-                           struct ballot promised)
+static bool restore_accept_with(const struct txid *txid, const struct participants *p,
+                                struct ballot promised, struct bytes manifest)
 {
     struct accepted accepted[PARTICIPANTS_MAX] = {0};
     struct tx_head head = head_of(txid, 2);
     for (int i = 0; i < p->n; i++)
         accepted[i].vote = prepared(1000);
+    struct blob *votes =
+        acceptor_record_encode(&head, promised, false, (struct ballot){0}, p, accepted);
     struct record record = {
-        .kind = RECORD_ACCEPT,
-        .txid = *txid,
-        .body = acceptor_record_encode(&head, promised, false, (struct ballot){0}, p, accepted)};
+        .kind = RECORD_ACCEPT, .txid = *txid, .body = blob_join(blob_bytes(votes), manifest)};
     bool good = coordinator_restore(r.c, &record);
     blob_unref(record.body);
+    blob_unref(votes);
     return good;
+}
+
+static bool restore_accept(const struct txid *txid, const struct participants *p,
+                           struct ballot promised)
+{
+    return restore_accept_with(txid, p, promised, (struct bytes){0});
 }
 
 static bool restore_finished(const struct txid *txid, struct outcome outcome)
@@ -1416,6 +1423,25 @@ static void a_recovery_for_a_standby_does_not_keep_an_old_record_open(void **sta
     assert_true(txid_equal(&persisted(RECORD_FINISHED)->record.txid, &t));
 }
 
+static void an_old_record_stays_while_a_lost_participant_needs_its_outcome(void **state)
+{
+    (void)state;
+    const struct participants with_lost = {.n = 2, .id = {P1, STRANGER}};
+    struct txid t = id_at(BASE_MS - 1000, 1);
+    struct writer w = {0};
+    manifest_write(&w, &(struct manifest_entry){.txid = t, .node = STRANGER, .id = t});
+    struct blob *manifest = writer_blob(&w);
+    create(3);
+    restore_watermark(BASE_MS);
+    assert_true(restore_accept_with(&t, &with_lost, (struct ballot){0}, blob_bytes(manifest)));
+    blob_unref(manifest);
+    start(3);
+    wait_us(5 * SECOND);
+    assert_true(sent_n(MSG_PROMISE_ASK, 2) > 0);
+    assert_int_equal(settle_asks(), 0);
+    assert_int_equal(persisted_n(RECORD_FINISHED), 0);
+}
+
 /* Between "forgotten, without an outcome" and that being durable. */
 static void what_is_being_forgotten_learns_no_outcome_any_more(void **state)
 {
@@ -1713,6 +1739,7 @@ int main(void)
         TEST(participants_that_are_away_do_not_keep_the_others_from_being_asked),
         TEST(a_participant_settles_only_old_records_that_it_takes_part_in),
         TEST(a_recovery_for_a_standby_does_not_keep_an_old_record_open),
+        TEST(an_old_record_stays_while_a_lost_participant_needs_its_outcome),
         TEST(what_is_being_forgotten_learns_no_outcome_any_more),
         TEST(what_was_only_learnt_below_the_watermark_is_let_go),
         TEST(a_question_that_outlives_the_watermark_is_no_record_to_ask_about),
