@@ -122,9 +122,14 @@ printf '%s\n' 'release: ; @tests/release $(TARGETS)' 'good: ; @true' 'filtered: 
     'skips: ; @$(RUN_TESTS) build/release integration' >Makefile
 echo build >.gitignore
 run_test 'skip "no moon"' >/dev/null
-git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm test
+commit() { git add . && git -c user.name=test -c user.email=test@example.org commit -qm test; }
+git init -q && commit
 ok 'a release target passes' make release TARGETS=good
 fails 'and is not repeated' 0 'good, in an earlier run' make release TARGETS=good
+mkdir -p .ci && mv build/test-release/passed .ci && commit
+fails 'not even in another checkout, if you commit the results' 0 'good, in an earlier run' make release TARGETS=good
+echo '# A change.' >>Makefile && commit
+fails 'it is repeated after a change' 0 'good, in [0-9]+ s' make release TARGETS=good
 fails 'a release run cannot be filtered' 2 '^FAIL  filtered' make release TARGETS=filtered TEST=some
 fails 'a skipped check fails it' 2 '^FAIL  skips: it has skipped checks' make release TARGETS=skips
 fails 'an edit during the run fails it' 2 'sources have changed' make release TARGETS=edits
