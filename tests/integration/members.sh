@@ -64,7 +64,18 @@ members_commit() {
     for way; do eventually members_exceed 0 ".status == \"committed\" and .way == \"$way\" and .id > \"$now\"" || return; done
 }
 
-members_combine() { members_await '.group > 1 and .way == "statements"' '.group > 1 and .branches != {}'; }
+# Waits for a group of statements and for one of branches. A slow abort suspends combining for up to 400 members, however
+# long they take, so the time limit begins after that many answers.
+members_combine() {
+    local kind groups resumed
+    for kind in '.way == "statements"' '.branches != {}'; do
+        groups=$(members_count ".group > 1 and $kind") resumed=$(($(members_count "$kind") + 400))
+        until members_exceed "$groups" ".group > 1 and $kind" || members_exceed $resumed "$kind"; do
+            members_await "$kind" || return
+        done
+        eventually members_exceed "$groups" ".group > 1 and $kind" || return
+    done
+}
 
 members_summary() {
     echo "# $(members_count true) answers: $(members_count '.group > 1') from groups," \
