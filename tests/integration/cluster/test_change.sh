@@ -48,9 +48,10 @@ is 'so does a snapshot' "$(curl -s "$url/v1/keys/m/eu/b?timestamp=$since" | jq -
 
 assent map --save "$WORK/whole.yaml"
 sed '$a\  - {prefix: "m/eu/", participants: [dc2-p1]}' "$WORK/whole.yaml" >"$WORK/split.yaml"
-plan=$(assent apply "$WORK/split.yaml" --dry-run | sed 1d)
+plan_of() { assent "$@" --dry-run | sed -E '1d; s/[0-9.]+ MiB on disk/N MiB on disk/'; } # The transfers keep writing.
+plan=$(plan_of apply "$WORK/split.yaml")
 like 'a dry run names the suspension' "$plan" "^! 'm/' is written at all replicas during" 'takes 2 steps'
-is 'apply and the task command plan the same' "$plan" "$(assent prefix set m/eu/ --participants dc2-p1 --writes all --dry-run | sed 1d)"
+is 'apply and the task command plan the same' "$plan" "$(plan_of prefix set m/eu/ --participants dc2-p1 --writes all)"
 ok 'a split by apply is killed' killed apply "$WORK/split.yaml"
 kill9 dc1-c
 ok 'the other coordinators complete it' eventually has_entry m/eu/ '^dc2-p1 full$'
