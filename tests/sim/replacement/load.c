@@ -125,7 +125,8 @@ void load_begin(struct world *w, const struct action *a)
     t->grouped = t->is_branch && below(w, 3) == 0;
     t->guarded = !t->is_branch && below(w, 2) == 0;
     const struct node *informant = any_coordinator(w);
-    const struct transfer *earlier = &w->transfer[MAX(0, w->transfers - 2 - (int)below(w, 8))];
+    const int distance = 2 + (int)below(w, 8);
+    const struct transfer *earlier = &w->transfer[MAX(0, w->transfers - distance)];
     t->id = w->standbys && !w->released && fault(w, 6) ? earlier->id : w->transfers;
     name_part(w, t, informant);
     sim_after(w, t->is_branch ? pause_us : 0,
