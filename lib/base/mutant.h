@@ -40,6 +40,7 @@
     X(VOTES_FOR_LOST_INCARNATION, "a restored participant refuses what it had prepared")           \
     X(LOST_RECORD_IS_ABORT, "a restored participant reports a lost commit as aborted")             \
     X(MASTER_SKIPS_OWN_WRITES, "a restored master does not fetch its own lost writes")             \
+    X(INCOMPLETE_STANDBY_IS_COPY, "standbys that still copy count as an intact copy")              \
     X(READMITS_ITSELF, "a restored coordinator votes again without a map")                         \
     /* majority prefixes */                                                                        \
     X(VOTE_NOT_HELD, "a primary's vote is accepted without receipts")                              \

@@ -1,5 +1,7 @@
 #include "lib/protocol/rollback.h"
 
+#include "lib/base/mutant.h"
+
 struct blob *rollback_encode(const struct rollback *r)
 {
     struct writer w = {0};
@@ -61,15 +63,22 @@ bool rollback_has_reset(const struct rollback *r, const struct map_replica *own)
     return own->state == REPLICA_OUT && own->since > r->map && (own->ts == 0 || own->apart != 0);
 }
 
-bool rollback_has_intact_copy(const struct map_placement *p,
+bool rollback_has_intact_copy(const struct map_placement *p, uint32_t incomplete,
                               bool (*is_intact)(const void *arg, const struct map_replica *r),
                               const void *arg)
 {
     int members = 0;
-    for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++) {
-        if (r->state == REPLICA_FULL && is_intact(arg, r))
+    bool has_successor = false;
+    for (int i = 0; i < p->replicas; i++) {
+        const struct map_replica *r = &p->replica[i];
+        if (!is_intact(arg, r))
+            continue;
+        if (r->state == REPLICA_FULL)
             return true;
-        members += r->member && is_intact(arg, r);
+        members += r->member;
+        has_successor |= r->member && r->state == REPLICA_FOLLOWING && (incomplete >> i & 1) == 0;
     }
-    return members > map_members(p) / 2;
+    if (MUTANT(INCOMPLETE_STANDBY_IS_COPY))
+        has_successor = true;
+    return has_successor && members > map_members(p) / 2;
 }

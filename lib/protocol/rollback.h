@@ -46,8 +46,10 @@ uint64_t rollback_complete_ms(const struct rollback *r, const struct map_placeme
                               const struct map_replica *own);
 /* Whether a map has reset the replica since the rollback, so that nothing relies on it. */
 bool rollback_has_reset(const struct rollback *r, const struct map_replica *own);
-/* Whether the intact replicas together have every commit of the prefix. */
-bool rollback_has_intact_copy(const struct map_placement *p,
+/* Whether the intact replicas together have every commit of the prefix. Standbys need a majority,
+ * and one of them must be able to take over. `incomplete` has a bit for the place of each one that
+ * follows, but has not reached the timestamp from which it does. */
+bool rollback_has_intact_copy(const struct map_placement *p, uint32_t incomplete,
                               bool (*is_intact)(const void *arg, const struct map_replica *r),
                               const void *arg);
 

@@ -1,5 +1,6 @@
 #include "tests/sim/restores.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define RETURN_US 10000000u
@@ -129,6 +130,19 @@ static void on_timer(void *arg)
     sim_at(r->sim, &r->timer, r->sim->now_us + wait_us);
 }
 
+static bool has_complete_standby(const struct restores *r, const struct map *map, int placement)
+{
+    char incomplete[32];
+    snprintf(incomplete, sizeof incomplete, "incomplete.%d", placement);
+    for (const struct machine *m = r->machine; m < r->machine + r->machines; m++) {
+        const struct map_replica *own = map_replica(map, placement, m->self->id);
+        if (own != NULL && own->member && own->state == REPLICA_FOLLOWING &&
+            machine_status(m, incomplete) != 1)
+            return true;
+    }
+    return false;
+}
+
 static bool has_last_copy(const struct restores *r, const struct machine *m)
 {
     const struct map *map = chosen_newest(oracle_chosen(r->oracle));
@@ -137,7 +151,8 @@ static bool has_last_copy(const struct restores *r, const struct machine *m)
         int full = 0;
         for (int i = 0; i < map->placement[p].replicas; i++)
             full += map->placement[p].replica[i].state == REPLICA_FULL;
-        if (own != NULL && own->state == REPLICA_FULL && full == 1 && !own->member)
+        if (own != NULL && own->state == REPLICA_FULL && full == 1 &&
+            !has_complete_standby(r, map, p))
             return true;
     }
     return false;
@@ -167,7 +182,8 @@ static bool fail_over(struct restores *r, const struct map *map, int placement)
     int complete = 0;
     for (int i = 0; i < p->replicas; i++)
         complete += p->replica[i].member && p->replica[i].state > REPLICA_COPYING;
-    if (own == NULL || !own->member || primary == NULL || complete > map_members(p) / 2)
+    if (own == NULL || !own->member || primary == NULL || primary == own ||
+        complete > map_members(p) / 2)
         return false;
     for (struct machine *m = r->machine; m < r->machine + r->machines; m++) {
         if (runs(m) && m->self->id == primary->node)

@@ -5,6 +5,7 @@
 #include "lib/cluster/write.h"
 #include "lib/system/utc.h"
 #include "tools/status/majority.h"
+#include "tools/status/readiness.h"
 
 #define PREFIXES_NAMED 8
 
@@ -23,6 +24,15 @@ static bool is_intact(const void *answers, const struct map_replica *r)
     const struct rollback rollback = rollback_of(node);
     return node->reachable && rollback.stage != ROLLBACK_QUARANTINED &&
            !rollback_spoils(&rollback, r);
+}
+
+static bool has_intact_copy(const struct cluster_state *a, int placement)
+{
+    const struct map_placement *p = &a->view->map->placement[placement];
+    uint32_t incomplete = 0;
+    for (int i = 0; i < p->replicas; i++)
+        incomplete |= (uint32_t)!readiness_is_complete(a, p->replica[i].node, placement) << i;
+    return rollback_has_intact_copy(p, incomplete, is_intact, a);
 }
 
 /* Whether the primary is intact, but cannot let a standby return. */
@@ -60,7 +70,7 @@ static void find_prefixes(const struct cluster_state *a, struct node_rollback *r
         if (own != NULL && own->member && is_stuck(a, i))
             r->stuck = &cluster->placement[i];
         if (own == NULL || !rollback_spoils(&r->rollback, own) ||
-            (cluster->lease_ms > 0 && rollback_has_intact_copy(p, is_intact, a)))
+            (cluster->lease_ms > 0 && has_intact_copy(a, i)))
             continue;
         r->prefix[r->prefixes++] = cluster->placement[i].prefix;
         r->lacks_older |= rollback_complete_ms(&r->rollback, p, own) < r->rollback.from_ms;

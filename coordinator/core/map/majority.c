@@ -99,6 +99,17 @@ int majority_successor(const struct coordinator *c, int placement, uint32_t usab
     return chosen;
 }
 
+uint32_t majority_incomplete(const struct coordinator *c, int placement)
+{
+    const struct map_placement *p = placement_of(c, placement);
+    uint32_t mask = 0;
+    for (int i = 0; i < p->replicas; i++) {
+        const struct copied copied = report_of(c, placement, p->replica[i].node);
+        mask |= (uint32_t)(copied.stage == COPY_FOLLOWS && copied.upto < p->replica[i].ts) << i;
+    }
+    return mask;
+}
+
 static void end_writes(struct map_replica *r, uint32_t term, struct node_set *close)
 {
     r->state = REPLICA_FOLLOWING;

@@ -16,6 +16,9 @@ struct coordinator;
 /* The place of the standby among `usable` that should succeed the primary, or -1 if none can or if
  * `usable` does not have a responsive majority. */
 int majority_successor(const struct coordinator *c, int placement, uint32_t usable);
+/* The replicas that report a position from before they began to follow. A missing report proves
+ * nothing, so it does not count. */
+uint32_t majority_incomplete(const struct coordinator *c, int placement);
 /* Makes the replica at that place the primary, and the primary a standby. */
 void majority_depose(struct map *next, int placement, int successor, struct node_set *close);
 /* Whether the primary has been taking over for too long, for example because a majority is lost. */

@@ -133,7 +133,7 @@ static bool plan_replica(const struct coordinator *c, struct map *next, int plac
     const bool spoiled = rollback_spoils(report, r);
     if (report->map == 0 || c->maps.has_map[r->node] != next->number)
         return false;
-    if (spoiled && !rollback_has_intact_copy(p, is_intact, c)) {
+    if (spoiled && !rollback_has_intact_copy(p, majority_incomplete(c, placement), is_intact, c)) {
         if (report->accepted)
             accept_loss(c, next, placement, r, close);
         return report->accepted;

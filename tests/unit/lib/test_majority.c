@@ -9,6 +9,7 @@
 
 #include "lib/base/prng.h"
 #include "lib/protocol/majority.h"
+#include "lib/protocol/rollback.h"
 
 #define NODE(n) (1u << (n))
 
@@ -270,12 +271,31 @@ static void the_mode_is_reached_when_the_members_are_those_of_the_file(void **st
         assert_false(map_mode_is_reached(&changing[i]));
 }
 
+static bool is_not_first(const void *arg, const struct map_replica *r)
+{
+    (void)arg;
+    return r->node != 1;
+}
+
+static void standbys_replace_a_restored_primary_only_if_one_is_complete(void **state)
+{
+    (void)state;
+    struct map_placement p = set_of(1, NODE(2) | NODE(3));
+    const uint32_t second = 1u << 1, third = 1u << 2;
+    assert_true(rollback_has_intact_copy(&p, second, is_not_first, NULL));
+    assert_false(rollback_has_intact_copy(&p, second | third, is_not_first, NULL));
+    p.replica[1].state = REPLICA_COPYING;
+    assert_true(rollback_has_intact_copy(&p, 0, is_not_first, NULL));
+    assert_false(rollback_has_intact_copy(&p, third, is_not_first, NULL));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(receipts_and_the_primary_must_be_a_majority),
         cmocka_unit_test(a_standby_that_copies_counts_but_a_follower_does_not),
         cmocka_unit_test(every_set_of_standbys_is_counted_separately),
+        cmocka_unit_test(standbys_replace_a_restored_primary_only_if_one_is_complete),
         cmocka_unit_test(malformed_needs_are_refused),
         cmocka_unit_test(a_standing_is_read_whole_or_not_at_all),
         cmocka_unit_test(collected_commits_are_read_whole_or_not_at_all),

@@ -12,6 +12,7 @@
 #include "tools/status/best_primary.h"
 #include "tests/unit/tools/state_fixture.h"
 #include "tools/status/majority_text.h"
+#include "tools/status/rollbacks.h"
 #include "tools/status/waits.h"
 
 #define KEY "00000000000000000000000000000000000000000000000000000000000000"
@@ -214,6 +215,21 @@ static void a_primary_that_is_still_taking_over_does_not_prevent_a_failover(void
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void the_loss_of_a_restored_primary_can_be_accepted_if_no_standby_is_complete(void **state)
+{
+    (void)state;
+    says(TP, "rolled_back 1");
+    says(VP, "follows 2\nfollows_far 1\nincomplete.1 1");
+    struct node_rollback r = node_rollback_of(state_of_nodes(&w.view, w.node), "tp");
+    assert_false(r.needs_operator);
+    node_rollback_free(&r);
+    says(IP, "follows 2\nfollows_far 1\nincomplete.1 1");
+    r = node_rollback_of(state_of_nodes(&w.view, w.node), "tp");
+    assert_has(r.text, "It refuses 'b/', because");
+    assert_has(r.text, "assent accept-loss tp");
+    node_rollback_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +240,7 @@ int main(void)
         TEST(lost_standbys_stop_writes_only_without_a_majority),
         TEST(failover_is_advised_only_if_no_takeover_is_possible),
         TEST(a_primary_that_is_still_taking_over_does_not_prevent_a_failover),
+        TEST(the_loss_of_a_restored_primary_can_be_accepted_if_no_standby_is_complete),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
