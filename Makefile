@@ -60,7 +60,8 @@ OPT_ubsan   := -O1 -g -fno-omit-frame-pointer -fsanitize=undefined -fno-sanitize
 OPT_tsan    := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz    := -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
-DEFS   := -D_GNU_SOURCE -DASSENT_VARIANT='"$(VARIANT)"'
+# A broken invariant must stop the process, even if a distribution's flags disable assertions.
+DEFS   := -D_GNU_SOURCE -UNDEBUG -DASSENT_VARIANT='"$(VARIANT)"'
 INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
 # Without this option, GCC 15 and later clear only the first member of a union that is initialized with {0}.
 ZERO   := $(call if-links,-fzero-init-padding-bits=unions)
