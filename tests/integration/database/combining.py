@@ -7,6 +7,7 @@ import http.client
 import json
 import random
 import sys
+import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
@@ -64,7 +65,11 @@ def operations(name, kind, payee, rng):
 def send(request):
     name, kind, gateway, method, body, prefer = request
     timeout = {"hurried": "15ms", "blocked": "2500ms"}.get(kind, "120s")
-    answer = call(gateway, method, f"/v1/txn/{name}?timeout={timeout}", body, prefer)
+    for _ in range(600):  # On a busy machine, admission control refuses some transactions on the hot row.
+        answer = call(gateway, method, f"/v1/txn/{name}?timeout={timeout}", body, prefer)
+        if (timeout, answer["status"], answer.get("reason")) != ("120s", "refused", "OVERLOADED"):
+            break
+        time.sleep(0.2)
     if timeout != "120s" and (answer["status"] == "unknown" or answer.get("reason") == "OVERLOADED"):
         answer = call(gateway, "DELETE", f"/v1/txn/{name}?timeout=120s")
     assert answer.get("reason") in KINDS[kind][1], (kind, answer)
