@@ -52,7 +52,8 @@ static bool is_stuck(const struct cluster_state *a, int placement)
     const struct map_replica *primary = map_primary(p);
     int complete = 0;
     for (const struct map_replica *r = p->replica; r < p->replica + p->replicas; r++)
-        complete += r->member && r->state > REPLICA_COPYING && is_intact(a, r);
+        complete += r->member && r->state > REPLICA_COPYING && is_intact(a, r) &&
+                    (r == primary || readiness_is_complete(a, r->node, placement));
     return primary != NULL && majority_is_taking_over(a, primary->node, placement) &&
            complete <= map_members(p) / 2;
 }

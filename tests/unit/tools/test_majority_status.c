@@ -213,8 +213,6 @@ static void a_primary_that_is_still_taking_over_does_not_prevent_a_failover(void
     free(contacts);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 static void the_loss_of_a_restored_primary_can_be_accepted_if_no_standby_is_complete(void **state)
 {
     (void)state;
@@ -230,6 +228,22 @@ static void the_loss_of_a_restored_primary_can_be_accepted_if_no_standby_is_comp
     node_rollback_free(&r);
 }
 
+static void an_incomplete_standby_does_not_replace_a_restored_one_in_a_takeover(void **state)
+{
+    (void)state;
+    says(TP, "taking_over.1 1");
+    says(VP, "rolled_back 1");
+    struct node_rollback r = node_rollback_of(state_of_nodes(&w.view, w.node), "vp");
+    assert_has(r.text, "returns automatically");
+    node_rollback_free(&r);
+    says(IP, "follows 2\nfollows_far 1\nincomplete.1 1");
+    r = node_rollback_of(state_of_nodes(&w.view, w.node), "vp");
+    assert_has(r.text, "if the takeover does not finish, run 'assent failover'");
+    node_rollback_free(&r);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +255,7 @@ int main(void)
         TEST(failover_is_advised_only_if_no_takeover_is_possible),
         TEST(a_primary_that_is_still_taking_over_does_not_prevent_a_failover),
         TEST(the_loss_of_a_restored_primary_can_be_accepted_if_no_standby_is_complete),
+        TEST(an_incomplete_standby_does_not_replace_a_restored_one_in_a_takeover),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
