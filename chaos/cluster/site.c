@@ -486,7 +486,8 @@ static bool all_ready(const struct site *s, assent *observer)
         int node = site_node(s, n->name);
         if (node < 0 || !site_has(s, node))
             continue;
-        if (!n->reachable || (int)n->connections < connections_of(s, node) || n->disk_full > 0)
+        if (!n->reachable || (int)n->connections < connections_of(s, node) || n->disk_full > 0 ||
+            n->unleased.n > 0)
             good = false;
     }
     cluster_state_free(state);

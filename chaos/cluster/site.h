@@ -55,8 +55,9 @@ void chaos_sleep_us(uint64_t us);
  * may do everything. A prefix with `writes: majority` has a replica in every datacenter. */
 struct site *site_open(const struct scenario *scenario, const char *dir);
 /* Until every node that is not lost answers and is ready: connected to all others that are not
- * lost, with room on its disk; and until every majority prefix has its primary. False after the
- * bound, or once a node has ended, with a line on stderr. */
+ * lost, with room on its disk; and until every majority prefix has its primary. Every
+ * participant must also have asked for a lease, because no failed replica is dropped before that.
+ * False after the bound, or once a node has ended, with a line on stderr. */
 bool site_wait_ready(struct site *s, uint64_t bound_us);
 /* A client in a datacenter, whose every byte goes through the links; NULL after a line on stderr.
  * Any thread. */

@@ -85,7 +85,10 @@ static bool wait_away(struct loss *l, bool away, uint64_t bound_us)
             return true;
         chaos_sleep_us(LOOK_US);
     }
-    fprintf(stderr, "loss: %d replicas are still not in sync\n", seen.away);
+    if (away)
+        fprintf(stderr, "loss: the cluster has not dropped the failed replica\n");
+    else
+        fprintf(stderr, "loss: %d replicas are still not in sync\n", seen.away);
     return false;
 }
 
