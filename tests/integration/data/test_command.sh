@@ -274,8 +274,10 @@ check 'and stored' 0 '^-$' '' get v
 check 'a value and a file are a usage error' 64 '' 'usage: assent put KEY VALUE, or' put v a -f most
 check 'a file that cannot be read' 66 '' 'nofile' put v -f nofile
 
-exec {unread}> >(:) # a pipe, until its reader has ended
-wait $!
+# This makes a pipe without a reader. Bash 5.2 can hang if it waits for a process substitution to end.
+mkfifo pipe
+exec {reader}<>pipe
+exec {unread}>pipe {reader}<&-
 for command in 'scan' 'get v' 'status' 'txn get v' 'help' 'put --help' '--version' 'shell'; do
     # shellcheck disable=SC2086
     "$bin/assent" $command <<<'get v' >/dev/full 2>err
