@@ -8,23 +8,36 @@ unsettled() {
     assent status -o json | jq '.nodes[] | select(.name == "dc1-c").counters.unsettled'
 }
 
-# A stopped participant acknowledges no abort, so its transactions stay unfinished.
-leave_many_unfinished() {
-    start dc2-p
-    connected
-    kill -STOP "${pid[dc2-p]}"
-    assent bench --dc dc1 --clients 6000 --keys 1000000 --timeout 3s --seconds 1 >bench.log 2>&1
-    kill9 dc2-p
-    [ "$(unsettled)" -gt 4096 ]
+# abort_some COUNT: dc1-p votes against each transaction, so none of them waits for dc2-p.
+abort_some() {
+    yes 'begin; add dc1/empty -1 min=0; put dc2/a 1; commit' | head -n "$1" | assent shell --keep-going --dc dc1 >aborts.log 2>&1
+    grep -q 'lower bound' aborts.log
 }
 
-export ASSENT_TEST_PLACES=10000 # A coordinator admits so many if its participants are 140 ms away.
+# add_unfinished COUNT: succeeds if more than COUNT transactions are unfinished afterwards. The participant pauses before
+# it acknowledges an outcome, and the coordinator sends it more transactions until the connection times out.
+add_unfinished() {
+    start dc2-p ASSENT_CRASH_AT=before-send:DECIDED ASSENT_CRASH_PAUSES=1
+    may_time_out 10 abort_some $((4500 - $1))
+    kill9 dc2-p
+    [ "$(unsettled)" -gt "$1" ]
+}
+
+# A slower machine needs more rounds.
+leave_many_unfinished() {
+    local count=0
+    until [ "$count" -gt 4096 ]; do
+        eventually add_unfinished "$count" || return
+        count=$(unsettled)
+    done
+}
+
 leases=1 cluster_make local
 sed -i 's/^  lease: .*/  lease: 5s/' local/cluster.yaml # The participant must not count as failed too early.
 start_all
 eventually commits put shared 1
 stop dc2-p
-ok 'more than 4,096 transactions are unfinished' eventually leave_many_unfinished
+ok 'more than 4,096 transactions are unfinished' leave_many_unfinished || finish
 eventually in_doubt 0
 kill9 dc2-c
 kill9 dc3-c
