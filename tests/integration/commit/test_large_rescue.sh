@@ -14,22 +14,21 @@ abort_some() {
     grep -q 'lower bound' aborts.log
 }
 
-# add_unfinished COUNT: succeeds if more than COUNT transactions are unfinished afterwards. The participant pauses before
-# it acknowledges an outcome, and the coordinator sends it more transactions until the connection times out.
+# Increases $unfinished, or fails. The participant pauses before it acknowledges an outcome, and the coordinator sends it
+# more transactions until the connection times out.
 add_unfinished() {
+    local count
     start dc2-p ASSENT_CRASH_AT=before-send:DECIDED ASSENT_CRASH_PAUSES=1
-    may_time_out 10 abort_some $((4500 - $1))
+    may_time_out 10 abort_some $((4500 - unfinished))
     kill9 dc2-p
-    [ "$(unsettled)" -gt "$1" ]
+    count=$(unsettled)
+    [ "$count" -gt "$unfinished" ] && unfinished=$count
 }
 
 # A slower machine needs more rounds.
 leave_many_unfinished() {
-    local count=0
-    until [ "$count" -gt 4096 ]; do
-        eventually add_unfinished "$count" || return
-        count=$(unsettled)
-    done
+    local unfinished=0
+    until [ "$unfinished" -gt 4096 ]; do eventually add_unfinished || return; done
 }
 
 leases=1 cluster_make local
