@@ -57,12 +57,22 @@ load_end() {
 
 # ---- an upgrade ----
 
+# Whether the other coordinators have reconnected to the node, and so know its version. `connected` cannot tell, because
+# it also counts the connections of the load.
+coordinators_have_met() { # NODE
+    local other incarnation
+    incarnation=$(log_of "$1" | jq -R 'fromjson? | select(.event == "daemon.recovered").incarnation')
+    for other in dc{1,2,3}-c; do
+        [ "$other" = "$1" ] || logged "$other" "\"peer.up\".*\"peer\":\"$1\".*\"incarnation\":${incarnation}[,}]" || return
+    done
+}
+
 # replace NODE BUILD [VARIABLE=VALUE...]
 replace() {
     local node=$1
     BUILD=$2
     shift 2
-    stop "$node" && start "$node" "$@" && connected && load_moves
+    stop "$node" && start "$node" "$@" && connected && eventually coordinators_have_met "$node" && load_moves
 }
 applies() { # to the file as it is, with another time
     sed 's/clock-ahead: .*/clock-ahead: 6s/' "$cluster/cluster.yaml" >"$cluster/next.yaml"
