@@ -247,12 +247,30 @@ static void presume(struct coordinator *c, struct txn *t)
         txn_drop_if_empty(c, t);
 }
 
-/* Of what a map has closed and not listed: F+1 who know nothing of it are enough, as one of them
- * would know a commit. Whoever holds a vote is no witness. */
+/* Whether a commit that this coordinator has not learned could rest on the acceptor's votes. Votes
+ * of ballot 0 are counted only by the leader and by maps. */
+static bool may_back_commit(const struct coordinator *c, const struct txn *t,
+                            const struct msg_promise *p)
+{
+    bool leads = t->lead != NULL;
+    if (MUTANT(ANYONE_DISCOUNTS_VOTES))
+        leads = true;
+    if (!leads || !maps_unbroken(c, t))
+        return p->participants.n > 0;
+    if (MUTANT(DISCOUNTS_RECOVERY))
+        return false;
+    for (int i = 0; i < p->participants.n; i++)
+        if (p->accepted[i].ballot.round > 0)
+            return true;
+    return false;
+}
+
+/* A transaction that a map has closed and not listed either cannot commit or has settled. Among F+1
+ * acceptors, one would know of a commit or hold votes that back it. */
 static void closed_promise(struct coordinator *c, struct txn *t, const struct msg_promise *p,
                            int acceptor)
 {
-    if (p->participants.n == 0)
+    if (!may_back_commit(c, t, p))
         t->recovery->promised |= UINT64_C(1) << acceptor;
     if (__builtin_popcountll(t->recovery->promised) == quorum_of(c, t))
         txn_decided(c, t, (struct outcome){OUTCOME_ABORTED, 0, ASSENT_MAP_CHANGED}, true);

@@ -166,6 +166,8 @@
     X(FILLED_ABOVE_CEILING, "a donor tells a round that ends above its granted ceiling")           \
     X(MAP_BEHIND_PREPARE, "who connects gets the map behind what goes by it")                      \
     X(LOOKUP_COUNTS_TWICE, "a promise for a map takes a repeated lookup for another one")          \
+    X(ANYONE_DISCOUNTS_VOTES, "any coordinator disregards ballot 0 after a map") \
+    X(DISCOUNTS_RECOVERY, "the leader disregards the votes of a recovery after a map") \
     X(MAP_LEAVES_OUT_FINISHED, "a promise for a map does not tell what has finished there")        \
     X(PREPARING_NOT_COUNTED, "a copy passes what is being prepared")                               \
     X(FILLS_MIXED_UP, "after a new cluster file a copy goes on where another prefix had got to")   \

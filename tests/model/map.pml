@@ -255,6 +255,17 @@ end:
 #else
 #define RECORDS (HAS_RECORD(0) + 2 * HAS_RECORD(1) + 4 * HAS_RECORD(2) + 8 * HAS_RECORD(3) + 16 * HAS_RECORD(4))
 #endif
+#ifdef ANYONE_DISCOUNTS_VOTES
+#define UNDECIDED_AT_0 true
+#else
+#define UNDECIDED_AT_0 leads
+#endif
+#ifdef DISCOUNTS_RECOVERY
+#define RECOVERED 0
+#else
+#define RECOVERED_AT(c) (tballot[(c) % N] -> EACH((c) % N) : 0)
+#define RECOVERED (RECOVERED_AT(0) | RECOVERED_AT(1) | RECOVERED_AT(2) | RECOVERED_AT(3) | RECOVERED_AT(4))
+#endif
 #if defined(NO_FREEZE) || defined(LEASE_ONLY)
 #define SERVES0(c) (!(finished & EACH(c)))
 #define SERVES(c) SERVES0(c)
@@ -452,6 +463,9 @@ end:
         vote0[c] = 0; tballot[c] = 0; tvalue[c] = 0 }
     /* a client asks: F+1 that know map 2 have neither a record nor the outcome */
     :: d_step { c == 0 && map == DROP_U && COUNT(knows & ~finished & ~RECORDS) >= F + 1 -> reached(10); outcome(ABORTED) }
+    /* The home has not decided T at ballot 0, so only the votes of a recovery could back a commit. */
+    :: d_step { c == HOME && UNDECIDED_AT_0 && MAP_KNOWN(c) && map == DROP_U &&
+                COUNT((EACH(N) - 1) & ~finished & ~RECOVERED) >= F + 1 -> outcome(ABORTED) }
 #endif
 
     /* leases */

@@ -129,6 +129,11 @@ bool maps_remember(const struct coordinator *c, const struct txn *t)
     return t->head.epoch + 1 >= from || everybody_closed_at(m) >= from;
 }
 
+bool maps_unbroken(const struct coordinator *c, const struct txn *t)
+{
+    return everybody_closed_at(c->maps.map) <= t->head.epoch && maps_remember(c, t);
+}
+
 static void next_number(struct maps *s)
 {
     s->promised = s->accepted_ballot = (struct ballot){0};
@@ -328,16 +333,17 @@ static void carry_out(struct coordinator *c)
             t->stays_open = false;
     take_list(c, m);
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {
-        if (!maps_closed(c, t)) {
+        const bool closed = maps_closed(c, t);
+        /* A promise from before the map may also be from before a commit, so it proves no abort.
+         * The promises themselves may show that the map has closed the transaction. */
+        if (t->state == TXN_PROMISING ||
+            (closed && (t->state == TXN_COLLECTING || t->state == TXN_WAITING))) {
+            recovery_start(c, t);
+        } else if (!closed) {
             if (t->stays_open && t->has_record && m->cause == MAP_AGAIN)
                 recovery_soon(c, t); /* it holds up a change, even if nobody is there to ask */
             txn_drop_if_empty(c, t); /* listed as one that stays open: others go on with it */
-            continue;
         }
-        if (t->state == TXN_COLLECTING || t->state == TXN_WAITING)
-            recovery_start(c, t);
-        else if (t->state == TXN_PROMISING)
-            t->recovery->promised = 0; /* from here on it counts those who know nothing */
     }
 }
 

@@ -213,6 +213,8 @@ bool maps_members_outdated(const struct coordinator *c);
 bool maps_closed(struct coordinator *c, struct txn *t);
 /* Whether what maps have decided of it is still known here, if they have. */
 bool maps_remember(const struct coordinator *c, const struct txn *t);
+/* Whether every map since the transaction began is kept here, and none changed the coordinators. */
+bool maps_unbroken(const struct coordinator *c, const struct txn *t);
 /* Forgets old maps, and writes those anew that would be forgotten too early. Once a second, when W
  * has been emitted. */
 void maps_keep(struct coordinator *c);

@@ -251,6 +251,18 @@ static void try_sample_of_five(struct session *s)
     try(s, "5/two-ailments", t, false);
 }
 
+/* With this seed, a map fences a transaction without listing it. Its leader reaches three other
+ * coordinators, and only two of those hold no vote. */
+static void try_fenced_with_votes(struct session *s)
+{
+    const uint64_t seed = s->seed;
+    struct trial t = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
+    t.cut[0][2] = t.cut[1][0] = t.cut[1][3] = t.cut[3][0] = t.cut[4][1] = true;
+    s->seed = 82827167100009;
+    try(s, "5/fenced-with-votes", t, true);
+    s->seed = seed;
+}
+
 int main(int argc, char **argv)
 {
     bool until_failed = argc > 1 && strcmp(argv[1], "--until-failed") == 0;
@@ -273,6 +285,7 @@ int main(int argc, char **argv)
     try_full_disks(&s);
     try_clock_jump(&s);
     try_two_maps_behind(&s);
+    try_fenced_with_votes(&s);
     try_one_in_doubt(&s);
     try(&s, "3/flooded-move",
         (struct trial){

@@ -1166,6 +1166,107 @@ static void who_is_no_coordinator_any_more_leads_nothing(void **state)
     assert_null(sent(MSG_PREPARE));
 }
 
+/* ---- a transaction that a map closes and does not list ---- */
+
+static struct tx_head lead_both(void)
+{
+    const struct tx_head head = {.txid = txid_make(BASE_MS, 0, 1), .home = {1, 1}, .epoch = 1};
+    const struct client_name client = {"app"};
+    struct msg *m = msg_new(MSG_COMMIT, &head);
+    start();
+    m->commit.participants = both;
+    m->commit.timeout_ms = 500;
+    for (int i = 0; i < both.n; i++) {
+        step(
+            &(struct event){.kind = EVENT_PEER_UP, .peer = {.node = both.id[i], .incarnation = 1}});
+        m->commit.ops[i] = blob_new(bytes_of_text("put"));
+    }
+    step(&(struct event){.kind = EVENT_MESSAGE, .from = {0, 1}, .client = &client, .msg = m});
+    msg_unref(m);
+    must_send(MSG_PREPARE);
+    return head;
+}
+
+/* Returns the ballot with which the coordinator then asks the others. */
+static struct ballot learn_closing_map(void)
+{
+    tell_chosen(map_of(2));
+    store(RECORD_MAP_CHOSEN);
+    return must_send(MSG_PROMISE_ASK)->promise_ask.ballot;
+}
+
+static bool aborts_after(node_id from, struct msg *promise)
+{
+    struct coordinator_stats stats;
+    receive(from, promise);
+    coordinator_stats(r.c, &stats);
+    return stats.aborted > 0;
+}
+
+static void the_leader_disregards_only_votes_of_ballot_0(void **state)
+{
+    (void)state;
+    const struct tx_head head = lead_both();
+    const struct ballot ballot = learn_closing_map();
+    struct msg *recovered = promise_of_votes(&head, ballot);
+    recovered->promise.accepted[0].ballot = recovered->promise.accepted[1].ballot = low;
+    assert_false(aborts_after(2, recovered));
+    assert_true(aborts_after(3, promise_of_votes(&head, ballot)));
+    assert_int_equal(must_send(MSG_RESULT)->result.status, ASSENT_MAP_CHANGED);
+}
+
+static void a_restarted_leader_disregards_no_votes(void **state)
+{
+    (void)state;
+    const struct tx_head head = lead_both();
+    struct msg *m = msg_new(MSG_INQUIRE, &head);
+    restart();
+    m->inquire.participants = both;
+    receive(P2, m);
+    assert_false(aborts_after(2, promise_of_votes(&head, learn_closing_map())));
+}
+
+static void a_leader_that_missed_a_map_disregards_no_votes(void **state)
+{
+    (void)state;
+    const struct tx_head head = lead_both();
+    struct map *map = map_of(3);
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    m->map.body = map_encode(map, true);
+    m->map.oldest = true;
+    map_free(map);
+    receive(2, m);
+    store(RECORD_MAP_CHOSEN);
+    const struct ballot ballot = must_send(MSG_PROMISE_ASK)->promise_ask.ballot;
+    assert_false(aborts_after(2, promise_of_votes(&head, ballot)));
+}
+
+static void promises_from_before_the_map_prove_no_abort(void **state)
+{
+    (void)state;
+    const struct tx_head head = lead_both();
+    r.passed_ms += 600;
+    step(&(struct event){.kind = EVENT_TICK});
+    const struct ballot before = must_send(MSG_PROMISE_ASK)->promise_ask.ballot;
+    tell_chosen(map_of(2));
+    store(RECORD_MAP_CHOSEN);
+    for (node_id node = 2; node <= 3; node++) {
+        struct msg *m = msg_new(MSG_PROMISE, &head);
+        m->promise.ballot = before;
+        assert_false(aborts_after(node, m));
+    }
+}
+
+static void a_recoverer_that_knows_no_participants_asks_again_after_a_map(void **state)
+{
+    (void)state;
+    const struct tx_head head = {.txid = txid_make(BASE_MS, 0, 1), .home = {1, 1}, .epoch = 1};
+    start();
+    receive(0, msg_new(MSG_OUTCOME, &head));
+    const struct ballot before = must_send(MSG_PROMISE_ASK)->promise_ask.ballot;
+    assert_true(ballot_compare(learn_closing_map(), before) > 0);
+}
+
 /* ---- clocks ---- */
 
 static hlc_ts ceiling_for(hlc_ts ts)
@@ -1492,6 +1593,11 @@ int main(void)
         MAP_TEST(a_coordinator_that_cannot_judge_a_failover_does_not_refuse_it),
         MAP_TEST(a_plan_waits_for_a_follower_to_confirm_a_new_map),
         MAP_TEST(a_proposed_failover_is_answered_by_the_next_map),
+        MAP_TEST(the_leader_disregards_only_votes_of_ballot_0),
+        MAP_TEST(a_restarted_leader_disregards_no_votes),
+        MAP_TEST(a_leader_that_missed_a_map_disregards_no_votes),
+        MAP_TEST(promises_from_before_the_map_prove_no_abort),
+        MAP_TEST(a_recoverer_that_knows_no_participants_asks_again_after_a_map),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
