@@ -5,9 +5,6 @@
 int main(int argc, char **argv)
 {
     struct coordinator_node *node = coordinator_node_new();
-    const char *places = getenv("ASSENT_TEST_PLACES");
-    if (places != NULL)
-        coordinator_node_set_places(node, (uint32_t)strtoul(places, NULL, 10));
     struct node_role role = coordinator_node_role(node);
     int status = daemon_main(&role, argc, argv);
     coordinator_node_free(node);
