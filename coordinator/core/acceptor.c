@@ -258,7 +258,8 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
     /* First: whether a map closes it depends on its participants, which may be news here. */
     if (p->participants.n > 0 && !txn_participants(t, &p->participants))
         return;
-    if (maps_freeze(c, t) || maps_closed(c, t))
+    /* A recoverer that has found no vote may not know that a map has closed the transaction. */
+    if (maps_freeze(c, t) || (maps_closed(c, t) && !p->whole_abort))
         return;
     bool late = ballot_compare(p->ballot, t->promised) < 0;
     if (MUTANT(ACCEPTS_BELOW_PROMISE))

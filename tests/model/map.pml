@@ -291,10 +291,16 @@ inline clear_driver(c) {
     dmvalue[c] = 0; dlisted[c] = 0; dknown[c] = 0
 }
 
-#ifdef UNKNOWN_GOES_ON
+#if defined(UNKNOWN_GOES_ON) || defined(FORGET)
 byte wholes; /* mask: ballots that propose "the whole transaction aborted", which does not name participants */
+#ifdef UNKNOWN_GOES_ON
 #define ASKED(c) (SERVES(c) || (!MAP_KNOWN(c) && !HAS_RECORD(c)))
 #define TOLD(c, r) (SERVES(c) || (!MAP_KNOWN(c) && !HAS_RECORD(c) && (wholes & EACH(r))))
+#else /* If the map does not list T, a recoverer that finds no vote can still abort it. */
+#define UNLISTED(c) (MAP_KNOWN(c) && map == DROP_U && !(finished & EACH(c)))
+#define ASKED(c) (SERVES(c) || (UNLISTED(c) && !HAS_RECORD(c)))
+#define TOLD(c, r) (SERVES(c) || (UNLISTED(c) && (wholes & EACH(r))))
+#endif
 #define WHOLE(r) wholes = wholes | (!rballot[r] && !rvotes[r] -> EACH(r) : 0)
 #else
 #define ASKED(c) SERVES(c)

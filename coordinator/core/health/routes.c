@@ -7,6 +7,8 @@
 
 #include <sys/param.h>
 
+#include "lib/protocol/health.h"
+
 /* How long a client follows a DETOUR. Its next COMMIT here renews the advice, which costs little if
  * that is refused at once, and more if it is led slowly. */
 #define DETOUR_REFUSED_MS 1000u
@@ -135,10 +137,13 @@ static node_id awaits_lost(const struct coordinator *c, const struct txn *t)
     return 0;
 }
 
-/* No map will drop such a participant, so the transaction would hold its locks until its deadline.
- * The leader cannot abort it alone: it recovers it, as it would at the deadline. */
+/* If no map will drop such a participant, or this coordinator cannot store that map, the
+ * transaction would wait until its deadline. The leader cannot abort it alone: it recovers it, as
+ * it would at the deadline. */
 void routes_give_up(struct coordinator *c)
 {
+    const bool cannot_store_map =
+        c->maps.adopting != NULL && c->health.log_wait_us >= HEALTH_STALLED_US;
     struct txn *t, *next;
     if (MUTANT(WAITS_FOR_THE_UNREACHABLE))
         return;
@@ -147,6 +152,8 @@ void routes_give_up(struct coordinator *c)
             continue;
         node_id lost = awaits_lost(c, t);
         node_id home = lost == 0 ? 0 : better_home(c, &t->participants);
+        if (lost != 0 && home == 0 && cannot_store_map)
+            home = better_home(c, &(struct participants){0});
         if (home == 0)
             continue;
         t->lead->unreachable = t->lead->culprit = lost;

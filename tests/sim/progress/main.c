@@ -66,6 +66,14 @@ static void try(struct session *s, const char *name, struct trial trial, bool sh
     s->failed += r.failure[0] != '\0';
 }
 
+static void try_with_seed(struct session *s, const char *name, struct trial trial, uint64_t seed)
+{
+    const uint64_t own = s->seed;
+    s->seed = seed;
+    try(s, name, trial, true);
+    s->seed = own;
+}
+
 /* The ailment is in one of three datacenters, or in two of five. The seed chooses which. */
 static void try_ailments(struct session *s, int datacenters)
 {
@@ -187,13 +195,10 @@ static void try_clock_jump(struct session *s)
 /* With this seed, a coordinator whose disk hangs falls two maps behind before a client asks it. */
 static void try_two_maps_behind(struct session *s)
 {
-    const uint64_t seed = s->seed;
     struct trial t = {.datacenters = 5, .longest_ms = MEASURED_MS + PROMPT_MS};
     t.ailment[2] = AILMENT_FLAPS;
     t.ailment[4] = AILMENT_COORDINATOR_DISK_HANGS;
-    s->seed = 1234500019;
-    try(s, "5/two-maps-behind", t, true);
-    s->seed = seed;
+    try_with_seed(s, "5/two-maps-behind", t, 1234500019);
 }
 
 static void try_one_in_doubt(struct session *s)
@@ -251,16 +256,26 @@ static void try_sample_of_five(struct session *s)
     try(s, "5/two-ailments", t, false);
 }
 
-/* With this seed, a map fences a transaction without listing it. Its leader reaches three other
- * coordinators, and only two of those hold no vote. */
-static void try_fenced_with_votes(struct session *s)
+/* With these seeds, a map fences a transaction without listing it. */
+static void try_fenced(struct session *s)
 {
-    const uint64_t seed = s->seed;
-    struct trial t = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
+    const struct trial five = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
+
+    /* The leader reaches three other coordinators, and only two of them hold no vote. */
+    struct trial t = five;
     t.cut[0][2] = t.cut[1][0] = t.cut[1][3] = t.cut[3][0] = t.cut[4][1] = true;
-    s->seed = 82827167100009;
-    try(s, "5/fenced-with-votes", t, true);
-    s->seed = seed;
+    try_with_seed(s, "5/fenced/votes", t, 82827167100009);
+
+    /* An acceptor knows the participants, and so the fence, but the recoverer does not. */
+    t = five;
+    t.cut[0][1] = t.cut[0][2] = t.cut[0][4] = t.cut[1][0] = t.cut[2][1] = true;
+    try_with_seed(s, "5/fenced/unknown", t, 5550100425);
+
+    /* The leader cannot store the map. */
+    t = five;
+    t.ailment[0] = AILMENT_REPLICA_DISK_HANGS;
+    t.ailment[1] = AILMENT_COORDINATOR_DISK_HANGS;
+    try_with_seed(s, "5/fenced/leader-hangs", t, 5550100326);
 }
 
 int main(int argc, char **argv)
@@ -285,7 +300,7 @@ int main(int argc, char **argv)
     try_full_disks(&s);
     try_clock_jump(&s);
     try_two_maps_behind(&s);
-    try_fenced_with_votes(&s);
+    try_fenced(&s);
     try_one_in_doubt(&s);
     try(&s, "3/flooded-move",
         (struct trial){
