@@ -2,6 +2,7 @@
  *       transaction that it keeps or has prepared. */
 #include "participant/core/majority/collect.h"
 
+#include "lib/protocol/health.h"
 #include "participant/core/participant.h"
 
 void collect_message(struct participant *p, const struct event *e)
@@ -20,6 +21,9 @@ void collect_answer(struct participant *p, struct replica_set *s)
 {
     if (s->collector == 0 || s->collect.term != s->term || set_is_ending(p, s) ||
         !kept_is_resolved(p, s))
+        return;
+    /* The successor would have to copy up to this member's position, from a disk that hangs. */
+    if (p->vitals.log_wait_us >= HEALTH_STALLED_US)
         return;
     struct commit_list commits = {.after = s->collect.after};
     struct collect head = s->collect;

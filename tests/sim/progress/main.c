@@ -278,6 +278,15 @@ static void try_fenced(struct session *s)
     try_with_seed(s, "5/fenced/leader-hangs", t, 5550100326);
 }
 
+/* With this seed, the standby whose disk hangs has a greater position than the successor. */
+static void try_hung_source(struct session *s)
+{
+    struct trial t = {.datacenters = 5, .majority = true, .longest_ms = MEASURED_MS};
+    t.ailment[0] = AILMENT_ONLY_RECEIVES;
+    t.ailment[2] = AILMENT_REPLICA_DISK_HANGS;
+    try_with_seed(s, "5/source-hangs", t, 5550100545);
+}
+
 int main(int argc, char **argv)
 {
     bool until_failed = argc > 1 && strcmp(argv[1], "--until-failed") == 0;
@@ -301,6 +310,7 @@ int main(int argc, char **argv)
     try_clock_jump(&s);
     try_two_maps_behind(&s);
     try_fenced(&s);
+    try_hung_source(&s);
     try_one_in_doubt(&s);
     try(&s, "3/flooded-move",
         (struct trial){
