@@ -1203,7 +1203,7 @@ static bool aborts_after(node_id from, struct msg *promise)
     return stats.aborted > 0;
 }
 
-static void the_leader_disregards_only_votes_of_ballot_0(void **state)
+static void the_leader_disregards_only_the_first_ballot(void **state)
 {
     (void)state;
     const struct tx_head head = lead_both();
@@ -1593,7 +1593,7 @@ int main(void)
         MAP_TEST(a_coordinator_that_cannot_judge_a_failover_does_not_refuse_it),
         MAP_TEST(a_plan_waits_for_a_follower_to_confirm_a_new_map),
         MAP_TEST(a_proposed_failover_is_answered_by_the_next_map),
-        MAP_TEST(the_leader_disregards_only_votes_of_ballot_0),
+        MAP_TEST(the_leader_disregards_only_the_first_ballot),
         MAP_TEST(a_restarted_leader_disregards_no_votes),
         MAP_TEST(a_leader_that_missed_a_map_disregards_no_votes),
         MAP_TEST(promises_from_before_the_map_prove_no_abort),
