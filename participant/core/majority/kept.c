@@ -407,13 +407,21 @@ bool kept_is_resolved(const struct participant *p, const struct replica_set *s)
     return !has_doubts_between(p, s, covered, s->term);
 }
 
+/* A primary that did not know of its successor has secured a forced commit after the end of its
+ * term. The map has aborted that transaction, and the former primary reports the mixed outcome. */
+static bool is_forced_too_late(const struct participant *p, const struct kept *k,
+                               const struct replica_set *s)
+{
+    return k->secured && k->commit_ts > set_placement(p, s)->majority.begins;
+}
+
 void kept_each_commit(const struct participant *p, const struct replica_set *s,
                       void (*each)(void *arg, const struct commit_id *id, struct blob *writes),
                       void *arg)
 {
     const struct kept *k;
     TAILQ_FOREACH (k, &p->kept.committed, link)
-        if (is_needed_for(k, s))
+        if (is_needed_for(k, s) && !is_forced_too_late(p, k, s))
             each(arg, &(struct commit_id){k->commit_ts, k->head.txid}, k->writes);
 }
 
