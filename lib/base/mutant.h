@@ -49,6 +49,9 @@
     X(NEEDS_LOST_BY_RESTART, "a restarted primary repeats its vote without the needs")             \
     X(RECEIPT_BEFORE_DURABLE, "RECEIPT leaves before the writes are durable")                      \
     X(KEEPS_A_PART, "a standby gets only a part of the writes")                                    \
+    X(KEEPS_LATE_FORCED, "a standby keeps a commit that was forced after its term")                \
+    X(STALLED_MEMBER_ANSWERS, "a member whose disk hangs answers a successor")                     \
+    X(WAITS_FOR_SILENT_DONOR, "a successor waits indefinitely for a silent donor")                 \
     X(KEEPS_OLD_TERM, "a standby keeps writes from before a takeover")                             \
     X(PLACED_BEFORE_STANDBY, "a transaction from before a standby joined is prepared")             \
     X(KEEP_TO_ONE_STANDBY, "only one standby gets the writes")                                     \
@@ -166,8 +169,9 @@
     X(FILLED_ABOVE_CEILING, "a donor tells a round that ends above its granted ceiling")           \
     X(MAP_BEHIND_PREPARE, "who connects gets the map behind what goes by it")                      \
     X(LOOKUP_COUNTS_TWICE, "a promise for a map takes a repeated lookup for another one")          \
-    X(ANYONE_DISCOUNTS_VOTES, "any coordinator disregards ballot 0 after a map") \
-    X(DISCOUNTS_RECOVERY, "the leader disregards the votes of a recovery after a map") \
+    X(ANYONE_DISCOUNTS_VOTES, "any coordinator disregards ballot 0 after a map")                   \
+    X(DISCOUNTS_RECOVERY, "the leader disregards the votes of a recovery after a map")             \
+    X(MISSED_MAP_IGNORED, "a leader that has missed a map disregards ballot 0")                    \
     X(MAP_LEAVES_OUT_FINISHED, "a promise for a map does not tell what has finished there")        \
     X(PREPARING_NOT_COUNTED, "a copy passes what is being prepared")                               \
     X(FILLS_MIXED_UP, "after a new cluster file a copy goes on where another prefix had got to")   \

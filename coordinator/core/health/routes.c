@@ -79,16 +79,21 @@ static bool is_out_of_reach(const struct coordinator *c, const struct txid *txid
 }
 
 /* An impaired coordinator may be unable to store the map that has dropped one of the participants.
- * Any coordinator that can lead gives the client that map. Returns whether one was recommended. */
+ * Any coordinator that can lead gives the client that map. */
+static node_id home_with_map(struct coordinator *c, const struct participants *participants)
+{
+    const node_id home = better_home(c, participants);
+    return home != 0 ? home : better_home(c, &(struct participants){0});
+}
+
+/* Returns whether another coordinator was recommended. */
 static bool detour_for_map(struct coordinator *c, const struct event *e)
 {
     if (!c->maps.freezes && c->maps.adopting == NULL)
         return false;
     if (MUTANT(IMPAIRED_HOME_IS_KEPT))
         return false;
-    node_id home = better_home(c, &e->msg->commit.participants);
-    if (home == 0)
-        home = better_home(c, &(struct participants){0});
+    const node_id home = home_with_map(c, &e->msg->commit.participants);
     if (home != 0)
         send_detour(c, e->from, home, true, DETOUR_LED_MS);
     return home != 0;
@@ -151,9 +156,10 @@ void routes_give_up(struct coordinator *c)
         if ((t->state != TXN_COLLECTING && t->state != TXN_ONE_PHASE) || t->lead->unreachable != 0)
             continue;
         node_id lost = awaits_lost(c, t);
-        node_id home = lost == 0 ? 0 : better_home(c, &t->participants);
-        if (lost != 0 && home == 0 && cannot_store_map)
-            home = better_home(c, &(struct participants){0});
+        if (lost == 0)
+            continue;
+        const node_id home = cannot_store_map ? home_with_map(c, &t->participants)
+                                              : better_home(c, &t->participants);
         if (home == 0)
             continue;
         t->lead->unreachable = t->lead->culprit = lost;

@@ -131,6 +131,8 @@ bool maps_remember(const struct coordinator *c, const struct txn *t)
 
 bool maps_unbroken(const struct coordinator *c, const struct txn *t)
 {
+    if (MUTANT(MISSED_MAP_IGNORED))
+        return true;
     return everybody_closed_at(c->maps.map) <= t->head.epoch && maps_remember(c, t);
 }
 

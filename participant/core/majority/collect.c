@@ -23,7 +23,10 @@ void collect_answer(struct participant *p, struct replica_set *s)
         !kept_is_resolved(p, s))
         return;
     /* The successor would have to copy up to this member's position, from a disk that hangs. */
-    if (p->vitals.log_wait_us >= HEALTH_STALLED_US)
+    bool stalled = p->vitals.log_wait_us >= HEALTH_STALLED_US;
+    if (MUTANT(STALLED_MEMBER_ANSWERS))
+        stalled = false;
+    if (stalled)
         return;
     struct commit_list commits = {.after = s->collect.after};
     struct collect head = s->collect;

@@ -121,12 +121,21 @@ static void release(struct participant *p, struct kept *k)
     drop(p, k);
 }
 
+/* A primary that did not know of its successor has secured a forced commit after the end of its
+ * term. The map has aborted that transaction, and the former primary reports the mixed outcome. */
+static bool is_forced_too_late(const struct kept *k, const struct replica_set *s)
+{
+    if (MUTANT(KEEPS_LATE_FORCED))
+        return false;
+    return k->secured && k->head.epoch < s->term && k->commit_ts > s->term_begins;
+}
+
 static bool is_needed_by(const struct kept *k, const struct replica_set *s)
 {
     if (MUTANT(KEPT_DROPPED_WHEN_DECIDED) && k->commit_ts != 0)
         return false;
     return !k->released && s->placement >= 0 && k->head.epoch >= s->cleared &&
-           (k->commit_ts == 0 || k->commit_ts > s->copied);
+           (k->commit_ts == 0 || k->commit_ts > s->copied) && !is_forced_too_late(k, s);
 }
 
 static bool is_needed_for(const struct kept *k, const struct replica_set *s)
@@ -407,21 +416,13 @@ bool kept_is_resolved(const struct participant *p, const struct replica_set *s)
     return !has_doubts_between(p, s, covered, s->term);
 }
 
-/* A primary that did not know of its successor has secured a forced commit after the end of its
- * term. The map has aborted that transaction, and the former primary reports the mixed outcome. */
-static bool is_forced_too_late(const struct participant *p, const struct kept *k,
-                               const struct replica_set *s)
-{
-    return k->secured && k->commit_ts > set_placement(p, s)->majority.begins;
-}
-
 void kept_each_commit(const struct participant *p, const struct replica_set *s,
                       void (*each)(void *arg, const struct commit_id *id, struct blob *writes),
                       void *arg)
 {
     const struct kept *k;
     TAILQ_FOREACH (k, &p->kept.committed, link)
-        if (is_needed_for(k, s) && !is_forced_too_late(p, k, s))
+        if (is_needed_for(k, s))
             each(arg, &(struct commit_id){k->commit_ts, k->head.txid}, k->writes);
 }
 

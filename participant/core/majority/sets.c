@@ -433,6 +433,7 @@ void sets_map_came(struct participant *p)
         if (s->placement < 0 || s->term == set_placement(p, s)->majority.term)
             continue;
         s->term = set_placement(p, s)->majority.term;
+        s->term_begins = set_placement(p, s)->majority.begins;
         succession_reset(&s->succession);
         note_fence(p, s);
     }

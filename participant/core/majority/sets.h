@@ -28,8 +28,9 @@ struct set_peer {
 struct replica_set {
     TAILQ_ENTRY(replica_set) link;
     uint64_t id;
-    int placement; /* its index in the map, or -1 if this participant is not a member */
-    uint32_t term; /* of the map that was last seen */
+    int placement;      /* its index in the map, or -1 if this participant is not a member */
+    uint32_t term;      /* of the map that was last seen */
+    hlc_ts term_begins; /* the ceiling of the map that began that term */
     /* This replica has every commit up to `position` durably. `written` includes the records that
      * are on their way to the disk. Neither ever decreases. */
     hlc_ts position, written;

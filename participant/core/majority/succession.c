@@ -194,11 +194,13 @@ static void copy_or_replay(struct participant *p, struct replica_set *set)
     const struct fill *f = &p->fills.prefix[set->placement];
     if (MUTANT(SUCCESSOR_DOES_NOT_COPY))
         s->target = 0;
+    if (MUTANT(WAITS_FOR_SILENT_DONOR))
+        s->since_us = p->now_us;
     if (set->written >= s->target)
         replay(p, set);
-    else if (f->request != 0 || f->storing > 0)
+    else if (f->storing > 0)
         s->since_us = p->now_us;
-    else
+    else if (f->request == 0)
         fill_soon(p);
 }
 

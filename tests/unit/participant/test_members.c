@@ -20,6 +20,7 @@ static struct {
     struct participant *p;
     struct effects effects;
     uint64_t now_us;
+    uint32_t log_wait_us;
     struct map *map; /* the next one is made from it */
     struct record standing;
 } r;
@@ -102,6 +103,7 @@ static void step(struct event e)
     struct effect *effect;
     effects_init(&own);
     e.now_us = r.now_us;
+    e.log_wait_us = r.log_wait_us;
     e.wall_ms = BASE_MS + r.now_us / 1000;
     participant_step(r.p, &e, &own);
     while ((effect = TAILQ_FIRST(&own)) != NULL) {
@@ -394,6 +396,52 @@ static void a_standby_needs_no_outcome_once_it_has_copied_all_of_that_term(void 
     must_send(MSG_COLLECTED, SELF + 1);
 }
 
+static void secure(uint64_t number, hlc_ts ts)
+{
+    struct writer w = {0};
+    commit_id_write(&w, &(struct commit_id){ts, head_of(number).txid});
+    receive_members(MSG_SECURE, SELF + 1, &w);
+}
+
+static void assert_collects_only(node_id successor, hlc_ts ts)
+{
+    struct collect head = {0};
+    struct kept_commit kept = {0};
+    collect(successor);
+    struct reader body = reader_of(blob_bytes(must_send(MSG_COLLECTED, successor)->members.body));
+    assert_true(collect_read(&body, &head) && kept_commit_read(&body, &kept));
+    assert_int_equal(kept.id.ts, ts);
+    assert_false(kept_commit_read(&body, &kept));
+}
+
+static void a_standby_releases_a_commit_that_was_forced_after_its_term(void **state)
+{
+    (void)state;
+    begin(5, SELF + 1);
+    for (uint64_t i = 1; i <= 3; i++)
+        keep(i);
+    secure(1, at(3000));
+    secure(2, at(3001));
+    name_primary(SELF + 2, at(3000));
+    secure(3, at(3002));
+    assert_collects_only(SELF + 2, at(3000));
+    name_primary(SELF + 3, at(5000));
+    assert_collects_only(SELF + 3, at(3000));
+}
+
+static void a_standby_whose_disk_hangs_lets_the_others_answer_a_successor(void **state)
+{
+    (void)state;
+    begin(5, SELF + 1);
+    name_primary(SELF + 2, at(3000));
+    r.log_wait_us = 10 * SECOND;
+    collect(SELF + 2);
+    assert_null(sent(MSG_COLLECTED, SELF + 2));
+    r.log_wait_us = 0;
+    pass_ms(200);
+    must_send(MSG_COLLECTED, SELF + 2);
+}
+
 static void a_standby_refuses_the_writes_of_an_earlier_term(void **state)
 {
     (void)state;
@@ -468,6 +516,29 @@ static void a_successor_among_five_reads_the_positions_of_the_same_members_again
     assert_false(participant_serves(r.p, 0));
     answer(SELF + 2, at(0));
     answer(SELF + 3, at(0));
+    assert_true(participant_serves(r.p, 0));
+}
+
+static void a_successor_asks_another_majority_if_its_donor_sends_no_versions(void **state)
+{
+    (void)state;
+    begin(5, SELF + 1);
+    name_primary(SELF, at(3000));
+    pass_ms(100);
+    for (int round = 0; round < 2; round++) {
+        answer(SELF + 2, at(700));
+        answer(SELF + 3, at(0));
+    }
+    forget_sent();
+    for (int i = 0; i < 40; i++) {
+        report(SELF + 2, at(700));
+        pass_ms(100);
+    }
+    must_send(MSG_FILL_ASK, SELF + 2);
+    for (int round = 0; round < 2; round++) {
+        answer(SELF + 3, at(0));
+        answer(SELF + 4, at(0));
+    }
     assert_true(participant_serves(r.p, 0));
 }
 
@@ -653,11 +724,14 @@ int main(void)
         TEST(a_standby_answers_a_successor_only_when_it_knows_its_outcomes),
         TEST(a_standby_needs_no_outcome_once_it_has_copied_all_of_that_term),
         TEST(a_standby_releases_a_backlog_in_steps_that_outpace_new_commits),
+        TEST(a_standby_releases_a_commit_that_was_forced_after_its_term),
+        TEST(a_standby_whose_disk_hangs_lets_the_others_answer_a_successor),
         TEST(a_standby_refuses_the_writes_of_an_earlier_term),
         TEST(a_standby_that_copies_all_keys_again_keeps_its_position),
         TEST(the_first_position_in_a_new_history_survives_a_restart),
         TEST(a_successor_copies_up_to_the_greatest_position_before_it_serves),
         TEST(a_successor_among_five_reads_the_positions_of_the_same_members_again),
+        TEST(a_successor_asks_another_majority_if_its_donor_sends_no_versions),
         TEST(a_deposed_primary_takes_the_end_of_its_term_as_its_position),
         TEST(a_primary_acknowledges_a_commit_in_no_way_before_it_is_copied),
         TEST(a_change_of_members_is_cleared_when_earlier_transactions_are_copied),
