@@ -52,6 +52,7 @@
     X(KEEPS_LATE_FORCED, "a standby keeps a commit that was forced after its term")                \
     X(STALLED_MEMBER_ANSWERS, "a member whose disk hangs answers a successor")                     \
     X(WAITS_FOR_SILENT_DONOR, "a successor waits indefinitely for a silent donor")                 \
+    X(ASKS_DEAF_DONORS, "a successor tries to copy from members that have not answered")           \
     X(KEEPS_OLD_TERM, "a standby keeps writes from before a takeover")                             \
     X(PLACED_BEFORE_STANDBY, "a transaction from before a standby joined is prepared")             \
     X(KEEP_TO_ONE_STANDBY, "only one standby gets the writes")                                     \

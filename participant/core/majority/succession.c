@@ -137,9 +137,13 @@ void succession_message(struct participant *p, const struct event *e)
     source->request = 0;
     source->asked_us = 0;
     source->done = !answer.more && !r.bad;
-    if (source->done)
-        s->target = MAX(s->target, answer.position);
     standing_hear(p, set, e->from.node, answer.term, answer.position);
+    if (source->done && answer.position > s->target) {
+        s->target = answer.position;
+        /* A member that only reports its position may not hear this one. */
+        if (!MUTANT(ASKS_DEAF_DONORS))
+            fill_prefer(p, set->placement, source->node);
+    }
     succession_step(p, set);
 }
 

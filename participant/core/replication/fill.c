@@ -300,6 +300,20 @@ void fill_soon(struct participant *p)
         timer_set(&p->timers, &p->fills.timer, p->now_us);
 }
 
+void fill_prefer(struct participant *p, int placement, node_id member)
+{
+    struct fill *f = &p->fills.prefix[placement];
+    if (f->request != 0 && (f->donor == member || f->pieces > 0))
+        return;
+    for (uint32_t turn = 0; turn < REPLICAS_MAX; turn++) {
+        if (standing_donor(p, p->sets.of[placement], f->at.from, turn) != member)
+            continue;
+        f->turn = turn;
+        f->request = 0;
+        return;
+    }
+}
+
 void fill_timer(struct participant *p)
 {
     bool any = false, waits = in_doubt(p);

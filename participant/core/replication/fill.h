@@ -69,6 +69,8 @@ bool fill_place_move(struct place *at, const struct filled_head *head, hlc_ts to
 bool fill_follows(const struct participant *p, int placement);
 /* Lets every prefix that is idle ask for its next round at once. */
 void fill_soon(struct participant *p);
+/* Makes this member of a majority prefix the next donor, unless another one is sending. */
+void fill_prefer(struct participant *p, int placement, node_id member);
 /* Stores a piece of kept commits (kv/replication/replay.h), after which the prefix has all commits
  * up to `upto`. */
 void fill_replay(struct participant *p, int placement, hlc_ts upto, struct bytes rows);

@@ -542,6 +542,20 @@ static void a_successor_asks_another_majority_if_its_donor_sends_no_versions(voi
     assert_true(participant_serves(r.p, 0));
 }
 
+static void a_successor_copies_from_a_member_that_has_answered(void **state)
+{
+    (void)state;
+    begin(3, SELF + 1);
+    report(SELF + 1, at(900));
+    name_primary(SELF, at(3000));
+    pass_ms(100);
+    must_send(MSG_FILL_ASK, SELF + 1);
+    answer(SELF + 2, at(700));
+    pass_ms(100);
+    give(SELF + 2, at(700));
+    assert_true(participant_serves(r.p, 0));
+}
+
 static void a_deposed_primary_takes_the_end_of_its_term_as_its_position(void **state)
 {
     (void)state;
@@ -732,6 +746,7 @@ int main(void)
         TEST(a_successor_copies_up_to_the_greatest_position_before_it_serves),
         TEST(a_successor_among_five_reads_the_positions_of_the_same_members_again),
         TEST(a_successor_asks_another_majority_if_its_donor_sends_no_versions),
+        TEST(a_successor_copies_from_a_member_that_has_answered),
         TEST(a_deposed_primary_takes_the_end_of_its_term_as_its_position),
         TEST(a_primary_acknowledges_a_commit_in_no_way_before_it_is_copied),
         TEST(a_change_of_members_is_cleared_when_earlier_transactions_are_copied),
