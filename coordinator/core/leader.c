@@ -173,13 +173,6 @@ static bool admit_quorum(struct coordinator *c, const struct event *e)
     return false;
 }
 
-/* A coordinator that is still storing one map cannot tell which transactions a later one closes. */
-static bool misses_later_map(const struct coordinator *c, const struct txid *txid)
-{
-    return txid_route(txid) == 0 && c->maps.adopting != NULL &&
-           !node_set_empty(&c->maps.more_from) && !health_can_lead(c, c->self_index);
-}
-
 /* What a map will close that is being decided is not begun. */
 static bool admit_map(struct coordinator *c, const struct event *e)
 {
@@ -187,7 +180,7 @@ static bool admit_map(struct coordinator *c, const struct event *e)
         return true;
     const struct txn closed = {.head = {.txid = e->msg->head.txid, .epoch = c->maps.map->number},
                                .participants = e->msg->commit.participants};
-    if (!maps_freeze(c, &closed) && !misses_later_map(c, &e->msg->head.txid))
+    if (!maps_freeze(c, &closed) && !routes_misses_map(c, &e->msg->head.txid))
         return true;
     refuse(c, e, ASSENT_MAP_CHANGED, 0,
            "the cluster is being reconfigured; nothing was sent: try again");

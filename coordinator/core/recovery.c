@@ -379,7 +379,7 @@ void recovery_accepted(struct coordinator *c, struct txn *t, struct ballot b, in
             outcome.commit_ts = v->prepare_ts;
     }
     if (outcome.reason == ASSENT_RECOVERED && t->lead != NULL)
-        outcome.reason = t->lead->unreachable != 0 ? ASSENT_UNREACHABLE : ASSENT_TIMED_OUT;
+        outcome.reason = t->lead->gave_up != ASSENT_OK ? t->lead->gave_up : ASSENT_TIMED_OUT;
     if (MUTANT(COMMIT_TS_OF_RECOVERER) && outcome.kind == OUTCOME_COMMITTED)
         outcome.commit_ts = hlc_from_ms(c->wall_ms);
     txn_decided(c, t, outcome, true);

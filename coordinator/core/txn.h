@@ -87,7 +87,7 @@ struct lead {
     struct blob *detail; /* of the abort vote */
     struct abort_cause cause;
     node_id culprit;
-    node_id unreachable;     /* the participant for which the leader gave up early, or 0 */
+    assent_status gave_up;   /* why the leader gave up before the deadline, or ASSENT_OK */
     bool lacks_map;          /* The client has placed the operations by a newer map. */
     struct msg *commit;      /* The client's message if the transaction has standbys, or NULL. */
     struct lead_part part[]; /* one per participant */

@@ -127,8 +127,11 @@ void routes_tell_acceptors(struct coordinator *c, node_id participant);
 uint64_t routes_patience_us(const struct coordinator *c);
 /* Asks the participants whose votes lack acceptances to send them to all acceptors. */
 void routes_ask_votes(struct coordinator *c, struct txn *t);
-/* Ends the transactions that wait for a participant that only other coordinators reach. */
+/* Ends the transactions that wait for a participant or a map that only other coordinators have. */
 void routes_give_up(struct coordinator *c);
+/* Whether this coordinator is impaired and still storing one map, so that it cannot tell if a later
+ * one has closed the transaction. */
+bool routes_misses_map(const struct coordinator *c, const struct txid *txid);
 
 /* ---- replicas.c ---- */
 

@@ -133,6 +133,12 @@ node_id routes_admit(struct coordinator *c, const struct event *e)
     return lost;
 }
 
+bool routes_misses_map(const struct coordinator *c, const struct txid *txid)
+{
+    return txid_route(txid) == 0 && c->maps.adopting != NULL &&
+           !node_set_empty(&c->maps.more_from) && !health_can_lead(c, c->self_index);
+}
+
 /* A participant that is out of reach and whose vote is not accepted yet, or 0. */
 static node_id awaits_lost(const struct coordinator *c, const struct txn *t)
 {
@@ -153,8 +159,14 @@ void routes_give_up(struct coordinator *c)
     if (MUTANT(WAITS_FOR_THE_UNREACHABLE))
         return;
     TAILQ_FOREACH_SAFE (t, &c->open, link, next) {
-        if ((t->state != TXN_COLLECTING && t->state != TXN_ONE_PHASE) || t->lead->unreachable != 0)
+        if ((t->state != TXN_COLLECTING && t->state != TXN_ONE_PHASE) ||
+            t->lead->gave_up != ASSENT_OK)
             continue;
+        if (cannot_store_map && routes_misses_map(c, &t->head.txid)) {
+            t->lead->gave_up = ASSENT_MAP_CHANGED;
+            recovery_start(c, t);
+            continue;
+        }
         node_id lost = awaits_lost(c, t);
         if (lost == 0)
             continue;
@@ -162,7 +174,8 @@ void routes_give_up(struct coordinator *c)
                                               : better_home(c, &t->participants);
         if (home == 0)
             continue;
-        t->lead->unreachable = t->lead->culprit = lost;
+        t->lead->gave_up = ASSENT_UNREACHABLE;
+        t->lead->culprit = lost;
         send_detour(c, (struct addr){0, t->lead->conn}, home, false, DETOUR_REFUSED_MS);
         if (t->state == TXN_ONE_PHASE) /* Only the participant knows the outcome. */
             answer_elsewhere(c, t);

@@ -199,6 +199,11 @@ static void try_two_maps_behind(struct session *s)
     t.ailment[2] = AILMENT_FLAPS;
     t.ailment[4] = AILMENT_COORDINATOR_DISK_HANGS;
     try_with_seed(s, "5/two-maps-behind", t, 1234500019);
+
+    /* Here it falls behind while it leads a transaction. */
+    t.ailment[2] = AILMENT_COORDINATOR_DISK_HANGS;
+    t.ailment[4] = AILMENT_FLAPS;
+    try_with_seed(s, "5/leader-two-maps-behind", t, 6660101084);
 }
 
 static void try_one_in_doubt(struct session *s)
