@@ -1,0 +1,18 @@
+# shellcheck shell=bash
+# Installs the Go libraries in $LIBRARIES, with their examples and tests, in $WORK/go. Sourced by libraries.sh.
+
+install_go_libraries() (
+    export GOMODCACHE=$LIBRARY_CACHE/go/modules GOCACHE=$LIBRARY_CACHE/go/build GOTOOLCHAIN=local GOWORK=off \
+        GOFLAGS='-mod=mod -modcacherw -trimpath -buildvcs=false' CGO_ENABLED=0
+    PATH=$(packaging/current-go):$PATH || exit
+    cp -r examples/libraries/go "$WORK/go" && cp -r tests/integration/frameworks/go "$WORK/go/suite" || exit
+    cd "$WORK/go" && cat suite/go.sum >>go.sum && grep '^.[^ ]*\(lib/pq\|assentpgx\) v' suite/go.mod |
+        sed 's/^/require/' >>go.mod && rm suite/go.{mod,sum} || exit
+    go mod edit -replace "assent.example/assent=$ROOT/clients/go" \
+        -replace "assent.example/assent/assentpgx=$ROOT/clients/go/assentpgx" || exit
+    ! uses ent || go generate ./ent || exit
+    for library in gorm sqlx ent; do
+        ! uses $library || go build -tags generated -ldflags=-s -o $library/example ./$library || exit
+    done
+    go test -c -vet=off -tags "with_${LIBRARIES// /,with_}" -ldflags=-s -o suite/suite ./suite
+)
