@@ -13,7 +13,7 @@ LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv mypy python3-ty
 DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
 
 .PHONY: deps-test deps-test-all deps-dev quick-programs tests test test-all test-release unit scenario integration sim sim-long model \
-        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large test-crashes check budget tidy lint format
+        model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large test-crashes check tidy lint format
 
 deps-test: ## setup: install the packages that `make test` needs
 	@$(call install-missing,$(PACKAGES) $(TEST_PACKAGES))
@@ -133,7 +133,7 @@ test-all: deps-test-all ## test: all tests, including the models, browsers, brok
 
 # Every target of the help's group "long" is a release target. The exceptions are a report and repetitions of other tests.
 LONG_TARGETS    = $(shell sed -nE 's/^([a-z-]+):.*.. long: .*/\1/p' $(MAKEFILE_LIST))
-RELEASE_TARGETS = tidy budget lint typecheck test-all $(filter-out test-release coverage ubsan test-kafka,$(LONG_TARGETS))
+RELEASE_TARGETS = tidy lint typecheck test-all $(filter-out test-release coverage ubsan test-kafka,$(LONG_TARGETS))
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
 	@LONG_SEEDS=$${LONG_SEEDS:-5000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 
@@ -234,9 +234,6 @@ SOURCE_FOLDERS := include lib coordinator participant clients/c tools chaos test
 
 check: ## develop: format, lint and type-check your uncommitted files, or those of the last commit; SINCE=COMMIT for more
 	@+tests/tidy/check $(SINCE)
-
-budget: ## develop: check that every test has a tier and a duration in tests/times, and that the gate fits its budget
-	@tests/run --budget
 
 tidy: ## develop: check formatting, lengths, the layer rules, banned calls and the manual's links
 	tests/tidy/tidy

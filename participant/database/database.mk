@@ -46,4 +46,4 @@ chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQ
 	chaos/databases $(BUILD) --dir chaos-runs/databases $(if $(SEED),--seed $(SEED))
 	chaos/takeovers $(BUILD) $(SEED)
 	chaos/points $(BUILD) chaos-runs/points
-	ORDERS=200 bash tests/integration/frameworks/test_disasters.sh $(BUILD)
+	ORDERS=200 RELEASE='24ae6015 0.2.0' bash tests/integration/database/test_disasters.sh $(BUILD)

@@ -66,12 +66,27 @@ ok() {
     report $((status != 0)) "$sentence" "$* -> status $status"$'\n'"$(cat "$WORK/ok.out")"
 }
 
-# is SENTENCE GOT WANTED
+# is SENTENCE GOT WANTED. In the form `is SENTENCE "$(COMMANDS)" ''`, the commands must also succeed, including each
+# member of a pipeline. Only grep may find nothing.
 is() {
-    local differs=1
-    [ "$2" = "$3" ] && differs=0
-    report $differs "$1" "got:    $2"$'\n'"wanted: $3"
+    local status=$? differs=1
+    if [ -n "$expects_success" ]; then set +o pipefail && unset -f grep; else status=0; fi
+    expects_success=
+    [ "$2" = "$3" ] && [ $status = 0 ] && differs=0
+    report $differs "$1" "got:    $2"$'\n'"wanted: $3"$'\n'"status: $status"
 }
+
+# The shell runs those commands before it calls `is`, so only the DEBUG trap can prepare for them.
+expect_success() {
+    expects_success=1
+    set -o pipefail
+    # shellcheck disable=SC2317
+    grep() { command grep "$@" || [[ $? = 1 && $1 != -q* ]]; }
+}
+expects_success=
+set -o functrace
+NO_OUTPUT_CHECK="is *\$(* ['\"]['\"]"
+trap '[[ $BASH_COMMAND != $NO_OUTPUT_CHECK ]] || expect_success' DEBUG
 
 # like SENTENCE GOT EXTENDED-REGEX...: the text matches each.
 like() {

@@ -1,12 +1,11 @@
-"""Lists the tests of each kind. A new test file needs no entry here, but it needs one in tests/times."""
+"""Lists the tests of each kind. A new test file needs no entry here."""
 
-import hashlib
 import os
 import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cache, cached_property
+from functools import cache
 from pathlib import Path
 
 from . import times
@@ -55,15 +54,21 @@ class Test:
         variant = Path(self.build).name
         return self.name if variant == "release" else f"{self.name} ({variant})"
 
-    @cached_property
+    @property
     def identity(self) -> str:
-        script = b"".join(Path(word).read_bytes() for word in self.command if word.endswith(".sh"))
-        return " ".join([os.environ.get("STRIDE", ""), *self.command, hashlib.sha256(script).hexdigest()])
+        return " ".join([os.environ.get("STRIDE", ""), *self.command])
 
-    def tiers(self, recorded: times.Times) -> list[str]:
-        """A test that is not recorded yet runs in the gate, under the sanitizers if its subject is written in C."""
-        if self.name in recorded:
-            return list(recorded[self.name])
+    @property
+    def usual_seconds(self) -> int:
+        return times.read()[self.name].seconds if self.name in times.read() else times.SHORT_SECONDS
+
+    @property
+    def tiers(self) -> list[str]:
+        """A test that is not listed runs in the gate, under the sanitizers if its subject is written in C."""
+        if self.name in times.read():
+            return times.read()[self.name].tiers
+        if self.name.startswith("sim/seeds-"):
+            return ["release"]
         if self.name.startswith("unit/"):
             return ["quick", "asan"]
         return ["asan"] if self.name.startswith("integration/") and is_sanitized(self) else ["gate"]
@@ -76,23 +81,6 @@ def sample() -> int:
     if given and not re.fullmatch("0|[1-9][0-9]{0,8}", given):
         raise ValueError(f"SAMPLE must be a number from 0 to 999999999, not '{given}'")
     return int(given or subprocess.run(["tests/sample"], stdout=subprocess.PIPE, check=True).stdout)
-
-
-def record(measured: list[tuple[Test, float]]) -> None:
-    """Stores durations in the tiers that use the test's build. For a new test, they also stand for its other tiers."""
-    recorded = times.read()
-    for test, seconds in measured:
-        new = test.name not in recorded
-        tiers = test.tiers(recorded)
-        row = recorded.setdefault(test.name, {})
-        for tier in tiers:
-            build = "asan" if tier == "asan" else "release"
-            if new or Path(test.build).name == build:
-                row[tier] = max(round(seconds), 1)
-                print(f"{times.FILE}: {test.name} {tier}={row[tier]}")
-            else:
-                print(f"{times.FILE}: {test.name} keeps {tier}={row[tier]}, which build/{build} measures")
-    times.write(recorded)
 
 
 def units(build: str) -> Iterator[Test]:
@@ -116,9 +104,7 @@ def untimed(build: str, name: str, command: str) -> Test:
 def simulators(build: str, count: int) -> Iterator[Test]:
     """Each sample has seeds of its own. The tests' names count them from 1."""
     base = sample() * 100_000
-    progress = f"{build}/tests/sim/progress/progress {count // 100}"
-    yield untimed(build, "sim/progress", progress)
-    yield untimed(build, "sim/progress-sample", f"{progress} {base + 1}")
+    yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100} {base + 1}")
     yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count} {base + 1}")
     yield untimed(build, "sim/replacement", f"{build}/tests/sim/replacement/sim {count // 4} {base + 1}")
     yield untimed(build, "sim/overload", f"{build}/tests/sim/replacement/sim --overload {2 + count // 5000} {base + 1}")
@@ -168,10 +154,8 @@ def of_kind(build: str, kind: str) -> Iterator[Test]:
                 command = ["env", *settings.split(), "bash", f"tests/integration/{script}.sh", build]
                 yield Test(build, f"databases/{name}", command)
         case "quick" | "gate" | "asan":
-            recorded = times.read()
             # The gate asks for the models separately, and only if they have changed.
-            yield from (test for test in every_test(build)
-                        if kind in test.tiers(recorded) and not test.name.startswith("model/"))
+            yield from (test for test in every_test(build) if kind in test.tiers and not test.name.startswith("model/"))
         case _:
             raise ValueError(f"'{kind}' is not a kind of test")
 

@@ -15,7 +15,6 @@ from collections import deque
 from pathlib import Path
 from typing import TextIO
 
-from . import times
 from .job import Job
 from .plan import Test, sample
 
@@ -51,18 +50,17 @@ class Load:
 class Pool:
     def __init__(self, tests: list[Test], passed: TextIO) -> None:
         self.passed = passed
-        self.usual = {name: max(row.values()) for name, row in times.read().items()}
-        ordered = sorted(tests, key=lambda test: -self.usual.get(test.name, 1))  # The short ones fill the end.
+        ordered = sorted(tests, key=lambda test: -test.usual_seconds)  # The short ones fill the end.
         self.timed = deque(test for test in ordered if test.timed)
         self.untimed = deque(test for test in ordered if not test.timed)
-        self.all_seconds = sum(self.usual.get(test.name, 1) for test in tests)
+        self.all_seconds = sum(test.usual_seconds for test in tests)
         self.running: list[Job] = []
         self.ended: list[Job] = []
         self.load = Load()
 
     def start(self, test: Test) -> None:
         # A test at the lowest priority may have to wait for all others.
-        patience = 300 + 5 * self.usual.get(test.name, 60) + (0 if test.timed else self.all_seconds)
+        patience = 500 + 5 * test.usual_seconds + (0 if test.timed else self.all_seconds)
         self.running.append(Job(test, float(os.environ.get("TEST_PATIENCE") or patience)))
 
     def step(self) -> None:

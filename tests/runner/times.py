@@ -1,33 +1,31 @@
-"""Reads and writes tests/times, which gives each test its tiers and its duration in each of them."""
+"""Reads tests/times, which gives tests their tiers and their approximate durations."""
 
 import re
+from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 FILE = Path("tests/times")
 TIERS = ["quick", "gate", "asan", "release"]
-GATE_TIERS = ["quick", "gate", "asan"]
-
-# The seconds of each test, by its name and then by its tier.
-Times = dict[str, dict[str, int]]
+SHORT_SECONDS = 15
 
 
-def read() -> Times:
-    """Raises ValueError for a line that is malformed or repeats a name."""
-    times: Times = {}
+class Row(NamedTuple):
+    tiers: list[str]
+    seconds: int
+
+
+@cache
+def read() -> dict[str, Row]:
+    """Returns the rows by test name. Raises ValueError for a line that is malformed or repeats a name."""
+    rows: dict[str, Row] = {}
     for number, line in enumerate(FILE.read_text().splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
-        name, *cells = line.split()
-        if not cells or not all(re.fullmatch(f"({'|'.join(TIERS)})=[1-9][0-9]*", cell) for cell in cells):
-            raise ValueError(f"{FILE}:{number}: expected a name and TIER=SECONDS; the tiers are {', '.join(TIERS)}")
-        if name in times:
-            raise ValueError(f"{FILE}:{number}: {name} is listed twice")
-        times[name] = {tier: int(seconds) for tier, seconds in (cell.split("=") for cell in cells)}
-    return times
-
-
-def write(times: Times) -> None:
-    comments = [line for line in FILE.read_text().splitlines() if line.startswith("#")]
-    rows = [f"{name:40} " + " ".join(f"{tier}={row[tier]}" for tier in TIERS if tier in row)
-            for name, row in sorted(times.items())]
-    FILE.write_text("\n".join(comments + rows) + "\n")
+        found = re.fullmatch(r"(\S+) +([a-z,]+) *([0-9]*)", line)
+        if not found or not set(found[2].split(",")) <= set(TIERS):
+            raise ValueError(f"{FILE}:{number}: expected NAME TIER[,TIER] [SECONDS]; the tiers are {', '.join(TIERS)}")
+        if found[1] in rows:
+            raise ValueError(f"{FILE}:{number}: {found[1]} is listed twice")
+        rows[found[1]] = Row(found[2].split(","), int(found[3] or SHORT_SECONDS))
+    return rows

@@ -28,7 +28,7 @@ printf '  - {prefix: "orders/", participants: [dc1-p]}\n' >>"$cluster/next.yaml"
 ok 'some of them get a place of their own' run apply "$cluster/next.yaml" --yes
 ok 'the feed goes on' eventually told orders/2
 ok 'also with the others' eventually told later
-is 'and has each change once' "$(sort "$WORK/fed" | uniq -d)$(cat "$WORK/fed.err")" ''
+is 'and has each change once' "$(sort "$WORK/fed" | uniq -d && cat "$WORK/fed.err")" ''
 is 'one that begins with the old cluster file has all, too' \
     "$(run feed --since "$since" --until "$(put orders/3)" | jq -r .key | sort -u | paste -sd' ')" \
     'first later orders/2 orders/3'

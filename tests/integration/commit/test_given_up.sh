@@ -48,7 +48,7 @@ said=$(at_terminal "$give_up" '[y/N]' 'y\n')
 is 'it begins with nothing' $? 0
 like 'as it says' "$said" "^'dc3/': dc2 begins with nothing"
 ok 'it has the prefix' state_is dc3/ dc2-p full
-is 'nothing is there' "$("$ASSENT" scan --client app dc3/)" ''
+fails 'nothing is there' 1 '^$' "$ASSENT" scan --client app dc3/
 fails 'all of the backup is not restored over the other keys' 1 'other data.*--prefix' \
     "$ASSENT" restore --client app "$WORK/backups" </dev/null
 ok 'the backup is restored' bash -c "cd '$WORK' && $restore"
@@ -61,7 +61,7 @@ is 'the lost one comes back, and the change is done' $? 0
 children=()
 apart() { "$ASSENT" failover leftovers --client app | grep -q 'dc3/late = 4'; }
 ok 'what it had is kept apart' eventually apart
-is 'and is no part of the data' "$("$ASSENT" get --client app dc3/late 2>/dev/null)" ''
+is 'and is no part of the data' "$(value_of dc3/late)" -
 settled
 stop_all
 report $? 'every node stops cleanly'

@@ -194,7 +194,7 @@ fails 'also if only that backup is named' 1 '000001.zst: it is' "$ASSENT" backup
 fails 'nothing of it is restored' 65 '000001.zst: it is.*nothing is changed' "$ASSENT" restore damaged --as damaged/
 rm "damaged/${backup#*/}/000001.zst"
 fails 'a missing file is seen at once' 1 '000001.zst: No such file' "$ASSENT" backup list damaged
-is 'nothing of these has come' "$("$ASSENT" scan damaged/)" ''
+fails 'nothing of these has come' 1 '^$' "$ASSENT" scan damaged/
 newest=$(ls backups | tail -1)
 cp -r backups lost && rm "lost/$newest/manifest.jsonl"
 fails 'a lost manifest is named' 0 "^$newest .*manifest.jsonl is lost" "$ASSENT" backup list lost

@@ -16,7 +16,7 @@ load() {
 
 # What a prefix holds, without it: held PREFIX
 held() {
-    "$ASSENT" scan --client app "$1" | sed "s|^$1||"
+    { "$ASSENT" scan --client app "$1" 2>&1 || [ $? = 1 ]; } | sed "s|^$1||"
 }
 
 # ---- one table in many forms ----
@@ -97,7 +97,7 @@ is 'the last row of every key remains' "$(held dc1/last/ | cut -f2 | sort -n | p
     '2993 2994 2995 2996 2997 2998 2999'
 is 'a dry run says what would be stored' "$("$ASSENT" load --dry-run --prefix dc1/as-is/ table.csv 2>/dev/null)" \
     "$("$ASSENT" scan --client app dc1/as-is/)"
-is 'and stores nothing' "$(load --dry-run --prefix dc1/dry/ table.csv >/dev/null; held dc1/dry/)" ''
+is 'and stores nothing' "$(load --dry-run --prefix dc1/dry/ table.csv >/dev/null && held dc1/dry/)" ''
 
 # ---- there and back ----
 

@@ -6,6 +6,12 @@ build_released() {
     mkdir -p "${RELEASED%/*}" && { flock 9 && compile_released "$@"; } 9>"$RELEASED.lock"
 }
 
+# Builds the latest release, unless RELEASE names another commit and its version.
+build_release_with_databases() {
+    # shellcheck disable=SC2086
+    build_released ${RELEASE:-cff06b63 0.4.0} build/release/assent-{gateway,postgresql,mariadb}
+}
+
 compile_released() {
     local new=$RELEASED.new
     ! "$RELEASED/build/release/assent" --version 2>/dev/null || return 0 # An upgrade of the system may have broken it.

@@ -26,12 +26,12 @@ for archive in tests/integration/released/*.tar.xz; do
     cluster=$WORK/$release
     mkdir "$cluster"
     ok "$release: unpacked" tar -C "$cluster" -xJf "$archive"
+    ok "$release: the active file is found through a data directory" \
+        cmp <("$ASSENT" map --save - --data "$cluster/dc1-p" 2>/dev/null) "$cluster/cluster.yaml"
     base_port=$(free_ports 6)
     for i in {0..5}; do sed -i "s/:710$i\"/:$((base_port + i))\"/" "$cluster/cluster.yaml"; done
     cluster_nodes
 
-    ok "$release: the active file is found through a data directory" \
-        cmp <("$ASSENT" map --save - --data "$cluster/dc1-p" 2>/dev/null) "$cluster/cluster.yaml"
     ok "$release: every node starts" start_all || finish
     is "$release: a transaction was in doubt at both participants" \
         "$(for node in dc1-p dc2-p; do log_of $node; done | grep -c '"daemon.recovered".*"in_doubt":1[,}]')" 2
@@ -44,8 +44,8 @@ for archive in tests/integration/released/*.tar.xz; do
     ok "$release: it settles" settled
     ok "$release: every node stops" stop_all
     ok "$release: every node has the same outcomes" atomic
-    like "$release: format 2 stays, so that there is a way back; 3 becomes 4" \
-        "$release $(sqlite3 -readonly "$cluster/dc1-p/node.db" 'PRAGMA user_version')" '^format-(2 2|3 4)$'
+    like "$release: format 2 stays, so that there is a way back; 3 becomes 4, and 4 stays" \
+        "$release $(sqlite3 -readonly "$cluster/dc1-p/node.db" 'PRAGMA user_version')" '^format-(2 2|3 4|4 4)$'
     ok "$release: every node starts again" start_all
     is "$release: the long value is there" "$(value_of long)" "$(seq -s, 2000)"
     holds "$release, started again:" 5

@@ -208,6 +208,6 @@ ok 'every call has the form that the OpenAPI file gives' /usr/bin/python3 -c '
 import json, sys, jsonschema
 schema = json.load(open("participant/service/openapi.json"))["components"]["schemas"]["Call"]
 sys.exit(not [jsonschema.validate(json.loads(line), schema) for line in open(sys.argv[1])])' "$WORK/seats/calls"
-is 'no service has seen a call that the contract excludes' "$(reservations seats id "state = 'VIOLATED'")$(reservations rooms id "state = 'VIOLATED'")" ''
+is 'no service has seen a call that the contract excludes' "$(reservations seats id "state = 'VIOLATED'" && reservations rooms id "state = 'VIOLATED'")" ''
 for node in seats rooms; do ok "$node stops cleanly" stop "$node"; done
 finish

@@ -5,8 +5,15 @@
 
 unset MAKEFLAGS TEST SEEDS LANES SAMPLE STRIDE
 names() { tests/run --list "$@" | cut -d' ' -f2 | sort -u; }
-is 'the gate runs every test that is not in the release tier' "$(names build/release quick gate model build/asan asan)" \
-    "$(grep -E '^[^#].* (quick|gate|asan)=' tests/times | grep -v ^step/ | cut -d' ' -f1 | sort)"
+in_gate=$(names build/release quick gate model build/asan asan)
+listed() { awk -v tiers="$1" '!/^#/ && $2 ~ tiers { print $1 }' tests/times | sort; }
+is 'the gate runs every test of its tiers' "$(listed 'quick|gate|asan' | grep -vxFf <(echo "$in_gate"))" ''
+is 'also under the sanitizers' "$(listed asan | grep -vxFf <(names build/asan asan))" ''
+is 'tests/times lists no deleted test' "$(listed . | grep -vxFf <(names build/release build/release databases))" ''
+is 'no two tests have the same name' "$(tests/run --list build/release | sort | uniq -d)" ''
+is 'each folder has a test in the gate' "$(for folder in tests/integration/*/; do
+    basename -s .sh "$folder"test_*.sh | grep -cxFf <(cut -d/ -f2 <<<"$in_gate") | sed -n "s|^0$|$folder|p"
+done)" ''
 is 'the release tests run every test file' "$(names build/release | sed -n 's|.*/test_|test_|p' | sort)" \
     "$(find tests/{unit,integration} -name 'test_*.c' -o -name 'test_*.sh' | sed 's|.*/||; s/\.[a-z]*$//' | sort)"
 like 'and the long suites' "$(make -n test-release)" ' test-all ' ' test-databases ' ' chaos-databases ' ' chaos-services ' \
@@ -53,12 +60,15 @@ like "the summary quotes a report from a node's log" \
     "$(run_test "echo 'a.c:1: runtime error: shift' >\$WORK/log; is sum 3 4" | sed '1,/The slowest/d')" \
     'not ok 2 - sum' 'runtime error: shift'
 
-for body in 'echo a >>ran' 'echo a >>ran' 'echo b >>ran' 'echo c >>ran; exit 1' 'echo c >>ran; exit 1'; do
-    run_test "$body" --resume=passed >/dev/null
+for body in 'echo a >>ran; exit 1' 'echo b >>ran' 'echo c >>ran'; do run_test "$body" --resume=resumed >/dev/null; done
+is 'a resumed run omits only a test that has passed' "$(xargs <ran)" 'a b'
+
+for commands in false 'false | sort' 'false | grep word' 'grep word absent 2>/dev/null'; do
+    fails "a check that expects no output requires success: $commands" 1 '^1 passed, 1 failed$' \
+        run_test "is silent \"\$($commands)\" ''"
 done
-is 'a resumed run skips only an unchanged test that has passed' "$(paste -sd ' ' ran)" 'a b c c'
-TEST_PASSED=passed run_test 'echo a >>ran' >/dev/null
-is 'an inherited TEST_PASSED skips nothing' "$(paste -sd ' ' ran)" 'a b c c a'
+ok 'but grep may find nothing, in that check alone' run_test "false; is a \"\${u-}\" ''; is b \"\$(echo a | grep b)\" ''
+    grep b /dev/null; is c \$? 1; false | true; is d \$? 0"
 
 # ---- skipped checks ----
 
@@ -89,24 +99,10 @@ like "a failure's command has its sample" "$said" "repeat: env.* SAMPLE=$(tests/
 SAMPLE=5 TEST=seeds-1-50 fails 'the sample chooses the seeds' 1 'repeat: .*sim --from 500001 --seeds 50' tests/run build/release sim
 SAMPLE=x fails 'a sample must be a number' 64 'SAMPLE must be a number' tests/run build/release integration
 
-# ---- the budget ----
-
-# budget_with SED_SCRIPT: checks the budget with a changed record.
-budget_with() { sed -E "$1" recorded >tests/times && tests/run --budget; }
-sed -i -E '/^(unit|integration)\//d' tests/times
-fails 'a test without a duration fails the check' 1 'integration/test_it has no duration' tests/run --budget
-is 'but the gate runs it' "$(TEST=test_it names build/asan asan)" integration/test_it
-run_test true --record >/dev/null
-cp tests/times recorded
-ok 'the check passes when its duration is recorded' tests/run --budget
-fails 'a slow test exceeds the budget' 1 'over its budget' budget_with '/test_it/s/=.*/=9000/'
-cp tests/integration/some/test_{it,slow}.sh
-ok 'but not in the release tier' budget_with '$a integration/test_slow release=9000'
-rm tests/integration/some/test_slow.sh
-fails 'a folder must keep a test in the gate' 1 'no test of tests/integration/some' budget_with '/test_it/s/asan/release/'
-fails 'a deleted test must leave the record' 1 'test_gone, which does not exist' budget_with '$a unit/test_gone quick=1'
-fails 'a misspelled tier is refused' 64 'tests/times:[0-9]+: expected' budget_with '/test_it/s/asan/assan/'
-cp recorded tests/times
+is 'the gate runs a test that tests/times does not list' "$(TEST=test_it names build/asan asan)" integration/test_it
+echo 'unit/test_it assan' >>tests/times
+fails 'a misspelled tier is refused' 64 'tests/times:[0-9]+: expected' run_test true
+sed -i '$d' tests/times
 
 # ---- evidence ----
 
@@ -126,10 +122,8 @@ commit() { git add . && git -c user.name=test -c user.email=test@example.org com
 git init -q && commit
 ok 'a release target passes' make release TARGETS=good
 fails 'and is not repeated' 0 'good, in an earlier run' make release TARGETS=good
-mkdir -p .ci && mv build/test-release/passed .ci && commit
-fails 'not even in another checkout, if you commit the results' 0 'good, in an earlier run' make release TARGETS=good
-echo '# A change.' >>Makefile && commit
-fails 'it is repeated after a change' 0 'good, in [0-9]+ s' make release TARGETS=good
+echo 'A change.' >>lib/notes.md && commit
+fails 'it is repeated after any change' 0 'good, in [0-9]+ s' make release TARGETS=good
 fails 'a release run cannot be filtered' 2 '^FAIL  filtered' make release TARGETS=filtered TEST=some
 fails 'a skipped check fails it' 2 '^FAIL  skips: it has skipped checks' make release TARGETS=skips
 fails 'an edit during the run fails it' 2 'sources have changed' make release TARGETS=edits
