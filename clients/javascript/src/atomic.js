@@ -1,5 +1,8 @@
 // Runs a block on the application's own connections, and commits it in all of them or in none.
-import { attached } from "./attach/index.js";
+import { attachedDriverOf } from "./attach/index.js";
+import { watchPool } from "./attach/outside.js";
+import { interrupt } from "./cancel.js";
+import { recognizable } from "./conflicts.js";
 import { currentScope, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { driverOf } from "./drivers.js";
@@ -14,7 +17,7 @@ import { Unit, WITHIN_MS } from "./unit.js";
  * @property {string} [id] The idempotency key. If it already has an outcome, the block does not run.
  * @property {number} [withinMs] How long a prepared branch waits for the commit request. The default is 10,000.
  * @property {"read committed" | "repeatable read" | "serializable"} [isolationLevel] The level in every database.
- * @property {AbortSignal} [signal] Rolls the transaction back, unless the commit request has been sent.
+ * @property {AbortSignal} [signal] Stops the block's statements and rolls them back, unless the commit request has been sent.
  */
 /**
  * The object that a block receives for a pool, a connection, a Knex instance or an ORM.
@@ -57,8 +60,8 @@ export function driversOf(sources) {
     throw new TypeError("the first argument must be an object that maps the names of databases to connections");
   }
   const drivers = entries.map(([database, source]) => {
-    const library = attached.get(source);
-    if (library) return { database, orm: undefined, ...library(database) };
+    const library = attachedDriverOf(database, source);
+    if (library) return { database, orm: undefined, ...library };
     const orm = ormOf(source);
     return orm ? { database, identity: source, orm } : { database, orm, ...driverOf(database, source) };
   });
@@ -80,7 +83,7 @@ function checked(options) {
 }
 
 /**
- * @param {import("./index.js").Client} client @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers
+ * @param {import("./client.js").Client} client @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers
  * @param {string | undefined} id
  */
 async function askGateway(client, unit, drivers, id) {
@@ -96,10 +99,11 @@ async function askGateway(client, unit, drivers, id) {
 
 /**
  * Begins one database's part, and returns the object that the block receives for it.
- * @param {Unit} unit @param {ReturnType<typeof driversOf>[0]} driver @param {boolean} hasCompany @param {string} [level]
+ * @param {Unit} unit @param {ReturnType<typeof driversOf>[0]} driver @param {boolean} hasCompany
+ * @param {AtomicOptions} options
  * @returns {Promise<{handle: unknown}>}
  */
-async function begin(unit, driver, hasCompany, level) {
+async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }) {
   if (driver.orm) {
     const member = new Member(
       unit,
@@ -113,7 +117,12 @@ async function begin(unit, driver, hasCompany, level) {
     member.requireBegun();
     return member.transaction;
   }
-  const session = await driver.open();
+  const opening = Promise.resolve(runIn({}, driver.open));
+  const session = await unlessAborted(signal, () => opening).catch((error) => {
+    opening.then((late) => late.release?.()).catch(() => {});
+    throw error;
+  });
+  if (session.release) watchPool(driver.identity, driver.database, unit.guard);
   await unit.add(driver.database, driver.dialect, session).begin(unit.branches.get(driver.database), hasCompany, level);
   if (driver.dialect === postgresql && !session.release) unit.guard.watch(session.connection, unit.shared.onePhase);
   return session.expose(unit.guard, { level, patienceMs: unit.shared.transport.timeoutMs });
@@ -122,8 +131,8 @@ async function begin(unit, driver, hasCompany, level) {
 /**
  * Implements Client.atomic().
  * @template T
- * @param {import("./index.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources
- * @param {(connections: any, txn: import("./transaction.js").Transaction) => T | Promise<T>} block
+ * @param {import("./client.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources
+ * @param {(connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>} block
  * @param {AtomicOptions} options @returns {Promise<T>}
  */
 export async function atomic(client, shared, sources, block, options) {
@@ -141,7 +150,7 @@ export async function atomic(client, shared, sources, block, options) {
     await unlessAborted(signal, () => askGateway(client, unit, drivers, id)).catch(withoutEffect);
     /** @type {Record<string, unknown>} */ const connections = {};
     for (const driver of drivers) {
-      connections[driver.database] = (await begin(unit, driver, drivers.length > 1, isolationLevel)).handle;
+      connections[driver.database] = (await begin(unit, driver, drivers.length > 1, { isolationLevel, signal })).handle;
     }
     // The innermost function is async, so that a lazy query that the block returns runs in its context.
     const result = await unlessAborted(signal, async () =>
@@ -150,10 +159,13 @@ export async function atomic(client, shared, sources, block, options) {
     await unit.commit(signal);
     return result;
   } catch (error) {
+    unit.guard.open = false;
+    unit.interrupted = true;
+    if (signal?.aborted) await Promise.all(unit.parts.map(({ session }) => interrupt(session)));
     await unit.fail(error);
-    throw unit.failure?.error;
+    throw await recognizable(unit.failure?.error);
   } finally {
     unit.close();
-    await unit.closed();
+    await (unit.hooks.length > 0 ? unit.closed().finally(() => unit.runHooks()) : unit.closed());
   }
 }

@@ -11,7 +11,13 @@
  * @property {Scope} [outer] The scope in which an inner transaction was called.
  */
 /** @typedef {{guard: import("./guard.js").Guard, databases: Map<object, string>}} Reading The name of each source. */
-/** @typedef {{scope?: Scope, snapshots?: Reading[]}} Context */
+/**
+ * @typedef {object} Context
+ * @property {Scope} [scope]
+ * @property {Scope} [strictScope] That of a strict client's block. No ORM's transaction joins it implicitly.
+ * @property {Reading[]} [snapshots]
+ * @property {any} [level] The part of a block to which the running operation of Prisma belongs.
+ */
 
 const CONTEXT = Symbol("assent context");
 /** @type {any} The module async_hooks, once the hook is enabled. */ let hooks;
@@ -54,13 +60,34 @@ export function interruptedScope() {
   return scope?.unit.interrupted ? scope : undefined;
 }
 
+/** Returns the transaction that encloses the code, also if it is strict, or has failed. */
+export function currentUnit() {
+  const context = current();
+  const unit = (context?.scope ?? context?.strictScope)?.unit;
+  return unit?.guard.open || unit?.interrupted ? unit : undefined;
+}
+
+/** @param {import("./guard.js").Guard} guard That of a block or a snapshot. */
+export function isInside(guard) {
+  return currentUnit()?.guard === guard || Boolean(currentSnapshots()?.some((each) => each.guard === guard));
+}
+
+export function currentLevel() {
+  return current()?.level;
+}
+
+/** @template T @param {object} level @param {() => T} work @returns {T} */
+export function runAt(level, work) {
+  return enter({ ...current(), level }, work);
+}
+
 export function currentSnapshots() {
   return current()?.snapshots?.filter(({ guard }) => guard.open);
 }
 
 /** @template T @param {Context} context @param {() => T} work @returns {T} */
 function enter(context, work) {
-  if (hooks === undefined) return work();
+  if (hooks?.AsyncResource === undefined) return work();
   const resource = new hooks.AsyncResource("assent");
   resource[CONTEXT] = context;
   return resource.runInAsyncScope(work);
@@ -83,9 +110,10 @@ async function track() {
   throw new TypeError("this runtime has no working async_hooks; use Node.js, or a client with the option strict: true");
 }
 
-/** @template T @param {() => T | Promise<T>} run @returns {Promise<T>} */
-async function withHook(run) {
-  if (!isTracking) await (tracking ??= track());
+/** @template T @param {() => T | Promise<T>} run @param {boolean} isRequired @returns {Promise<T>} */
+async function withHook(run, isRequired) {
+  if (!isTracking) await (tracking ??= track()).catch((error) => isRequired && Promise.reject(error));
+  if (!isTracking) return run();
   if (running++ === 0) hook.enable();
   try {
     return await run();
@@ -99,7 +127,9 @@ async function withHook(run) {
  * @template T @param {Context} context @param {() => T | Promise<T>} work @returns {T | Promise<T>}
  */
 export function runIn({ scope, snapshots }, work) {
+  const strictScope = scope?.unit.shared.strict && scope.unit.guard.tracking ? scope : undefined;
   if (scope?.unit.shared.strict) scope = undefined;
-  const run = () => enter({ scope, snapshots }, work);
-  return (scope || snapshots?.length) && !(isTracking && isPermanent) ? withHook(run) : run();
+  const run = () => enter({ scope, strictScope, snapshots }, work);
+  const isRequired = Boolean(scope || snapshots?.length || strictScope?.unit.guard.tracking === "required");
+  return (isRequired || strictScope) && !(isTracking && isPermanent) ? withHook(run, isRequired) : run();
 }

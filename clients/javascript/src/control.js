@@ -1,4 +1,4 @@
-// Finds the commands in a string of SQL that would end a block's transaction.
+// Classifies SQL by its text, above all to find the commands that would end a block's transaction.
 
 const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
 const ENDS = String.raw`COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`;
@@ -10,6 +10,15 @@ const FUNCTION_BODY = /\bBEGIN\s+ATOMIC\b[^]*?(?:;\s*END\b|$)/gi;
 const OPENING = /--|\/\*|['"]|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
 /** @type {Record<string, RegExp | undefined>} */
 const MARKS = { "--": /[\n\r]/g, "/*": /\/\*|\*\//g, "e'": /\\[^]|''|'/g };
+
+const READING = /^(SELECT|VALUES|TABLE|SHOW|EXPLAIN|WITH|DESCRIBE|)$/i;
+const WRITING = /\b(INSERT\s+INTO|UPDATE\s+(?!OF\b|NOWAIT\b|SKIP\b)[^;()]+?\sSET|DELETE\s+FROM|MERGE\s+INTO)\b/i;
+const CHANGING_ROWS = /^(INSERT|UPDATE|DELETE|REPLACE|MERGE|SAVEPOINT|RELEASE|ROLLBACK)$/i;
+const SESSION_COMMAND = /^(BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|SET|RESET|USE|DECLARE|FETCH|CLOSE|(UN)?LISTEN)$/i;
+const ASSIGNMENT = /\bset_config\s*\(|@\w+\s*:=|\bINTO\s+@/i;
+const BUILT_IN = String.raw`pg_\w+|current_\w+|\w+_lock|\w+val|now|version|database|sleep|connection_id|last_insert_id`;
+/** A function that is called for its own sake may make settings. */
+const BARE_CALL = new RegExp(String.raw`^\s*SELECT\s+(?!(?:${BUILT_IN})\s*\()[\w."]+\s*\((?![^]*\bFROM\b)`, "i");
 
 /** @param {any} argument The first one of a driver's query method. @returns {string | undefined} */
 export function sqlOf(argument) {
@@ -69,6 +78,37 @@ export function controlInMysql(sql) {
 /** @param {string} sql */
 export function firstWordOf(sql) {
   return /^\w*/.exec(sql.replace(LEADING_COMMENTS, ""))?.[0] ?? "";
+}
+
+/**
+ * A write inside a function that a query calls goes unnoticed.
+ * @param {string} sql
+ */
+export function mayWrite(sql) {
+  const word = firstWordOf(sql);
+  return READING.test(word) || SESSION_COMMAND.test(word) ? WRITING.test(sql.replace(/'[^']*'/g, "''")) : true;
+}
+
+/**
+ * Whether the statement may change what later statements of its session mean.
+ * @param {string} sql
+ */
+export function changesSession(sql) {
+  const word = firstWordOf(sql);
+  return !(READING.test(word) || CHANGING_ROWS.test(word)) || ASSIGNMENT.test(sql) || BARE_CALL.test(sql);
+}
+
+/**
+ * Whether the result depends on the session's previous statements.
+ * @param {string} sql
+ */
+export function readsSession(sql) {
+  return /\b(last_insert_id|lastval|currval|found_rows|row_count)\s*\(|@@(last_insert_id|identity)\b/i.test(sql);
+}
+
+/** @param {string} sql */
+export function takesAdvisoryLock(sql) {
+  return /\b(pg_(try_)?advisory_lock|get_lock)\s*\(/i.test(sql);
 }
 
 /**

@@ -1,4 +1,5 @@
 // Adapters for node-postgres, mysql2 and Knex. They are recognized by their methods, so none is a dependency.
+import { cancelInMysql, cancelInPostgresql } from "./cancel.js";
 import { mysql, postgresql } from "./dialects.js";
 import { checkRead } from "./reads.js";
 
@@ -8,6 +9,10 @@ import { checkRead } from "./reads.js";
  * @property {any} connection The driver's underlying connection, which emits "error".
  * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
+ * @property {() => boolean} [isBusy] Whether a statement or a cursor occupies the connection.
+ * @property {() => unknown} [cancel] Asks the server to end the running statement.
+ * @property {() => void} [sever] Breaks the connection, so that its statements fail.
+ * @property {(error: unknown) => Promise<unknown>} [translate] Returns a library's counterpart of a driver's error.
  * @property {(guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{handle: any}>} expose Returns
  *   the object that the block receives.
  * @property {() => void} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
@@ -49,6 +54,9 @@ function pgSession(client) {
     connection: client,
     query: client.query.bind(client),
     isIdle: () => transactionStatus(client) === "I" && client.readyForQuery,
+    isBusy: () => client.readyForQuery === false && client._queryable !== false,
+    cancel: () => cancelInPostgresql(client),
+    sever: () => client.connection?.stream.destroy(),
     expose: async (guard) => ({ handle: guard.wrap(client) }),
     discard: () => void client.end().catch(() => {}),
   };
@@ -65,6 +73,9 @@ function mysqlSession(connection) {
           error ? reject(error) : resolve(result),
         );
       }),
+    isBusy: () => Boolean(connection.connection._command) && !connection.connection.stream.destroyed,
+    cancel: () => cancelInMysql(connection.connection),
+    sever: () => connection.connection.stream.destroy(new Error("the block was cancelled")),
     expose: async (guard) => ({ handle: guard.wrap(connection) }),
     discard: () => connection.destroy(),
   };
@@ -96,6 +107,7 @@ async function mariadbPoolSession(pool) {
     query: async (sql) =>
       Object.assign(await connection.query({ sql, metaAsArray: false }), { serverStatus: connection.info.status }),
     expose: async (guard) => ({ handle: guard.wrap(connection) }),
+    cancel: () => connection.destroy(), // This driver then kills the session through another connection.
     release: () => void connection.release().catch(() => {}),
     discard: () => connection.destroy(),
   };

@@ -29,6 +29,29 @@ export class Unknown extends AssentError {}
 /** Only some parts of the transaction committed. Do not repeat it: the tables need repair. */
 export class Mixed extends AssentError {}
 
+// A bundler may rename the classes.
+for (const [value, type] of Object.entries({ AssentError, Aborted, Refused, Unknown, Mixed })) {
+  Object.defineProperty(type, "name", { value });
+}
+
+/** @type {WeakMap<object, object>} A library's error passes `instanceof` for the error that it has replaced. */
+export const standIns = new WeakMap();
+
+Object.defineProperty(AssentError, Symbol.hasInstance, {
+  /** @this {Function} @param {any} error */
+  value(error) {
+    return Object.prototype.isPrototypeOf.call(this.prototype, standIns.get(error) ?? error);
+  },
+});
+
+/** @param {string} code @param {string} message @param {unknown} [cause] */
+export function warn(code, message, cause) {
+  const warning = Object.assign(new Error(message, cause === undefined ? {} : { cause }), { name: "AssentWarning", code });
+  const { process } = /** @type {any} */ (globalThis);
+  if (process?.emitWarning) process.emitWarning(warning);
+  else console.warn(warning);
+}
+
 /** @param {string} message */
 export function invalid(message) {
   return new Refused({ reason: "INVALID", message });

@@ -19,6 +19,8 @@ export class Guard {
   violation;
   /** The number of connections on which a library is still at work. */
   unfinished = 0;
+  /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
+  tracking;
   /** @type {string[]} The database of each inner transaction so far. */ joins = [];
   /** @type {Map<object, Map<string, number>>} For each connection, the number of joins before each savepoint. */
   #savepoints = new Map();

@@ -1,4 +1,5 @@
 // One database's part of a transaction.
+import { noteConflict } from "./conflicts.js";
 import { PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql, sqlstateOf, statementFailed } from "./dialects.js";
 import { Aborted, AssentError, Mixed, Refused, Unknown, invalid } from "./errors.js";
 import { hex } from "./values.js";
@@ -104,9 +105,10 @@ export class Part {
     } catch (/** @type {any} */ cause) {
       if (cause instanceof AssentError) throw cause;
       const native = (cause.code === PG_IN_FAILED_TRANSACTION && this.#statementError) || cause;
-      if (this.#local && sqlstateOf(native)) throw (this.nativeError = native);
+      if (this.#local && sqlstateOf(native)) throw (this.nativeError = noteConflict(native, native, this.session));
       const message = `${this.database.name} could not ${verb} the transaction: ${cause.message}`;
-      throw new Aborted({ reason: "SQL_FAILED", message, sqlstate: sqlstateOf(cause) }, { cause });
+      const error = new Aborted({ reason: "SQL_FAILED", message, sqlstate: sqlstateOf(cause) }, { cause });
+      throw noteConflict(error, native, this.session);
     }
   }
 

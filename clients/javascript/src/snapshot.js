@@ -125,7 +125,7 @@ async function capture(transport, readers, limitMs) {
 /**
  * Implements Client.snapshot().
  * @template T
- * @param {import("./index.js").Client} client @param {import("./transport.js").Transport} transport
+ * @param {import("./client.js").Client} client @param {import("./transport.js").Transport} transport
  * @param {object} sources @param {(connections: any, snapshot: Snapshot) => T | Promise<T>} block
  * @param {{limitMs?: number}} options @returns {Promise<T>}
  */
@@ -142,7 +142,7 @@ export async function snapshot(client, transport, sources, block, options) {
   /** @type {Map<object, string>} */ const watched = new Map();
   try {
     for (const driver of driversOf(sources)) {
-      const session = await (driver.orm ? ormSession(driver.orm, driver.database) : driver.open());
+      const session = await (driver.orm ? ormSession(driver.orm, driver.database) : runIn({}, driver.open));
       readers.push(new Reader(driver, session));
       session.watchReads?.();
       if (driver.orm || session.watchReads) watched.set(driver.identity, driver.database);

@@ -1,6 +1,7 @@
 // Requests to gateways, repeated until one of them answers.
 import { Entrance } from "./entrance.js";
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
+import { lookupOptions } from "./lookup.js";
 import { SlowStart } from "./slow-start.js";
 import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
@@ -156,7 +157,7 @@ export class Transport {
   #exchange(url, path, init, ms, holds = new Holds()) {
     const request = new AbortController();
     const headers = { ...this.headers, ...init.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
-    const answer = fetch(url + path, { ...init, headers, signal: request.signal })
+    const answer = fetch(url + path, { ...init, ...lookupOptions(url), headers, signal: request.signal })
       .then((r) => holds.note(url, r))
       .then(async (r) => ({ status: r.status, json: await answerOf(r, path.startsWith("/v1/txn/")), sent: true }))
       .catch((error) => ({ status: 503, json: brokenBy(url, error), sent: mayHaveArrived(error) }));

@@ -1,7 +1,7 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Refused, Unknown, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { Part } from "./part.js";
 import { Transaction, contentOf } from "./transaction.js";
@@ -14,6 +14,13 @@ import { Transaction, contentOf } from "./transaction.js";
  * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
  */
+
+/**
+ * @typedef {object} CommitHooks
+ * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
+ *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+ */
+/** @typedef {Transaction & CommitHooks} BlockTransaction */
 
 export const WITHIN_MS = 10_000;
 
@@ -42,7 +49,9 @@ export class Unit {
   interrupted = false;
   /** @type {Part[]} */ #readers = [];
   #delivery = { possible: false, repeated: false };
-  /** @type {Transaction | undefined} */ #txn;
+  /** @type {BlockTransaction | undefined} */ #txn;
+  /** @type {(() => unknown)[]} */ hooks = [];
+  #hasCommitted = false;
   /** @type {string | undefined} */ #id;
   /** Whether the application has seen or chosen the id, and so may look up the outcome. */
   #idKnown = false;
@@ -70,7 +79,12 @@ export class Unit {
         return answer;
       },
     };
-    const txn = (this.#txn = new Transaction(requests, idPrefix));
+    const afterCommit = (/** @type {() => unknown} */ hook) => {
+      if (typeof hook !== "function") throw new TypeError("afterCommit() needs a function");
+      if (this.ending) throw invalid("the block has ended; call afterCommit() before it returns");
+      this.hooks.push(hook);
+    };
+    const txn = (this.#txn = Object.assign(new Transaction(requests, idPrefix), { afterCommit }));
     units.set(txn, this);
     txn.commit = () => Promise.reject(this.guard.forbid("commit()"));
     this.#id = txn.id;
@@ -163,6 +177,7 @@ export class Unit {
       check();
       await writers[0].commit();
     }
+    this.#hasCommitted = true;
     // Readers end last, so that they keep their locks, and send their notifications only after a commit.
     for (const part of this.#readers) await part.commit().catch(() => part.rollBack());
   }
@@ -210,6 +225,18 @@ export class Unit {
     for (const part of this.parts) part.close(this.failure);
     for (const member of this.members.values()) member.close();
     for (const call of this.atClose.splice(0)) call();
+  }
+
+  /** Call this after the connections have been released, because a hook may need one. It never rejects. */
+  async runHooks() {
+    for (const hook of this.#hasCommitted ? this.hooks.splice(0) : []) {
+      try {
+        await hook();
+      } catch (/** @type {any} */ error) {
+        const why = typeof error?.message === "string" ? `: ${error.message}` : "";
+        warn("ASSENT_HOOK_FAILED", `the block has committed, but one of its afterCommit hooks failed${why}`, error);
+      }
+    }
   }
 
   /** Waits for the members. Throws the failure as a member's ORM reports it, or the error of a hook after the commit. */

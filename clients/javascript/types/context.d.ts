@@ -8,6 +8,13 @@ export function builtin(name: string): Promise<any>;
 export function currentScope(): Scope | undefined;
 /** Returns the scope of a task that has outlived its transaction, as one does when Promise.all() rejects. */
 export function interruptedScope(): Scope | undefined;
+/** Returns the transaction that encloses the code, also if it is strict, or has failed. */
+export function currentUnit(): import("./unit.js").Unit | undefined;
+/** @param {import("./guard.js").Guard} guard That of a block or a snapshot. */
+export function isInside(guard: import("./guard.js").Guard): boolean;
+export function currentLevel(): any;
+/** @template T @param {object} level @param {() => T} work @returns {T} */
+export function runAt<T>(level: object, work: () => T): T;
 export function currentSnapshots(): Reading[] | undefined;
 /**
  * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
@@ -33,6 +40,14 @@ export type Reading = {
     databases: Map<object, string>;
 };
 export type Context = {
-    scope?: Scope;
-    snapshots?: Reading[];
+    scope?: Scope | undefined;
+    /**
+     * That of a strict client's block. No ORM's transaction joins it implicitly.
+     */
+    strictScope?: Scope | undefined;
+    snapshots?: Reading[] | undefined;
+    /**
+     * The part of a block to which the running operation of Prisma belongs.
+     */
+    level?: any;
 };

@@ -15,6 +15,23 @@ export function controlInMysql(sql: string): string | undefined;
 /** @param {string} sql */
 export function firstWordOf(sql: string): string;
 /**
+ * A write inside a function that a query calls goes unnoticed.
+ * @param {string} sql
+ */
+export function mayWrite(sql: string): boolean;
+/**
+ * Whether the statement may change what later statements of its session mean.
+ * @param {string} sql
+ */
+export function changesSession(sql: string): boolean;
+/**
+ * Whether the result depends on the session's previous statements.
+ * @param {string} sql
+ */
+export function readsSession(sql: string): boolean;
+/** @param {string} sql */
+export function takesAdvisoryLock(sql: string): boolean;
+/**
  * Returns the name of the savepoint that the statement sets or rolls back to.
  * @param {string} sql
  */

@@ -14,6 +14,22 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
      */
     isIdle?: (() => boolean) | undefined;
     /**
+     * Whether a statement or a cursor occupies the connection.
+     */
+    isBusy?: (() => boolean) | undefined;
+    /**
+     * Asks the server to end the running statement.
+     */
+    cancel?: (() => unknown) | undefined;
+    /**
+     * Breaks the connection, so that its statements fail.
+     */
+    sever?: (() => void) | undefined;
+    /**
+     * Returns a library's counterpart of a driver's error.
+     */
+    translate?: ((error: unknown) => Promise<unknown>) | undefined;
+    /**
      * Returns
      * the object that the block receives.
      */
@@ -55,6 +71,22 @@ export type Session = {
      * Whether the driver knows that no transaction is open.
      */
     isIdle?: (() => boolean) | undefined;
+    /**
+     * Whether a statement or a cursor occupies the connection.
+     */
+    isBusy?: (() => boolean) | undefined;
+    /**
+     * Asks the server to end the running statement.
+     */
+    cancel?: (() => unknown) | undefined;
+    /**
+     * Breaks the connection, so that its statements fail.
+     */
+    sever?: (() => void) | undefined;
+    /**
+     * Returns a library's counterpart of a driver's error.
+     */
+    translate?: ((error: unknown) => Promise<unknown>) | undefined;
     /**
      * Returns
      * the object that the block receives.

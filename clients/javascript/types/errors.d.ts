@@ -1,3 +1,5 @@
+/** @param {string} code @param {string} message @param {unknown} [cause] */
+export function warn(code: string, message: string, cause?: unknown): void;
 /** @param {string} message */
 export function invalid(message: string): Refused;
 /**
@@ -38,6 +40,8 @@ export class Unknown extends AssentError {
 /** Only some parts of the transaction committed. Do not repeat it: the tables need repair. */
 export class Mixed extends AssentError {
 }
+/** @type {WeakMap<object, object>} A library's error passes `instanceof` for the error that it has replaced. */
+export const standIns: WeakMap<object, object>;
 export type Failure = {
     reason: string;
     message: string;

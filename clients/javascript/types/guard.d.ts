@@ -7,6 +7,8 @@ export class Guard {
     violation: Error | undefined;
     /** The number of connections on which a library is still at work. */
     unfinished: number;
+    /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
+    tracking: "wanted" | "required" | undefined;
     /** @type {string[]} The database of each inner transaction so far. */ joins: string[];
     /**
      * Fails the transaction if it returns to a savepoint after which another database has joined, because that

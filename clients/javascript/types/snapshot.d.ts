@@ -1,11 +1,11 @@
 /**
  * Implements Client.snapshot().
  * @template T
- * @param {import("./index.js").Client} client @param {import("./transport.js").Transport} transport
+ * @param {import("./client.js").Client} client @param {import("./transport.js").Transport} transport
  * @param {object} sources @param {(connections: any, snapshot: Snapshot) => T | Promise<T>} block
  * @param {{limitMs?: number}} options @returns {Promise<T>}
  */
-export function snapshot<T>(client: import("./index.js").Client, transport: import("./transport.js").Transport, sources: object, block: (connections: any, snapshot: Snapshot) => T | Promise<T>, options: {
+export function snapshot<T>(client: import("./client.js").Client, transport: import("./transport.js").Transport, sources: object, block: (connections: any, snapshot: Snapshot) => T | Promise<T>, options: {
     limitMs?: number;
 }): Promise<T>;
 export type Session = import("./drivers.js").Session;

@@ -6,6 +6,12 @@
  * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
  */
+/**
+ * @typedef {object} CommitHooks
+ * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
+ *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+ */
+/** @typedef {Transaction & CommitHooks} BlockTransaction */
 export const WITHIN_MS: 10000;
 /** @type {WeakMap<object, Unit>} The unit of each `txn`. */
 export const units: WeakMap<object, Unit>;
@@ -28,9 +34,12 @@ export class Unit {
     ending: boolean;
     /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
     interrupted: boolean;
+    /** @type {(() => unknown)[]} */ hooks: (() => unknown)[];
     shared: Shared;
     withinMs: number;
-    get txn(): Transaction;
+    get txn(): Transaction & {
+        afterCommit: (hook: () => unknown) => void;
+    };
     get needsAssent(): boolean;
     /** @param {string} name */
     database(name: string): Database;
@@ -55,6 +64,8 @@ export class Unit {
      */
     fail(error: unknown): Promise<void>;
     close(): void;
+    /** Call this after the connections have been released, because a hook may need one. It never rejects. */
+    runHooks(): Promise<void>;
     /** Waits for the members. Throws the failure as a member's ORM reports it, or the error of a hook after the commit. */
     closed(): Promise<void>;
     #private;
@@ -72,6 +83,14 @@ export type Shared = {
     strict: boolean;
     databases: Map<string, Database>;
 };
+export type CommitHooks = {
+    /**
+     * Runs the hook outside the block, once the commit is known.
+     * Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+     */
+    afterCommit: (hook: () => unknown) => void;
+};
+export type BlockTransaction = Transaction & CommitHooks;
 import { Guard } from "./guard.js";
 import { Part } from "./part.js";
 import { Transaction } from "./transaction.js";

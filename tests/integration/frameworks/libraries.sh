@@ -2,16 +2,23 @@
 # Installs the libraries in $LIBRARIES, with their examples and tests, in $WORK/app and $WORK/go. Sourced after lib.sh.
 
 LIBRARY_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent
+# WITH_PLUGINS=1 adds these.
+NODEJS_PLUGINS=(@prisma/extension-read-replicas@0.5.0 prisma-extension-kysely@4.0.0 prisma-extension-pagination@0.7.6
+    prisma-extension-soft-delete@2.0.1 prisma-field-encryption@1.6.0 @nestjs/common@11.2.16 @nestjs/core@11.2.16
+    nestjs-cls@6.3.1 @nestjs-cls/transactional@3.3.0 @nestjs-cls/transactional-adapter-prisma@1.4.1
+    @nestjs-cls/transactional-adapter-drizzle-orm@1.2.1 reflect-metadata@0.2.2 rxjs@7.8.2)
 uses() { [[ " $LIBRARIES " =~ \ ($1)\  ]]; }
 
 install_nodejs_libraries() {
     local wanted cache unused=assent
     uses prisma || unused+='|prisma|mariadb'
+    uses 'prisma|drizzle' || unused+='|nestjs|reflect|rxjs'
     uses drizzle || unused+='|drizzle'
     mapfile -t wanted < <({
         jq -r '.dependencies | to_entries[] | "\(.key)@\(.value)"' examples/libraries/nodejs/package.json
         printf '%s\n' pg-cursor@2.22.1 drizzle-kit@0.31.11 \
             @prisma/schema-engine-wasm@8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8
+        [ -z "${WITH_PLUGINS-}" ] || printf '%s\n' "${NODEJS_PLUGINS[@]}"
     } | grep -vE "$unused")
     cache=$LIBRARY_CACHE/nodejs-$(cksum <<<"${wanted[*]}" | cut -d' ' -f1)
     mkdir -p "$cache" "$WORK/app/node_modules" || return
@@ -20,6 +27,7 @@ install_nodejs_libraries() {
     touch "$cache/installed" && ln -s "$cache/node_modules" "$WORK/node_modules" &&
         cp -r clients/javascript "$WORK/app/node_modules/assent-client" &&
         cp examples/libraries/nodejs/*.* tests/integration/frameworks/nodejs/* "$WORK/app" || return
+    tee -a "$WORK/app/ledger.prisma" <"$WORK/app/memo.prisma" >>"$WORK/app/shop.prisma" || return
     # The variables keep Prisma from reporting its use, and from downloading an engine that this command does not need.
     ! uses prisma || env -C "$WORK/app" CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/false \
         npm --no-update-notifier run generate

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the libraries that take a pool or a database: their examples, the conformance suite and their migration tools.
-# LIBRARIES selects from prisma, drizzle, kysely, gorm, sqlx and ent. Without it, the test runs one for each language,
-# without MySQL, and with only a part of the checks.
+# LIBRARIES selects from prisma, drizzle, kysely, gorm, sqlx and ent. Without it, SAMPLE chooses one for each language,
+# and the test runs without MySQL, without plugins, and with only a part of the checks.
 # Needs: the database servers, Node.js 20.19, Go 1.25, the npm registry and the Go module proxy.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
@@ -12,9 +12,12 @@
 
 if [ -n "${LIBRARIES-}" ]; then
     with_mysql
+    WITH_PLUGINS=1
 else
-    export LIBRARIES='kysely gorm' SCENARIO=${SCENARIO-snapshot: the block}
-    attached_in=ledger
+    in_nodejs=(prisma drizzle kysely) in_go=(gorm sqlx ent)
+    export LIBRARIES="${in_nodejs[SAMPLE % 3]} ${in_go[SAMPLE % 3]}" SCENARIO=${SCENARIO-snapshot: the block}
+    export PROGRAMS=${PROGRAMS:-10}
+    attached_in=${databases[SAMPLE / 3 % 2]}
 fi
 IN_NODEJS='prisma|drizzle|kysely' IN_GO='gorm|sqlx|ent'
 ! uses "$IN_NODEJS" || ok 'the libraries for Node.js are installed' install_nodejs_libraries || finish
@@ -29,6 +32,13 @@ export LEDGER_URL="postgresql://app:sesame@${WORK//\//%2F}%2Fledger/bank"
 export SHOP_URL="mysql://app:sesame@localhost/bank?socketPath=$WORK/shop/socket"
 
 run() { env -C "$WORK/app" timeout $((6 * DEADLINE)) node "$@"; }
+
+node_tests() {
+    local said
+    said=$(run --test-reporter=tap "$1" 2>&1)
+    report $? "all tests in $1 pass" "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+    report_tap "$said"
+}
 
 go_tests() {
     local name
@@ -48,9 +58,10 @@ for library in $LIBRARIES; do
 done
 
 if uses "$IN_NODEJS"; then
-    said=$(DATABASES=${attached_in-$DATABASES} run --test-reporter=tap attached.mjs 2>&1)
-    report $? 'all tests in attached.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
-    report_tap "$said"
+    DATABASES=${attached_in-$DATABASES} node_tests attached.mjs
+    node_tests attached-differential.mjs
+    [ -z "${WITH_PLUGINS-}" ] || ! uses prisma || node_tests prisma-plugins.mjs
+    [ -z "${WITH_PLUGINS-}" ] || ! uses 'prisma|drizzle' || node_tests nestjs.mjs
     conforms nodejs node "$WORK/app/adapter.mjs"
 fi
 if uses "$IN_GO"; then

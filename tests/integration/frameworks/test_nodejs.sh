@@ -72,7 +72,7 @@ conforms nodejs node "$app/adapter.mjs"
 
 ledger_root 'CREATE DATABASE scratch OWNER app'
 shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
-for file in atomic.mjs applications.mjs contexts.mjs differential.mjs; do
+for file in atomic.mjs surroundings.mjs applications.mjs contexts.mjs differential.mjs; do
     said=$(ASSENT_PROGRAM=$ASSENT run --test-reporter=tap $file 2>&1)
     status=$?
     report_tap "$said"

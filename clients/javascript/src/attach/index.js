@@ -1,29 +1,147 @@
 // Lets blocks use a library that accepts a pool. A query joins a block only through the instance that the block
-// receives. The asynchronous context can be another request's, so it only ever causes a refusal.
-import { currentScope, currentSnapshots, interruptedScope } from "../context.js";
+// receives, unless the application has chosen the asynchronous context with ambient().
+import { currentSnapshots, currentUnit, trackPermanently } from "../context.js";
 import { driverOf } from "../drivers.js";
 import { invalid } from "../errors.js";
 import { Lease } from "./lease.js";
+import { checkOf } from "./outside.js";
 import { checkedPool, leasingPool, wrongPool } from "./pools.js";
-import { PrismaBlocks, checkedPrisma } from "./prisma.js";
+import { PrismaBlocks } from "./prisma.js";
 import { Turns } from "./turns.js";
 
-/** @type {WeakMap<object, (database: string) => import("../drivers.js").Driver>} */
-export const attached = new WeakMap();
+/** @typedef {(instance: any) => any} Derive Repeats on a block's instance the calls that have derived an instance. */
 
-/** @param {WeakMap<object, string>} blocks The database's name for the guard of each block that uses the instance. */
-function requireOutside(blocks) {
-  const own = (currentScope() ?? interruptedScope())?.unit.guard;
-  const guard = own && blocks.has(own) ? own : currentSnapshots()?.find((each) => blocks.has(each.guard))?.guard;
-  if (!guard) return;
-  throw guard.refuse(
-    `this query of ${blocks.get(guard)} would run outside the block; use the object that the block receives`,
-  );
+/** @type {WeakMap<object, {attachment: Attachment, derive: Derive}>} */ const attached = new WeakMap();
+const KYSELY_DERIVATIONS = ["withPlugin", "withoutPlugins", "withSchema", "withTables"];
+
+/** @param {any} instance */
+function originOf(instance) {
+  const origin = attached.get(instance);
+  return origin ?? (instance?.$replicas ? attached.get(instance.$primary) : undefined);
 }
 
 /**
- * Returns an instance of Prisma, Drizzle or Kysely that you can also pass to atomic() and snapshot(). You still own the
- * pool, and must end it. Throws a TypeError if the pool or the result of `build` is of another kind.
+ * Registers an instance, and in turn each one that the application derives from it.
+ * @param {any} instance @param {Attachment} attachment @param {Derive} derive
+ */
+function register(instance, attachment, derive) {
+  const isKnown = attached.has(instance);
+  attached.set(instance, { attachment, derive });
+  if (instance.selectNoFrom && !isKnown) for (const name of KYSELY_DERIVATIONS) noteDerivations(instance, name);
+}
+
+/** @param {any} holder The object that has the method. @param {string} name */
+function noteDerivations(holder, name) {
+  const method = holder[name];
+  /** @this {object} @param {unknown[]} args */
+  function value(...args) {
+    const [derived, origin] = [method.apply(this, args), attached.get(this)];
+    if (origin && derived !== this && derived === Object(derived)) {
+      register(derived, origin.attachment, (instance) => origin.derive(instance)[name](...args));
+    }
+    return derived;
+  }
+  Object.defineProperty(holder, name, { value, configurable: true, writable: true });
+}
+
+/** A pool, and the function that creates a library's instances on it. */
+class Attachment {
+  /** @type {WeakMap<object, {database: string, instanceFor: (derive: Derive) => any}>} By the guard of each block. */
+  blocks = new WeakMap();
+  isAmbient = false;
+  /** @type {PrismaBlocks | undefined} */ #prisma;
+
+  /** @param {object} pool @param {(pool: any, forBlock: boolean) => any} build */
+  constructor(pool, build) {
+    this.pool = pool;
+    this.build = build;
+    this.driver = driverOf("the first argument of attach()", pool, true);
+    const check = checkOf(this.driver.identity, this.blocks);
+    const original = (this.original = build(checkedPool(pool, check), false));
+    if (!original?.$transaction && !original?.$client && !original?.selectNoFrom) {
+      throw new TypeError("the function must return an instance of Prisma, Drizzle or Kysely");
+    }
+    if (!original.$transaction) return;
+    this.#prisma = new PrismaBlocks(original, pool, (view) => build(view, true), check);
+    noteDerivations(original._originalClient, "$extends");
+  }
+
+  /** @param {string} database @param {Derive} derive @returns {Promise<import("../drivers.js").Session>} */
+  async open(database, derive) {
+    await this.#prisma?.connect();
+    /** @type {Turns | undefined} */ let turns;
+    const plain = await this.driver.open();
+    let settle = () => {};
+    const ended = new Promise((resolve) => (settle = () => resolve(undefined)));
+    /** @type {import("../drivers.js").Session} */
+    const session = {
+      ...plain,
+      settle,
+      isBusy: plain.isBusy ?? (() => Boolean(turns?.running)),
+      translate: (error) => this.#translate(error),
+      watchReads() {},
+      expose: async (guard, terms) => {
+        const own = (turns = new Turns(database, this.driver.dialect, session, guard, terms));
+        ended.then(() => own.close());
+        /** @type {{handle: any}} */ const { handle } = await (this.#prisma?.expose(own, ended) ?? this.#buildFor(own));
+        /** @type {WeakMap<Derive, unknown>} */ const instances = new WeakMap();
+        const instanceFor = (/** @type {Derive} */ how) => {
+          /** @type {any} */ const instance = instances.get(how) ?? how(handle);
+          if (instance._originalClient !== handle._originalClient) {
+            throw invalid("a Prisma extension must extend the client that it receives, and not another one");
+          }
+          instances.set(how, instance);
+          return instance;
+        };
+        this.blocks.set(guard, { database, instanceFor });
+        if (guard.tracking !== "required") guard.tracking = this.isAmbient ? "required" : "wanted";
+        return { handle: instanceFor(derive) };
+      },
+    };
+    return session;
+  }
+
+  /**
+   * Builds a block's instance of Drizzle or Kysely, and checks that it uses the block's connection.
+   * @param {Turns} turns
+   */
+  async #buildFor(turns) {
+    let leases = 0;
+    const view = leasingPool(this.pool, () => (leases++, new Lease(turns, !this.original.selectNoFrom)));
+    const built = this.build(view, true);
+    // As in Drizzle's own transactions, reads go to the primary.
+    const handle = built.$replicas ? built.$primary : built;
+    if (handle.$cache) throw invalid("a block cannot use Drizzle's cache; omit it if attach() passes true after the pool");
+    if (handle.selectNoFrom) await handle.connection().execute(async () => {});
+    if (leases === 0 && handle.$client !== view) throw wrongPool();
+    if (handle.$client) handle.$primary ??= handle;
+    return { handle };
+  }
+
+  /**
+   * Lets the library meet a driver's error, and returns what it throws.
+   * @param {unknown} error
+   */
+  async #translate(error) {
+    const raise = () => {
+      throw error;
+    };
+    if (this.original.selectNoFrom) return error;
+    const meet = async () => this.#prisma?.translate(raise) ?? this.build(leasingPool(this.pool, raise), true).execute("commit");
+    return meet().then(raise).catch((thrown) => thrown);
+  }
+}
+
+/** @param {string} database @param {unknown} source @returns {import("../drivers.js").Driver | undefined} */
+export function attachedDriverOf(database, source) {
+  const origin = originOf(source);
+  return origin && { ...origin.attachment.driver, open: () => origin.attachment.open(database, origin.derive) };
+}
+
+/**
+ * Returns an instance of Prisma, Drizzle or Kysely that you can also pass to atomic() and snapshot(), as you can the
+ * instances that you derive from it. You still own the pool, and must end it. Throws a TypeError if the pool or the
+ * result of `build` is of another kind.
  * @template {object} P
  * @template {object} T
  * @param {P} pool A pool of pg, mysql2 or mariadb.
@@ -35,50 +153,39 @@ export function attach(pool, build) {
   if (!("totalCount" in Object(pool) || "getConnection" in Object(pool)) || typeof build !== "function") {
     throw new TypeError("attach() needs a pool of pg, mysql2 or mariadb, and a function that creates the instance");
   }
-  const driver = driverOf("the first argument of attach()", pool, true);
-  /** @type {WeakMap<object, string>} */ const blocks = new WeakMap();
-  const check = () => requireOutside(blocks);
-  /** @type {any} */ const plain = build(checkedPool(pool, check), false);
-  if (!plain?.$transaction && !plain?.$client && !plain?.selectNoFrom) {
-    throw new TypeError("the function must return an instance of Prisma, Drizzle or Kysely");
-  }
-  /** @type {PrismaBlocks | undefined} */ let prisma;
-
-  /** @param {string} database @returns {Promise<import("../drivers.js").Session>} */
-  async function open(database) {
-    if (plain.$transaction) await (prisma ??= new PrismaBlocks(pool, (view) => build(view, true))).connect();
-    const session = await driver.open();
-    let settle = () => {};
-    const ended = new Promise((resolve) => (settle = () => resolve(undefined)));
-    return {
-      ...session,
-      settle,
-      watchReads() {},
-      async expose(guard, terms) {
-        const turns = new Turns(database, driver.dialect, session, guard, terms);
-        blocks.set(guard, database);
-        ended.then(() => turns.close());
-        return prisma ? prisma.expose(turns, ended) : buildFor(turns, pool, build);
-      },
-    };
-  }
-  const instance = plain.$transaction ? checkedPrisma(plain, check) : plain;
-  attached.set(instance, (database) => ({ ...driver, open: () => open(database) }));
-  return instance;
+  const attachment = new Attachment(pool, build);
+  register(attachment.original, attachment, (instance) => instance);
+  return attachment.original;
 }
 
 /**
- * Builds a block's instance of Drizzle or Kysely, and checks that it uses the block's connection.
- * @param {Turns} turns @param {object} pool @param {(pool: any, forBlock: boolean) => any} build
+ * Returns an object that acts as the block's instance in code that a block calls, and as `instance` elsewhere. It is
+ * for frameworks that inject one instance, such as NestJS. It finds the block by following calls and native promises.
+ * @template {object} T
+ * @param {T} instance A result of attach(), or an instance that is derived from one.
+ * @returns {T}
  */
-async function buildFor(turns, pool, build) {
-  let leases = 0;
-  const view = leasingPool(pool, () => (leases++, new Lease(turns)));
-  const handle = build(view, true);
-  if (handle.$cache || handle.$replicas) {
-    throw invalid("a block cannot use Drizzle's cache or replicas; omit them if attach() passes true after the pool");
+export function ambient(instance) {
+  const origin = originOf(instance);
+  if (!origin) throw new TypeError("ambient() needs a result of attach()");
+  const { attachment, derive } = origin;
+  attachment.isAmbient = true;
+  trackPermanently();
+  /** @returns {any} */
+  function current() {
+    const guards = [currentUnit(), ...(currentSnapshots() ?? []).reverse()].map((each) => each?.guard);
+    const guard = guards.find((each) => each && attachment.blocks.has(each));
+    return guard ? attachment.blocks.get(guard)?.instanceFor(derive) : instance;
   }
-  if (handle.selectNoFrom) await handle.connection().execute(async () => {});
-  if (leases === 0 && handle.$client !== view) throw wrongPool();
-  return { handle };
+  const proxy = new Proxy(instance, {
+    get(_, name) {
+      const target = current();
+      const member = target[name];
+      // Kysely's `fn` is a function with properties, which binding would drop.
+      const isMethod = typeof member === "function" && name !== "constructor" && Object.keys(member).length === 0;
+      return isMethod ? member.bind(target) : member;
+    },
+  });
+  attached.set(proxy, origin);
+  return proxy;
 }

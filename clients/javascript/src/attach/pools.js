@@ -1,10 +1,11 @@
 // Gives leases the interfaces of the pools and connections of pg, mysql2 and mariadb.
+import { mayWrite, sqlOf } from "../control.js";
 import { invalid } from "../errors.js";
 
-/** @typedef {Pick<import("./lease.js").Lease, "turns" | "hasBegun" | "run" | "stream" | "release">} Lease */
+/** @typedef {Pick<import("./lease.js").Lease, "turns" | "hasBegun" | "reserve" | "run" | "stream" | "release">} Lease */
 
-/** The methods of a pool that reach the server. */
-const ENTRIES = ["query", "execute", "connect", "getConnection", "batch", "importFile"];
+/** The methods of a pool or a connection that send statements. */
+const SENDERS = ["query", "execute", "batch", "importFile"];
 
 export function wrongPool() {
   return invalid("the function given to attach() must create a new instance on the pool that it receives");
@@ -25,18 +26,44 @@ function viewOf(pool, members) {
 }
 
 /**
- * Returns a view that calls `check` before each use of the server.
- * @param {any} pool @param {() => void} check @returns {any}
+ * Returns a view that calls `check` before each use of the server, also through the connections that it lends.
+ * @param {any} pool @param {import("./outside.js").Check} check @returns {any}
  */
 export function checkedPool(pool, check) {
-  const entries = ENTRIES.map((name) => [
-    name,
-    (/** @type {unknown[]} */ ...args) => {
-      check();
-      return pool[name](...args);
-    },
-  ]);
-  return viewOf(pool, { ...Object.fromEntries(entries), promise: () => checkedPool(pool.promise(), check) });
+  /** @type {WeakMap<object, object>} A library recognizes a connection that it has seen. */ const views = new WeakMap();
+  /** @type {WeakMap<object, object>} */ const connections = new WeakMap();
+  /** @param {any} target @param {boolean} isReserved */
+  const senders = (target, isReserved) =>
+    Object.fromEntries(
+      SENDERS.map((name) => [
+        name,
+        (/** @type {unknown[]} */ ...args) => {
+          check(() => mayWrite(sqlOf(args[0]) ?? ""), isReserved);
+          return target[name](...args);
+        },
+      ]),
+    );
+  /** @param {any} connection */
+  function lend(connection) {
+    if (!connection || views.has(connection)) return views.get(connection);
+    const view = viewOf(connection, senders(connection, true));
+    views.set(connection, view);
+    connections.set(view, connection);
+    return view;
+  }
+  /** @param {string} name @param {any} [callback] */
+  function reserve(name, callback) {
+    check(() => false);
+    if (typeof callback !== "function") return pool[name]().then(lend);
+    return pool[name]((/** @type {any[]} */ ...[error, connection, ...rest]) => callback(error, lend(connection), ...rest));
+  }
+  return viewOf(pool, {
+    ...senders(pool, false),
+    connect: reserve.bind(null, "connect"),
+    getConnection: reserve.bind(null, "getConnection"),
+    releaseConnection: (/** @type {object} */ view) => pool.releaseConnection(connections.get(view) ?? view),
+    promise: () => checkedPool(pool.promise(), check),
+  });
 }
 
 /**
@@ -48,6 +75,9 @@ function answer(args, work, spreads = false) {
   if (typeof callback !== "function") return work(args);
   return void work(args.slice(0, -1)).then((result) => callback(null, ...(spreads ? result : [result])), callback);
 }
+
+/** Drizzle takes a plain object for settings, and would open a pool of its own. */
+class LentConnection {}
 
 /** @param {Lease} lease @param {boolean} hasCallbacks Whether to imitate mysql2's callback API. @param {() => void} release */
 function connectionOf(lease, hasCallbacks, release) {
@@ -68,17 +98,29 @@ function connectionOf(lease, hasCallbacks, release) {
     if (!args[0]?.submit && (!hasCallbacks || typeof args.at(-1) === "function")) {
       return answer(args, (rest) => lease.run(rest, () => perform(method, rest), wrap), isMysql2);
     }
-    const ready = lease.stream(args);
-    if (!ready) return real[method](...args);
-    ready.then(() => real[method](...args)).catch((error) => args[0].handleError(error));
-    return args[0];
+    // The caller gets the cursor or the command at once, and the driver gets it when the lease has the turn.
+    const command = isMysql2 ? real.constructor.createQuery(args[0], args[1], undefined, real.config) : args[0];
+    const fail = (/** @type {unknown} */ error) => (isMysql2 ? command.emit("error", error) : command.handleError(error));
+    lease.stream(args, () => (isMysql2 ? real.query(command) : real.query(...args))).catch(fail);
+    return command;
   }
   // The block itself listens for the loss of the connection.
   const listen = () => connection;
   /** @type {any} */
-  const connection = { query: call.bind(null, "query"), execute: call.bind(null, "execute"), release, end: release };
+  const connection = new LentConnection();
+  Object.assign(connection, { query: call.bind(null, "query"), execute: call.bind(null, "execute"), release, end: release });
+  for (const name of ["escape", "escapeId", "escapeIdentifier", "escapeLiteral", "format"]) {
+    if (name in real) connection[name] = real[name].bind(real);
+  }
+  if (!lease.turns.isPostgresql) {
+    for (const [name, sql] of Object.entries({ beginTransaction: "begin", commit: "commit", rollback: "rollback" })) {
+      connection[name] = (/** @type {unknown} */ callback) =>
+        answer([callback], () => lease.run([sql], undefined, wrap).then(() => {}));
+    }
+  }
   if (isMysql2 && !hasCallbacks) connection.connection = connectionOf(lease, true, release);
-  return Object.assign(connection, { on: listen, off: listen, removeListener: listen });
+  if (hasCallbacks) connection.promise = () => connectionOf(lease, false, release);
+  return Object.assign(connection, { on: listen, once: listen, off: listen, removeListener: listen });
 }
 
 /**
@@ -87,33 +129,37 @@ function connectionOf(lease, hasCallbacks, release) {
  */
 export function leasingPool(pool, newLease, replaced) {
   const isMysql2 = typeof pool.promise === "function";
-  /** @type {Set<unknown>} A library may run its set-up for each connection that it has not seen. */
-  const idle = new Set();
+  /** @type {Map<Lease, unknown>} A library may run its set-up for each connection that it has not seen. */
+  const idle = new Map();
   async function acquire() {
-    for (const connection of idle) if (idle.delete(connection)) return connection;
-    const lease = newLease();
+    const [[lease, known] = [newLease()]] = idle;
+    idle.delete(lease);
+    lease.reserve();
     /** @type {any} */
-    const connection = connectionOf(lease, isMysql2, () => {
-      lease.release();
-      if (!lease.hasBegun) idle.add(connection);
-    });
+    const connection =
+      known ??
+      connectionOf(lease, isMysql2, () => {
+        lease.release();
+        if (!lease.hasBegun) idle.set(lease, connection);
+      });
     return connection;
   }
   /** @param {string} method @param {any[]} args */
   function once(method, ...args) {
     const work = async (/** @type {any[]} */ rest) => {
       if (rest[0]?.submit) throw invalid("a cursor needs a connection from the pool");
-      const lease = newLease();
-      return connectionOf(lease, false, () => {})[method](...rest).finally(() => lease.release());
+      return connectionOf(newLease(), false, () => {})[method](...rest);
     };
     return answer(args, work, isMysql2);
   }
-  const connect = (/** @type {unknown[]} */ ...args) => answer(args, acquire);
+  /** @param {any} [callback] As in pg, its third argument releases the connection. */
+  const connect = (callback) =>
+    callback ? void acquire().then((connection) => callback(null, connection, connection.release), callback) : acquire();
   const refuse = () => {
     throw invalid("inside a block, a pool can only run statements and lend connections");
   };
   return viewOf(pool, {
-    ...Object.fromEntries([...ENTRIES, "end"].map((name) => [name, refuse])),
+    ...Object.fromEntries([...SENDERS, "end"].map((name) => [name, refuse])),
     query: once.bind(null, "query"),
     execute: once.bind(null, "execute"),
     connect,

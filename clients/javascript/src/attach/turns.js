@@ -1,5 +1,7 @@
-// Shares a block's connection among the statements and transactions of a library. They take turns, because the
-// rollback of a savepoint undoes everything after it, and locks do not separate the users of one session.
+// Shares a block's connection among the statements, transactions and reserved connections of a library. They take
+// turns, because the rollback of a savepoint undoes everything after it, and because neither settings nor locks
+// separate the users of one session.
+import { noteConflict } from "../conflicts.js";
 import { postgresql } from "../dialects.js";
 import { Aborted } from "../errors.js";
 import { transactionControlIn } from "../guard.js";
@@ -7,18 +9,27 @@ import { LocalSettings } from "../orm/settings.js";
 
 /**
  * @typedef {object} Terms
- * @property {number} patienceMs The longest wait for one transaction or stream.
+ * @property {number} patienceMs The longest wait for a transaction, stream or reserved connection that is idle.
  * @property {string} [level] The block's isolation level.
  * @property {boolean} [isSnapshot]
  */
 
+const ER_LOCK_DEADLOCK = 1213;
+/** A holder that can give up its turn does so when it has been idle for this long while another waits. */
+const YIELD_MS = 250;
+
 export class Turns {
   /** @type {{resolve: (value?: unknown) => void, reject: (error: Error) => void}[]} */ #waiting = [];
   #isTaken = false;
-  /** Whether the application decides when the turn ends. It may then be waiting for a statement in the queue. */
-  #isHeld = false;
+  /** @type {{giveUp?: () => void} | undefined} The holder is idle, and may be waiting for a statement in the queue. */
+  #idle;
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
+  /** @type {Error | undefined} The server has rolled back the whole transaction. */ #ended;
   #settings;
+  /** @type {object | undefined} The owner of the latest turn. */ lastOwner;
+  /** @type {object | undefined} The reserved connection that has taken an advisory lock. */ lockOwner;
+  /** The number of statements that the server has not answered. */
+  running = 0;
 
   /**
    * @param {string} database @param {import("../dialects.js").Dialect} dialect
@@ -34,93 +45,100 @@ export class Turns {
     if (this.isPostgresql) this.#settings = new LocalSettings(unit, database, session);
   }
 
-  #overlap() {
-    return this.guard.refuse(
-      `a statement in ${this.database} waits for an open transaction or stream of the same block; ` +
-        "send it through that transaction, or afterwards",
-    );
-  }
-
   /** @param {() => Error} why */
   #dismiss(why) {
     for (const { reject } of this.#waiting.splice(0)) reject(why());
   }
 
   #watch() {
-    if (!this.#isHeld || this.#waiting.length === 0) return;
-    this.#timer ??= setTimeout(() => {
+    if (!this.#idle || this.#waiting.length === 0 || this.#timer) return;
+    const { giveUp } = this.#idle;
+    const message =
+      `a statement in ${this.database} waits for an open transaction, stream or reserved connection of the same ` +
+      "block; send it through that one, or afterwards";
+    const expire = () => {
       this.#timer = undefined;
-      this.#dismiss(() => this.#overlap());
-    }, this.terms.patienceMs);
+      this.#dismiss(() => this.guard.refuse(message));
+    };
+    this.#timer = giveUp ? setTimeout(giveUp, YIELD_MS) : setTimeout(expire, this.terms.patienceMs);
   }
 
-  /** @returns {Promise<unknown> | undefined} */
-  #take() {
+  /**
+   * Call pass() afterwards.
+   * @param {object} [owner]
+   */
+  async take(owner) {
     if (!this.guard.open) throw this.guard.forbidLate();
     if (this.#isTaken) {
-      return new Promise((resolve, reject) => {
+      await new Promise((resolve, reject) => {
         this.#waiting.push({ resolve, reject });
         this.#watch();
       });
     }
     this.#isTaken = true;
-    this.guard.unfinished++;
-    return undefined;
+    this.lastOwner = owner;
   }
 
-  /** Takes the turn for a stream, which cannot wait. Call pass() afterwards. */
-  seize() {
-    if (this.#isTaken) throw this.#overlap();
-    this.#take();
-    this.#isHeld = true;
+  /**
+   * Keeps the turn while the application's code runs.
+   * @param {() => void} [giveUp] It must call pass().
+   */
+  pause(giveUp) {
+    this.#idle = { giveUp };
+    this.#watch();
+  }
+
+  resume() {
+    clearTimeout(this.#timer);
+    this.#timer = this.#idle = undefined;
   }
 
   pass() {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#isHeld = false;
+    this.resume();
     const next = this.#waiting.shift();
-    if (next) return next.resolve();
-    this.#isTaken = false;
-    this.guard.unfinished--;
+    if (next) next.resolve();
+    else this.#isTaken = false;
   }
 
   close() {
-    clearTimeout(this.#timer);
+    this.resume();
     this.#dismiss(() => this.guard.forbidLate());
   }
 
   /** @template T @param {() => Promise<T>} work @returns {Promise<T>} */
   async inTurn(work) {
-    await this.#take();
+    this.guard.unfinished++;
     try {
-      return await work();
+      await this.take();
+      return await work().finally(() => this.pass());
     } finally {
-      this.pass();
+      this.guard.unfinished--;
     }
   }
 
   /**
-   * Throws if the statement must not run. Returns a promise if it must wait for that.
-   * @param {string} sql @param {unknown} [values]
+   * Sends a statement for the holder of the turn.
+   * @param {string} sql @param {unknown} [values] @param {() => unknown} [perform] @returns {Promise<any>}
    */
-  admit(sql, values) {
+  async send(sql, values, perform = () => this.session.query(sql)) {
     if (!this.guard.open) throw this.guard.forbidLate();
+    if (this.#ended) throw this.#ended;
     const control = transactionControlIn(this.session.connection, sql);
     if (control) throw this.guard.forbid(control);
     this.guard.noteSavepoint(this.session.connection, sql);
-    return this.#settings?.before(sql, values);
-  }
-
-  /**
-   * Sends a statement for the holder of the turn.
-   * @param {string} sql @param {unknown} [values] @param {() => Promise<unknown>} [perform]
-   */
-  async send(sql, values, perform = () => this.session.query(sql)) {
-    const ready = this.admit(sql, values);
+    const ready = this.#settings?.before(sql, values);
     if (ready) await ready;
     if (!this.guard.open) throw this.guard.forbidLate();
-    return perform();
+    this.running++;
+    try {
+      return await perform();
+    } catch (/** @type {any} */ error) {
+      // A retry inside the block cannot succeed, so it must not see another deadlock. The block's caller does.
+      if (error.errno === ER_LOCK_DEADLOCK) this.#ended = noteConflict(this.#abort(error), error, this.session);
+      throw error;
+    } finally {
+      this.running--;
+    }
   }
 
   /** @param {string | undefined} level One that an inner transaction asks for, in any library's spelling. */
@@ -132,46 +150,38 @@ export class Turns {
     );
   }
 
-  /** @template T @param {() => Promise<T>} work It sends its statements with send(). @returns {Promise<T>} */
-  inSavepoint(work) {
-    return this.inTurn(async () => {
-      await this.send("SAVEPOINT assent_inner");
-      try {
-        const result = await (this.#settings?.during({}, work) ?? work());
-        await this.send("RELEASE SAVEPOINT assent_inner");
-        return result;
-      } catch (error) {
-        await this.send("ROLLBACK TO SAVEPOINT assent_inner")
-          .then(() => this.send("RELEASE SAVEPOINT assent_inner"))
-          .catch((cause) => this.abort(cause));
-        throw error;
-      }
-    });
+  /**
+   * Runs a transaction for the holder of the turn. Its local settings end with it.
+   * @template T @param {() => Promise<T>} work @returns {Promise<T>}
+   */
+  inTransaction(work) {
+    return this.inSavepoint("assent_inner", (sql) => this.send(sql), () => this.#settings?.during({}, work) ?? work());
   }
 
   /**
-   * Sets a savepoint, and keeps the turn until the resulting function is called.
-   * @returns {Promise<(commits: boolean) => Promise<unknown>>}
+   * @template T
+   * @param {string} name @param {(sql: string) => Promise<unknown>} send @param {() => Promise<T>} work
+   * @returns {Promise<T>}
    */
-  begin() {
-    return new Promise((begun, failed) => {
-      const hold = () =>
-        new Promise((commit, rollBack) => {
-          this.#isHeld = true;
-          this.#watch();
-          begun((commits) => {
-            (commits ? commit : rollBack)(undefined);
-            return commits ? ended : ended.catch(() => {});
-          });
-        });
-      /** @type {Promise<unknown>} */ const ended = this.inSavepoint(hold);
-      ended.catch(failed);
-    });
+  async inSavepoint(name, send, work) {
+    await send(`SAVEPOINT ${name}`);
+    try {
+      const result = await work();
+      await send(`RELEASE SAVEPOINT ${name}`);
+      return result;
+    } catch (error) {
+      await send(`ROLLBACK TO SAVEPOINT ${name}`)
+        .then(() => send(`RELEASE SAVEPOINT ${name}`))
+        .catch((cause) => this.#abort(cause));
+      throw error;
+    }
   }
 
-  /** @param {unknown} cause */
-  abort(cause) {
-    const message = `an inner transaction in ${this.database} could not be rolled back alone`;
-    this.guard.violation ??= new Aborted({ reason: "ROLLED_BACK", message }, { cause });
+  /** @param {any} cause */
+  #abort(cause) {
+    const message = `a part of the block in ${this.database} could not be rolled back alone; repeat the whole block`;
+    const error = new Aborted({ reason: "ROLLED_BACK", message, sqlstate: cause.sqlState }, { cause });
+    this.guard.violation ??= error;
+    return error;
   }
 }

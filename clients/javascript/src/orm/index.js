@@ -78,7 +78,7 @@ async function own(source, { adoption }, callback, native) {
       if (!owner && adoption) throw hookFailed(adoption.database);
       if (!owner) return callback(handle);
       owner.requireBegun();
-      owner.inCallback = true;
+      owner.inCallback = owner.isManaged = true;
       try {
         return await runIn({ scope: { unit: owner.unit, inside: [source] }, snapshots }, () => callback(handle));
       } finally {
@@ -91,7 +91,11 @@ async function own(source, { adoption }, callback, native) {
   } finally {
     // Sequelize closes the connection, and sends nothing more, after the link has refused its COMMIT or ROLLBACK.
     if (link && !link.unit.ending) await link.end("ROLLBACK").catch(() => {});
-    if (link?.unit.members.size) await link.unit.closed();
+    try {
+      if (link?.unit.members.size) await link.unit.closed();
+    } finally {
+      if (link?.unit.hooks.length) await link.unit.runHooks();
+    }
   }
 }
 

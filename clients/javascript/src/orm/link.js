@@ -1,5 +1,6 @@
 // Turns an ORM's transaction into a part of a unit. The ORM runs its usual code, including hooks, savepoints and the
 // translation of errors. The link answers only the statements with which the ORM begins and ends the transaction.
+import { runIn } from "../context.js";
 import { ER_XAER_RMFAIL, mysql } from "../dialects.js";
 import { sessionOn } from "../drivers.js";
 import { Mixed, invalid } from "../errors.js";
@@ -25,6 +26,8 @@ export class Link {
   isSnapshot = false;
   /** Whether the callback of the transaction() call that owns the unit is running. */
   inCallback = false;
+  /** Whether a transaction() call with a callback owns the unit. That call then runs the unit's hooks. */
+  isManaged = false;
   detach = () => {};
   /** @type {import("./settings.js").LocalSettings["before"] | undefined} */ before;
   /** @type {Promise<unknown> | undefined} */ #ended;
@@ -78,7 +81,7 @@ export class Link {
   }
 
   get #isAlone() {
-    return this.unit.members.size === 0 && !this.unit.needsAssent;
+    return this.unit.members.size === 0 && !this.unit.needsAssent && this.unit.hooks.length === 0;
   }
 
   #close() {
@@ -103,6 +106,7 @@ export class Link {
       await this.unit.fail(error);
     }
     this.#close();
+    if (!this.isManaged && this.unit.hooks.length > 0) runIn({}, () => this.unit.runHooks());
   }
 
   /** @param {string} command COMMIT or ROLLBACK. @returns {Promise<unknown>} */

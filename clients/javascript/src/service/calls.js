@@ -1,4 +1,5 @@
 // The calls that a service receives, and its responses.
+import { firstCopy } from "../copies.js";
 import { strictJson, text } from "../values.js";
 
 /**
@@ -15,10 +16,13 @@ import { strictJson, text } from "../values.js";
 export const MAX_BODY_BYTES = 128 * 1024;
 const MAX_RESULT_BYTES = 64 * 1024;
 
-/** Throw `new Refusal("reason")` in `prepare` to abort the transaction. The application receives the reason. */
-export class Refusal extends Error {
+class OwnRefusal extends Error {
   name = "Refusal";
 }
+
+/** @typedef {OwnRefusal} Refusal */
+/** Throw `new Refusal("reason")` in `prepare` to abort the transaction. The application receives the reason. */
+export const Refusal = firstCopy("service", OwnRefusal);
 
 /**
  * @param {number} status @param {string} [body] JSON or nothing if the status is 200, and otherwise a line of text.

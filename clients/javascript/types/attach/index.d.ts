@@ -1,6 +1,9 @@
+/** @param {string} database @param {unknown} source @returns {import("../drivers.js").Driver | undefined} */
+export function attachedDriverOf(database: string, source: unknown): import("../drivers.js").Driver | undefined;
 /**
- * Returns an instance of Prisma, Drizzle or Kysely that you can also pass to atomic() and snapshot(). You still own the
- * pool, and must end it. Throws a TypeError if the pool or the result of `build` is of another kind.
+ * Returns an instance of Prisma, Drizzle or Kysely that you can also pass to atomic() and snapshot(), as you can the
+ * instances that you derive from it. You still own the pool, and must end it. Throws a TypeError if the pool or the
+ * result of `build` is of another kind.
  * @template {object} P
  * @template {object} T
  * @param {P} pool A pool of pg, mysql2 or mariadb.
@@ -9,5 +12,15 @@
  * @returns {T}
  */
 export function attach<P extends object, T extends object>(pool: P, build: (pool: P, forBlock: boolean) => T): T;
-/** @type {WeakMap<object, (database: string) => import("../drivers.js").Driver>} */
-export const attached: WeakMap<object, (database: string) => import("../drivers.js").Driver>;
+/**
+ * Returns an object that acts as the block's instance in code that a block calls, and as `instance` elsewhere. It is
+ * for frameworks that inject one instance, such as NestJS. It finds the block by following calls and native promises.
+ * @template {object} T
+ * @param {T} instance A result of attach(), or an instance that is derived from one.
+ * @returns {T}
+ */
+export function ambient<T extends object>(instance: T): T;
+/**
+ * Repeats on a block's instance the calls that have derived an instance.
+ */
+export type Derive = (instance: any) => any;

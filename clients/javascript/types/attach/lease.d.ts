@@ -16,22 +16,27 @@ export function controlOf(sql: string): {
 /** @param {any[]} args Those of a driver's query method. @returns {[string, unknown]} */
 export function statementOf(args: any[]): [string, unknown];
 export class Lease {
-    /** @param {import("./turns.js").Turns} turns @param {boolean} [ignoresCase] */
+    /**
+     * @param {import("./turns.js").Turns} turns
+     * @param {boolean} [ignoresCase] Kysely begins and ends its transactions in lower case. It reserves a connection for
+     *   every statement, so any other transaction control is the application's, and is refused.
+     */
     constructor(turns: import("./turns.js").Turns, ignoresCase?: boolean | undefined);
     hasBegun: boolean;
     turns: import("./turns.js").Turns;
     ignoresCase: boolean;
+    reserve(): void;
     /**
      * Resolves to the result of `perform`, or to `wrap` of the result of a statement that it has replaced.
-     * @param {any[]} args @param {() => Promise<unknown>} perform @param {(result: object) => unknown} wrap
+     * @param {any[]} args @param {() => unknown} [perform] @param {(result: object) => unknown} [wrap]
      * @returns {Promise<any>}
      */
-    run(args: any[], perform: () => Promise<unknown>, wrap: (result: object) => unknown): Promise<any>;
+    run(args: any[], perform?: (() => unknown) | undefined, wrap?: ((result: object) => unknown) | undefined): Promise<any>;
     /**
-     * Precedes a cursor or a stream, which keeps the turn until the release. Returns a promise if it must wait for that.
-     * @param {any[]} args
+     * Starts a cursor or a stream, which keeps the turn until the release.
+     * @param {any[]} args @param {() => unknown} start
      */
-    stream(args: any[]): Promise<unknown> | undefined;
+    stream(args: any[], start: () => unknown): Promise<any>;
     release(): void;
     #private;
 }

@@ -1,12 +1,15 @@
-/**
- * Returns a view that calls `check` before each query. The pool cannot do so, because a batch has no single caller.
- * @param {any} client @param {() => void} check @returns {any}
- */
-export function checkedPrisma(client: any, check: () => void): any;
 export class PrismaBlocks {
-    /** @param {any} pool @param {(pool: any) => any} build */
-    constructor(pool: any, build: (pool: any) => any);
+    /**
+     * @param {any} original The application's client. @param {any} pool @param {(pool: any) => any} build
+     * @param {import("./outside.js").Check} check
+     */
+    constructor(original: any, pool: any, build: (pool: any) => any, check: import("./outside.js").Check);
     connect(): Promise<void>;
+    /**
+     * Rejects with Prisma's counterpart of a driver's error.
+     * @param {() => never} raise
+     */
+    translate(raise: () => never): Promise<any>;
     /** @param {Turns} turns @param {Promise<unknown>} ended @returns {Promise<{handle: unknown}>} */
     expose(turns: Turns, ended: Promise<unknown>): Promise<{
         handle: unknown;
@@ -14,3 +17,4 @@ export class PrismaBlocks {
     #private;
 }
 export type Turns = import("./turns.js").Turns;
+export type Hook = (client: any, argument: any, proceed: (argument: any, client?: any) => any) => unknown;

@@ -17,7 +17,9 @@ export function adopt(shared: import("../unit.js").Shared, sources: object): voi
  * Implements Client.txnOf().
  * @param {object} handle
  */
-export function txnOf(handle: object): import("../transaction.js").Transaction;
+export function txnOf(handle: object): import("../transaction.js").Transaction & {
+    afterCommit: (hook: () => unknown) => void;
+};
 export type Callback = (handle: any) => unknown;
 export type Options = {
     isolationLevel?: string;

@@ -17,6 +17,8 @@ export class Link {
     isSnapshot: boolean;
     /** Whether the callback of the transaction() call that owns the unit is running. */
     inCallback: boolean;
+    /** Whether a transaction() call with a callback owns the unit. That call then runs the unit's hooks. */
+    isManaged: boolean;
     detach: () => void;
     /** @type {import("./settings.js").LocalSettings["before"] | undefined} */ before: import("./settings.js").LocalSettings["before"] | undefined;
     unit: import("../unit.js").Unit;

@@ -29,9 +29,10 @@ export function reasonOf(refusal: Refusal): string;
  */
 /** @typedef {{status: number, headers: Record<string, string>, body: string}} Response */
 export const MAX_BODY_BYTES: number;
+export type Refusal = OwnRefusal;
+/** @typedef {OwnRefusal} Refusal */
 /** Throw `new Refusal("reason")` in `prepare` to abort the transaction. The application receives the reason. */
-export class Refusal extends Error {
-}
+export const Refusal: typeof OwnRefusal;
 /**
  * All calls for one reservation differ only in `step`.
  */
@@ -54,3 +55,6 @@ export type Response = {
     headers: Record<string, string>;
     body: string;
 };
+declare class OwnRefusal extends Error {
+}
+export {};

@@ -3,16 +3,18 @@ import assert from "node:assert/strict";
 import { AsyncResource } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
-import { Client, attach } from "assent-client";
+import { Aborted, Client, ambient, attach } from "assent-client";
 
-import { PATIENT_MS, db, settings } from "./harness.mjs";
+import { PATIENT_MS, anotherCopy, db, lockBob, newClient, nextWarning, plantConflicts, settings } from "./harness.mjs";
 import { LIBRARIES, openLibrary, poolOf } from "./libraries.mjs";
 
 const own = new Error("the application's own error");
 const inOtherRequest = AsyncResource.bind((work) => Promise.resolve(work()));
 const ignore = (work) => Promise.resolve().then(work).catch(() => {});
 const says = (pattern) => (error) => pattern.test(`${error} ${error.cause}`);
+const strict = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true });
 const raise = () => Promise.reject(own);
 
 /** Runs the test for each library and database that `only` matches. The pools have one connection by default. */
@@ -22,14 +24,16 @@ function each(title, body, { only = /./, ...given } = {}) {
       test(`${kind} in ${name}: ${title}`, { timeout: PATIENT_MS }, async () => {
         const root = await openLibrary(kind, name === "ledger", { ...settings(name), options: {}, ...given });
         const [library, ids] = [LIBRARIES[kind], Array.from({ length: 4 }, () => randomUUID())];
-        const block = (work, options, client = db) => client.atomic({ [name]: root }, (all) => work(all[name]), options);
+        const block = (work, options, client = db) =>
+          client.atomic({ [name]: root }, (all, txn) => work(all[name], txn), options);
         const snapshot = (work) => db.snapshot({ [name]: root }, (all) => work(all[name]));
         async function stored(...wanted) {
           const rows = await Promise.all(ids.map((id) => library.find(root, id)));
           assert.deepEqual(rows.flatMap((row, n) => (row ? [n] : [])), wanted);
         }
         const add = (handle, n) => library.create(handle, ids[n]);
-        await body({ ...library, name, root, ids, add, block, snapshot, stored }).finally(() => poolOf.get(root).end());
+        const tools = { ...library, kind, name, root, ids, add, block, snapshot, stored };
+        await body(tools).finally(() => poolOf.get(root).end());
       });
     }
   }
@@ -205,8 +209,8 @@ each("a list of queries is a savepoint, and so is a write", async ({ block, add,
 
 each("a list never undoes a concurrent query", async ({ block, add, stored }) => {
   const work = (handle) => Promise.allSettled([handle.$transaction([add(handle, 0), add(handle, 0)]), add(handle, 1)]);
-  const [, write] = await block(work).catch(() => []);
-  await stored(...(write?.status === "fulfilled" ? [1] : []));
+  await block(work);
+  await stored(1);
 }, { only: /prisma/ });
 
 each("each missing row of a batch is an error (prisma#29638)", async ({ block, ids }) => {
@@ -233,8 +237,264 @@ function inOwnTransaction({ args, query }) {
   return this.$transaction([this.$executeRaw`SELECT 1`, query(args)]);
 }
 
-each("an extension cannot escape through its own client", async ({ block, root, add, stored }) => {
-  await assert.rejects(block((handle) => add(handle, 0)), says(/its own client/));
-  await add(root, 1);
+each("an extension's own client works in the block", async ({ block, root, add, transaction, stored }) => {
+  const work = (handle) =>
+    Promise.all([add(handle, 0), transaction(handle, (tx) => Promise.all([add(tx, 1), tx.$transaction([add(tx, 2)])]))]);
+  await assert.rejects(block((handle) => work(handle).then(raise)), own);
+  await stored();
+  await block(work);
+  await add(root, 3);
+  await stored(0, 1, 2, 3);
+}, { only: /prisma/, extend: extendCreate(inOwnTransaction) });
+
+let extended;
+each("an extension's client never joins a later block", async ({ block, add, find, stored }) => {
+  let resume, late;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  await block((handle) => find(handle, "bob").then(() => void (late = resumed.then(() => add(extended, 0)))));
+  await block(async (handle) => {
+    resume();
+    await assert.rejects(late, /its own client/);
+    await add(handle, 1);
+  });
   await stored(1);
-}, { only: /prisma/, extend: extendCreate(inOwnTransaction), poolSize: 2 });
+}, { only: /prisma ledger/, extend: (client) => (extended = client) });
+
+each("a list that is older than the block runs in it", async ({ block, root, add, stored }) => {
+  for (const client of [db, strict]) {
+    const [good, bad] = [[add(root, 0), add(root, 1)], [add(root, 2), add(root, 2)]];
+    await assert.rejects(block((handle) => handle.$transaction(good).then(raise), {}, client), own);
+    await block((handle) => assert.rejects(handle.$transaction(bad), { code: "P2002" }), {}, client);
+  }
+  await stored();
+  const list = [add(root, 0), add(root, 1)];
+  await block((handle) => handle.$transaction(list));
+  await stored(0, 1);
+}, { only: /prisma/ });
+
+each("a list cannot mix a block with another client", async ({ block, root, builder, add, stored }) => {
+  const plain = (await builder(true))(poolOf.get(root));
+  const mixed = (handle) => [add(handle, 0), add(plain, 1)];
+  await assert.rejects(block((handle) => ignore(() => handle.$transaction(mixed(handle)))), /another client/);
+  await assert.rejects(block((handle) => ignore(() => plain.$transaction(mixed(handle)))), /another client/);
+  await stored();
+}, { only: /prisma ledger/, poolSize: 2 });
+
+each("a client is extended before the block or inside it", async ({ name, root, block, add, find, ids, stored }) => {
+  const paying = (balance) => extendCreate(({ args, query }) => query({ data: { ...args.data, balance } }));
+  const passed = (client, work) => db.atomic({ [name]: client }, (all) => work(all[name]));
+  await assert.rejects(passed(paying(1)(root), (handle) => add(handle, 0).then(raise)), own);
+  await assert.rejects(block((handle) => add(paying(1)(handle), 0).then(raise)), own);
+  await stored();
+  await passed(root.$extends(paying(1)).$extends({}), (handle) => add(handle, 0));
+  await passed(root.$extends(extendCreate(inOwnTransaction)), (handle) => add(handle, 1));
+  await block((handle) => Promise.all([add(paying(2)(handle), 2), add(handle, 3)]));
+  assert.deepEqual(await Promise.all(ids.map(async (id) => (await find(root, id)).balance)), [1n, 0n, 2n, 0n]);
+  await assert.rejects(passed(root.$extends(() => root.$extends({})), raise), /the client that it receives/);
+}, { only: /prisma/ });
+
+each("a derived instance keeps its plugins in a block", async ({ name, root, add, stored }) => {
+  await db.atomic({ [name]: root.withSchema("nowhere").withoutPlugins() }, (all) => add(all[name], 0));
+  await assert.rejects(db.atomic({ [name]: root.withSchema("nowhere") }, (all) => add(all[name], 1)), /nowhere/);
+  await stored(0);
+}, { only: /kysely/ });
+
+each("a block reads from the primary, and not from a replica", async ({ name, root, builder, add, find, ids }) => {
+  const { withReplicas } = await import(`drizzle-orm/${name === "ledger" ? "pg" : "mysql"}-core`);
+  const build = await builder(name === "ledger", {});
+  const replicas = [{ select: () => assert.fail("the block has read from the replica") }];
+  const inside = attach(poolOf.get(root), (pool) => withReplicas(build(pool), replicas));
+  for (const [n, source] of [inside, withReplicas(root, replicas)].entries()) {
+    assert.ok(await db.atomic({ [name]: source }, (all) => add(all[name], n).then(() => find(all[name], ids[n]))));
+  }
+}, { only: /drizzle/ });
+
+each("a query that is older than the block does not commit alone", async ({ block, root, lazy, ids, stored }) => {
+  const query = lazy(root, ids[0]);
+  await assert.rejects(block(async () => void (await query)), says(/outside the block/));
+  await stored();
+}, { poolSize: 2 });
+
+each("a connection that is older than the block reads, but cannot write", async (t) => {
+  await t.reserve(t.root, async (older) => {
+    assert.ok(await t.block(() => t.find(older, "bob").then(Boolean)));
+    await assert.rejects(t.block(() => ignore(() => t.add(older, 0))), /older than the block/);
+    await assert.rejects(db.atomic({ [t.name]: older }, raise), TypeError);
+    await t.add(older, 1);
+  });
+  await t.stored(1);
+}, { poolSize: 2 });
+
+each("an instance that the block has not named reads, but cannot write", async (t) => {
+  const other = await openLibrary(t.kind, t.name === "ledger", { ...settings(t.name), options: {} });
+  const writes = [
+    () => t.add(other, 0),
+    () => t.transaction(other, (tx) => t.add(tx, 0)),
+    () => t.sql(other, `/* audit */ INSERT INTO account VALUES ('${t.ids[0]}', 0)`),
+  ];
+  for (const write of writes) await assert.rejects(t.block(() => ignore(write)), /has not named/);
+  await t.block(async (_, txn) => {
+    assert.ok(await t.transaction(other, (tx) => t.find(tx, "bob")));
+    await t.rows(other, "SELECT name FROM account WHERE name = 'delete from' FOR UPDATE");
+    txn.afterCommit(() => t.add(other, 1));
+  });
+  await poolOf.get(other).end();
+  await t.stored(1);
+});
+
+each("a strict block warns of a query that runs separately", async ({ block, root, add, stored }) => {
+  const warning = nextWarning();
+  await assert.rejects(block(() => add(root, 0).then(raise), {}, strict), own);
+  assert.match((await warning).message, /would run outside the block.*strict/);
+  await stored(0);
+}, { poolSize: 2 });
+
+each("a block warns of a library that was not attached", async ({ name, root, builder, add }) => {
+  const [pool, warning] = [poolOf.get(root), nextWarning()];
+  const plain = (await builder(true))(pool);
+  await db.atomic({ [name]: pool }, () => add(plain, 0));
+  assert.match((await warning).message, /commits separately.*attach\(\)/);
+}, { only: /ledger/, poolSize: 2 });
+
+const variableOf = (name) =>
+  name === "ledger"
+    ? { set: (value) => `SET app.tenant = '${value}'`, get: "SELECT current_setting('app.tenant') AS value" }
+    : { set: (value) => `SET @tenant = '${value}'`, get: "SELECT CAST(@tenant AS char(9)) AS value" };
+
+each("a reserved connection keeps its settings until its release", async ({ name, block, reserve, sql, rows }) => {
+  const { set, get } = variableOf(name);
+  const use = (value) => async (connection) => {
+    await sql(connection, set(value));
+    await sleep(value === "a" ? 400 : 0); // An idle connection without settings would give up its turn.
+    return (await rows(connection, get))[0].value;
+  };
+  const tenants = ["a", "b", "c"];
+  assert.deepEqual(await block((handle) => Promise.all(tenants.map((each) => reserve(handle, use(each))))), tenants);
+});
+
+each("a reserved connection has its own last insert id", async ({ block, reserve, rows }) => {
+  const use = (n) => (connection) =>
+    rows(connection, `SELECT LAST_INSERT_ID(${n})`).then(() => rows(connection, "SELECT LAST_INSERT_ID() AS id"));
+  const found = await block((handle) => Promise.all([1, 2, 3].map((n) => reserve(handle, use(n)))));
+  assert.deepEqual(found.map(([{ id }]) => Number(id)), [1, 2, 3]);
+  const interrupted = (handle) => async (connection) => {
+    await rows(connection, "SELECT LAST_INSERT_ID(1)");
+    await rows(handle, "SELECT LAST_INSERT_ID(2)");
+    await rows(connection, "SELECT LAST_INSERT_ID()");
+  };
+  await assert.rejects(block((handle) => reserve(handle, interrupted(handle))), says(/session of its own/));
+}, { only: /(kysely|drizzle) (shop|depot)/ });
+
+each("the user of a reserved connection can wait for other work", async (t) => {
+  const lock = (connection) => t.rows(connection, t.name === "ledger" ? "SELECT pg_advisory_lock(1)" : "SELECT GET_LOCK('a', 9)");
+  const work = (handle) => async (connection) => {
+    await lock(connection);
+    await t.transaction(connection, (tx) => t.add(tx, 0));
+    await t.add(handle, 1);
+    await t.add(connection, 2);
+  };
+  await t.block((handle) => t.reserve(handle, work(handle)));
+  const twice = (handle) => t.reserve(handle, (first) => lock(first).then(() => t.reserve(handle, lock)));
+  await assert.rejects(t.block(twice), says(/session of its own/));
+  await t.stored(0, 1, 2);
+}, { only: /kysely|drizzle/ });
+
+each("a reserved connection runs the driver's own transactions", async ({ name, block, reserve, add, stored }) => {
+  const call = ({ $client }, sql, method) => (name === "ledger" ? $client.query(sql) : $client[method]());
+  const work = async (connection) => {
+    await call(connection, "BEGIN", "beginTransaction").then(() => add(connection, 0));
+    await call(connection, "ROLLBACK", "rollback");
+    await call(connection, "BEGIN", "beginTransaction").then(() => add(connection, 1));
+    await call(connection, "COMMIT", "commit");
+  };
+  await assert.rejects(block((handle) => reserve(handle, work).then(raise)), own);
+  await stored();
+  await block((handle) => reserve(handle, work));
+  await stored(1);
+}, { only: /drizzle/ });
+
+each("streams wait for their turn", async ({ block, add, stream, stored }) => {
+  async function count(handle) {
+    let rows = 0;
+    for await (const row of stream(handle)) rows += Number("name" in row);
+    return rows;
+  }
+  const [, first, second] = await block((handle) => Promise.all([add(handle, 0), count(handle), count(handle)]));
+  assert.ok(first >= 2 && second >= first);
+  await stored(0);
+}, { only: /kysely|drizzle (shop|depot)/ });
+
+each("retry code recognizes a serialization failure", async ({ block, create, transaction, ids, isRetried }) => {
+  const remove = await plantConflicts();
+  for (const client of [db, newClient(true)]) {
+    await assert.rejects(block((handle) => create(handle, `${ids[0]}!`), {}, client), isRetried);
+    await assert.rejects(block((handle) => transaction(handle, (tx) => create(tx, `${ids[0]}!`)), {}, client), isRetried);
+    await assert.rejects(block((handle) => create(handle, `${ids[0]}?`), {}, client), isRetried);
+    await assert.rejects(block((handle, txn) => create(handle, `${txn.id}?`), {}, client), isRetried);
+  }
+  const isAborted = (error) => error instanceof Aborted && error.sqlstate === "40001" && error.reason === "SQL_FAILED";
+  await assert.rejects(block((handle) => create(handle, `${ids[0]}?`)), isAborted);
+  await remove();
+}, { only: /ledger/ });
+
+each("retry code recognizes a deadlock, also after a retry inside the block", async (t) => {
+  const attempts = [(insert) => insert(), (insert) => insert().catch(insert), (insert) => ignore(insert)];
+  // PostgreSQL undoes only the savepoint, so the inner retry succeeds there.
+  for (const attempt of t.name === "ledger" ? attempts.slice(0, 1) : attempts) {
+    const [ids, arrivals] = [[randomUUID(), randomUUID()], []];
+    const meet = () => new Promise((resolve) => arrivals.push(resolve) === 2 && arrivals.forEach((go) => go()));
+    const cross = (first, second) => async (handle) => {
+      await t.create(handle, first).then(meet);
+      await attempt(() => t.transaction(handle, (tx) => t.create(tx, second)));
+    };
+    const outcomes = await Promise.allSettled([t.block(cross(ids[0], ids[1])), t.block(cross(ids[1], ids[0]))]);
+    const [victim, ...others] = outcomes.flatMap(({ reason }) => reason ?? []);
+    assert.deepEqual(others, []);
+    assert.ok(t.isRetried(victim), victim);
+  }
+}, { poolSize: 2 });
+
+each("a cancelled block does not wait for its statement", async ({ name, block, root, add, sql, stored }) => {
+  const [holder, controller] = [await lockBob(name), new AbortController()];
+  async function work(handle) {
+    await add(handle, 0);
+    setTimeout(() => controller.abort(own), 50);
+    await sql(handle, "UPDATE account SET balance = balance WHERE name = 'bob'");
+  }
+  await assert.rejects(block(work, { signal: controller.signal }), own);
+  await add(root, 0); // This would wait for the block's lock.
+  await holder.end();
+  await stored(0);
+});
+
+each("a cancelled block does not wait for its cursor", async ({ block, root, add, stream }) => {
+  const controller = new AbortController();
+  async function work(handle) {
+    await add(handle, 0);
+    await stream(handle).next();
+    await new Promise(() => controller.abort(own));
+  }
+  await assert.rejects(block(work, { signal: controller.signal }), own);
+  await add(root, 0);
+}, { only: /kysely/ });
+
+each("an ambient instance follows the block that calls it", async (t) => {
+  const injected = ambient(t.derive(t.root));
+  const work = (n) => () => t.add(injected, n).then(() => t.transaction(injected, (tx) => t.add(tx, n + 1)));
+  for (const client of [db, strict]) await assert.rejects(t.block(() => work(0)().then(raise), {}, client), own);
+  let late;
+  await assert.rejects(t.block(() => ((late = sleep(20).then(work(0))), raise())), own);
+  await assert.rejects(late, says(/has ended/));
+  await t.stored();
+  await db.atomic({ [t.name]: injected }, work(0));
+  await work(2)();
+  await t.stored(0, 1, 2, 3);
+  assert.ok(await t.snapshot(() => t.find(injected, "bob")));
+});
+
+each("a second copy of the package accepts and protects the instance", async ({ name, root, add, stored }) => {
+  const client = new (await anotherCopy()).Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS });
+  await client.atomic({ [name]: root }, (all) => add(all[name], 0));
+  await assert.rejects(client.atomic({ [name]: root }, () => ignore(() => add(root, 1))), /outside the block/);
+  await stored(0);
+}, { poolSize: 2 });

@@ -1,5 +1,6 @@
 // Connections to the test's servers, and wrappers that inject a fault at any statement or HTTP request.
 import { AsyncLocalStorage } from "node:async_hooks";
+import { cpSync, mkdtempSync } from "node:fs";
 
 import { Client } from "assent-client";
 import mysql from "mysql2";
@@ -86,6 +87,43 @@ export async function sql(connection, statement) {
   if (connection.afterCommit) return (await connection.sequelize.query(statement, { transaction: connection }))[0];
   const result = await (connection.raw ? connection.raw(statement) : connection.query(statement));
   return result.rows ?? result[0];
+}
+
+/**
+ * Until the result is called, PostgreSQL reports a serialization failure for an account whose name ends in "!" at its
+ * insertion, and for one whose name ends in "?" at the commit or the prepare.
+ */
+export async function plantConflicts() {
+  const client = await pgClient(settings("ledger"));
+  const when = (mark) => `FOR EACH ROW WHEN (NEW.name LIKE '%${mark}') EXECUTE FUNCTION planted_conflict()`;
+  await client.query(`DROP FUNCTION IF EXISTS planted_conflict CASCADE;
+    CREATE FUNCTION planted_conflict() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE serialization_failure; END';
+    CREATE TRIGGER at_once AFTER INSERT ON account ${when("!")};
+    CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON account INITIALLY DEFERRED ${when("?")}`);
+  return () => client.query("DROP FUNCTION planted_conflict CASCADE").finally(() => client.end());
+}
+
+/** Opens a plain connection with a transaction that has locked Bob's account. Ending the connection releases that. */
+export async function lockBob(name) {
+  const connection = await OPENERS.clients(name === "ledger", settings(name));
+  await connection.query("BEGIN");
+  await connection.query("SELECT * FROM account WHERE name = 'bob' FOR UPDATE");
+  return connection;
+}
+
+/** Loads the package again from other files, as a second bundle does. */
+export async function anotherCopy(module = "index.js") {
+  const copy = mkdtempSync(`${process.env.WORK}/copy-`);
+  cpSync("node_modules/assent-client", copy, { recursive: true });
+  return import(`${copy}/src/${module}`);
+}
+
+/** Resolves to the first warning of Assent that the process emits. */
+export function nextWarning() {
+  return new Promise((resolve) => {
+    const hear = (warning) => warning.name === "AssentWarning" && (process.off("warning", hear), resolve(warning));
+    process.on("warning", hear);
+  });
 }
 
 /** Adds a TypeORM subscriber for one event of the manager's transaction. */

@@ -5,7 +5,9 @@ import pg from "pg";
 
 let drizzle, kysely, tables;
 const tableOf = (db) => tables[db.selectDistinctOn ? 0 : 1];
+const isConflict = (error) => ["40001", "40P01"].includes(error.code) || error.errno === 1213;
 
+/** `isRetried` is the test that the library's users apply before they repeat a transaction. */
 export const LIBRARIES = {
   prisma: {
     async builder(isPostgresql, options) {
@@ -18,6 +20,11 @@ export const LIBRARIES = {
     find: (db, name) => db.account.findUnique({ where: { name } }),
     transaction: (db, work, level) =>
       db.$transaction(work, { isolationLevel: level && "Serializable", maxWait: 600_000, timeout: 600_000 }),
+    rows: (db, statement) => db.$queryRawUnsafe(statement),
+    reserve: (db, work) => LIBRARIES.prisma.transaction(db, work),
+    derive: (db) => db.$extends({ query: { $allOperations: ({ args, query }) => query(args) } }),
+    lazy: (db, name) => LIBRARIES.prisma.create(db, name),
+    isRetried: (error) => error.code === "P2034" && error.name === "PrismaClientKnownRequestError",
   },
   drizzle: {
     async builder(isPostgresql, options) {
@@ -33,6 +40,16 @@ export const LIBRARIES = {
     find: async (db, name) => (await db.select().from(tableOf(db)).where(drizzle.eq(tableOf(db).name, name)))[0],
     transaction: (db, work, level) => db.transaction(work, level && { isolationLevel: level }),
     stream: (db) => db.select().from(tableOf(db)).iterator?.(),
+    rows: (db, statement) => db.execute(drizzle.sql.raw(statement)).then((result) => result.rows ?? result[0]),
+    async reserve(db, work) {
+      const pool = db.$client.promise?.() ?? db.$client;
+      const connection = await (pool.getConnection ?? pool.connect).call(pool);
+      const module = await import(`drizzle-orm/${db.selectDistinctOn ? "node-postgres" : "mysql2"}`);
+      return Promise.resolve(module.drizzle(connection)).then(work).finally(() => connection.release());
+    },
+    derive: (db) => db,
+    lazy: (db, name) => LIBRARIES.drizzle.create(db, name),
+    isRetried: (error) => error instanceof drizzle.DrizzleQueryError && isConflict(error.cause),
   },
   kysely: {
     async builder(isPostgresql, options) {
@@ -46,6 +63,14 @@ export const LIBRARIES = {
     find: (db, name) => db.selectFrom("account").selectAll().where("name", "=", name).executeTakeFirst(),
     transaction: (db, work, level) => db.transaction().setIsolationLevel(level).execute(work),
     stream: (db) => db.selectFrom("account").selectAll().stream(),
+    rows: (db, statement) => kysely.sql.raw(statement).execute(db).then(({ rows }) => rows),
+    reserve: (db, work) => db.connection().execute(work),
+    derive: (db) => db.withPlugin(new kysely.DeduplicateJoinsPlugin()),
+    lazy(db, name) {
+      const query = db.insertInto("account").values({ name, balance: 0 });
+      return { then: (...handlers) => query.execute().then(...handlers) };
+    },
+    isRetried: isConflict,
   },
 };
 

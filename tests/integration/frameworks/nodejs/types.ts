@@ -1,5 +1,5 @@
 // Compiles only if the block receives the right type for each kind of connection.
-import { Client } from "assent-client";
+import { Aborted, Client, ambient, attach, type Transaction as Keys } from "assent-client";
 import type { Knex } from "knex";
 import type * as callbacks from "mysql2";
 import type * as mysql from "mysql2/promise";
@@ -34,5 +34,11 @@ export const result: number = await new Client().atomic(sources, async (connecti
   // @ts-expect-error The block receives a client, not the pool.
   connections.pgPool.totalCount;
   txn.add("dc1/transfers", 1);
+  txn satisfies Keys;
+  txn.afterCommit(async () => {});
   return 1;
 });
+
+export class Application extends Client {}
+export const reasonOf = (error: unknown, db: Client) => (error instanceof Aborted ? error.reason : db.txn().id);
+export const injected: { name: string } = ambient(attach(sources.pgPool, () => ({ name: "instance" })));

@@ -1,0 +1,51 @@
+// Node.js resolves host names in libuv's four threads, which the application shares with its hashing, compression and
+// file access. A commit must not wait for them while it holds locks, so it falls back on the last known addresses.
+import { builtin } from "./context.js";
+
+const DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+const PATIENCE_MS = 100;
+
+/** @type {Map<string, unknown[]>} The last successful answer to each question. */ const answers = new Map();
+/** @type {WeakMap<object, object | undefined>} */ const dispatchers = new WeakMap();
+
+/** @param {string} host @param {object} options @param {(...answer: unknown[]) => void} callback */
+function lookup(host, options, callback) {
+  const question = JSON.stringify([host, options]);
+  const known = answers.get(question);
+  const reply = (/** @type {unknown[]} */ answer) => {
+    clearTimeout(timer);
+    callback(...answer);
+    callback = () => {};
+  };
+  /** @type {any} */ const timer = known && setTimeout(reply, PATIENCE_MS, known);
+  builtin("dns").then((dns) =>
+    dns.lookup(host, options, (/** @type {unknown[]} */ ...answer) => {
+      if (!answer[0]) answers.set(question, answer);
+      reply(answer);
+    }),
+  );
+}
+
+/**
+ * An application's proxy, connector or resolver stays in charge.
+ * @param {any} agent
+ */
+function withLookup(agent) {
+  const key = Object.getOwnPropertySymbols(agent).find(({ description }) => description === "options");
+  const options = key && agent.constructor.name === "Agent" ? agent[key] : undefined;
+  if (!options || typeof options.connect === "function" || options.connect?.lookup) return undefined;
+  return new agent.constructor({ ...options, connect: { ...options.connect, lookup } });
+}
+
+/**
+ * Returns the options that fetch() needs for this.
+ * @param {string} url @returns {object | undefined}
+ */
+export function lookupOptions(url) {
+  if (/^https?:\/\/([\d.]+|\[.*\])(:|\/|$)/.test(url)) return undefined;
+  // Node.js creates its dispatcher when it loads the classes of fetch().
+  const agent = Response && /** @type {any} */ (globalThis)[DISPATCHER];
+  if (agent && !dispatchers.has(agent)) dispatchers.set(agent, withLookup(agent));
+  const dispatcher = agent && dispatchers.get(agent);
+  return dispatcher && { dispatcher };
+}
