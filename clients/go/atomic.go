@@ -16,7 +16,7 @@ import (
 )
 
 // A prepare may continue for this long after the context has ended. Interrupting it closes the connection, which
-// is needed to roll the branch back.
+// is needed to roll the branch back. Atomic waits as long for the answer to its commit request.
 const prepareGrace = 2 * time.Second
 
 // Databases maps the names of database participants to the application's own connections to them.
@@ -44,9 +44,7 @@ type Block struct {
 	Ops
 	id    string
 	conns map[string]BranchConn
-	over  atomic.Bool
-
-	routes routes
+	scope *scope
 
 	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
 	branches  map[string]*Branch
@@ -68,6 +66,7 @@ func (b *Block) Conn(database string) BranchConn {
 	if !ok {
 		panic(fmt.Sprintf("assent: the database %q was not passed to Atomic", database))
 	}
+	b.scope.pools.noteAsked(database)
 	return conn
 }
 
@@ -101,14 +100,13 @@ func ReadOnly() AtomicOption { return func(o *atomicOptions) { o.ReadOnly = true
 // NoWait makes Atomic return as soon as the commit is decided, before the databases have applied it.
 func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 
-type insideBlock struct{}
-
 // Atomic begins a transaction in each database and calls block once. If block returns nil, its work commits in all
 // databases or in none, together with its keys and events.
 //
 // If block returns an error or panics, Atomic rolls every database back and passes the error or the panic on. It
-// also rolls back if the context ends before the commit request is sent. After that, only Assent completes the
-// branches, so an ended context gives [ErrUnknown].
+// also rolls back if the context ends before all databases have prepared. After that, only Assent completes the
+// branches. Atomic then waits two more seconds for the outcome, and otherwise returns [ErrUnknown] while its request
+// continues.
 //
 // The block must not commit or roll back its transactions, and must wait for any goroutines that use them.
 func (c *Client) Atomic(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
@@ -146,7 +144,11 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		}
 	}
 
-	defer func() { err = b.finish(ctx, err) }()
+	defer func() {
+		if err = b.finish(ctx, err); commit != nil {
+			b.scope.runHooks(ctx)
+		}
+	}()
 	for _, name := range names {
 		var conn BranchConn
 		if deferred {
@@ -161,11 +163,11 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		}
 		b.conns[name], b.undecided = conn, append(b.undecided, name)
 	}
-	b.routes = c.newRoutes(databases, func(name string) *route {
-		return &route{tx: b.Tx(name), xa: b.conns[name].(*sqlConn).xa, isolation: o.Isolation}
+	b.scope = c.newScope(databases, false, func(name string) *route {
+		own := b.conns[name].(*sqlConn)
+		return &route{tx: own.tx, server: own.server, xa: own.xa, isolation: o.Isolation}
 	})
-	inside := context.WithValue(ctx, insideBlock{}, b)
-	if err := b.routes.serve(inside, func(ctx context.Context) error { return block(ctx, b) }); err != nil {
+	if err := b.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, b) }); err != nil {
 		return nil, err
 	}
 	b.sealed = true
@@ -209,7 +211,19 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	}
 
 	b.leave(names...)
-	commit, err := b.client.callTxn(ctx, r)
+	var commit *Commit
+	answered := make(chan error, 1)
+	go func() { // Until this request arrives, the branches keep their locks.
+		var err error
+		commit, err = b.client.callTxn(context.WithoutCancel(ctx), r)
+		answered <- err
+	}()
+	select {
+	case err = <-answered:
+	case <-patient.Done():
+		b.unknown = true
+		return nil, b.failure(ErrUnknown, "CONNECTION", "the context ended before the commit was answered", ctx.Err())
+	}
 	if err != nil {
 		b.client.entrance.hear(&b.Ops, err)
 		if hasReason(err, "MAP_CHANGED") {
@@ -233,7 +247,6 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 
 // finish releases the connections, and returns the error for the caller.
 func (b *Block) finish(ctx context.Context, err error) error {
-	b.over.Store(true)
 	err = b.rollBack(ctx, err)
 	for name, conn := range b.conns {
 		if own, ok := conn.(*sqlConn); ok && own.keepsWrites && err != nil && !b.unknown && !errors.Is(err, ErrMixed) {
@@ -245,8 +258,8 @@ func (b *Block) finish(ctx context.Context, err error) error {
 }
 
 func checkBlock(ctx context.Context, databases Databases, names []string, o atomicOptions) error {
-	switch outer, _ := ctx.Value(insideBlock{}).(*Block); {
-	case outer != nil && !outer.over.Load():
+	switch outer := scopeOf(ctx); {
+	case outer.isRunning() && !outer.isSnapshot:
 		return invalid("atomic blocks cannot be nested; pass the outer Block to the inner function")
 	case len(names) == 0:
 		return invalid("an atomic block needs a database; for keys alone, use Txn or Run")
@@ -264,9 +277,6 @@ func checkBlock(ctx context.Context, databases Databases, names []string, o atom
 	for i, name := range names {
 		if databases[name] == nil {
 			return invalid("the database %s is nil", name)
-		}
-		if own, ok := databases[name].(sqlDatabase); ok && own.front != own.pool && own.front.Stats().MaxOpenConnections > 0 {
-			return invalid("the limit on %s could deadlock a block; configure the pool on assent.Connections(db) instead", name)
 		}
 		for _, earlier := range names[:i] {
 			if reflect.ValueOf(databases[name]).Comparable() && databases[name] == databases[earlier] {

@@ -58,6 +58,7 @@ type Client struct {
 	surveys   sync.Map // a survey for each stem of a branch name
 	dialects  sync.Map // a dialect for each database
 	lastNames sync.Map // the gateway's last branchName for each nameKey
+	warned    sync.Map // see poolWatch
 	nextTries sync.Map // for each database, the time.Time until which no first name is requested
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"hash/maphash"
 	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 )
@@ -28,74 +28,83 @@ func Open(driverName, dataSourceName string) (*sql.DB, error) {
 	return OpenDB(source), nil
 }
 
-// OpenDB is like [sql.OpenDB], but a statement with the context of a block or a snapshot runs inside that block, and
-// a transaction with that context is a savepoint. Give the result to a library such as GORM, sqlx or ent, and to [DB].
-// The caller closes it. Set its limits on [Connections].
+// OpenDB is like [sql.OpenDB], but a statement or a [sql.Conn] with the context of a block or a snapshot belongs to
+// that block, and a transaction with that context is a savepoint. Give the result to a library such as GORM, sqlx or
+// ent, and to [DB]. The caller configures and closes it as usual.
 //
-// A statement returns [ErrRefused] if its block has ended. So does a statement that the block's own goroutine sends
-// without the block's context, except for a SELECT that takes no locks in an atomic block.
+// A statement returns [ErrRefused] if its block has ended, or does not include this database. So does a statement
+// that the block's own goroutine sends without the block's context, except for a SELECT that takes no locks in an
+// atomic block. [Outside] exempts a statement.
 func OpenDB(source driver.Connector) *sql.DB {
-	db := sql.OpenDB(&connector{pool: sql.OpenDB(serverConnector{source}), source: source, users: map[string]int{}})
-	db.SetMaxIdleConns(math.MaxInt) // An idle routedConn holds no connection to the server.
-	return db
+	c := &connector{source: source, seed: maphash.MakeSeed()}
+	c.pool = newServerPool(sql.OpenDB(c), source)
+	return c.pool.front
 }
 
-// Connections returns the pool of server connections behind a database from [Open] or [OpenDB], which owns that pool.
-// Use it for limits, for statistics, and for statements that belong to no block. It returns any other database itself.
+// Connections returns a second handle for the server connections of a database from [Open] or [OpenDB], which owns
+// that handle. Its statements belong to no block. Its settings apply to both, and from this call on it determines the
+// number of idle connections. Connections returns any other database itself.
+//
+// New programs need no such handle: they configure the database itself, and use [Outside] for separate work.
 func Connections(db *sql.DB) *sql.DB {
 	if c, ok := db.Driver().(*connector); ok {
-		return c.pool
+		return c.pool.share()
 	}
 	return db
 }
 
-// connector makes connections that borrow one from the pool only outside a block. With a single pool, a block's
-// statement would wait for a second connection, while all others might be waiting for the block's locks.
+// connector makes the connections of a database from OpenDB.
 type connector struct {
-	pool   *sql.DB
 	source driver.Connector
+	pool   *serverPool
 
-	blocks     atomic.Int32 // the running blocks, including snapshots
-	snapshots  atomic.Int32
-	goroutines sync.Map // the route of each goroutine that runs a block
+	snapshots  atomic.Int32 // the running snapshots
+	goroutines sync.Map     // the route of each goroutine that runs a block
 
-	mutex sync.Mutex
-	users map[string]int // the number of open routedStmt values for each query
+	seed  maphash.Seed
+	valid [1024]atomic.Uint64 // the hashes of some queries that the server has prepared in a block
 }
 
-func (c *connector) Connect(context.Context) (driver.Conn, error) {
-	return &routedConn{connector: c}, nil
+// Connect connects to the server, unless it would have to wait for a free connection or the context has a block.
+func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
+	c.pool.applyLimit()
+	conn := &routedConn{connector: c, isNew: true}
+	if conn.join(ctx); conn.session == nil && !c.pool.isFull() {
+		if err := c.pool.take(ctx, &conn.lease); err != nil {
+			return nil, err
+		}
+		c.pool.park(&conn.lease) // database/sql may leave a new connection idle without a word.
+	}
+	return conn, nil
 }
 
 func (c *connector) Driver() driver.Driver                 { return c }
 func (c *connector) Open(name string) (driver.Conn, error) { return c.source.Driver().Open(name) }
 
 func (c *connector) Close() error {
-	err := c.pool.Close()
+	err := c.pool.servers.Close()
 	if closer, ok := c.source.(io.Closer); ok && err == nil {
 		return closer.Close()
 	}
 	return err
 }
 
-func (c *connector) addUser(query string, change int) {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	if c.users[query] += change; c.users[query] == 0 {
-		delete(c.users, query)
+// checkWithoutContext refuses a statement that a block sends without its context, because it would commit alone. The
+// goroutine never makes a statement join. Identifying it takes microseconds, which plain reads are spared.
+func (c *connector) checkWithoutContext(query string) error {
+	if c.pool.blocks.Load() == 0 {
+		return nil
 	}
-}
-
-// unused returns the queries for which the application no longer has a statement.
-func (c *connector) unused(prepared map[string]driver.Stmt) (queries []string) {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	for query := range prepared {
-		if c.users[query] == 0 {
-			queries = append(queries, query)
+	mayRun := func() bool { return isPlainRead(query) && !c.pool.isHeldByBlocks() }
+	if c.snapshots.Load() == 0 && mayRun() {
+		return nil
+	}
+	if found, ok := c.goroutines.Load(goroutineID()); ok {
+		if r := found.(*route); r.scope.isSnapshot || !mayRun() {
+			return r.refuse("a statement lacks the block's context; pass it, or pass assent.Outside(ctx) for separate work")
 		}
 	}
-	return queries
+	return nil
 }
 
 type namedSource struct {

@@ -7,95 +7,133 @@ import (
 	"errors"
 )
 
-// routedConn sends each statement either to a block, or to a connection that it borrows until its user releases it.
+// routedConn is a connection in the application's pool. The context with which its user takes it from the pool decides
+// whether it leads to a block or to a server connection of its own. That holds until the user releases it.
 type routedConn struct {
 	connector *connector
-	fixed     *route     // set in the database that Block.DB returns
-	savepoint *savepoint // the open transaction inside a block
-	tx        driver.Tx  // the open transaction outside a block
-	borrowed  *sql.Conn
-	server    *serverConn // that of borrowed
+	lease     lease
+	fixed     *route   // set in the database that Block.DB returns
+	session   *session // set while it leads to a block
+	isBranch  bool     // A block runs its own transaction on it.
+	hasTx     bool     // Its user has begun a transaction outside a block.
+	isNew     bool     // It has not been used yet.
 }
 
-// routeOf returns nil if the statement belongs to no block.
-func (c *routedConn) routeOf(ctx context.Context, query string) (*route, error) {
-	r, _ := ctx.Value(c.connector).(*route)
-	own := c.fixed
-	if c.savepoint != nil {
-		own = c.savepoint.route
+// join is called when a user takes the connection from the pool.
+func (c *routedConn) join(ctx context.Context) {
+	r := c.fixed
+	if r == nil {
+		r = scopeOf(ctx).routeTo(c.connector)
 	}
+	if r != nil {
+		c.session = &session{route: r}
+	}
+}
+
+func (c *routedConn) ResetSession(ctx context.Context) error {
+	if c.join(ctx); c.session != nil || !c.connector.pool.resume(&c.lease) {
+		return nil
+	}
+	return c.lease.server.ResetSession(ctx)
+}
+
+// IsValid is called whenever a user releases the connection.
+func (c *routedConn) IsValid() bool {
+	c.leave()
+	if c.lease.isTaken && !c.lease.server.IsValid() {
+		return false
+	}
+	return c.connector.pool.park(&c.lease) || c.fixed != nil
+}
+
+func (c *routedConn) Close() error {
+	c.leave()
+	c.lease.isClosed.Store(true)
+	c.connector.pool.discard(&c.lease)
+	return nil
+}
+
+func (c *routedConn) leave() {
+	if c.session != nil {
+		c.session.release()
+	}
+	c.session, c.isBranch, c.hasTx, c.isNew = nil, false, false, false
+}
+
+// check refuses a statement that would run in another place than its context asks for.
+func (c *routedConn) check(ctx context.Context, query string) error {
+	if c.isBranch {
+		return nil
+	}
+	s, wasNew := scopeOf(ctx), c.isNew
+	r := s.routeTo(c.connector)
+	c.isNew = false
 	switch {
-	case r != nil && (c.tx != nil || own != nil && own != r):
-		return nil, r.refuse("a statement has the block's context, but its transaction began outside the block")
-	case own != nil:
-		return own, nil
-	case r != nil || c.tx != nil:
-		return r, nil
+	case c.session != nil && (r != nil && r != c.session.route || s != nil && s.isOutside):
+		return c.session.route.refuse("a statement has another context than its connection or transaction in the block")
+	case c.session != nil:
+		return nil
+	case r != nil:
+		refusal := invalid("in %s, a statement has the block's context, but its connection or transaction began "+
+			"outside the block; take it inside the block, with that context", r.name)
+		if wasNew {
+			// database/sql may have opened it in the background. It then repeats the statement on another one.
+			refusal.Cause = driver.ErrBadConn
+			return refusal
+		}
+		return r.scope.fail(refusal)
+	case s != nil && s.isOutside:
+		return nil
+	case s.isRunning():
+		return s.fail(invalid("a statement has the block's context, but its pool is not among the block's databases; " +
+			"add that database, read from the primary instead of a replica, or pass assent.Outside(ctx) for separate work"))
+	case c.hasTx:
+		return nil
 	}
-	return nil, c.connector.checkOutside(query)
+	return c.connector.checkWithoutContext(query)
 }
 
 // onServer does work outside a block. Like database/sql, it replaces a pooled connection that the server has closed.
 func onServer[T any](ctx context.Context, c *routedConn, args []driver.NamedValue,
 	work func([]driver.NamedValue) (T, error)) (result T, err error) {
-	isFirst := c.borrowed == nil
-	for {
-		if c.borrowed == nil {
-			if c.borrowed, err = c.connector.pool.Conn(ctx); err != nil {
-				return result, err
-			}
-		}
-		err = c.borrowed.Raw(func(conn any) error {
-			c.server = conn.(*serverConn)
-			converted, err := c.server.convert(args)
-			if err == nil {
-				result, err = work(converted)
-			}
-			return err
-		})
-		if errors.Is(err, sql.ErrConnDone) {
-			err = driver.ErrBadConn
-		}
-		if !errors.Is(err, driver.ErrBadConn) {
+	pool := c.connector.pool
+	for isBorrowed := !pool.resume(&c.lease); ; pool.discard(&c.lease) {
+		if err = pool.take(ctx, &c.lease); err != nil {
 			return result, err
 		}
-		c.server = nil // Raw has closed it.
-		if !isFirst || c.connector.pool.Stats().Idle == 0 {
+		converted, err := c.lease.server.convert(args)
+		if err == nil {
+			result, err = work(converted)
+		}
+		if !isBorrowed || !errors.Is(err, driver.ErrBadConn) || pool.servers.Stats().Idle == 0 {
 			return result, err
 		}
-		c.borrowed = nil
 	}
 }
 
-func (c *routedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
-	return send(ctx, c, query, args, execInBlock, func(args []driver.NamedValue) (driver.Result, error) {
-		return c.server.ExecContext(ctx, query, args)
-	})
-}
-
-func (c *routedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	return send(ctx, c, query, args, queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
-		return c.server.QueryContext(ctx, query, args)
-	})
-}
-
+// send runs a statement in the block or on the server.
 func send[T any](ctx context.Context, c *routedConn, query string, args []driver.NamedValue,
 	inside func(context.Context, *sql.Tx, string, []any) (T, error),
 	outside func([]driver.NamedValue) (T, error)) (result T, err error) {
-	r, err := c.routeOf(ctx, query)
-	if err != nil {
+	if err = c.check(ctx, query); err != nil {
 		return result, err
-	} else if r == nil {
+	} else if c.session == nil {
 		return onServer(ctx, c, args, outside)
 	}
 	values := make([]any, len(args))
 	for i, arg := range args {
 		values[i] = sql.Named(arg.Name, arg.Value)
 	}
-	err = r.run(ctx, c.savepoint, query, func() (err error) {
-		result, err = inside(ctx, r.tx, query, values)
+	err = c.session.run(ctx, query, func() (err error) {
+		result, err = inside(ctx, c.session.route.tx, query, values)
+		if rows, ok := any(result).(*bufferedRows); ok {
+			_ = c.session.note(rows.err)
+		}
 		return err
 	})
+	if _, isRows := any(result).(*bufferedRows); isRows {
+		c.session.yieldAfter(query)
+	}
 	return result, err
 }
 
@@ -103,66 +141,56 @@ func execInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (dri
 	return tx.ExecContext(ctx, query, args...)
 }
 
+func (c *routedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	return send(ctx, c, query, args, execInBlock, func(args []driver.NamedValue) (driver.Result, error) {
+		return c.lease.server.ExecContext(ctx, query, args)
+	})
+}
+
+func (c *routedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	return send(ctx, c, query, args, queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
+		return c.lease.server.QueryContext(ctx, query, args)
+	})
+}
+
 func (c *routedConn) Ping(ctx context.Context) error {
+	if s := scopeOf(ctx); s != nil && c.session == nil && s.routeTo(c.connector) == nil {
+		ctx = Outside(ctx) // A block may check the health of any database.
+	}
 	_, err := send(ctx, c, "SELECT 1", nil, execInBlock, func([]driver.NamedValue) (driver.Result, error) {
-		return nil, c.server.Ping(ctx)
+		return nil, c.lease.server.Ping(ctx)
 	})
 	return err
 }
 
 func (c *routedConn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
-	r, err := c.routeOf(ctx, "BEGIN")
-	if r != nil {
-		begun, err := r.begin(ctx, options)
-		if err == nil {
-			c.savepoint = begun
-		}
-		return routedTx{c, begun}, err
-	} else if err != nil {
+	if err := c.check(ctx, "BEGIN"); err != nil {
 		return nil, err
+	} else if c.session != nil {
+		return c.session.begin(ctx, options)
 	}
-	tx, err := onServer(ctx, c, nil, func([]driver.NamedValue) (driver.Tx, error) {
-		return c.server.BeginTx(ctx, options)
+	return onServer(ctx, c, nil, func([]driver.NamedValue) (driver.Tx, error) {
+		if s := scopeOf(ctx); s != nil && s.branch != nil {
+			c.isBranch, *s.branch = true, c.lease.server
+		}
+		c.hasTx = true
+		return c.lease.server.BeginTx(ctx, options)
 	})
-	if err == nil {
-		c.tx = tx
+}
+
+// Unwrap gives the function of [sql.Conn.Raw] the driver's own connection. In a block, that is the block's connection.
+// It returns nil if it cannot get the connection.
+func (c *routedConn) Unwrap() driver.Conn {
+	if c.session != nil {
+		return c.session.unwrap()
+	} else if c.check(context.Background(), "") != nil || c.connector.pool.take(context.Background(), &c.lease) != nil {
+		return nil
 	}
-	return routedTx{c, tx}, err
-}
-
-type routedTx struct {
-	conn *routedConn
-	tx   driver.Tx
-}
-
-func (t routedTx) Commit() error   { return t.end(t.tx.Commit) }
-func (t routedTx) Rollback() error { return t.end(t.tx.Rollback) }
-
-func (t routedTx) end(how func() error) error {
-	t.conn.tx, t.conn.savepoint = nil, nil
-	return how()
+	return c.lease.server.Unwrap()
 }
 
 // CheckNamedValue leaves the conversion to the connection that will run the statement.
 func (c *routedConn) CheckNamedValue(*driver.NamedValue) error { return nil }
-
-// IsValid is called whenever the connection's user releases it.
-func (c *routedConn) IsValid() bool {
-	if c.borrowed != nil {
-		_ = c.borrowed.Close()
-		c.borrowed, c.server = nil, nil
-	}
-	return true
-}
-
-// Close finds a borrowed connection only if database/sql distrusts it.
-func (c *routedConn) Close() error {
-	if c.borrowed != nil {
-		_ = c.borrowed.Raw(func(any) error { return driver.ErrBadConn })
-		c.borrowed, c.server = nil, nil
-	}
-	return nil
-}
 
 func (c *routedConn) Begin() (driver.Tx, error) {
 	return c.BeginTx(context.Background(), driver.TxOptions{})

@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql/driver"
 	"fmt"
+	"sync"
+	"sync/atomic"
 )
 
 type contextConn interface {
@@ -28,13 +30,17 @@ func (s serverConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		_ = conn.Close()
 		return nil, invalid("the driver's %T lacks methods with a context; use pgx, lib/pq or go-sql-driver/mysql", conn)
 	}
-	return &serverConn{modern, map[string]driver.Stmt{}}, nil
+	return &serverConn{contextConn: modern}, nil
 }
 
-// serverConn is a driver's connection, which keeps its prepared statements from one borrower to the next.
+// serverConn is a driver's connection.
 type serverConn struct {
 	contextConn
-	prepared map[string]driver.Stmt
+	opener    *lease      // the first lease that has had it, with which it ages
+	isRetired atomic.Bool // It must not be used again.
+
+	mutex     sync.Mutex
+	abandoned []driver.Stmt // The application has closed these statements while another lease had the connection.
 }
 
 // Unwrap gives the function of [sql.Conn.Raw] the driver's own connection.
@@ -42,7 +48,32 @@ func (s *serverConn) Unwrap() driver.Conn { return s.contextConn }
 
 func (s *serverConn) IsValid() bool {
 	validator, ok := s.contextConn.(driver.Validator)
-	return !ok || validator.IsValid()
+	return !s.hasExpired() && (!ok || validator.IsValid())
+}
+
+func (s *serverConn) hasExpired() bool {
+	return s.isRetired.Load() || s.opener != nil && s.opener.isClosed.Load()
+}
+
+// ResetSession precedes each reuse of the connection.
+func (s *serverConn) ResetSession(ctx context.Context) error {
+	if s.hasExpired() {
+		return driver.ErrBadConn
+	}
+	s.mutex.Lock()
+	abandoned := s.abandoned
+	s.abandoned = nil
+	s.mutex.Unlock()
+	for _, stmt := range abandoned {
+		_ = stmt.Close()
+	}
+	return s.contextConn.ResetSession(ctx)
+}
+
+func (s *serverConn) abandon(stmt driver.Stmt) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.abandoned = append(s.abandoned, stmt)
 }
 
 func (s *serverConn) CheckNamedValue(value *driver.NamedValue) error {
@@ -70,29 +101,4 @@ func (s *serverConn) convert(args []driver.NamedValue) ([]driver.NamedValue, err
 		}
 	}
 	return converted, nil
-}
-
-// statement prepares the query unless it is prepared. It first closes the statements that the application has closed
-// while it did not hold this connection.
-func (s *serverConn) statement(ctx context.Context, c *connector, query string) (driver.Stmt, error) {
-	if stmt, ok := s.prepared[query]; ok {
-		return stmt, nil
-	}
-	for _, unused := range c.unused(s.prepared) {
-		_ = s.closeStatement(unused)
-	}
-	stmt, err := s.PrepareContext(ctx, query)
-	if err == nil {
-		s.prepared[query] = stmt
-	}
-	return stmt, err
-}
-
-func (s *serverConn) closeStatement(query string) error {
-	stmt, ok := s.prepared[query]
-	if !ok {
-		return nil
-	}
-	delete(s.prepared, query)
-	return stmt.Close()
 }

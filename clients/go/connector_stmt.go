@@ -1,40 +1,55 @@
 package assent
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 )
 
-// routedStmt belongs to no block and no server connection, because libraries cache statements across both.
+// routedStmt is a statement on a routedConn. Libraries cache statements, so it may run in blocks and outside them.
 type routedStmt struct {
-	conn  *routedConn
-	query string
+	conn     *routedConn
+	query    string
+	inputs   int         // the number of parameters, or -1 if it is not known
+	server   *serverConn // the connection on which it is prepared, or nil
+	prepared driver.Stmt
 }
 
-// PrepareContext leaves the work to the first execution if it would have to wait for a connection. A library may hold
-// the lock of its cache meanwhile, for which the blocks that have the connections would wait.
-func (c *routedConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
-	now := c.fixed == nil && c.savepoint == nil && ctx.Value(c.connector) == nil
-	if now && c.borrowed == nil {
-		stats := c.connector.pool.Stats()
-		now = stats.MaxOpenConnections == 0 || stats.InUse < stats.MaxOpenConnections && c.connector.blocks.Load() == 0
+// PrepareContext leaves the work to the first execution if it would have to wait for a block. A library may hold the
+// lock of its cache meanwhile, for which that block would wait.
+func (c *routedConn) PrepareContext(ctx context.Context, query string) (_ driver.Stmt, err error) {
+	s, pool := &routedStmt{conn: c, query: query, inputs: -1}, c.connector.pool
+	if c.session != nil {
+		err = c.session.prepare(ctx, s)
+	} else if pool.resume(&c.lease) || pool.blocks.Load() == 0 && !pool.isFull() {
+		_, err = onServer(ctx, c, nil, func([]driver.NamedValue) (driver.Stmt, error) { return s.onServer(ctx) })
 	}
-	if now {
-		_, err := onServer(ctx, c, nil, func([]driver.NamedValue) (driver.Stmt, error) {
-			return c.server.statement(ctx, c.connector, query)
-		})
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// onServer returns the driver's statement on the current server connection.
+func (s *routedStmt) onServer(ctx context.Context) (driver.Stmt, error) {
+	server := s.conn.lease.server
+	if s.server != server {
+		stmt, err := server.PrepareContext(ctx, s.query)
 		if err != nil {
 			return nil, err
+		} else if s.server != nil {
+			s.server.abandon(s.prepared)
 		}
+		s.server, s.prepared, s.inputs = server, stmt, stmt.NumInput()
 	}
-	c.connector.addUser(query, 1)
-	return &routedStmt{c, query}, nil
+	return s.prepared, nil
 }
 
 func (s *routedStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	return send(ctx, s.conn, s.query, args, execInBlock, func(args []driver.NamedValue) (driver.Result, error) {
-		stmt, err := s.conn.server.statement(ctx, s.conn.connector, s.query)
+	return send(ctx, s.conn, s.query, args, s.execInBlock, func(args []driver.NamedValue) (driver.Result, error) {
+		stmt, err := s.onServer(ctx)
 		if err != nil {
 			return nil, err
 		} else if modern, ok := stmt.(driver.StmtExecContext); ok {
@@ -44,9 +59,22 @@ func (s *routedStmt) ExecContext(ctx context.Context, args []driver.NamedValue) 
 	})
 }
 
+// execInBlock sends the statement's text, which saves the round trips for preparing it on the block's connection. Only
+// COPY has a state that lasts from one execution to the next.
+func (s *routedStmt) execInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Result, error) {
+	if !isCopy(query) {
+		return execInBlock(ctx, tx, query, args)
+	}
+	stmt, err := s.conn.session.copying(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return stmt.ExecContext(ctx, args...)
+}
+
 func (s *routedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 	return send(ctx, s.conn, s.query, args, queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
-		stmt, err := s.conn.server.statement(ctx, s.conn.connector, s.query)
+		stmt, err := s.onServer(ctx)
 		if err != nil {
 			return nil, err
 		} else if modern, ok := stmt.(driver.StmtQueryContext); ok {
@@ -63,16 +91,26 @@ func unnamed(args []driver.NamedValue) (values []driver.Value) {
 	return values
 }
 
-func (s *routedStmt) Close() error {
-	s.conn.connector.addUser(s.query, -1)
-	if s.conn.server == nil {
-		return nil
+// Close may also be called while the connection is idle.
+func (s *routedStmt) Close() (err error) {
+	pool, l := s.conn.connector.pool, &s.conn.lease
+	if session := s.conn.session; session != nil && session.copier == s {
+		err = session.route.whileOpen(session.endCopy)
 	}
-	return s.conn.server.closeStatement(s.query)
+	if s.server == nil {
+		return err
+	}
+	if !l.isTaken && pool.resume(l) {
+		defer pool.park(l)
+	}
+	if l.isTaken && l.server == s.server {
+		return cmp.Or(s.prepared.Close(), err)
+	}
+	s.server.abandon(s.prepared)
+	return err
 }
 
-// NumInput leaves the count of the arguments to the driver.
-func (s *routedStmt) NumInput() int { return -1 }
+func (s *routedStmt) NumInput() int { return s.inputs }
 
 // database/sql calls only the methods with a context.
 func (s *routedStmt) Exec([]driver.Value) (driver.Result, error) { return nil, errors.ErrUnsupported }

@@ -21,7 +21,8 @@ func DB(pool *sql.DB) Database {
 	if pool == nil {
 		return nil
 	}
-	return sqlDatabase{Connections(pool), pool}
+	own, _ := pool.Driver().(*connector)
+	return sqlDatabase{pool, own}
 }
 
 // Tx returns the block's transaction in a database. Do not call its Commit or Rollback method: either one makes
@@ -35,8 +36,8 @@ func (b *Block) Tx(database string) *sql.Tx {
 }
 
 type sqlDatabase struct {
-	pool  *sql.DB
-	front *sql.DB // The application's database differs from pool if it comes from OpenDB.
+	pool      *sql.DB
+	connector *connector // set if the pool comes from OpenDB
 }
 
 type sqlConn struct {
@@ -44,6 +45,7 @@ type sqlConn struct {
 	xa        bool
 	conn      *sql.Conn
 	tx        *sql.Tx
+	server    *serverConn        // set if the pool comes from OpenDB
 	interrupt context.CancelFunc // cancels the context of tx, which also governs its Rollback method
 	bracket   postgresql.Bracket
 	clean     bool // The connection is known to be outside any transaction.
@@ -80,6 +82,7 @@ func (d sqlDatabase) begin(ctx context.Context, settings sqlConn) (BranchConn, e
 }
 
 func (d sqlDatabase) tryBegin(ctx context.Context, c sqlConn) (BranchConn, error) {
+	ctx = forBranch(ctx, &c.server)
 	conn, err := d.pool.Conn(ctx)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func (c *Client) isXA(ctx context.Context, database string, pool *sql.DB) (bool,
 		return known.(dialect).xa, nil
 	}
 	var version string
-	if err := pool.QueryRowContext(ctx, "SELECT version()").Scan(&version); err != nil {
+	if err := pool.QueryRowContext(Outside(ctx), "SELECT version()").Scan(&version); err != nil {
 		return false, err
 	}
 	xa := !strings.HasPrefix(version, "PostgreSQL")

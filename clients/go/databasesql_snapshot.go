@@ -18,11 +18,15 @@ func (p *Point) Tx(database string) *sql.Tx {
 	return conn.tx
 }
 
-type sqlSnapshot struct{ tx *sql.Tx }
+type sqlSnapshot struct {
+	tx     *sql.Tx
+	server *serverConn // set if the pool comes from OpenDB
+}
 
 func (d sqlDatabase) Connect(ctx context.Context) (SnapshotConn, error) {
-	tx, err := d.pool.BeginTx(ctx, nil)
-	return sqlSnapshot{tx}, err
+	var server *serverConn
+	tx, err := d.pool.BeginTx(forBranch(ctx, &server), nil)
+	return sqlSnapshot{tx, server}, err
 }
 
 // Begin replaces the driver's own transaction in MariaDB and MySQL, and configures it in PostgreSQL.

@@ -4,67 +4,125 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"regexp"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
-// In PostgreSQL, a local setting outlasts the release of its savepoint.
-var localSetting = regexp.MustCompile(`(?i)\bSET\s+LOCAL\s+[\w"]|\bset_config\s*\(`)
-
-// route shares a block's transaction in one database among the statements and transactions of a library. They take
-// turns, because the rollback of a savepoint undoes everything after it, and locks do not separate users of one session.
+// route shares a block's transaction in one database among the sessions of a library. They take turns, because they
+// would otherwise see each other's settings, the rollback of a savepoint undoes everything after it, and locks do not
+// separate the users of one connection.
 type route struct {
-	name       string
-	tx         *sql.Tx
-	xa         bool
-	isSnapshot bool
-	isolation  sql.IsolationLevel
-	patience   time.Duration // the longest wait for one transaction
-
+	name      string
+	scope     *scope
 	connector *connector
-	turn      chan struct{} // It is full while a statement or a transaction runs.
-	ended     chan struct{}
-	holder    atomic.Pointer[savepoint]
-	violation atomic.Pointer[Error] // It fails the block even if the block ignores the error.
-	mutex     sync.Mutex            // It keeps the block from ending during a statement.
+	tx        *sql.Tx
+	server    *serverConn // the connection of tx
+	xa        bool
+	isolation sql.IsolationLevel
+	patience  time.Duration // the longest wait for one session
 	db        func() *sql.DB
+
+	turn  chan struct{} // It is full while there are holders.
+	ended chan struct{}
+
+	turns   sync.Mutex // It guards holders, and their goroutine, hasSettings and savepoint.
+	holders []*session // There are several only if one goroutine uses them in turn.
+
+	mutex  sync.Mutex // It is held during a statement, and so keeps the block from ending.
+	isLost bool       // The server has rolled the transaction back.
 }
 
-func (r *route) fail(err *Error) error {
-	r.violation.CompareAndSwap(nil, err)
-	return err
-}
-
-func (r *route) refuse(why string) error { return r.fail(invalid("in %s, %s", r.name, why)) }
+func (r *route) refuse(why string) error { return r.scope.fail(invalid("in %s, %s", r.name, why)) }
 
 func (r *route) refuseLate() error {
-	return r.refuse("the block has ended; finish its statements and transactions before it returns")
+	return r.refuse("the block has ended; finish its statements, transactions and connections before it returns")
 }
 
-func (r *route) takeTurn(ctx context.Context) error {
-	const advice = "a statement waits for an open transaction of the same block; send it through that transaction"
-	for {
-		holder := r.holder.Load()
-		if holder != nil && holder.ctx.Err() == nil && holder.goroutine == goroutineID() {
-			return r.refuse(advice)
-		}
+func (r *route) refuseWait() error {
+	return r.refuse("a statement waits for an open transaction or a reserved connection of the same block; " +
+		"send it through that transaction or connection, or afterwards")
+}
+
+// tryTurn makes the session a holder if it need not wait. A goroutine cannot wait for its own earlier session, so it
+// shares the turn with that one. If that one cannot share it, tryTurn returns it as the obstacle.
+func (r *route) tryTurn(s *session, goroutine string) (isHolder bool, obstacle *session) {
+	r.turns.Lock()
+	defer r.turns.Unlock()
+	if !slices.ContainsFunc(r.holders, func(h *session) bool { return h == s || h.goroutine == goroutine }) {
 		select {
 		case r.turn <- struct{}{}:
+		default:
+			return false, nil
+		}
+	}
+	for _, h := range r.holders {
+		if h != s && h.isExclusive() {
+			return false, h
+		}
+	}
+	r.admit(s, goroutine)
+	return true, nil
+}
+
+func (r *route) admit(s *session, goroutine string) {
+	if s.goroutine = goroutine; !slices.Contains(r.holders, s) {
+		r.holders = append(r.holders, s)
+	}
+}
+
+func (r *route) takeTurn(ctx context.Context, s *session) error {
+	goroutine := goroutineID()
+	for {
+		if isHolder, obstacle := r.tryTurn(s, goroutine); isHolder {
+			return nil
+		} else if obstacle != nil {
+			// database/sql rolls a cancelled transaction back in the background, and may not have got to it yet.
+			if !obstacle.rollBackIfCancelled() {
+				return r.refuseWait()
+			}
+			continue
+		}
+		before := r.currentHolders()
+		select {
+		case r.turn <- struct{}{}:
+			r.turns.Lock()
+			defer r.turns.Unlock()
+			r.admit(s, goroutine)
 			return nil
 		case <-r.ended:
 			return r.refuseLate()
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(r.patience):
-			if holder != nil && holder == r.holder.Load() {
-				return r.refuse(advice)
+			// A slow statement is no obstacle, because it ends by itself.
+			if r.mutex.TryLock() {
+				r.mutex.Unlock()
+				if len(before) > 0 && slices.Contains(r.currentHolders(), before[0]) {
+					return r.refuseWait()
+				}
 			}
 		}
 	}
 }
 
+func (r *route) currentHolders() []*session {
+	r.turns.Lock()
+	defer r.turns.Unlock()
+	return slices.Clone(r.holders)
+}
+
+func (r *route) endTurn(s *session) {
+	r.turns.Lock()
+	defer r.turns.Unlock()
+	if i := slices.Index(r.holders, s); i >= 0 {
+		if r.holders = slices.Delete(r.holders, i, i+1); len(r.holders) == 0 {
+			<-r.turn
+		}
+	}
+}
+
+// whileOpen does work in the block's transaction, unless that has ended.
 func (r *route) whileOpen(work func() error) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -72,21 +130,22 @@ func (r *route) whileOpen(work func() error) error {
 	case <-r.ended:
 		return r.refuseLate()
 	default:
-		return work()
 	}
+	if r.isLost {
+		return r.lostError(nil) // Without the cause, a retry loop inside the block ends.
+	}
+	return work()
 }
 
-// run does the work of one statement. The savepoint is nil unless the statement is in a library's transaction.
-func (r *route) run(ctx context.Context, inside *savepoint, query string, work func() error) error {
-	if inside == nil {
-		if err := r.takeTurn(ctx); err != nil {
-			return err
-		}
-		defer func() { <-r.turn }()
-	} else if !r.xa && localSetting.MatchString(query) {
-		return r.refuse("a local setting would outlast its inner transaction; make it directly in the block")
-	}
-	return r.whileOpen(work)
+// lose notes that the transaction cannot continue. The block then fails with the cause, even if it ignores the error.
+func (r *route) lose(cause error) {
+	r.isLost = true
+	_ = r.scope.fail(r.lostError(cause))
+}
+
+func (r *route) lostError(cause error) *Error {
+	return &Error{Kind: ErrAborted, Reason: "ROLLED_BACK", Cause: cause,
+		Message: "the whole transaction in " + r.name + " was rolled back, so repeat the block"}
 }
 
 // exec has no context, because a driver closes its connection to interrupt a statement.
@@ -94,74 +153,38 @@ func (r *route) exec(statements ...string) error {
 	return (&sqlConn{tx: r.tx}).exec(context.Background(), statements...)
 }
 
-// savepoint is a library's transaction inside a block. It holds the turn.
-type savepoint struct {
-	route     *route
-	ctx       context.Context
-	goroutine string
-}
-
-func (r *route) begin(ctx context.Context, options driver.TxOptions) (*savepoint, error) {
-	if level := sql.IsolationLevel(options.Isolation); level != sql.LevelDefault && level != r.isolation && !r.isSnapshot {
-		return nil, r.refuse("an inner transaction asks for " + level.String() + "; pass that level to WithIsolation")
+// close refuses all further work. It fails the block if a session has a transaction or settings that it could not end.
+func (r *route) close() {
+	for _, h := range r.currentHolders() {
+		h.rollBackIfCancelled()
 	}
-	statement := "SAVEPOINT assent_inner"
-	if options.ReadOnly && !r.xa && !r.isSnapshot {
-		statement += "; SET TRANSACTION READ ONLY"
-	}
-	if err := r.takeTurn(ctx); err != nil {
-		return nil, err
-	}
-	s := &savepoint{r, ctx, goroutineID()}
-	err := r.whileOpen(func() (err error) {
-		if err = r.exec(statement); err == nil {
-			r.holder.Store(s)
-		}
-		return err
-	})
-	if err != nil {
-		<-r.turn
-	}
-	return s, err
-}
-
-func (s *savepoint) Commit() error {
-	return s.end(func() error {
-		err := s.route.exec("RELEASE SAVEPOINT assent_inner")
-		if err != nil {
-			_ = s.route.undo()
-		}
-		return err
-	})
-}
-
-func (s *savepoint) Rollback() error { return s.end(s.route.undo) }
-
-func (s *savepoint) end(how func() error) error {
-	defer func() { <-s.route.turn }()
-	return s.route.whileOpen(func() error {
-		s.route.holder.Store(nil)
-		return how()
-	})
-}
-
-func (r *route) undo() error {
-	if err := r.exec("ROLLBACK TO SAVEPOINT assent_inner", "RELEASE SAVEPOINT assent_inner"); err != nil {
-		return r.fail(&Error{Kind: ErrAborted, Reason: "ROLLED_BACK", Cause: err,
-			Message: "cannot roll back only the inner transaction in " + r.name})
-	}
-	return nil
-}
-
-// close refuses all further work. It returns the reason why the block must not commit, or nil.
-func (r *route) close() *Error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	defer close(r.ended)
-	if holder := r.holder.Swap(nil); holder != nil && holder.ctx.Err() != nil {
-		_ = r.undo() // database/sql does this in the background, and has not got to it yet.
-	} else if holder != nil {
-		_ = r.refuseLate()
+	close(r.ended)
+	r.turns.Lock()
+	defer r.turns.Unlock()
+	for _, h := range r.holders {
+		if h.isExclusive() {
+			_ = r.refuseLate()
+			r.server.isRetired.Store(true)
+		}
 	}
-	return r.violation.Load()
 }
+
+// openDB returns a database whose connections all lead to the route.
+func (r *route) openDB() *sql.DB {
+	db := sql.OpenDB(r)
+	go func() {
+		<-r.ended
+		_ = db.Close()
+	}()
+	return db
+}
+
+func (r *route) Connect(ctx context.Context) (driver.Conn, error) {
+	conn := &routedConn{connector: r.connector, fixed: r}
+	conn.join(ctx)
+	return conn, nil
+}
+
+func (r *route) Driver() driver.Driver { return r.connector.source.Driver() }

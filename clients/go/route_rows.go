@@ -18,6 +18,7 @@ type resultSet struct {
 type bufferedRows struct {
 	resultSet
 	later []resultSet
+	err   error // It follows the last row.
 }
 
 func queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
@@ -43,12 +44,9 @@ func queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (dr
 			}
 			set.rows = append(set.rows, row)
 		}
-		if err := rows.Err(); err != nil {
-			return nil, err
-		}
 		sets = append(sets, set)
 	}
-	return &bufferedRows{sets[0], sets[1:]}, rows.Err()
+	return &bufferedRows{sets[0], sets[1:], rows.Err()}, nil
 }
 
 func (b *bufferedRows) Columns() (names []string) {
@@ -59,7 +57,9 @@ func (b *bufferedRows) Columns() (names []string) {
 }
 
 func (b *bufferedRows) Next(values []driver.Value) error {
-	if len(b.rows) == 0 {
+	if len(b.rows) == 0 && len(b.later) == 0 && b.err != nil {
+		return b.err
+	} else if len(b.rows) == 0 {
 		return io.EOF
 	}
 	for i, value := range b.rows[0] {
@@ -77,7 +77,7 @@ func (b *bufferedRows) NextResultSet() error {
 	return nil
 }
 
-func (b *bufferedRows) Close() error                          { return nil }
+func (b *bufferedRows) Close() error                          { return b.err }
 func (b *bufferedRows) HasNextResultSet() bool                { return len(b.later) > 0 }
 func (b *bufferedRows) ColumnTypeScanType(i int) reflect.Type { return b.columns[i].ScanType() }
 func (b *bufferedRows) ColumnTypeLength(i int) (int64, bool)  { return b.columns[i].Length() }

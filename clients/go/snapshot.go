@@ -34,7 +34,7 @@ type Point struct {
 	Timestamp Timestamp
 	client    *Client
 	conns     map[string]SnapshotConn
-	routes    routes
+	scope     *scope
 }
 
 // Conn returns the adapter's connection to a database. It panics if the snapshot has no such database.
@@ -44,6 +44,7 @@ func (p *Point) Conn(database string) SnapshotConn {
 	if !ok {
 		panic(fmt.Sprintf("assent: the database %q was not passed to Snapshot", database))
 	}
+	p.scope.pools.noteAsked(database)
 	return conn
 }
 
@@ -92,8 +93,11 @@ func (c *Client) Snapshot(ctx context.Context, databases Databases, block func(c
 			return err
 		}
 	}
-	p.routes = c.newRoutes(databases, func(name string) *route { return &route{tx: p.Tx(name), isSnapshot: true} })
-	if err := p.routes.serve(ctx, func(ctx context.Context) error { return block(ctx, p) }); err != nil {
+	p.scope = c.newScope(databases, true, func(name string) *route {
+		own := p.conns[name].(sqlSnapshot)
+		return &route{tx: own.tx, server: own.server}
+	})
+	if err := p.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, p) }); err != nil {
 		return err
 	}
 	for name, conn := range p.conns {

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Installs the Go libraries in $LIBRARIES, with their examples and tests, in $WORK/go. Sourced by libraries.sh.
+# If GORM is the only library, its plugins are tested too.
 
 install_go_libraries() (
     export GOMODCACHE=$LIBRARY_CACHE/go/modules GOCACHE=$LIBRARY_CACHE/go/build GOTOOLCHAIN=local GOWORK=off \
@@ -14,5 +15,10 @@ install_go_libraries() (
     for library in gorm sqlx ent; do
         ! uses $library || go build -tags generated -ldflags=-s -o $library/example ./$library || exit
     done
-    go test -c -vet=off -tags "with_${LIBRARIES// /,with_}" -ldflags=-s -o suite/suite ./suite
+    tags=with_${LIBRARIES// /,with_}
+    if [ "$LIBRARIES" = gorm ]; then
+        tags+=,with_plugins
+        go mod edit -require=gorm.io/{gen@v0.3.27,hints@v1.1.2,plugin/{dbresolver@v1.6.2,opentelemetry@v0.1.16,prometheus@v0.1.0}} || exit
+    fi
+    go test -c -vet=off -tags "$tags" -ldflags=-s -o suite/suite ./suite
 )

@@ -3,6 +3,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"log"
 	"os"
 
 	"gorm.io/driver/mysql"
@@ -10,22 +12,30 @@ import (
 	"gorm.io/gorm"
 
 	"assent.example/assent"
-	"libraries/must"
 )
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
 
 func add(db *gorm.DB, name string, amount int) error {
 	return db.Table("account").Where("name = ?", name).Update("balance", gorm.Expr("balance + ?", amount)).Error
 }
 
 func main() {
-	client := must.Get(assent.NewClient(os.Getenv("ASSENT_URL"), assent.Config{}))
-	ledgerDB := must.Get(assent.Open("pgx", os.Getenv("LEDGER")))
-	shopDB := must.Get(assent.Open("mysql", os.Getenv("SHOP")))
-	ledger := must.Get(gorm.Open(postgres.New(postgres.Config{Conn: ledgerDB})))
-	shop := must.Get(gorm.Open(mysql.New(mysql.Config{Conn: shopDB})))
+	client := must(assent.NewClient(os.Getenv("ASSENT_URL"), assent.Config{})) // http://127.0.0.1:7080
+	ledgerDB := must(assent.Open("pgx", os.Getenv("LEDGER")))                  // postgres://app:secret@localhost/bank
+	shopDB := must(assent.Open("mysql", os.Getenv("SHOP")))                    // app:secret@tcp(localhost)/bank
+	ledgerDB.SetMaxOpenConns(20)
+	ledger := must(gorm.Open(postgres.New(postgres.Config{Conn: ledgerDB})))
+	shop := must(gorm.Open(mysql.New(mysql.Config{Conn: shopDB})))
 
 	databases := assent.Databases{"ledger": assent.DB(ledgerDB), "shop": assent.DB(shopDB)}
-	must.Get(client.Atomic(context.Background(), databases, func(ctx context.Context, _ *assent.Block) error {
+	must(client.Atomic(context.Background(), databases, func(ctx context.Context, b *assent.Block) error {
+		b.AfterCommit(func(context.Context) { fmt.Println("Alice has paid Bob.") })
 		if err := add(ledger.WithContext(ctx), "alice", -30); err != nil {
 			return err
 		}

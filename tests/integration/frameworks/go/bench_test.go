@@ -11,9 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
-
 	"assent.example/assent"
 )
 
@@ -39,10 +36,7 @@ func BenchmarkOutside(*testing.B) {
 	duration := must(time.ParseDuration(os.Getenv("BENCH_SECONDS") + "s"))
 	for _, kind := range slices.Sorted(maps.Keys(libraries)) {
 		for _, name := range names {
-			source := observer.mysqlConnector(name, "")
-			if name == "ledger" {
-				source = stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("LEDGER"))))
-			}
+			source := sourceOf(name)
 			source = oneConn{source, must(source.Connect(ctx))}
 			plain := libraries[kind](sql.OpenDB(source), dialectOf(name))
 			routed := libraries[kind](assent.OpenDB(source), dialectOf(name))

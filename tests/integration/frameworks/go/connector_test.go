@@ -63,14 +63,13 @@ func TestLibrary_goroutines_of_a_block_take_turns(t *testing.T) {
 func TestLibrary_a_block_proceeds_while_the_same_query_waits_for_the_pool(t *testing.T) {
 	withEachLibrary(t, func(t usage) {
 		var waiter chan error
+		servers := assent.Connections(t.db)
 		t.is(t.block(func(inside context.Context) error {
 			waiter = inGoroutine(func() error { return errorOf(t.balance(ctx, "bob")) })
-			eventually(t.T, "the query waits", func() bool { return assent.Connections(t.db).Stats().WaitCount > 0 })
+			eventually(t.T, "the query waits", func() bool { return servers.Stats().WaitCount > 0 })
 			return errorOf(t.balance(inside, "bob"))
 		}), nil)
 		t.is(<-waiter, nil)
-		t.db.SetMaxOpenConns(5)
-		t.refused(t.block(nil), "assent.Connections")
 	})
 }
 

@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
 	"assent.example/assent"
 )
 
@@ -19,8 +22,14 @@ type library struct {
 	exec        func(ctx context.Context, statement string) error
 	create      func(ctx context.Context, name string) error
 	balance     func(ctx context.Context, name string) (int64, error)
+	text        func(ctx context.Context, query string) (string, error)
 	transaction func(ctx context.Context, work func(library) error) error
+	reserve     func(ctx context.Context, work func(library) error) error // It takes one connection from the pool.
 	migrate     func() error
+
+	// These are set in a transaction, if the library has such a feature.
+	savepoint func(ctx context.Context, work func(library) error) error
+	onCommit  func(hook func())
 }
 
 var libraries = map[string]func(db *sql.DB, dialect string) library{
@@ -29,6 +38,9 @@ var libraries = map[string]func(db *sql.DB, dialect string) library{
 		l.transaction = func(ctx context.Context, work func(library) error) error {
 			tx, err := db.BeginTx(ctx, nil)
 			return complete(tx, err, func() error { return work(plainLibrary(tx)) })
+		}
+		l.reserve = func(ctx context.Context, work func(library) error) error {
+			return reserve(ctx, db, func(conn *sql.Conn) error { return work(plainLibrary(conn)) })
 		}
 		return l
 	},
@@ -47,8 +59,23 @@ func plainLibrary(db interface {
 			err = db.QueryRowContext(ctx, "SELECT balance FROM account WHERE name = '"+name+"'").Scan(&n)
 			return n, err
 		},
+		text: func(ctx context.Context, query string) (text string, err error) {
+			err = db.QueryRowContext(ctx, query).Scan(&text)
+			return text, err
+		},
 	}
 }
+
+func reserve(ctx context.Context, db *sql.DB, work func(*sql.Conn) error) error {
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return work(conn)
+}
+
+func newID() string { return rand.Text() }
 
 func errorOf[T any](_ T, err error) error { return err }
 
@@ -73,6 +100,18 @@ func inGoroutine(work func() error) chan error {
 	return done
 }
 
+// concurrently returns the first error, in the order of the numbers.
+func concurrently(count int, work func(int) error) (err error) {
+	var all []chan error
+	for i := range count {
+		all = append(all, inGoroutine(func() error { return work(i) }))
+	}
+	for _, done := range all {
+		err = cmp.Or(err, <-done)
+	}
+	return err
+}
+
 func dialectOf(database string) string {
 	if database == "ledger" {
 		return "postgres"
@@ -89,9 +128,17 @@ func (a *app) openLibrary(kind, name string, source driver.Connector) {
 	a.limit(1)
 }
 
+// sourceOf returns a connector of the usual driver.
+func sourceOf(name string) driver.Connector {
+	if name == "ledger" {
+		return stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("LEDGER"))))
+	}
+	return observer.mysqlConnector(name, "")
+}
+
 func (a *app) limit(connections int) {
 	for _, db := range a.pools {
-		assent.Connections(db).SetMaxOpenConns(connections)
+		db.SetMaxOpenConns(connections)
 	}
 }
 
@@ -104,11 +151,18 @@ type usage struct {
 	name, id string
 }
 
-func withEachLibrary(t *testing.T, test func(usage)) {
+func selectedLibraries() (kinds []string) {
 	for kind := range libraries {
 		if strings.Contains(cmp.Or(os.Getenv("LIBRARIES"), "connector"), strings.Split(kind, "+")[0]) {
-			withLibrary(t, kind, test)
+			kinds = append(kinds, kind)
 		}
+	}
+	return kinds
+}
+
+func withEachLibrary(t *testing.T, test func(usage)) {
+	for _, kind := range selectedLibraries() {
+		withLibrary(t, kind, test)
 	}
 }
 
@@ -118,7 +172,7 @@ func withLibrary(t *testing.T, kind string, test func(usage)) {
 			a := open(kind, name)
 			defer a.close()
 			test(usage{t, a.libraries[name], a, a.pools[name], name, rand.Text()})
-			equal(t, assent.Connections(a.pools[name]).Stats().InUse, 0)
+			equal(t, a.pools[name].Stats().InUse, 0)
 		})
 	}
 }

@@ -13,6 +13,17 @@ func init() {
 	libraries["sqlx"] = func(db *sql.DB, dialect string) library { return sqlxLibrary(sqlx.NewDb(db, dialect)) }
 }
 
+// sqlxConn adds the methods that sqlx.Conn lacks.
+type sqlxConn struct {
+	*sqlx.Conn
+	pool sqlx.ExtContext
+}
+
+func (c sqlxConn) DriverName() string { return c.pool.DriverName() }
+func (c sqlxConn) BindNamed(query string, arg any) (string, []any, error) {
+	return c.pool.BindNamed(query, arg)
+}
+
 func sqlxLibrary(db sqlx.ExtContext) library {
 	return library{
 		exec: func(ctx context.Context, statement string) error { return errorOf(db.ExecContext(ctx, statement)) },
@@ -22,6 +33,18 @@ func sqlxLibrary(db sqlx.ExtContext) library {
 		balance: func(ctx context.Context, name string) (n int64, err error) {
 			err = sqlx.GetContext(ctx, db, &n, db.Rebind("SELECT balance FROM account WHERE name = ?"), name)
 			return n, err
+		},
+		text: func(ctx context.Context, query string) (text string, err error) {
+			err = sqlx.GetContext(ctx, db, &text, query)
+			return text, err
+		},
+		reserve: func(ctx context.Context, work func(library) error) error {
+			conn, err := db.(*sqlx.DB).Connx(ctx)
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			return work(sqlxLibrary(sqlxConn{conn, db}))
 		},
 		transaction: func(ctx context.Context, work func(library) error) error {
 			tx, err := db.(*sqlx.DB).BeginTxx(ctx, nil)
