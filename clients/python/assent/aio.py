@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import os
 import ssl
 import threading
 import time
-from collections import defaultdict
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
@@ -22,6 +20,7 @@ from .blocking import Step
 from .client import Client, Level
 from .drivers import OpenBranch
 from .errors import Aborted
+from .threads import Threads
 from .transaction import Operations
 from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
@@ -80,19 +79,18 @@ class AsyncClient:
                  concurrency: int = 64, one_phase: bool = False, combine: bool | None = None) -> None:
         self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase,
                                 combine=combine)
-        self._pools: dict[int, ThreadPoolExecutor] = defaultdict(lambda: ThreadPoolExecutor(concurrency, "assent"))
+        self._blocking._threads = Threads(concurrency)
 
     @property
     def _threads(self) -> ThreadPoolExecutor:
-        """A forked process has none of its parent's threads."""
-        return self._pools[os.getpid()]
+        return self._blocking._threads.pool
 
     async def _call(self, function: Callable[[], T]) -> T:
         return await asyncio.wrap_future(self._threads.submit(function))
 
     async def close(self) -> None:
         """Waits for the calls in progress and closes the connections."""
-        await asyncio.to_thread(self._threads.shutdown)
+        await self._blocking._threads.finish()
         self._blocking.close()
 
     async def __aenter__(self) -> AsyncClient:

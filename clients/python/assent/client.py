@@ -13,6 +13,7 @@ from .drivers import Connection
 from .errors import Aborted
 from .names import Names
 from .snapshot import Snapshot, read_at_point
+from .threads import Threads
 from .transaction import Transaction
 from .transport import Transport, attempts
 from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
@@ -41,6 +42,7 @@ class Client:
             self._transport.headers["Prefer"] = "assent-combine=true" if combine else "assent-combine=false"
         self._id_prefix = id_prefix
         self._names = Names(self._transport)
+        self._threads = Threads()  # Only callers with asyncio use them.
 
     def close(self) -> None:
         """Closes the connections that are kept for later calls."""

@@ -79,7 +79,7 @@ class SessionAtomic(Atomic):
         return self._prepared and not self._sent and all(alive)
 
     async def _wait(self, call: Callable[[], T]) -> T:
-        return in_thread(call) if self._is_async else call()
+        return in_thread(self._client, call) if self._is_async else call()
 
     async def _step(self, open: OpenBranch, step: Step[T]) -> T:
         return wait_for_step(open, step) if open.is_async else await step

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Awaitable, Callable, TypeVar, cast
 
 from sqlalchemy.util import concurrency
 
 from .aio_drivers import AsyncpgBranch, AsyncPsycopgBranch, uninterrupted
 from .blocking import Step, run
+from .client import Client
 from .drivers import Connection, OpenBranch, is_psycopg
 from .errors import Error
 from .postgresql import SHOW_ISOLATION
@@ -21,8 +21,8 @@ def wait_for(step: Awaitable[T]) -> T:
     return cast(T, (getattr(concurrency, "await_", None) or concurrency.await_only)(step))  # SQLAlchemy 2.1 renamed it.
 
 
-def in_thread(call: Callable[[], T]) -> T:
-    return wait_for(asyncio.to_thread(call))
+def in_thread(client: Client, call: Callable[[], T]) -> T:
+    return wait_for(client._threads.call(call))
 
 
 def run_uninterrupted(step: Step[None]) -> None:

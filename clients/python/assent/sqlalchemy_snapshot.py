@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
-from typing import Any, Iterator, Mapping
+from typing import Any, Callable, Iterator, Mapping
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from sqlalchemy import Connection, Engine, event
@@ -106,7 +106,10 @@ def read_session(client: Client, session: Session, engines: Mapping[str, Engine]
         connections = {database: session.connection({"bind": engine}) for database, engine in engines.items()}
         event.listen(session, "after_begin", refuse_engine)
         cleanup.callback(event.remove, session, "after_begin", refuse_engine)
-        wait = in_thread if is_async else lambda call: call()
+
+        def wait(call: Callable[[], Any]) -> Any:
+            return in_thread(client, call) if is_async else call()
+
         yield cleanup.enter_context(read_at_point(client, connections, limit, SessionReader, wait))
 
 

@@ -1,9 +1,10 @@
 """Serves a Service through WSGI or ASGI. Both applications respond on every path."""
 
-import asyncio
+from functools import partial
 from http import HTTPStatus
 from typing import Any, Awaitable, Callable, Mapping, MutableMapping
 
+from ..threads import Threads
 from .calls import MAX_BODY_BYTES
 from .core import Service
 
@@ -39,10 +40,11 @@ def read_wsgi_body(environ: Mapping[str, Any]) -> bytes:
 
 
 class AsgiApp:
-    """An ASGI 3 application for a service. The service's functions run in asyncio's default thread pool."""
+    """An ASGI 3 application for a service. The service's functions run in up to 64 threads of its own."""
 
     def __init__(self, service: Service) -> None:
         self._service = service
+        self._threads = Threads()
 
     async def __call__(self, scope: Message, receive: Callable[[], Awaitable[Message]],
                        send: Callable[[Message], Awaitable[None]]) -> None:
@@ -61,7 +63,7 @@ class AsgiApp:
             body += message.get("body", b"")
             more = message.get("more_body", False)
         headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in scope["headers"]}
-        response = await asyncio.to_thread(self._service.handle, scope["method"], headers, bytes(body))
+        response = await self._threads.call(partial(self._service.handle, scope["method"], headers, bytes(body)))
         await send({"type": "http.response.start", "status": response.status,
                     "headers": [(name.encode(), value.encode()) for name, value in response.headers]})
         await send({"type": "http.response.body", "body": response.body})

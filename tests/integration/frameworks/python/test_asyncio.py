@@ -2,15 +2,21 @@
 
 import asyncio
 import ssl
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing, closing
 from unittest import mock
 
 import assent
+import assent.service
+import assent.sqlalchemy
 import psycopg
 from assent.transport import Transport
-from bank import DEADLINE, GATEWAY, LEDGER, db
+from bank import DATABASES, DEADLINE, GATEWAY, LEDGER, async_engine, db, insert
 from harness import Gateway, certificate, fresh
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession
 
 
 class Asyncio(unittest.IsolatedAsyncioTestCase):
@@ -53,6 +59,37 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
         async with await psycopg.AsyncConnection.connect(LEDGER) as ledger:
             with self.assertRaisesRegex(TypeError, "blocking connection"), db.atomic(ledger=ledger):
                 self.fail("the block ran")
+
+
+class FullDefaultPool(unittest.IsolatedAsyncioTestCase):
+    """The application's own work occupies the event loop's default pool until the test has ended."""
+
+    async def asyncSetUp(self):
+        loop, release = asyncio.get_running_loop(), threading.Event()
+        loop.set_debug(False)
+        loop.set_default_executor(ThreadPoolExecutor(1))
+        loop.run_in_executor(None, release.wait)
+        self.addCleanup(release.set)
+
+    async def test_an_async_session_commits_and_reads_a_snapshot_although_the_default_pool_is_full(self):
+        client, id = assent.AsyncClient(GATEWAY, timeout=DEADLINE), fresh()
+        engines = {name: async_engine(name, ("asyncpg", "aiomysql")) for name in DATABASES}
+        assent.sqlalchemy.enlist(client, engines)
+        async with asyncio.timeout(DEADLINE), client, AsyncSession(twophase=True) as session:
+            for engine in engines.values():
+                self.addAsyncCleanup(engine.dispose)
+                await session.execute(text(insert(id)), bind_arguments={"bind": engine.sync_engine})
+            assent.sqlalchemy.transaction(client, session).put(f"dc1/item/{id}", "")
+            await session.commit()
+            async with assent.sqlalchemy.snapshot(client, session) as point:
+                self.assertIsNotNone(await point.get(f"dc1/item/{id}"))
+
+    async def test_an_asgi_service_answers_although_the_default_pool_is_full(self):
+        service, send = mock.Mock(), mock.AsyncMock()
+        service.handle.return_value = mock.Mock(status=200, headers=[], body=b"done")
+        scope, receive = {"type": "http", "method": "POST", "headers": []}, mock.AsyncMock(return_value={"type": "http.request"})
+        await asyncio.wait_for(assent.service.AsgiApp(service)(scope, receive, send), DEADLINE)
+        send.assert_awaited_with({"type": "http.response.body", "body": b"done"})
 
 
 class Tls(unittest.TestCase):
