@@ -27,13 +27,15 @@ function lookup(host, options, callback) {
 }
 
 /**
- * An application's proxy, connector or resolver stays in charge.
+ * An application's proxy, interceptor, connector or resolver stays in charge.
  * @param {any} agent
  */
 function withLookup(agent) {
-  const key = Object.getOwnPropertySymbols(agent).find(({ description }) => description === "options");
-  const options = key && agent.constructor.name === "Agent" ? agent[key] : undefined;
-  if (!options || typeof options.connect === "function" || options.connect?.lookup) return undefined;
+  const members = new Map(Object.getOwnPropertySymbols(agent).map((key) => [key.description, agent[key]]));
+  const { name, prototype } = agent.constructor;
+  const isPlain = name === "Agent" && agent.dispatch === prototype.dispatch && members.get("factory")?.name === "defaultFactory";
+  const options = members.get("options");
+  if (!isPlain || !options || typeof options.connect === "function" || options.connect?.lookup) return undefined;
   return new agent.constructor({ ...options, connect: { ...options.connect, lookup } });
 }
 

@@ -89,12 +89,12 @@ class Level {
     return this;
   }
 
-  /** @template T @param {() => Promise<T>} work @param {"write" | "list"} [kind] @returns {Promise<T>} */
+  /** @template T @param {() => Promise<T>} work @param {"write" | "level"} [kind] @returns {Promise<T>} */
   run(work, kind) {
     const { turns } = this.block;
     if (!this.outer) return turns.inTurn(kind ? () => turns.inTransaction(work) : work);
-    const name = `assent_list_${this.block.lists++}`;
-    const result = this.#last.then(kind === "list" ? () => turns.inSavepoint(name, this.send, work) : work);
+    const name = `assent_level_${this.block.savepoints++}`;
+    const result = this.#last.then(kind === "level" ? () => turns.inSavepoint(name, this.send, work) : work);
     this.#last = result.catch(() => {});
     return result;
   }
@@ -112,22 +112,27 @@ class Level {
   }
 
   /**
-   * Prisma itself would run the list on another connection.
+   * Runs the work in a savepoint, where Prisma itself would use another connection.
+   * @template T @param {(level: Level) => Promise<T>} work @returns {Promise<T>}
+   */
+  nest(work) {
+    const level = new Level(this.block, this.transaction, this.send, this);
+    return this.run(() => work(level).finally(() => (level.isOpen = false)), "level");
+  }
+
+  /**
+   * Runs the queries of $transaction([...]) at this level.
    * @param {any[]} queries
    */
-  runList(queries) {
-    const list = new Level(this.block, this.transaction, this.send, this);
+  async runList(queries) {
     const { guard, database } = this.block.turns;
     const message = `a list for ${database} has a query of another client; build the list on the block's own client`;
     // A client that does not know the level waits for this lock before it sends anything.
     const lock = { then: (/** @type {unknown} */ _, /** @type {any} */ reject) => reject?.(guard.refuse(message)) };
-    const batch = { kind: "batch", lock, [LEVEL]: list };
-    const work = async () => {
-      const results = [];
-      for (const query of queries) results.push(await runAt(list, async () => query.requestTransaction?.(batch) ?? query));
-      return results;
-    };
-    return this.run(() => work().finally(() => (list.isOpen = false)), "list");
+    const batch = { kind: "batch", lock, [LEVEL]: this };
+    const results = [];
+    for (const query of queries) results.push(await runAt(this, async () => query.requestTransaction?.(batch) ?? query));
+    return results;
   }
 }
 
@@ -136,7 +141,7 @@ class Block extends Lease {
   hasBegun = true;
   /** Whether Prisma has begun the transaction on this lease. */
   isUsed = false;
-  lists = 0;
+  savepoints = 0;
   /** @type {any} The level of the block itself, while the transaction is open. */ top;
 
   /** @param {Turns} turns @param {PrismaBlocks} owner @param {any} client */
@@ -225,7 +230,7 @@ export class PrismaBlocks {
         if (!isValid) return proceed({ promises: [undefined] }); // Prisma explains the mistake.
         const level = levelOf(client);
         level.block.turns.requireLevel(options?.isolationLevel);
-        return level.runList(promises);
+        return level.nest((list) => list.runList(promises));
       },
       _transactionWithCallback: async (client, call, proceed) => this.#inner(client, levelOf(client), call, proceed),
     });
@@ -234,13 +239,18 @@ export class PrismaBlocks {
   }
 
   /**
-   * @param {any} client @param {Level} outer @param {{callback: (client: any) => unknown, options?: object}} call
+   * @param {any} client @param {Level} outer @param {{callback: (client: any) => unknown, options?: any}} call
    * @param {Parameters<Hook>[2]} proceed
    */
   async #inner(client, outer, { callback, options }, proceed) {
     const { block } = outer;
-    const lease = new Lease(block.turns);
     const isNested = transactionOf(client) !== undefined;
+    // An extension begins this one for an operation of an inner transaction or a list, which has the turn.
+    if (!isNested && outer !== block.top) {
+      block.turns.requireLevel(options?.isolationLevel);
+      return outer.nest(async ({ transaction }) => callback(client._createItxClient(transaction, "", { stack: [""] })));
+    }
+    const lease = new Lease(block.turns);
     const run = async (/** @type {any} */ inner) => {
       const transaction = transactionOf(inner);
       const level = isNested ? outer : new Level(block, transaction, (sql) => lease.run([sql]), block.top);

@@ -179,7 +179,7 @@ async function inBlock(sites, programs, options) {
 }
 
 async function openSite(kind, name) {
-  const given = [kind, name === "ledger", { ...settings(name), options: {} }];
+  const given = [kind, name === "ledger", { ...settings(name), options: {}, poolSize: 2 }];
   const [pool, root, unnamed] = await Promise.all([newPool(...given.slice(0, 2), settings(name)), openLibrary(...given), openLibrary(...given)]);
   const plain = (await LIBRARIES[kind].builder(name === "ledger", {}))(pool);
   const close = () => Promise.all([pool.promise?.() ?? pool, poolOf.get(root), poolOf.get(unnamed)].map((each) => each.end()));

@@ -247,6 +247,18 @@ each("an extension's own client works in the block", async ({ block, root, add, 
   await stored(0, 1, 2, 3);
 }, { only: /prisma/, extend: extendCreate(inOwnTransaction) });
 
+function inOwnCallback({ args }) {
+  return this.$transaction((tx) => tx.account.create(args));
+}
+
+each("an extension's own transaction is a part of the operation's", async ({ block, add, transaction, stored }) => {
+  await block(async (handle) => {
+    await assert.rejects(transaction(handle, (tx) => add(tx, 0).then(raise)), own);
+    await Promise.all([transaction(handle, (tx) => Promise.all([add(tx, 1), add(tx, 2)])), add(handle, 3)]);
+  });
+  await stored(1, 2, 3);
+}, { only: /prisma/, extend: extendCreate(inOwnCallback) });
+
 let extended;
 each("an extension's client never joins a later block", async ({ block, add, find, stored }) => {
   let resume, late;
