@@ -16,7 +16,7 @@ $(BUILD)/chaos/cluster/disks.o: $(SLOW_DISK)
 $(BUILD)/assent-chaos: $(BUILD)/chaos/main.o $(call archives,$(CHAOS_LAYERS))
 	$(LINK)
 
-.PHONY: with-programs demo techniques chaos chaos-partial chaos-long chaos-services latency loss
+.PHONY: with-programs demo techniques chaos chaos-partial chaos-long chaos-services chaos-application latency loss
 with-programs:
 	@$(call install-missing,$(PACKAGES))
 	@+$(BUILD_NOW) all
@@ -43,6 +43,15 @@ chaos-services: deps deps-services ## long: run transactions over two failing se
 	@+$(BUILD_NOW) services
 	@rm -rf chaos-runs/services && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run services --dir chaos-runs/services $(if $(SEED),--seed $(SEED))
+
+BANK_PACKAGES_python = python3-psycopg2 python3-pymysql
+BANK_PACKAGES_nodejs = $(call unless-there,node,nodejs) $(call unless-there,npm,npm)
+BANK_PACKAGES_java   = $(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven)
+chaos-application: with-servers ## long: run a bank application over PostgreSQL and MariaDB under each fault of its path (5 minutes); SEED=n BANK=python, nodejs, go or java
+	@$(call install-missing,$(BANK_PACKAGES_$(or $(BANK),python)))
+	@rm -rf chaos-runs/application && mkdir -p chaos-runs
+	$(if $(filter go,$(BANK)),go_bin=$$(packaging/current-go) && PATH=$$go_bin:$$PATH) \
+	  $(BUILD)/assent-chaos run application --dir chaos-runs/application $(if $(SEED),--seed $(SEED))
 
 chaos-long: all ## long: inject faults for half an hour; SEED=n
 	@rm -rf chaos-runs/long && mkdir -p chaos-runs

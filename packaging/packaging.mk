@@ -13,16 +13,17 @@ RELEASE_DATE   = $(shell sed -n 's/^.. $(VERSION) (\(.*\))$$/\1/p' CHANGELOG.md)
 INSTALLED = $(sort $(PROGRAMS) $(wildcard $(addprefix $(BUILD)/assent-,kafka redis postgresql mariadb service service-check)))
 UNITS     = $(wildcard $(patsubst $(BUILD)/%,packaging/systemd/%*.service,$(filter-out %/assent,$(INSTALLED))))
 DOCS      = README.md HACKING.md CHANGELOG.md LICENSE docs examples tools/gateway/openapi.json participant/service/openapi.json \
-            packaging/monitoring $(wildcard */README.md tests/*/README.md tests/integration/*/*/README.md) \
-            $(addprefix clients/python/,pyproject.toml README.md LICENSE assent) \
-            $(addprefix clients/javascript/,package.json README.md LICENSE src types) \
-            clients/go $(wildcard $(addprefix clients/java/,README.md LICENSE pom.xml */pom.xml */src))
+            packaging/monitoring $(wildcard */README.md tests/*/README.md tests/integration/*/*/README.md)
+CLIENT_SOURCES = $(addprefix clients/python/,pyproject.toml README.md LICENSE assent) \
+                 $(addprefix clients/javascript/,package.json README.md LICENSE src types) \
+                 clients/go $(wildcard $(addprefix clients/java/,README.md LICENSE pom.xml */pom.xml */src))
 MANIFEST  = $(datadir)/assent/installed-files
 LDCONFIG ?= ldconfig
 absolute  = $(abspath $(patsubst ~/%,$(HOME)/%,$(1)))
 INSTALL_SETTINGS = $(foreach name,DESTDIR prefix bindir libdir includedir datadir mandir docdir unitdir zshdir bashdir \
                      MANIFEST,$(name)='$(call absolute,$($(name)))') \
-                   $(foreach name,VERSION BUILD_VERSION SOVERSION RELEASE_DATE DOCS UNITS LDCONFIG,$(name)='$($(name))')
+                   $(foreach name,VERSION BUILD_VERSION SOVERSION RELEASE_DATE DOCS CLIENT_SOURCES UNITS \
+                     LDCONFIG,$(name)='$($(name))')
 
 $(if $(word 2,$(DESTDIR)$(prefix)),$(error prefix and DESTDIR must not contain spaces: choose another directory))
 

@@ -33,6 +33,10 @@ for file in bin/assent bin/assent-coordinator bin/assent-participant bin/assent-
     include/assent/assent.h include/assent/uv.h include/assent/status.h lib/pkgconfig/assent.pc; do
     ok "$file is installed" test -e "$root/usr/$file"
 done
+is 'so are the bank and its client packages' "$(cd "$root/usr/share/assent" && for file in \
+    scenarios/{application.yaml,bank/{bank,go/go.mod}} clients/{python/assent,javascript/src,go/go.mod,java/jta/src}; do
+    [ -e "$file" ] || echo "$file"
+done)" ''
 is 'and nothing outside of the prefix' "$(ls "$root")" usr
 is 'the installed command runs' "$("$root/usr/bin/assent" --version)" "assent $(cat "$BUILD/version")"
 
