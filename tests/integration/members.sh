@@ -86,11 +86,12 @@ points() { (PYTHONPATH=$ROOT/clients/python members_exec points.py "$@"); }
 
 # points_start READERS: reads at consistent points, and without them, until members_stop.
 points_start() {
-    : >"$WORK/points"
+    touch "$WORK/points"
     PYTHONPATH=$ROOT/clients/python members_exec points.py load "$1" 2>>"$WORK/members.err" &
     member_loads+=($!) children+=($!)
 }
 
 points_count() { grep -c "^$1" "$WORK/points"; }
 points_exceed() { [ "$(points_count "$2")" -gt "$1" ]; }
+check_points() { is "none of $(points_count point) reads at a point is wrong" "$(grep '^point wrong' "$WORK/points" | head)" ''; }
 points_continue() { eventually points_exceed $(($(points_count point) + 5)) point; }

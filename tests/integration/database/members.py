@@ -45,11 +45,20 @@ def attempts():
     raise AssertionError("the wait has timed out")
 
 
+def address_of(database: str) -> dict[str, str | int]:
+    """The servers are those of assent-chaos, or else those of ../databases.sh."""
+    if "CHAOS_DIR" in os.environ:
+        address = {key: os.environ[f"{database}_{key}".upper()] for key in ("host", "user", "password", "database")}
+        return address | {"port": int(os.environ[f"{database.upper()}_PORT"])}
+    place = ({"host": os.environ.get("LEDGER_HOSTS", f"{WORK}/ledger")} if database == "ledger"
+             else {"unix_socket": f"{WORK}/{database}/socket"})
+    return place | {"user": "app", "password": "sesame", "database": "bank"}
+
+
 def connect(database):
     if database != "ledger":
-        return pymysql.connect(unix_socket=f"{WORK}/{database}/socket", user="app", password="sesame", database="bank",
-                               autocommit=True)
-    connection = psycopg2.connect(host=os.environ.get("LEDGER_HOSTS", f"{WORK}/ledger"), user="app", dbname="bank")
+        return pymysql.connect(**address_of(database), autocommit=True)
+    connection = psycopg2.connect(**address_of(database))
     connection.autocommit = True
     return connection
 
@@ -245,6 +254,9 @@ def load(*ways):
         if (WORK / "members.stop").exists():
             return
         members = [Member(way) for _ in range(SIZE)]
+        if "CHAOS_DIR" in os.environ:  # The harness may kill this process before it has recorded the answers.
+            with (WORK / "members.begun").open("a") as file:
+                file.write("".join(f"{member.id}\n" for member in members))
         if way.startswith("python"):
             list(ThreadPoolExecutor(SIZE).map(send_with_package, members))
         elif way.startswith("blocks"):
@@ -280,14 +292,19 @@ def release():
 def verify():
     places = [Counter(run(database, "SELECT id FROM joined")) for database in DATABASES]
     if KEYS:
-        places.append(Counter(entry["key"].removeprefix(KEYS)
-                              for entry in call("GET", f"/v1/keys?prefix={KEYS}&limit=10000")["entries"]))
+        pages = [call("GET", f"/v1/keys?prefix={KEYS}&limit=10000")]
+        while "next" in pages[-1]:
+            pages.append(call("GET", "/" + pages[-1]["next"].lstrip("/")))
+        places.append(Counter(entry["key"].removeprefix(KEYS) for page in pages for entry in page["entries"]))
     for member in recorded():
         found = [place.pop(member["id"], 0) for place in places]
         allowed = {"committed": [{1}], "aborted": [{0}], "unknown": [{0}, {1}]}.get(member["status"], [])
         if "is no branch of this cluster" in member.get("message", "") and member["status"] == "refused":
             allowed = [{0}]  # A released gateway does not know the names of a former owner.
         assert set(found) in allowed and not (member["fails"] and any(found)), (found, member)
+    for unanswered in (WORK / "members.begun").read_text().split() if "CHAOS_DIR" in os.environ else []:
+        found = [place.pop(unanswered, 0) for place in places]
+        assert set(found) in ({0}, {1}), (found, unanswered)
     assert not any(places), places
 
 

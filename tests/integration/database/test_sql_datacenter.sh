@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A datacenter is destroyed under load, with its coordinator, key participant and gateway, the PostgreSQL primary and
-# that database's owner. The operator only promotes the synchronous PostgreSQL standby.
+# that database's owner. The operator only promotes the synchronous PostgreSQL standby. Then the other servers fail over
+# to their replicas while their owners are lost. Readers at consistent points run throughout.
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -9,10 +10,12 @@
 . "$(dirname "$0")/../owners.sh"
 . "$(dirname "$0")/../disasters.sh"
 
+with_mysql
 servers_make
 members_make
 accounts_make
 standbys_make
+[ -z "${MYSQL_BIN-}" ] || depot_standby_make
 export LEDGER_HOSTS=$WORK/ledger,$WORK/ledger_standby
 LEDGER="postgresql://app@/bank?host=$LEDGER_HOSTS"
 leases=1 databases_cluster c --standbys 1
@@ -26,7 +29,11 @@ gateway_start --dc dc1
 lost_gateway=$gateway_pid GATEWAYS=$gateway_url
 gateway_start --dc dc2
 export GATEWAYS+=" $gateway_url" MEMBER_KEYS=members/ MEMBER_TIMEOUT=5s PYTHONPATH=clients/python
-for way in blocks blocks statements branches; do PGTARGETSESSIONATTRS=primary members_start $way; done
+export PGTARGETSESSIONATTRS=primary
+for way in blocks blocks statements; do members_start $way; done
+members_start branches bare
+points_start 1
+unset PGTARGETSESSIONATTRS
 
 ok 'transfers commit until the owner halts' eventually grep -q '^State:.*T' "/proc/${pid[ledger]}/status" || finish
 kill -9 "$lost_gateway" "${pid[dc1-c]}" "${pid[dc1-p]}" "${pid[ledger]}"
@@ -37,5 +44,11 @@ rm -r "$WORK/ledger"
 ok 'the PostgreSQL standby is promoted' ledger_standby_root 'SELECT pg_promote()'
 ok 'transfers resume' members_commit blocks statements branches
 ok 'the new owner has finished transactions of the old one' logged ledger-2 database.stray_finished
+
+destroy "${databases[@]:1}"
+for db in "${databases[@]:1}"; do standby_promote "$db"; done
+ok 'transfers resume after the other owners and servers are lost too' members_commit blocks statements branches bare
+ok 'so do points' points_continue
 check_transfers
+check_points
 finish
