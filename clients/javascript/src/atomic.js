@@ -17,7 +17,8 @@ import { Unit, WITHIN_MS } from "./unit.js";
  * @property {string} [id] The idempotency key. If it already has an outcome, the block does not run.
  * @property {number} [withinMs] How long a prepared branch waits for the commit request. The default is 10,000.
  * @property {"read committed" | "repeatable read" | "serializable"} [isolationLevel] The level in every database.
- * @property {AbortSignal} [signal] Stops the block's statements and rolls them back, unless the commit request has been sent.
+ * @property {AbortSignal} [signal] Stops the block's statements and rolls them back, unless the commit request
+ *   has been sent.
  */
 /**
  * The object that a block receives for a pool, a connection, a Knex instance or an ORM.

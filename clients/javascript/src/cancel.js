@@ -28,7 +28,10 @@ export function cancelInPostgresql(client) {
 export function cancelInMysql(connection) {
   const Connection = "release" in connection ? Object.getPrototypeOf(connection.constructor) : connection.constructor;
   // The password is not enumerable.
-  const config = Object.create(Object.getPrototypeOf(connection.config), Object.getOwnPropertyDescriptors(connection.config));
+  const config = Object.create(
+    Object.getPrototypeOf(connection.config),
+    Object.getOwnPropertyDescriptors(connection.config),
+  );
   if (config.stream && typeof config.stream !== "function") return Promise.resolve();
   const side = new Connection({ config });
   return new Promise((resolve) => {

@@ -4,17 +4,16 @@ import { sqlstateOf } from "./dialects.js";
 import { standIns } from "./errors.js";
 
 const CONFLICT = /^40(001|P01)$/;
+const CODES = ["code", "errno", "sqlState"];
 
-/** @type {WeakMap<object, () => Promise<any>>} */ const translations = new WeakMap();
+/** @type {WeakMap<object, {cause: any, session: import("./drivers.js").Session}>} */ const conflicts = new WeakMap();
 
 /**
  * Returns `error`, which fails the block because of a driver's error.
  * @template {object} E @param {E} error @param {any} cause @param {import("./drivers.js").Session} session
  */
-export function noteConflict(error, cause, { translate }) {
-  if (!CONFLICT.test(sqlstateOf(cause) ?? "")) return error;
-  for (const name of ["code", "errno", "sqlState"]) if (name in cause) Object.assign(error, { [name]: cause[name] });
-  if (translate) translations.set(error, () => translate(cause));
+export function noteConflict(error, cause, session) {
+  if (CONFLICT.test(sqlstateOf(cause) ?? "")) conflicts.set(error, { cause, session });
   return error;
 }
 
@@ -25,10 +24,13 @@ export function noteConflict(error, cause, { translate }) {
 export async function recognizable(error) {
   const isDrizzles = typeof error?.query === "string" && "params" in error;
   const own = isDrizzles ? error.cause : error;
-  const typed = await translations.get(own)?.();
-  if (typed === undefined) return error;
-  if (typed === own || typed === own.cause) return own;
-  for (const name of ["code", "errno", "sqlState", "reason", "sqlstate"]) if (name in own) typed[name] ??= own[name];
+  const conflict = conflicts.get(own);
+  if (!conflict) return error;
+  const { cause, session } = conflict;
+  for (const name of CODES) if (name in cause) own[name] = cause[name];
+  /** @type {any} */ const typed = (await session.translate?.(cause)) ?? cause;
+  if (typed === cause) return own;
+  for (const name of [...CODES, "reason", "sqlstate"]) if (name in own) typed[name] ??= own[name];
   standIns.set(typed, own);
   return typed;
 }

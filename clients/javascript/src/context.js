@@ -72,6 +72,16 @@ export function isInside(guard) {
   return currentUnit()?.guard === guard || Boolean(currentSnapshots()?.some((each) => each.guard === guard));
 }
 
+/** This is the cheapest way to rule out all transactions and snapshots. */
+export function hasContext() {
+  return current() !== undefined;
+}
+
+/** @param {Promise<unknown>} ended The hook stays on until it resolves, if the runtime has one. */
+export function trackUntil(ended) {
+  withHook(() => ended, false);
+}
+
 export function currentLevel() {
   return current()?.level;
 }

@@ -14,7 +14,8 @@ const MARKS = { "--": /[\n\r]/g, "/*": /\/\*|\*\//g, "e'": /\\[^]|''|'/g };
 const READING = /^(SELECT|VALUES|TABLE|SHOW|EXPLAIN|WITH|DESCRIBE|)$/i;
 const WRITING = /\b(INSERT\s+INTO|UPDATE\s+(?!OF\b|NOWAIT\b|SKIP\b)[^;()]+?\sSET|DELETE\s+FROM|MERGE\s+INTO)\b/i;
 const CHANGING_ROWS = /^(INSERT|UPDATE|DELETE|REPLACE|MERGE|SAVEPOINT|RELEASE|ROLLBACK)$/i;
-const SESSION_COMMAND = /^(BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|SET|RESET|USE|DECLARE|FETCH|CLOSE|(UN)?LISTEN)$/i;
+const SESSION_COMMAND =
+  /^(BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|SET|RESET|USE|DECLARE|FETCH|CLOSE|(UN)?LISTEN)$/i;
 const ASSIGNMENT = /\bset_config\s*\(|@\w+\s*:=|\bINTO\s+@/i;
 const BUILT_IN = String.raw`pg_\w+|current_\w+|\w+_lock|\w+val|now|version|database|sleep|connection_id|last_insert_id`;
 /** A function that is called for its own sake may make settings. */

@@ -46,7 +46,8 @@ Object.defineProperty(AssentError, Symbol.hasInstance, {
 
 /** @param {string} code @param {string} message @param {unknown} [cause] */
 export function warn(code, message, cause) {
-  const warning = Object.assign(new Error(message, cause === undefined ? {} : { cause }), { name: "AssentWarning", code });
+  const warning = new Error(message, cause === undefined ? {} : { cause });
+  Object.assign(warning, { name: "AssentWarning", code });
   const { process } = /** @type {any} */ (globalThis);
   if (process?.emitWarning) process.emitWarning(warning);
   else console.warn(warning);

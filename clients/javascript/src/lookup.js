@@ -33,7 +33,8 @@ function lookup(host, options, callback) {
 function withLookup(agent) {
   const members = new Map(Object.getOwnPropertySymbols(agent).map((key) => [key.description, agent[key]]));
   const { name, prototype } = agent.constructor;
-  const isPlain = name === "Agent" && agent.dispatch === prototype.dispatch && members.get("factory")?.name === "defaultFactory";
+  const isPlain =
+    name === "Agent" && agent.dispatch === prototype.dispatch && members.get("factory")?.name === "defaultFactory";
   const options = members.get("options");
   if (!isPlain || !options || typeof options.connect === "function" || options.connect?.lookup) return undefined;
   return new agent.constructor({ ...options, connect: { ...options.connect, lookup } });

@@ -35,7 +35,8 @@ export type AtomicOptions = {
      */
     isolationLevel?: "read committed" | "repeatable read" | "serializable" | undefined;
     /**
-     * Stops the block's statements and rolls them back, unless the commit request has been sent.
+     * Stops the block's statements and rolls them back, unless the commit request
+     * has been sent.
      */
     signal?: AbortSignal | undefined;
 };

@@ -149,7 +149,7 @@ export type ReadOptions = {
     /**
      * strong, unless the others imply one
      */
-    level?: "snapshot" | "session" | "strong" | "bounded" | "eventual" | undefined;
+    level?: "session" | "snapshot" | "strong" | "bounded" | "eventual" | undefined;
     /**
      * a time such as "500ms"
      */

@@ -12,6 +12,10 @@ export function interruptedScope(): Scope | undefined;
 export function currentUnit(): import("./unit.js").Unit | undefined;
 /** @param {import("./guard.js").Guard} guard That of a block or a snapshot. */
 export function isInside(guard: import("./guard.js").Guard): boolean;
+/** This is the cheapest way to rule out all transactions and snapshots. */
+export function hasContext(): boolean;
+/** @param {Promise<unknown>} ended The hook stays on until it resolves, if the runtime has one. */
+export function trackUntil(ended: Promise<unknown>): void;
 export function currentLevel(): any;
 /** @template T @param {object} level @param {() => T} work @returns {T} */
 export function runAt<T>(level: object, work: () => T): T;

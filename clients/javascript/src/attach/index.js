@@ -12,6 +12,8 @@ import { Turns } from "./turns.js";
 /** @typedef {(instance: any) => any} Derive Repeats on a block's instance the calls that have derived an instance. */
 
 /** @type {WeakMap<object, {attachment: Attachment, derive: Derive}>} */ const attached = new WeakMap();
+/** The context slows all promises, so a strict client looks for mistakes only in the first blocks of an instance. */
+const WATCHED_BLOCKS = 100;
 const KYSELY_DERIVATIONS = ["withPlugin", "withoutPlugins", "withSchema", "withTables"];
 
 /** @param {any} instance */
@@ -49,6 +51,7 @@ class Attachment {
   /** @type {WeakMap<object, {database: string, instanceFor: (derive: Derive) => any}>} By the guard of each block. */
   blocks = new WeakMap();
   isAmbient = false;
+  #opened = 0;
   /** @type {PrismaBlocks | undefined} */ #prisma;
 
   /** @param {object} pool @param {(pool: any, forBlock: boolean) => any} build */
@@ -94,7 +97,9 @@ class Attachment {
           return instance;
         };
         this.blocks.set(guard, { database, instanceFor });
-        if (guard.tracking !== "required") guard.tracking = this.isAmbient ? "required" : "wanted";
+        const hasExtensions = this.#prisma && !this.original._extensions.isEmpty();
+        if (this.isAmbient) guard.tracking = "required";
+        else if (this.#opened++ < WATCHED_BLOCKS || hasExtensions) guard.tracking ??= "wanted";
         return { handle: instanceFor(derive) };
       },
     };
@@ -111,7 +116,8 @@ class Attachment {
     const built = this.build(view, true);
     // As in Drizzle's own transactions, reads go to the primary.
     const handle = built.$replicas ? built.$primary : built;
-    if (handle.$cache) throw invalid("a block cannot use Drizzle's cache; omit it if attach() passes true after the pool");
+    if (handle.$cache)
+      throw invalid("a block cannot use Drizzle's cache; omit it if attach() passes true after the pool");
     if (handle.selectNoFrom) await handle.connection().execute(async () => {});
     if (leases === 0 && handle.$client !== view) throw wrongPool();
     if (handle.$client) handle.$primary ??= handle;
@@ -127,8 +133,12 @@ class Attachment {
       throw error;
     };
     if (this.original.selectNoFrom) return error;
-    const meet = async () => this.#prisma?.translate(raise) ?? this.build(leasingPool(this.pool, raise), true).execute("commit");
-    return meet().then(raise).catch((thrown) => thrown);
+    try {
+      await (this.#prisma?.translate(raise) ?? this.build(leasingPool(this.pool, raise), true).execute("commit"));
+      return error;
+    } catch (translated) {
+      return translated;
+    }
   }
 }
 

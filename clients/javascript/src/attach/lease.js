@@ -65,7 +65,8 @@ export class Lease {
     if (!control) return this.#enqueue(send);
     const ends = control.verb === "commit" || control.verb === "rollback";
     // Libraries roll back after a failed commit or begin.
-    if (control.verb === "rollback" && this.hasBegun && !this.#end && this.#queued === 0) return wrap(resultOf("rollback"));
+    if (control.verb === "rollback" && this.hasBegun && !this.#end && this.#queued === 0)
+      return wrap(resultOf("rollback"));
     this.#isOver = ends;
     try {
       return await this.#enqueue(async () => ((await this.#control(control)) ? wrap(resultOf(control.verb)) : send()));

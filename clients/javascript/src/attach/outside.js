@@ -1,6 +1,6 @@
 // Detects work that a block sends past its own connections. The asynchronous context can be another request's, so it
 // only causes a refusal or a warning here.
-import { currentSnapshots, currentUnit } from "../context.js";
+import { currentSnapshots, currentUnit, hasContext } from "../context.js";
 import { warn } from "../errors.js";
 
 /**
@@ -30,6 +30,7 @@ export function checkOf(pool, blocks) {
   const outside = (guard) =>
     `this query of ${blocks.get(guard)?.database} would run outside the block; use the object that the block receives`;
   return (writes, isReserved = false) => {
+    if (!hasContext()) return;
     const unit = currentUnit();
     const isNamed = unit !== undefined && blocks.has(unit.guard);
     let message;

@@ -2,7 +2,7 @@
 import { mayWrite, sqlOf } from "../control.js";
 import { invalid } from "../errors.js";
 
-/** @typedef {Pick<import("./lease.js").Lease, "turns" | "hasBegun" | "reserve" | "run" | "stream" | "release">} Lease */
+/** @typedef {import("./lease.js").Lease} Lease */
 
 /** The methods of a pool or a connection that send statements. */
 const SENDERS = ["query", "execute", "batch", "importFile"];
@@ -30,7 +30,8 @@ function viewOf(pool, members) {
  * @param {any} pool @param {import("./outside.js").Check} check @returns {any}
  */
 export function checkedPool(pool, check) {
-  /** @type {WeakMap<object, object>} A library recognizes a connection that it has seen. */ const views = new WeakMap();
+  /** @type {WeakMap<object, object>} A library recognizes a connection that it has seen. */
+  const views = new WeakMap();
   /** @type {WeakMap<object, object>} */ const connections = new WeakMap();
   /** @param {any} target @param {boolean} isReserved */
   const senders = (target, isReserved) =>
@@ -55,7 +56,9 @@ export function checkedPool(pool, check) {
   function reserve(name, callback) {
     check(() => false);
     if (typeof callback !== "function") return pool[name]().then(lend);
-    return pool[name]((/** @type {any[]} */ ...[error, connection, ...rest]) => callback(error, lend(connection), ...rest));
+    return pool[name]((/** @type {any[]} */ ...[error, connection, ...rest]) =>
+      callback(error, lend(connection), ...rest),
+    );
   }
   return viewOf(pool, {
     ...senders(pool, false),
@@ -100,7 +103,8 @@ function connectionOf(lease, hasCallbacks, release) {
     }
     // The caller gets the cursor or the command at once, and the driver gets it when the lease has the turn.
     const command = isMysql2 ? real.constructor.createQuery(args[0], args[1], undefined, real.config) : args[0];
-    const fail = (/** @type {unknown} */ error) => (isMysql2 ? command.emit("error", error) : command.handleError(error));
+    const fail = (/** @type {unknown} */ error) =>
+      isMysql2 ? command.emit("error", error) : command.handleError(error);
     lease.stream(args, () => (isMysql2 ? real.query(command) : real.query(...args))).catch(fail);
     return command;
   }
@@ -108,7 +112,12 @@ function connectionOf(lease, hasCallbacks, release) {
   const listen = () => connection;
   /** @type {any} */
   const connection = new LentConnection();
-  Object.assign(connection, { query: call.bind(null, "query"), execute: call.bind(null, "execute"), release, end: release });
+  Object.assign(connection, {
+    query: call.bind(null, "query"),
+    execute: call.bind(null, "execute"),
+    release,
+    end: release,
+  });
   for (const name of ["escape", "escapeId", "escapeIdentifier", "escapeLiteral", "format"]) {
     if (name in real) connection[name] = real[name].bind(real);
   }
@@ -154,7 +163,9 @@ export function leasingPool(pool, newLease, replaced) {
   }
   /** @param {any} [callback] As in pg, its third argument releases the connection. */
   const connect = (callback) =>
-    callback ? void acquire().then((connection) => callback(null, connection, connection.release), callback) : acquire();
+    callback
+      ? void acquire().then((connection) => callback(null, connection, connection.release), callback)
+      : acquire();
   const refuse = () => {
     throw invalid("inside a block, a pool can only run statements and lend connections");
   };

@@ -5,7 +5,7 @@
 // asynchronous context confirms it, and is refused otherwise.
 //
 // Prisma has no extension point for any of this, so the module wraps the private methods that HOOKS lists.
-import { currentLevel, isInside, runAt } from "../context.js";
+import { currentLevel, isInside, runAt, trackUntil } from "../context.js";
 import { mayWrite } from "../control.js";
 import { invalid } from "../errors.js";
 import { Lease, controlOf, resultOf, statementOf } from "./lease.js";
@@ -105,7 +105,8 @@ class Level {
     const self = Object.create(client, { _requestHandler: { value: this.block.client._requestHandler } });
     const work = async () => {
       // Prisma reports the end of its own transactions, but it does not know of lists.
-      if (!level.isOpen && level.transaction.id === this.block.top.transaction.id) throw this.block.turns.guard.forbidLate();
+      if (!level.isOpen && level.transaction.id === this.block.top.transaction.id)
+        throw this.block.turns.guard.forbidLate();
       return proceed({ ...request, transaction: level.transaction }, self);
     };
     return level.run(work, WRITES.test(request.action) ? "write" : undefined);
@@ -131,7 +132,8 @@ class Level {
     const lock = { then: (/** @type {unknown} */ _, /** @type {any} */ reject) => reject?.(guard.refuse(message)) };
     const batch = { kind: "batch", lock, [LEVEL]: this };
     const results = [];
-    for (const query of queries) results.push(await runAt(this, async () => query.requestTransaction?.(batch) ?? query));
+    for (const query of queries)
+      results.push(await runAt(this, async () => query.requestTransaction?.(batch) ?? query));
     return results;
   }
 }
@@ -142,13 +144,22 @@ class Block extends Lease {
   /** Whether Prisma has begun the transaction on this lease. */
   isUsed = false;
   savepoints = 0;
+  #isTracked = false;
+  /** @type {unknown} Prisma's list of extensions for the object that the block receives. */ extensions;
   /** @type {any} The level of the block itself, while the transaction is open. */ top;
 
-  /** @param {Turns} turns @param {PrismaBlocks} owner @param {any} client */
-  constructor(turns, owner, client) {
+  /** @param {Turns} turns @param {PrismaBlocks} owner @param {any} client @param {Promise<unknown>} ended */
+  constructor(turns, owner, client, ended) {
     super(turns);
     this.owner = owner;
     this.client = client;
+    this.ended = ended;
+  }
+
+  /** Extensions and nested levels need the context, which a strict client's block may lack. */
+  track() {
+    if (!this.#isTracked) trackUntil(this.ended);
+    this.#isTracked = true;
   }
 
   /** @param {any[]} args @param {() => unknown} [perform] */
@@ -216,7 +227,10 @@ export class PrismaBlocks {
     install(loan.client, {
       _request: (client, request, proceed) => {
         const level = this.#levelOf(request) ?? levelOf(client);
-        return runAt(level.innermost, () => proceed({ ...request, transaction: request.transaction ?? level.transaction }));
+        if (level.outer || client._extensions !== level.block.extensions) level.block.track();
+        return runAt(level.innermost, () =>
+          proceed({ ...request, transaction: request.transaction ?? level.transaction }),
+        );
       },
       _executeRequest: async (client, request, proceed) => {
         const level = this.#levelOf(request);
@@ -308,7 +322,7 @@ export class PrismaBlocks {
   /** @param {Turns} turns @param {Promise<unknown>} ended @returns {Promise<{handle: unknown}>} */
   async expose(turns, ended) {
     const loan = this.#idle.pop() ?? this.#newClient();
-    const block = (loan.block = new Block(turns, this, loan.client));
+    const block = (loan.block = new Block(turns, this, loan.client, ended));
     const begun = this.#begin(block);
     ended.then(async () => {
       loan.block = undefined;
@@ -319,6 +333,7 @@ export class PrismaBlocks {
     block.top = new Level(block, await begun, (sql) => turns.send(sql));
     if (!block.isUsed) throw wrongPool();
     const view = loan.client.$extends({ name: "assent", client: { $assent: () => block.top } });
+    block.extensions = view._extensions;
     if (view.$transaction === loan.client.$transaction) return { handle: view };
     // A plugin has wrapped the client in a proxy that replaces this method, and $extends() has dropped the proxy.
     const replaced = (/** @type {unknown[]} */ ...args) => runAt(block.top, () => loan.client.$transaction(...args));

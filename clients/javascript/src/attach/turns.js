@@ -155,7 +155,11 @@ export class Turns {
    * @template T @param {() => Promise<T>} work @returns {Promise<T>}
    */
   inTransaction(work) {
-    return this.inSavepoint("assent_inner", (sql) => this.send(sql), () => this.#settings?.during({}, work) ?? work());
+    return this.inSavepoint(
+      "assent_inner",
+      (sql) => this.send(sql),
+      () => this.#settings?.during({}, work) ?? work(),
+    );
   }
 
   /**

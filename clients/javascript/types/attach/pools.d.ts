@@ -9,4 +9,4 @@ export function checkedPool(pool: any, check: import("./outside.js").Check): any
  * @param {any} pool @param {() => Lease} newLease @param {Record<string, unknown>} [replaced] @returns {any}
  */
 export function leasingPool(pool: any, newLease: () => Lease, replaced?: Record<string, unknown> | undefined): any;
-export type Lease = Pick<import("./lease.js").Lease, "turns" | "hasBegun" | "reserve" | "run" | "stream" | "release">;
+export type Lease = import("./lease.js").Lease;

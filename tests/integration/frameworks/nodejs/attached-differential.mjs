@@ -14,7 +14,18 @@ import { LIBRARIES, newPool, openLibrary, poolOf } from "./libraries.mjs";
 
 const { SAMPLE, SEED, PROGRAMS = 20, GATEWAY } = process.env;
 const SEEDS = SEED ? [Number(SEED)] : Array.from({ length: PROGRAMS }, (_, n) => (SAMPLE % 1e6) * 1000 + n);
-const ENDINGS = ["return", "return", "return", "throw", "duplicate", "cancel", "wait", "stray", "conflict!", "conflict?"];
+const ENDINGS = [
+  "return",
+  "return",
+  "return",
+  "throw",
+  "duplicate",
+  "cancel",
+  "wait",
+  "stray",
+  "conflict!",
+  "conflict?",
+];
 class OwnError extends Error {}
 
 /** @param {number} seed @returns {<T>(choices: T[]) => T} */
@@ -49,6 +60,11 @@ function generate(pick, kind, name) {
   return { body: steps("block"), derived: pick(["no", "before", "inside"]), ending: pick(endings) };
 }
 
+/** @param {object[]} steps @returns {object[]} */
+function allSteps(steps) {
+  return steps.flatMap((step) => [step, ...allSteps(step.body ?? step.branches?.flat() ?? [])]);
+}
+
 /** One execution of a program in one database. Its rows have a prefix of their own. */
 class Run {
   prefix = randomUUID().slice(0, 13);
@@ -56,11 +72,11 @@ class Run {
   seen = {};
   hooks = [];
 
-  /** @param {{kind: string, name: string, plain: any, root: any}} site @param {object} program @param {boolean} isOwn */
+  /** @param {object} site A result of openSite(). @param {object} program @param {boolean} isOwn */
   constructor(site, program, isOwn) {
     Object.assign(this, { ...site, program, isOwn, library: LIBRARIES[site.kind] });
-    this.older = new Map();
-    if (!isOwn) JSON.stringify(program, (_, step) => (step.isOlder && this.older.set(step, this.listOf(site.root, step)), step));
+    const older = isOwn ? [] : allSteps(program.body).filter((step) => step.isOlder);
+    this.older = new Map(older.map((step) => [step, this.listOf(site.root, step)]));
   }
 
   /** @param {any} error */
@@ -92,7 +108,11 @@ class Run {
   async step(db, step) {
     const { library, isOwn } = this;
     const id = `${this.prefix}-${step.n}`;
-    const outcome = (promise) => promise.then(() => "done", (error) => this.typeOf(error));
+    const outcome = (promise) =>
+      promise.then(
+        () => "done",
+        (error) => this.typeOf(error),
+      );
     const inOrder = (items, work) => items.reduce((last, item) => last.then(() => work(item)), Promise.resolve());
     const verbs = {
       write: async () => (await library.create(db, id), (await library.find(db, id)).name === id),
@@ -146,7 +166,10 @@ class Run {
 
   /** @param {Promise<unknown>} transaction */
   async report(transaction) {
-    const answer = await transaction.then(() => "committed", (error) => this.typeOf(error));
+    const answer = await transaction.then(
+      () => "committed",
+      (error) => this.typeOf(error),
+    );
     clearTimeout(this.timer);
     await this.holder?.end();
     const found = await this.library.rows(this.plain, `SELECT name FROM account WHERE name LIKE '${this.prefix}%'`);
@@ -171,7 +194,9 @@ async function inBlock(sites, programs, options) {
   const sources = Object.fromEntries(runs.map((run) => [run.name, derive(run, run.root, "before")]));
   const start = (handles, txn, run) => {
     const [afterCommit, cancel] = [(hook) => txn.afterCommit(hook), () => controller.abort(new OwnError())];
-    return Object.assign(run, { afterCommit, cancel, isStrict: options.strict }).body(derive(run, handles[run.name], "inside"));
+    return Object.assign(run, { afterCommit, cancel, isStrict: options.strict }).body(
+      derive(run, handles[run.name], "inside"),
+    );
   };
   const block = (handles, txn) => Promise.all(runs.map((run) => start(handles, txn, run)));
   const transaction = client.atomic(sources, block, { signal: controller.signal });
@@ -180,9 +205,14 @@ async function inBlock(sites, programs, options) {
 
 async function openSite(kind, name) {
   const given = [kind, name === "ledger", { ...settings(name), options: {}, poolSize: 2 }];
-  const [pool, root, unnamed] = await Promise.all([newPool(...given.slice(0, 2), settings(name)), openLibrary(...given), openLibrary(...given)]);
+  const [pool, root, unnamed] = await Promise.all([
+    newPool(...given.slice(0, 2), settings(name)),
+    openLibrary(...given),
+    openLibrary(...given),
+  ]);
   const plain = (await LIBRARIES[kind].builder(name === "ledger", {}))(pool);
-  const close = () => Promise.all([pool.promise?.() ?? pool, poolOf.get(root), poolOf.get(unnamed)].map((each) => each.end()));
+  const close = () =>
+    Promise.all([pool.promise?.() ?? pool, poolOf.get(root), poolOf.get(unnamed)].map((each) => each.end()));
   return { kind, name, plain, root, unnamed, close };
 }
 

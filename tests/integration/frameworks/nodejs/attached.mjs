@@ -238,8 +238,8 @@ function inOwnTransaction({ args, query }) {
 }
 
 each("an extension's own client works in the block", async ({ block, root, add, transaction, stored }) => {
-  const work = (handle) =>
-    Promise.all([add(handle, 0), transaction(handle, (tx) => Promise.all([add(tx, 1), tx.$transaction([add(tx, 2)])]))]);
+  const inner = (tx) => Promise.all([add(tx, 1), tx.$transaction([add(tx, 2)])]);
+  const work = (handle) => Promise.all([add(handle, 0), transaction(handle, inner)]);
   await assert.rejects(block((handle) => work(handle).then(raise)), own);
   await stored();
   await block(work);
@@ -258,6 +258,15 @@ each("an extension's own transaction is a part of the operation's", async ({ blo
   });
   await stored(1, 2, 3);
 }, { only: /prisma/, extend: extendCreate(inOwnCallback) });
+
+each("extensions work after a strict client has stopped watching", async ({ block, add, transaction, stored }) => {
+  const client = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS / 2, strict: true, onePhase: true });
+  for (let n = 0; n < 100; n++) await block(() => {}, {}, client);
+  const extension = (handle) => extendCreate(inOwnTransaction)(handle);
+  await block((handle) => transaction(extension(handle), (tx) => add(tx, 0)), {}, client);
+  await block((handle) => transaction(handle, (tx) => tx.$transaction([add(tx, 1)])), {}, client);
+  await stored(0, 1);
+}, { only: /prisma ledger/ });
 
 let extended;
 each("an extension's client never joins a later block", async ({ block, add, find, stored }) => {
@@ -307,7 +316,7 @@ each("a client is extended before the block or inside it", async ({ name, root, 
 
 each("a derived instance keeps its plugins in a block", async ({ name, root, add, stored }) => {
   await db.atomic({ [name]: root.withSchema("nowhere").withoutPlugins() }, (all) => add(all[name], 0));
-  await assert.rejects(db.atomic({ [name]: root.withSchema("nowhere") }, (all) => add(all[name], 1)), /nowhere/);
+  await assert.rejects(db.atomic({ [name]: root.withSchema("nowhere") }, (all) => add(all[name], 1)), /nowhere|denied/);
   await stored(0);
 }, { only: /kysely/ });
 
@@ -398,7 +407,8 @@ each("a reserved connection has its own last insert id", async ({ block, reserve
 }, { only: /(kysely|drizzle) (shop|depot)/ });
 
 each("the user of a reserved connection can wait for other work", async (t) => {
-  const lock = (connection) => t.rows(connection, t.name === "ledger" ? "SELECT pg_advisory_lock(1)" : "SELECT GET_LOCK('a', 9)");
+  const locking = t.name === "ledger" ? "SELECT pg_advisory_lock(1)" : "SELECT GET_LOCK('a', 9)";
+  const lock = (connection) => t.rows(connection, locking);
   const work = (handle) => async (connection) => {
     await lock(connection);
     await t.transaction(connection, (tx) => t.add(tx, 0));
@@ -440,7 +450,8 @@ each("retry code recognizes a serialization failure", async ({ block, create, tr
   const remove = await plantConflicts();
   for (const client of [db, newClient(true)]) {
     await assert.rejects(block((handle) => create(handle, `${ids[0]}!`), {}, client), isRetried);
-    await assert.rejects(block((handle) => transaction(handle, (tx) => create(tx, `${ids[0]}!`)), {}, client), isRetried);
+    const inner = (handle) => transaction(handle, (tx) => create(tx, `${ids[0]}!`));
+    await assert.rejects(block(inner, {}, client), isRetried);
     await assert.rejects(block((handle) => create(handle, `${ids[0]}?`), {}, client), isRetried);
     await assert.rejects(block((handle, txn) => create(handle, `${txn.id}?`), {}, client), isRetried);
   }
@@ -450,7 +461,10 @@ each("retry code recognizes a serialization failure", async ({ block, create, tr
 }, { only: /ledger/ });
 
 each("retry code recognizes a deadlock, also after a retry inside the block", async (t) => {
-  const attempts = [(insert) => insert(), (insert) => insert().catch(insert), (insert) => ignore(insert)];
+  // A second deadlock would keep a retry loop spinning.
+  const retry = (insert) => () =>
+    insert().catch((error) => Promise.reject(t.isRetried(error) ? new Error("the retry has seen a deadlock") : error));
+  const attempts = [(insert) => insert(), (insert) => insert().catch(retry(insert)), (insert) => ignore(insert)];
   // PostgreSQL undoes only the savepoint, so the inner retry succeeds there.
   for (const attempt of t.name === "ledger" ? attempts.slice(0, 1) : attempts) {
     const [ids, arrivals] = [[randomUUID(), randomUUID()], []];

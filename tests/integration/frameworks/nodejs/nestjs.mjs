@@ -1,4 +1,4 @@
-// Runs a NestJS service with @Transactional() of @nestjs-cls/transactional in blocks. The service knows nothing of them.
+// Runs a NestJS service with @Transactional() of @nestjs-cls/transactional in blocks.
 import "reflect-metadata";
 
 import assert from "node:assert/strict";
@@ -18,7 +18,10 @@ const own = new Error("the application's own error");
 const ADAPTERS = {
   async prisma(prismaInjectionToken) {
     const { TransactionalAdapterPrisma } = await import("@nestjs-cls/transactional-adapter-prisma");
-    return new TransactionalAdapterPrisma({ prismaInjectionToken, defaultTxOptions: { timeout: PATIENT_MS, maxWait: PATIENT_MS } });
+    return new TransactionalAdapterPrisma({
+      prismaInjectionToken,
+      defaultTxOptions: { timeout: PATIENT_MS, maxWait: PATIENT_MS },
+    });
   },
   async drizzle(drizzleInstanceToken) {
     const { TransactionalAdapterDrizzleOrm } = await import("@nestjs-cls/transactional-adapter-drizzle-orm");
@@ -26,7 +29,7 @@ const ADAPTERS = {
   },
 };
 
-/** @param {string} kind @param {Record<string, object>} instances Those that NestJS injects, by the name of the database. */
+/** @param {string} kind @param {Record<string, object>} instances NestJS injects each under its database's name. */
 async function start(kind, instances) {
   const names = Object.keys(instances);
   class Accounts {
@@ -55,29 +58,62 @@ async function start(kind, instances) {
   class Application {}
   Module({
     imports: [ClsModule.forRoot({ global: true, plugins: await Promise.all(names.map(pluginFor)) })],
-    providers: [{ provide: Accounts, useFactory: (...hosts) => new Accounts(...hosts), inject: names.map(getTransactionHostToken) }],
+    providers: [
+      {
+        provide: Accounts,
+        useFactory: (...hosts) => new Accounts(...hosts),
+        inject: names.map(getTransactionHostToken),
+      },
+    ],
   })(Application);
-  return (await NestFactory.createApplicationContext(Application, { logger: false, abortOnError: false })).get(Accounts);
+  return (await NestFactory.createApplicationContext(Application, { logger: false, abortOnError: false })).get(
+    Accounts,
+  );
 }
 
 for (const kind of process.env.LIBRARIES.split(" ").filter((each) => each in ADAPTERS)) {
   for (const other of NAMES.slice(1)) {
-    test(`${kind} in ledger and ${other}: @Transactional() methods commit with their block`, { timeout: PATIENT_MS }, async (t) => {
-      const entry = async (name) => [name, await openLibrary(kind, name === "ledger", { ...settings(name), options: {}, poolSize: 3 })];
-      const roots = Object.fromEntries(await Promise.all(["ledger", other].map(entry)));
-      t.after(() => close(roots));
-      const copies = async (id) => (await Promise.all(Object.values(roots).map((root) => LIBRARIES[kind].find(root, id)))).filter(Boolean).length;
-      const accounts = await start(kind, { ledger: ambient(roots.ledger), [other]: ambient(roots[other]) });
-      for (const client of [db, new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true })]) {
-        const ids = Array.from({ length: 6 }, () => randomUUID());
-        const failing = () => accounts.open(ids[0]).then(() => accounts.openPlainly(ids[1])).then(() => Promise.reject(own));
-        const passing = () => Promise.all([accounts.open(ids[2]), assert.rejects(accounts.open(ids[3], own), own), accounts.openPlainly(ids[4])]);
-        await Promise.all([assert.rejects(client.atomic(roots, failing), own), client.atomic(roots, passing), accounts.open(ids[5])]);
-        assert.deepEqual(await Promise.all(ids.map(copies)), [0, 0, 2, 0, 2, 2]);
-      }
-      const [unprepared, id] = [await start(kind, roots), randomUUID()];
-      await assert.rejects(db.atomic(roots, () => unprepared.open(id)), /ambient\(\)/);
-      assert.equal(await copies(id), 0);
-    });
+    test(
+      `${kind} in ledger and ${other}: @Transactional() methods commit with their block`,
+      { timeout: PATIENT_MS },
+      async (t) => {
+        const entry = async (name) => [
+          name,
+          await openLibrary(kind, name === "ledger", { ...settings(name), options: {}, poolSize: 3 }),
+        ];
+        const roots = Object.fromEntries(await Promise.all(["ledger", other].map(entry)));
+        t.after(() => close(roots));
+        const copies = async (id) =>
+          (await Promise.all(Object.values(roots).map((root) => LIBRARIES[kind].find(root, id)))).filter(Boolean)
+            .length;
+        const accounts = await start(kind, { ledger: ambient(roots.ledger), [other]: ambient(roots[other]) });
+        for (const client of [db, new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true })]) {
+          const ids = Array.from({ length: 6 }, () => randomUUID());
+          const failing = () =>
+            accounts
+              .open(ids[0])
+              .then(() => accounts.openPlainly(ids[1]))
+              .then(() => Promise.reject(own));
+          const passing = () =>
+            Promise.all([
+              accounts.open(ids[2]),
+              assert.rejects(accounts.open(ids[3], own), own),
+              accounts.openPlainly(ids[4]),
+            ]);
+          await Promise.all([
+            assert.rejects(client.atomic(roots, failing), own),
+            client.atomic(roots, passing),
+            accounts.open(ids[5]),
+          ]);
+          assert.deepEqual(await Promise.all(ids.map(copies)), [0, 0, 2, 0, 2, 2]);
+        }
+        const [unprepared, id] = [await start(kind, roots), randomUUID()];
+        await assert.rejects(
+          db.atomic(roots, () => unprepared.open(id)),
+          /ambient\(\)/,
+        );
+        assert.equal(await copies(id), 0);
+      },
+    );
   }
 }

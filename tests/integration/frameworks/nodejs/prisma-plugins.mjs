@@ -15,7 +15,15 @@ import { NAMES, PATIENT_MS, close, db, open, settings, sql } from "./harness.mjs
 import { LIBRARIES, newPool, openLibrary } from "./libraries.mjs";
 
 // Two of the plugins read attributes of the schema that Prisma 7 no longer publishes, so they get them from here.
-const field = (name, type, more) => ({ name, type, kind: "scalar", isList: false, isUnique: false, isId: false, ...more });
+const field = (name, type, more) => ({
+  name,
+  type,
+  kind: "scalar",
+  isList: false,
+  isUnique: false,
+  isId: false,
+  ...more,
+});
 const fields = [field("id", "String", { isId: true }), field("body", "String", { documentation: "@encrypted" })];
 const dmmf = { datamodel: { models: [{ name: "memo", fields, uniqueFields: [] }] } };
 const require = createRequire(import.meta.url);
@@ -56,9 +64,13 @@ function plugin(title, extensionFor, work, verify) {
           sources[name] = given.extend ? roots[name] : extend(roots[name]);
         }
         const block = (clients) => Promise.all(names.map((name) => work(clients[name], id)));
-        const stored = async () => (await Promise.all(names.map((name) => sql(pools[name], `SELECT * FROM memo WHERE id = '${id}'`)))).flat();
+        const stored = async () =>
+          (await Promise.all(names.map((name) => sql(pools[name], `SELECT * FROM memo WHERE id = '${id}'`)))).flat();
         try {
-          await assert.rejects(db.atomic(sources, (clients) => block(clients).then(() => Promise.reject(own))), own);
+          await assert.rejects(
+            db.atomic(sources, (clients) => block(clients).then(() => Promise.reject(own))),
+            own,
+          );
           assert.deepEqual(await stored(), []);
           await db.atomic(sources, block);
           assert.equal((await stored()).length, 2);
@@ -78,12 +90,21 @@ async function replicaOf(name) {
   return (await LIBRARIES.prisma.builder(name === "ledger", {}))(pool);
 }
 
-plugin("read replicas", async (name) => readReplicas({ replicas: [await replicaOf(name)] }), async (client, id) => {
-  const count = (each) => each.memo.count({ where: { id } });
-  await add(client, id);
-  const counts = [count(client), count(client.$primary()), inner(client, count), client.$transaction([count(client)])];
-  assert.deepEqual((await Promise.all(counts)).flat(), [1, 1, 1, 1]);
-});
+plugin(
+  "read replicas",
+  async (name) => readReplicas({ replicas: [await replicaOf(name)] }),
+  async (client, id) => {
+    const count = (each) => each.memo.count({ where: { id } });
+    await add(client, id);
+    const counts = [
+      count(client),
+      count(client.$primary()),
+      inner(client, count),
+      client.$transaction([count(client)]),
+    ];
+    assert.deepEqual((await Promise.all(counts)).flat(), [1, 1, 1, 1]);
+  },
+);
 
 function kyselyFor(name) {
   const prefix = name === "ledger" ? "Postgres" : "Mysql";
@@ -96,34 +117,61 @@ function kyselyFor(name) {
   return withKysely({ kysely: (driver) => new kysely.Kysely({ dialect: dialectOn(driver) }) });
 }
 
-plugin("Kysely", kyselyFor, async (client, id) => {
-  const change = (tx) => tx.$kysely.updateTable("memo").set({ body: "undone" }).where("id", "=", id).execute();
-  await client.$kysely.insertInto("memo").values({ id, tenant: id, body: "kept" }).execute();
-  await assert.rejects(inner(client, (tx) => change(tx).then(() => Promise.reject(own))), own);
-}, (row) => assert.equal(row.body, "kept"));
+plugin(
+  "Kysely",
+  kyselyFor,
+  async (client, id) => {
+    const change = (tx) => tx.$kysely.updateTable("memo").set({ body: "undone" }).where("id", "=", id).execute();
+    await client.$kysely.insertInto("memo").values({ id, tenant: id, body: "kept" }).execute();
+    await assert.rejects(
+      inner(client, (tx) => change(tx).then(() => Promise.reject(own))),
+      own,
+    );
+  },
+  (row) => assert.equal(row.body, "kept"),
+);
 
-plugin("pagination", () => pagination(), async (client, id) => {
-  await Promise.all([add(client, id), add(client, randomUUID(), { tenant: id })]);
-  const [rows, meta] = await client.memo.paginate({ where: { tenant: id } }).withPages({ limit: 1, includePageCount: true });
-  assert.deepEqual([rows.length, meta.totalCount], [1, 2]);
-});
+plugin(
+  "pagination",
+  () => pagination(),
+  async (client, id) => {
+    await Promise.all([add(client, id), add(client, randomUUID(), { tenant: id })]);
+    const [rows, meta] = await client.memo
+      .paginate({ where: { tenant: id } })
+      .withPages({ limit: 1, includePageCount: true });
+    assert.deepEqual([rows.length, meta.totalCount], [1, 2]);
+  },
+);
 
-plugin("soft delete", () => createSoftDeleteExtension({ models: { memo: true } }), async (client, id) => {
-  const count = () => client.memo.count({ where: { id } });
-  const remove = (each) => each.memo.delete({ where: { id } });
-  await add(client, id);
-  await assert.rejects(inner(client, (tx) => remove(tx).then(() => Promise.reject(own))), own);
-  await assert.rejects(client.$transaction([remove(client), add(client, id)]), { code: "P2002" });
-  assert.equal(await count(), 1);
-  await remove(client);
-  assert.equal(await count(), 0);
-}, (row) => assert.ok(row.deleted));
+plugin(
+  "soft delete",
+  () => createSoftDeleteExtension({ models: { memo: true } }),
+  async (client, id) => {
+    const count = () => client.memo.count({ where: { id } });
+    const remove = (each) => each.memo.delete({ where: { id } });
+    await add(client, id);
+    await assert.rejects(
+      inner(client, (tx) => remove(tx).then(() => Promise.reject(own))),
+      own,
+    );
+    await assert.rejects(client.$transaction([remove(client), add(client, id)]), { code: "P2002" });
+    assert.equal(await count(), 1);
+    await remove(client);
+    assert.equal(await count(), 0);
+  },
+  (row) => assert.ok(row.deleted),
+);
 
 const encryptionKey = `k1.aesgcm256.${randomBytes(32).toString("base64url")}=`;
-plugin("field encryption", () => fieldEncryptionExtension({ encryptionKey, dmmf }), async (client, id) => {
-  await client.$transaction([add(client, id, { body: "secret" })]);
-  assert.equal((await client.memo.findUnique({ where: { id } })).body, "secret");
-}, (row) => assert.match(row.body, /^v1\.aesgcm256\./));
+plugin(
+  "field encryption",
+  () => fieldEncryptionExtension({ encryptionKey, dmmf }),
+  async (client, id) => {
+    await client.$transaction([add(client, id, { body: "secret" })]);
+    assert.equal((await client.memo.findUnique({ where: { id } })).body, "secret");
+  },
+  (row) => assert.match(row.body, /^v1\.aesgcm256\./),
+);
 
 /** This is the usual recipe for row security: each query runs in a list that first names the tenant. */
 const forTenant = (tenant) => (client) =>
@@ -139,7 +187,10 @@ const forTenant = (tenant) => (client) =>
   });
 
 test("row security keeps concurrent tenants apart", { timeout: PATIENT_MS }, async () => {
-  const [ledger, tenants] = [await openLibrary("prisma", true, { ...settings("ledger"), options: {} }), [randomUUID(), randomUUID()]];
+  const [ledger, tenants] = [
+    await openLibrary("prisma", true, { ...settings("ledger"), options: {} }),
+    [randomUUID(), randomUUID()],
+  ];
   const visible = (client) => client.memo.findMany().then((rows) => rows.map(({ tenant }) => tenant));
   await sql(pools.ledger, "ALTER TABLE memo ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
   try {
@@ -147,7 +198,10 @@ test("row security keeps concurrent tenants apart", { timeout: PATIENT_MS }, asy
       const clients = tenants.map((tenant) => ledger.$extends(forTenant(tenant)));
       await Promise.all(clients.map((client, n) => add(client, tenants[n])));
       const reads = clients.flatMap((client) => [visible(client), inner(client, visible)]);
-      assert.deepEqual(await Promise.all([...reads, visible(ledger)]), [...tenants.flatMap((each) => [[each], [each]]), []]);
+      assert.deepEqual(await Promise.all([...reads, visible(ledger)]), [
+        ...tenants.flatMap((each) => [[each], [each]]),
+        [],
+      ]);
       await sql(shop, `INSERT INTO memo (id) VALUES ('${tenants[0]}')`);
     });
     const own = ledger.$extends(forTenant(tenants[1]));

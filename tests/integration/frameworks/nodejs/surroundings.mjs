@@ -40,7 +40,8 @@ test("hooks run once and in order, after the commit and outside the block", LIMI
     assert.deepEqual(heard, [true, "another block"]);
     assert.equal((await warning).cause, own);
     assert.throws(() => txn.afterCommit(() => {}), /has ended/);
-  }));
+  }),
+);
 
 test("a hook does not rule out a one-phase commit", LIMIT, () =>
   withSources("pools", async ({ ledger }) => {
@@ -49,29 +50,54 @@ test("a hook does not rule out a one-phase commit", LIMIT, () =>
     intercept((text, perform) => (heard.push(...(text.match(/^(PUT|COMMIT)/g) ?? [])), perform()));
     await client.atomic({ ledger }, (_, txn) => txn.afterCommit(() => heard.push("hook")));
     assert.deepEqual(heard, ["COMMIT", "hook"]);
-  }));
+  }),
+);
 
 test("no hook runs after a rollback, an abort or an unknown outcome", LIMIT, () =>
   withSources("pools", async (sources) => {
     let calls = 0;
     const block = (work) => (connections, txn) => (txn.afterCommit(() => calls++), work(connections, txn));
-    await assert.rejects(db.atomic(sources, block(() => Promise.reject(own))), own);
-    await assert.rejects(db.atomic(sources, block((_, txn) => void txn.check("dc1/none", { exists: true }))), assent.Aborted);
+    await assert.rejects(
+      db.atomic(
+        sources,
+        block(() => Promise.reject(own)),
+      ),
+      own,
+    );
+    await assert.rejects(
+      db.atomic(
+        sources,
+        block((_, txn) => void txn.check("dc1/none", { exists: true })),
+      ),
+      assent.Aborted,
+    );
     intercept((text, perform) => (text === "COMMIT" ? perform().then(() => Promise.reject(own)) : perform()));
-    await assert.rejects(newClient(true).atomic({ ledger: sources.ledger }, block(() => {})), assent.Unknown);
+    await assert.rejects(
+      newClient(true).atomic(
+        { ledger: sources.ledger },
+        block(() => {}),
+      ),
+      assent.Unknown,
+    );
     assert.equal(calls, 0);
-  }));
+  }),
+);
 
 for (const kind of ["typeorm", "sequelize"]) {
   test(`${kind}: an adopted transaction runs its hooks after it has released its connection`, LIMIT, () =>
     withSources(kind, async (sources) => {
       const [client, heard] = [newClient(true), []];
       client.adopt(sources);
-      const register = (handle) => client.txnOf(handle).afterCommit(() => sources.ledger.query("SELECT 1").then(() => heard.push(1)));
-      await assert.rejects(sources.ledger.transaction(async (handle) => (register(handle), Promise.reject(own))), own);
+      const register = (handle) =>
+        client.txnOf(handle).afterCommit(() => sources.ledger.query("SELECT 1").then(() => heard.push(1)));
+      await assert.rejects(
+        sources.ledger.transaction(async (handle) => (register(handle), Promise.reject(own))),
+        own,
+      );
       await sources.ledger.transaction(async (handle) => register(handle));
       assert.deepEqual(heard, [1]);
-    }));
+    }),
+  );
 }
 
 for (const kind of [...KINDS, "typeorm", "sequelize"]) {
@@ -87,30 +113,40 @@ for (const kind of [...KINDS, "typeorm", "sequelize"]) {
         await assert.rejects(db.atomic(sources, block, { signal: controller.signal }), own);
         await withSources("pools", (others) => db.atomic(others, writeEverywhere(id)));
         await holder.end();
-      }));
+      }),
+    );
   }
 }
 
 test("a block that is cancelled while it waits for a pool returns that connection later", LIMIT, () =>
   withSources("pools", async (sources) => {
     const taken = await sources.shop.getConnection();
-    await assert.rejects(db.atomic(sources, assert.fail, { signal: AbortSignal.timeout(200) }), { name: "TimeoutError" });
+    await assert.rejects(db.atomic(sources, assert.fail, { signal: AbortSignal.timeout(200) }), {
+      name: "TimeoutError",
+    });
     taken.release();
     await db.atomic(sources, writeEverywhere(randomUUID()));
-  }));
+  }),
+);
 
 test("retry code for node-postgres recognizes a serialization failure at the prepare", LIMIT, () =>
   withSources("pools", async (sources) => {
     const remove = await harness.plantConflicts();
     const block = ({ ledger }) => sql(ledger, "INSERT INTO account VALUES ('conflict?', 0)");
-    await assert.rejects(db.atomic(sources, block), { name: "Aborted", code: "40001", sqlstate: "40001" }).finally(remove);
-  }));
+    await assert
+      .rejects(db.atomic(sources, block), { name: "Aborted", code: "40001", sqlstate: "40001" })
+      .finally(remove);
+  }),
+);
 
 test("a commit does not wait for libuv's threads", LIMIT, () =>
   withSources("pools", async (sources) => {
     // This proxy closes each connection, so that every request looks up the host name.
     const proxy = createServer((incoming, outgoing) => {
-      const forward = request(process.env.GATEWAY + incoming.url, { method: incoming.method, headers: incoming.headers });
+      const forward = request(process.env.GATEWAY + incoming.url, {
+        method: incoming.method,
+        headers: incoming.headers,
+      });
       incoming.pipe(forward).on("response", (answer) => {
         answer.pipe(outgoing.writeHead(answer.statusCode, { ...answer.headers, connection: "close" }));
       });
@@ -127,7 +163,8 @@ test("a commit does not wait for libuv's threads", LIMIT, () =>
       fs.writeSync(pipe, Buffer.alloc(threads));
       proxy.close();
     });
-  }));
+  }),
+);
 
 test("all copies of one version share their classes and their state", LIMIT, () =>
   withSources("pools", async (sources) => {
@@ -135,7 +172,11 @@ test("all copies of one version share their classes and their state", LIMIT, () 
     for (const [name, value] of Object.entries(assent)) assert.equal(copy[name], value, name);
     assert.equal((await harness.anotherCopy("service/index.js")).Refusal, service.Refusal);
     const other = new copy.Client(process.env.GATEWAY);
-    await assert.rejects(db.atomic(sources, () => other.atomic(sources, assert.fail)), /nested atomic/);
+    await assert.rejects(
+      db.atomic(sources, () => other.atomic(sources, assert.fail)),
+      /nested atomic/,
+    );
     const { version } = JSON.parse(fs.readFileSync("node_modules/assent-client/package.json"));
     assert.ok(Symbol.for(`assent-client ${version} index`) in globalThis, `set VERSION in src/copies.js to ${version}`);
-  }));
+  }),
+);

@@ -87,7 +87,8 @@ class FullDefaultPool(unittest.IsolatedAsyncioTestCase):
     async def test_an_asgi_service_answers_although_the_default_pool_is_full(self):
         service, send = mock.Mock(), mock.AsyncMock()
         service.handle.return_value = mock.Mock(status=200, headers=[], body=b"done")
-        scope, receive = {"type": "http", "method": "POST", "headers": []}, mock.AsyncMock(return_value={"type": "http.request"})
+        scope = {"type": "http", "method": "POST", "headers": []}
+        receive = mock.AsyncMock(return_value={"type": "http.request"})
         await asyncio.wait_for(assent.service.AsgiApp(service)(scope, receive, send), DEADLINE)
         send.assert_awaited_with({"type": "http.response.body", "body": b"done"})
 
