@@ -14,6 +14,8 @@
 uint64_t doubt_bound_us(const struct scenario *s)
 {
     uint64_t wait_ms = (uint64_t)TRIES * s->in_doubt_ms, rtt_ms = 0;
+    if (scenario_has_application(s) && wait_ms < TXN_TIMEOUT_MS_DEFAULT)
+        wait_ms = TXN_TIMEOUT_MS_DEFAULT;
     for (int i = 0; i < s->loads; i++)
         if (s->load[i].timeout_ms > wait_ms)
             wait_ms = s->load[i].timeout_ms;

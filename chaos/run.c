@@ -3,17 +3,20 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/application/application.h"
+#include "chaos/cluster/interrupt.h"
 #include "chaos/workload/load.h"
 #include "chaos/workload/probes.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/replicas.h"
+#include "chaos/report/application.h"
 #include "chaos/report/report.h"
 #include "chaos/run_judge.h"
 #include "lib/system/progress.h"
@@ -31,6 +34,8 @@ struct run {
     struct result *result;
     struct site *site;
     struct loads *loads;
+    struct application *application; /* NULL: the scenario has none */
+    bool is_broken; /* The application has exited or printed a bad line, so there is no verdict. */
     struct change *change;
     struct nemesis *nemesis;
     assent *observer;
@@ -43,21 +48,6 @@ struct run {
     bool looks;
     atomic_bool stop_looking;
 };
-
-static volatile sig_atomic_t interrupted;
-
-static void on_signal(int signum)
-{
-    (void)signum;
-    interrupted = 1;
-}
-
-static void catch_signals(void)
-{
-    struct sigaction action = {.sa_handler = on_signal};
-    sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
-}
 
 /* ---- looking ---- */
 
@@ -108,6 +98,12 @@ static void show_progress(struct run *r)
     r->unknown += unknown;
     if (r->options->quiet)
         return;
+    commits = r->commits, aborts = r->aborts, unknown = r->unknown;
+    if (r->application != NULL) {
+        commits += application_count(r->application, ATTEMPT_COMMITTED);
+        aborts += application_count(r->application, ATTEMPT_FAILED);
+        unknown += application_count(r->application, ATTEMPT_UNKNOWN);
+    }
     int active = r->nemesis == NULL ? 0 : nemesis_active(r->nemesis, faults, sizeof faults);
     for (char *c = faults; *c != '\0'; c++)
         *c = *c == '\n' ? ';' : *c;
@@ -119,7 +115,7 @@ static void show_progress(struct run *r)
     snprintf(line, sizeof line,
              "%4" PRIu64 " s  commits %-6" PRIu64 " aborts %-5" PRIu64 " unknown %-3" PRIu64
              " in doubt %-4d %d fault%s%s%.60s",
-             second, r->commits, r->aborts, r->unknown, in_doubt, active, active == 1 ? "" : "s",
+             second, commits, aborts, unknown, in_doubt, active, active == 1 ? "" : "s",
              active == 0 ? "" : ": ", faults);
     if (terminal)
         progress_show("%s", line);
@@ -127,14 +123,26 @@ static void show_progress(struct run *r)
         fprintf(stderr, "%s\n", line);
 }
 
-/* Shows progress until then, or a signal. */
+static bool may_continue(struct run *r)
+{
+    if (r->application != NULL && !r->is_broken)
+        r->is_broken = !application_is_sound(r->application, r->nemesis == NULL);
+    return !r->is_broken && !chaos_is_interrupted();
+}
+
+/* Shows progress until then, or a signal. Planned work that overruns moves that time. */
 static void wait_until(struct run *r, uint64_t until_us)
 {
     uint64_t next_us = chaos_now_us() + SECOND_US;
-    while (!interrupted && chaos_now_us() < until_us) {
-        uint64_t to_us = next_us < until_us ? next_us : until_us, now_us = chaos_now_us();
-        if (to_us > now_us)
-            chaos_sleep_us(to_us - now_us);
+    while (may_continue(r)) {
+        const uint64_t now_us = chaos_now_us();
+        uint64_t end_us = until_us + (r->nemesis == NULL ? 0 : nemesis_overrun_us(r->nemesis));
+        if (r->nemesis != NULL && nemesis_is_working(r->nemesis))
+            end_us = MAX(end_us, now_us + LOOK_EVERY_US);
+        if (now_us >= end_us)
+            break;
+        if (next_us > now_us)
+            chaos_sleep_us(MIN(next_us, end_us) - now_us);
         if (chaos_now_us() >= next_us) {
             show_progress(r);
             next_us += SECOND_US;
@@ -170,7 +178,7 @@ static bool disk_faults_work(const struct site *site)
 /* Without leases, the cluster does not promise progress during faults, so there are no probes. */
 static bool open_probe_clients(struct run *r)
 {
-    if (r->scenario->lease_ms == 0 || r->site->plan.n == 0)
+    if (r->scenario->lease_ms == 0 || r->site->plan.n == 0 || r->scenario->loads == 0)
         return true;
     for (int dc = 0; dc < r->scenario->datacenters; dc++) {
         r->probe_client[dc] = site_client(r->site, dc);
@@ -213,7 +221,9 @@ static bool begin(struct run *r)
     if (r->site == NULL)
         return false;
     if (!site_wait_ready(r->site, READY_US)) {
-        fprintf(stderr, "chaos: the cluster in %s did not become ready: see the logs there\n", dir);
+        if (!chaos_is_interrupted())
+            fprintf(stderr, "chaos: the cluster in %s did not become ready: see the logs there\n",
+                    dir);
         return false;
     }
     if (!disk_faults_work(r->site) || !open_probe_clients(r))
@@ -230,6 +240,12 @@ static bool begin(struct run *r)
         r->feed = feed_start(r->site, r->options->dir, assent_now(r->observer));
     if ((r->scenario->beside >> BESIDE_BACKUPS & 1) != 0)
         r->backups = backups_start(r->site, r->options->dir);
+    if (scenario_has_application(r->scenario)) {
+        say(r, "setting up and starting the application");
+        r->application = application_new(r->site);
+        if (!application_start(r->application))
+            return false;
+    }
     r->result->begin_us = chaos_now_us();
     r->looks = pthread_create(&r->looker, NULL, look, r) == 0;
     return r->looks;
@@ -267,9 +283,15 @@ static void run_load(struct run *r)
     keep_faults(r);
     out->heal_us = chaos_now_us();
     wait_until(r, out->heal_us + RECOVERY_US);
-    out->interrupted = interrupted != 0;
+    out->interrupted = chaos_is_interrupted();
+    chaos_catch_signals(); /* Another signal ends the waits that follow. */
     loads_stop(r->loads);
     stop_probes(r);
+    if (r->application != NULL && !r->is_broken) {
+        say(r, "stopping the application, and waiting for its locks");
+        r->is_broken =
+            !application_stop(r->application, r->observer, &out->blocks, &out->judgements);
+    }
 }
 
 /* Until all that was ordered is done, all nodes that are not lost answer, every prefix has all its
@@ -295,17 +317,69 @@ static void settle(struct run *r)
 static void wait_for_signal(const struct run *r)
 {
     fprintf(stderr, "The cluster in %s keeps running until you press Ctrl-C.\n", r->site->dir);
-    while (!interrupted)
+    while (!chaos_is_interrupted())
         chaos_sleep_us(LOOK_EVERY_US);
+}
+
+static void judge(struct run *r, bool stopped, bool all_read)
+{
+    struct result *out = r->result;
+    const struct block_run blocks = {r->scenario, &out->blocks, out->begin_us,
+                                     out->faults, out->fault,   out->bare_rtt_us};
+    const struct run_end end = {r->application == NULL ? NULL : &blocks,
+                                &out->figures,
+                                r->site,
+                                r->loads,
+                                r->feed,
+                                r->backups,
+                                r->observer,
+                                stopped,
+                                all_read};
+    say(r, "judging");
+    if (r->application != NULL) {
+        block_figures_measure(&blocks, &out->figures);
+        report_write_attempts(out);
+    }
+    run_judge(out, &end, r->options->plant);
+    loads_save(r->loads, r->options->dir, out->fault, out->faults);
+    result_measure(out);
+}
+
+/* Runs the load, and judges it. Returns false if there is no verdict. */
+static bool complete(struct run *r)
+{
+    struct result *out = r->result;
+    run_load(r);
+    if (r->is_broken)
+        return false;
+    settle(r);
+    if (r->application != NULL &&
+        !application_check(r->application, &out->blocks, &out->judgements))
+        return false;
+    const bool all_read = loads_read_all(r->loads);
+    if (r->feed != NULL)
+        feed_finish(r->feed, assent_now(r->observer));
+    if (r->backups != NULL)
+        backups_finish(r->backups, r->loads);
+    stop_looking(r);
+    site_learn_primaries(r->site, r->observer);
+    if (r->options->plant == NULL)
+        replicas_verify(r->site, r->observer, &out->judgements);
+    else
+        judgements_skip(&out->judgements, "verify", "it does not run with --plant");
+    if (r->options->keep && !out->interrupted)
+        wait_for_signal(r);
+    const bool stopped = site_stop(r->site);
+    out->end_us = chaos_now_us();
+    judge(r, stopped, all_read);
+    return true;
 }
 
 bool run_scenario(const struct scenario *scenario, const struct run_options *options,
                   struct result *out)
 {
     struct run r = {.scenario = scenario, .options = options, .result = out};
-    bool good = false, all_read;
-    interrupted = 0;
-    catch_signals();
+    chaos_catch_signals();
     *out = (struct result){.scenario = scenario, .samples = samples_new()};
     snprintf(out->dir, sizeof out->dir, "%s", options->dir);
     if (mkdir(options->dir, 0777) != 0) {
@@ -315,32 +389,10 @@ bool run_scenario(const struct scenario *scenario, const struct run_options *opt
     }
     out->begin_us = chaos_now_us();
     say(&r, "starting the cluster");
-    if (begin(&r)) {
-        run_load(&r);
-        settle(&r);
-        all_read = loads_read_all(r.loads);
-        if (r.feed != NULL)
-            feed_finish(r.feed, assent_now(r.observer));
-        if (r.backups != NULL)
-            backups_finish(r.backups, r.loads);
-        stop_looking(&r);
-        site_learn_primaries(r.site, r.observer);
-        if (options->plant == NULL)
-            replicas_verify(r.site, r.observer, &out->judgements);
-        else
-            judgements_skip(&out->judgements, "verify", "it does not run with --plant");
-        if (options->keep && !interrupted)
-            wait_for_signal(&r);
-        good = true;
-        bool stopped = site_stop(r.site);
-        out->end_us = chaos_now_us();
-        say(&r, "judging");
-        const struct run_end end = {r.site,     r.loads, r.feed,  r.backups,
-                                    r.observer, stopped, all_read};
-        run_judge(out, &end, options->plant);
-        loads_save(r.loads, options->dir, out->fault, out->faults);
-        result_measure(out);
-    }
+    const bool good = begin(&r) && complete(&r);
+    if (!good && chaos_is_interrupted())
+        fprintf(stderr, "assent-chaos: interrupted, so there is no verdict\n");
+    application_free(r.application);
     stop_looking(&r);
     close_probe_clients(&r);
     assent_close(r.observer);
@@ -361,5 +413,7 @@ void result_free(struct result *r)
     samples_free(r->samples);
     free(r->fault);
     free(r->probe);
+    free(r->figures.period);
+    block_history_free(&r->blocks);
     *r = (struct result){0};
 }

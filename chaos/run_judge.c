@@ -4,10 +4,39 @@
 #include <string.h>
 
 #include "chaos/atomicity.h"
+#include "chaos/check/blocks.h"
 #include "chaos/doubt.h"
 #include "chaos/replicas.h"
 #include "chaos/report/availability.h"
 #include "lib/base/bytes.h"
+
+static void judge_application(const struct run_end *end, const char *planted,
+                              struct judgements *out)
+{
+    if (end->blocks == NULL)
+        return;
+    if (scenario_has_ids(end->site->scenario))
+        blocks_judge(end->site->scenario, end->blocks->history, planted, out);
+    else
+        judgements_skip(out, "the answers of blocks", "no database has the key ids");
+    block_figures_judge(end->blocks, end->figures, planted, out);
+}
+
+static void judge_planned_work(const struct result *r, const struct site *site,
+                               struct judgements *out)
+{
+    int count = 0;
+    for (int i = 0; i < r->faults; i++)
+        count += fault_is_planned(r->fault[i].kind);
+    if (count == 0)
+        return;
+    struct judgement *j = judgements_add(out, "planned-work", "all planned work succeeds");
+    j->verdict = site->unfinished[0] == '\0' ? VERDICT_HELD : VERDICT_FAILED;
+    if (j->verdict == VERDICT_HELD)
+        snprintf(j->text, sizeof j->text, "none of %d operations failed", count);
+    else
+        snprintf(j->text, sizeof j->text, "%s", site->unfinished);
+}
 
 static void judge_answers(const struct run_end *end, const char *planted, struct judgements *out)
 {
@@ -32,6 +61,7 @@ static void judge_check(const struct run_end *end, const struct judgement *check
                         struct judgements *out)
 {
     struct judgements *again = xcalloc(1, sizeof *again);
+    judge_application(end, check->name, again);
     judge_answers(end, check->name, again);
     const struct judgement *planted = find(again, check->name);
     if (planted != NULL) {
@@ -51,6 +81,7 @@ static void judge_check(const struct run_end *end, const struct judgement *check
 static void judge_checks(const struct run_end *end, struct judgements *out)
 {
     struct judgements *checks = xcalloc(1, sizeof *checks);
+    judge_application(end, NULL, checks);
     judge_answers(end, NULL, checks);
     char why[4096];
     for (int i = 0; i < checks->n; i++)
@@ -62,9 +93,12 @@ static void judge_checks(const struct run_end *end, struct judgements *out)
 void run_judge(struct result *r, const struct run_end *end, const char *planted)
 {
     if (planted != NULL && strcmp(planted, RUN_PLANT_ALL) == 0) {
+        r->judgements.n = 0;
         judge_checks(end, &r->judgements);
         return;
     }
+    judge_application(end, planted, &r->judgements);
+    judge_planned_work(r, end->site, &r->judgements);
     struct judgement *j =
         judgements_add(&r->judgements, "stopped", "every node shuts down cleanly");
     j->verdict = end->stopped ? VERDICT_HELD : VERDICT_FAILED;

@@ -12,6 +12,8 @@
 
 /* What a run was like in the end. */
 struct run_end {
+    const struct block_run *blocks; /* NULL: there is no application */
+    const struct block_figures *figures;
     struct site *site;
     struct loads *loads;
     struct feed_run *feed;       /* NULL: nobody followed */

@@ -20,7 +20,7 @@
 #define WHY_BYTES 512
 #define SHIPPED                                                                                    \
     "calm, mix, long, lost-leader, multihoming, outage, crowd, databases, services, partial, "     \
-    "majority, snapshots"
+    "majority, snapshots, application"
 
 enum { OPTION_PLANT = 0x100, OPTION_RTT, OPTION_DRY, OPTION_DATABASE, OPTION_BRANCH_PROGRAM };
 
@@ -224,7 +224,9 @@ static bool take_databases(const struct run_args *a, struct scenario *s)
     if (needed && (s->beside >> BESIDE_FEED & 1) != 0)
         fprintf(stderr, "assent-chaos: change feeds do not cover databases; set 'beside: []' in a "
                         "scenario with the sql workload\n");
-    else if (needed != (a->databases > 0) && !a->dry)
+    else if (s->servers > 0 && a->databases > 0)
+        fprintf(stderr, "assent-chaos: the scenario names its databases, so omit --database\n");
+    else if (needed != (a->databases > 0) && s->servers == 0 && !a->dry)
         fprintf(stderr, "assent-chaos: the sql workload needs --database, and --database needs the "
                         "sql workload\n");
     else
@@ -234,7 +236,8 @@ static bool take_databases(const struct run_args *a, struct scenario *s)
 
 int run_args_scenario(struct run_args *a, struct scenario *out)
 {
-    char path[PATH_MAX * 2], why[WHY_BYTES];
+    static char path[PATH_MAX * 2];
+    char why[WHY_BYTES];
     if (!find_scenario(a->file, path, sizeof path)) {
         fprintf(stderr,
                 "assent-chaos: %s: there is no such file or included scenario; the included "
@@ -248,6 +251,7 @@ int run_args_scenario(struct run_args *a, struct scenario *out)
         fprintf(stderr, "assent-chaos: %s\n", why);
         return EX_USAGE;
     }
+    out->path = path;
     if (!take_databases(a, out))
         return EX_USAGE;
     if (a->has_seed)
@@ -256,6 +260,11 @@ int run_args_scenario(struct run_args *a, struct scenario *out)
         out->seed = seed_by_chance();
     if (a->duration_ms > 0)
         out->duration_ms = a->duration_ms;
+    if (a->clients > 0 && out->loads == 0) {
+        fprintf(stderr,
+                "assent-chaos: --clients applies to workloads, and the scenario has none\n");
+        return EX_USAGE;
+    }
     if (a->clients > 0)
         share_clients(out, a->clients);
     if (!scenario_check(out, why, sizeof why)) {

@@ -5,24 +5,30 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <linux/close_range.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "chaos/cluster/descendants.h"
 #include "chaos/preload/slow_disk.h"
 #include "lib/base/bytes.h"
+#include "lib/base/text.h"
 #include "lib/system/thread.h"
 
-#define STOP_WAIT_MS 10000
-#define STOP_POLL_MS 20
-#define EXEC_FAILED  127
+#define STOP_WAIT_MS   10000
+#define STOP_POLL_MS   20
+#define EXEC_FAILED    127
+#define LOG_TAIL_BYTES 1500
+#define LOG_TAIL_LINES 8
 
 extern char **environ;
 
@@ -32,6 +38,7 @@ struct spawn {
     char *const *argv;
     char *const *env;
     const char *log; /* NULL: what it writes to stdout is dropped, its stderr is ours */
+    const struct program *program; /* It has further settings, or is NULL. */
     pid_t pid;
     int error; /* 0, or an errno */
     bool done;
@@ -50,12 +57,21 @@ _Noreturn static void become(const struct spawn *s, pid_t parent, int null, int 
 {
     sigset_t none;
     sigemptyset(&none);
+    static const struct program usual;
+    const struct program *how = s->program == NULL ? &usual : s->program;
+    /* A change of the user would cancel the signal. */
+    bool good = how->uid == 0 ||
+                (setgroups(0, NULL) == 0 && setgid(how->gid) == 0 && setuid(how->uid) == 0);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
         _exit(EXEC_FAILED);
     /* a session of its own: Ctrl-C is for the harness, which then stops its nodes */
     setsid();
-    if (dup2(null, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0 &&
-        (s->log == NULL || dup2(out, STDERR_FILENO) >= 0) &&
+    if (good && (how->dir == NULL || chdir(how->dir) == 0) &&
+        (s->program == NULL || signal(SIGPIPE, SIG_DFL) != SIG_ERR) &&
+        dup2(how->input != 0 ? how->input : null, STDIN_FILENO) >= 0 &&
+        dup2(how->output != 0 ? how->output : out, STDOUT_FILENO) >= 0 &&
+        (s->log != NULL ? dup2(out, STDERR_FILENO) >= 0
+                        : how->output == 0 || dup2(how->output, STDERR_FILENO) >= 0) &&
         close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) == 0 &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0)
         execve(s->argv[0], s->argv, s->env);
@@ -114,9 +130,10 @@ static void spawner_start(void)
 }
 
 /* 0 with the child's pid, or an errno. */
-static int spawn(char *const argv[], char *const env[], const char *log, pid_t *pid)
+static int spawn(char *const argv[], char *const env[], const char *log,
+                 const struct program *program, pid_t *pid)
 {
-    struct spawn s = {.argv = argv, .env = env, .log = log};
+    struct spawn s = {.argv = argv, .env = env, .log = log, .program = program};
     pthread_once(&spawner.once, spawner_start);
     pthread_mutex_lock(&spawner.mutex);
     while (spawner.wanted != NULL)
@@ -138,7 +155,7 @@ int process_run(char *const argv[])
 {
     pid_t pid;
     int status = 0;
-    if (spawn(argv, environ, NULL, &pid) != 0)
+    if (spawn(argv, environ, NULL, NULL, &pid) != 0)
         return -1;
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         ;
@@ -193,7 +210,8 @@ static char **node_environment(const struct process *p, char own[NODE_VARIABLES]
 
 static bool begin(struct process *p, char *const argv[], char *const env[], const char *log)
 {
-    int error = spawn(argv, env, log, &p->pid);
+    int error = spawn(argv, env, log, p->program, &p->pid);
+    p->session = p->program == NULL ? 0 : p->pid;
     if (error != 0)
         fprintf(stderr, "assent-chaos: %s: %s\n", argv[0], strerror(error));
     p->running = error == 0;
@@ -205,12 +223,15 @@ bool process_begin(struct process *p, char *const argv[], const char *log)
     return begin(p, argv, environ, log);
 }
 
-bool process_start(struct process *p)
+static bool start_node(struct process *p)
 {
     char program[4096], log[4200], own[NODE_VARIABLES][VARIABLE_BYTES];
     const char *name = p->role == ROLE_COORDINATOR ? "assent-coordinator" : "assent-participant";
-    char *argv[] = {program, (char[]){"--cluster"}, p->cluster_file, (char[]){"--node"},
-                    p->name, (char[]){"--data"},    p->data_dir,     NULL};
+    /* A node that has joined has its own cluster file. */
+    char *argv[] = {program,         (char[]){"--node"},
+                    p->name,         (char[]){"--data"},
+                    p->data_dir,     p->cluster_file[0] == '\0' ? NULL : (char[]){"--cluster"},
+                    p->cluster_file, NULL};
     if (!process_sibling(name, program, sizeof program)) {
         fprintf(stderr,
                 "assent-chaos: %s is not beside this program; build it with 'make', or install "
@@ -225,6 +246,60 @@ bool process_start(struct process *p)
     return good;
 }
 
+bool process_start(struct process *p)
+{
+    if (p->program == NULL)
+        return start_node(p);
+    process_kill(p); /* Its last start may have left children. */
+    char **env = program_environment(p->program);
+    bool good = begin(p, p->program->argv.word, env, p->program->log);
+    free(env);
+    return good;
+}
+
+void process_signal(struct process *p, int signal)
+{
+    if (p->session != 0)
+        descendants_signal(p->session, signal);
+    else if (process_alive(p))
+        kill(p->pid, signal);
+}
+
+const char *process_end_text(const struct process *p)
+{
+    static _Thread_local char text[32];
+    const bool exited = WIFEXITED(p->status);
+    snprintf(text, sizeof text, "%s %d", exited ? "status" : "signal",
+             exited ? WEXITSTATUS(p->status) : WTERMSIG(p->status));
+    return text;
+}
+
+void process_show_log(const char *log)
+{
+    char text[LOG_TAIL_BYTES];
+    struct writer clean = {0};
+    int fd = open(log, O_RDONLY | O_CLOEXEC), lines = 0;
+    off_t size = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
+    ssize_t end = size <= 0 ? 0 : pread(fd, text, sizeof text, MAX(0, size - (off_t)sizeof text));
+    if (fd >= 0)
+        close(fd);
+    while (end > 0 && text[end - 1] == '\n')
+        end--;
+    ssize_t begin = end;
+    while (begin > 0 && (text[begin - 1] != '\n' || ++lines < LOG_TAIL_LINES))
+        begin--;
+    for (ssize_t at = begin, next; at < end; at = next + 1) {
+        for (next = at; next < end && text[next] != '\n';)
+            next++;
+        writer_format(&clean, "  | ");
+        text_clean(bytes_of(text + at, (size_t)(next - at)), sizeof text, false, &clean);
+        writer_u8(&clean, '\n');
+    }
+    writer_u8(&clean, '\0');
+    fprintf(stderr, "%s  Its output is in %s.\n", (char *)clean.data, log);
+    writer_free(&clean);
+}
+
 bool process_alive(struct process *p)
 {
     if (p->pid != 0 && waitpid(p->pid, &p->status, WNOHANG) == p->pid)
@@ -235,6 +310,12 @@ bool process_alive(struct process *p)
 
 void process_kill(struct process *p)
 {
+    if (p->session != 0) {
+        if (process_alive(p))
+            p->status = SIGKILL;
+        descendants_kill(p->session);
+        p->pid = p->session = 0;
+    }
     if (!process_alive(p))
         return;
     kill(p->pid, SIGKILL);
@@ -272,9 +353,8 @@ static bool stopped(struct process *p)
     }
     if (WIFEXITED(p->status) && WEXITSTATUS(p->status) == 0)
         return true;
-    fprintf(stderr, "assent-chaos: %s exited with %s %d; see %s/log\n", p->name,
-            WIFEXITED(p->status) ? "status" : "signal",
-            WIFEXITED(p->status) ? WEXITSTATUS(p->status) : WTERMSIG(p->status), p->data_dir);
+    fprintf(stderr, "assent-chaos: %s exited with %s; see %s/log\n", p->name, process_end_text(p),
+            p->data_dir);
     return false;
 }
 

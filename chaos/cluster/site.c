@@ -11,14 +11,18 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "chaos/application/deployment.h"
+#include "chaos/cluster/interrupt.h"
 #include "clients/c/admin.h"
 #include "lib/cluster/write.h"
 #include "lib/protocol/map.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/system/file.h"
 #include "tools/status/cluster_state.h"
 
 #define LOOK_MS       2000
 #define CLIENT_MS     15000 /* of calls without a time of their own */
+#define OWNER_MS      500
 #define LOOK_AGAIN_US 50000
 
 uint64_t chaos_now_us(void)
@@ -62,13 +66,25 @@ static bool log_service_calls(const struct site *s)
     return log != NULL;
 }
 
+/* `assent init` gives each database the same number of standbys, and each of them a port. */
+static bool reserve_ports(struct site *s)
+{
+    const struct scenario *c = s->scenario;
+    const int nodes =
+        scenario_first_nodes(c) + PLAN_NEWCOMERS_MAX + c->servers * SCENARIO_STANDBYS_MAX;
+    if (!ports_reserve(&s->ports, nodes + (c->servers > 0 ? DEPLOYMENT_PORTS : 0))) {
+        fprintf(stderr, "assent-chaos: there are not enough free ports for the nodes\n");
+        return false;
+    }
+    return c->servers == 0 || deployment_open(s, s->ports.first + nodes);
+}
+
 /* Keys, databases and a first cluster file, by the command that users have for it. */
 static bool init_cluster(struct site *s)
 {
     const struct scenario *c = s->scenario;
     char program[4096], names[SCENARIO_DATACENTERS_MAX * (NAME_BYTES_MAX + 1) + 1] = "";
-    char coordinators[16], participants[16], port[16], dir[4096];
-    int nodes = scenario_first_nodes(c);
+    struct words argv = {0};
     size_t len = 0;
     if (!process_sibling("assent", program, sizeof program)) {
         fprintf(stderr, "assent-chaos: assent is not beside this program; build it with 'make', or "
@@ -78,31 +94,23 @@ static bool init_cluster(struct site *s)
     for (int i = 0; i < c->datacenters; i++)
         len += (size_t)snprintf(names + len, sizeof names - len, "%s%s", i == 0 ? "" : ",",
                                 c->datacenter[i]);
-    snprintf(coordinators, sizeof coordinators, "%d", c->coordinators);
-    snprintf(participants, sizeof participants, "%d", c->participants);
-    if (!ports_reserve(&s->ports, nodes + PLAN_NEWCOMERS_MAX)) {
-        fprintf(stderr, "assent-chaos: there are not enough free ports for the nodes\n");
-        return false;
-    }
-    snprintf(port, sizeof port, "%d", s->ports.first);
-    snprintf(dir, sizeof dir, "%s", s->dir);
-    enum { WORDS = 11 };
-    char option[] = "--database", service[RESERVATION_SERVICES][64];
-    char *argv[WORDS + RESERVATION_SERVICES + 2 * SCENARIO_DATACENTERS_MAX + 1] = {
-        program,      (char[]){"init"},           dir,          (char[]){"--datacenters"},
-        names,        (char[]){"--coordinators"}, coordinators, (char[]){"--participants-per-dc"},
-        participants, (char[]){"--base-port"},    port,         NULL};
-    int argc = WORDS;
-    for (int i = 0; s->services != NULL && i < RESERVATION_SERVICES; i++) {
-        snprintf(service[i], sizeof service[i], "--service=%s=http://127.0.0.1:%d/",
-                 reservation_service_name(i), services_port(s->services, i));
-        argv[argc++] = service[i];
-    }
-    for (int i = 0; i < c->databases; i++) {
-        argv[argc++] = option;
-        argv[argc++] = c->database[i];
-    }
-    return process_run(argv) == 0;
+    words_add(&argv, "%s", program);
+    words_add(&argv, "init");
+    words_add(&argv, "%s", s->dir);
+    words_add(&argv, "--datacenters=%s", names);
+    words_add(&argv, "--coordinators=%d", c->coordinators);
+    words_add(&argv, "--participants-per-dc=%d", c->participants);
+    words_add(&argv, "--base-port=%d", s->ports.first);
+    for (int i = 0; s->services != NULL && i < RESERVATION_SERVICES; i++)
+        words_add(&argv, "--service=%s=http://127.0.0.1:%d/", reservation_service_name(i),
+                  services_port(s->services, i));
+    for (int i = 0; i < c->databases; i++)
+        words_add(&argv, "--database=%s", c->database[i]);
+    if (s->deployment != NULL)
+        deployment_add_options(s->deployment, &argv);
+    const bool good = process_run(argv.word) == 0;
+    words_free(&argv);
+    return good;
 }
 
 /* Who holds "all/" in a datacenter: where nodes are lost for good, one that holds nothing alone. */
@@ -225,6 +233,8 @@ static bool settle_cluster(struct site *s)
         c.lease_ms = s->scenario->lease_ms;
         c.node = xcalloc((size_t)c.nodes + PLAN_NEWCOMERS_MAX, sizeof *c.node);
         memcpy(c.node, made->node, (size_t)c.nodes * sizeof *c.node);
+        if (s->deployment != NULL)
+            deployment_place_participants(s->deployment, &c);
         for (int i = 0; i < c.nodes; i++)
             if (c.node[i].database.dialect == SQL_SERVICE)
                 c.node[i].database.call_timeout_ms = LEDGER_CALL_TIMEOUT_MS;
@@ -232,7 +242,7 @@ static bool settle_cluster(struct site *s)
         memcpy(c.placement, made->placement, (size_t)c.placements * sizeof *c.placement);
         add_placements(&c, s->scenario, text);
         s->first = c.nodes;
-        s->plan = plan_make(s->scenario, made, s->scenario->seed);
+        s->plan = plan_make(s->scenario, &c, s->scenario->seed);
         add_newcomers(s, &c);
         cluster_text(&c, &whole);
         s->cluster = cluster_parse((char *)whole.data, whole.len, path, why, sizeof why);
@@ -252,7 +262,10 @@ static bool open_links(struct site *s)
     char path[4200], why[512];
     struct cluster first = *s->cluster;
     struct writer text = {0};
-    s->wan = wan_open(s->cluster, s->scenario->rtt_ms, why, sizeof why);
+    if (s->deployment != NULL)
+        deployment_open_links(s->deployment, why, sizeof why);
+    else
+        s->wan = wan_open(s->cluster, NULL, s->scenario->rtt_ms, why, sizeof why);
     if (s->wan == NULL) {
         fprintf(stderr, "assent-chaos: %s: %s\n", s->dir, why);
         return false;
@@ -313,10 +326,15 @@ static bool start_nodes(struct site *s)
         snprintf(p->cluster_file, sizeof p->cluster_file, "%.3000s/cluster.yaml", s->dir);
         snprintf(p->data_dir, sizeof p->data_dir, "%.3000s/%s", s->dir, node->name);
         s->presence[i] = i < s->first ? NODE_HERE : NODE_LATER;
-        if (!open_clock(s, i) || !open_disk(s, i) || (i < s->first && !process_start(p)))
+        if (!open_clock(s, i) || !open_disk(s, i))
             return false;
     }
-    return true;
+    if (s->deployment != NULL && !deployment_prepare_participants(s->deployment))
+        return false;
+    for (int i = 0; i < s->first; i++)
+        if (!process_start(&s->process[i]))
+            return false;
+    return s->deployment == NULL || deployment_start_gateways(s->deployment);
 }
 
 struct site *site_open(const struct scenario *scenario, const char *dir)
@@ -324,8 +342,8 @@ struct site *site_open(const struct scenario *scenario, const char *dir)
     struct site *s = xcalloc(1, sizeof *s);
     s->scenario = scenario;
     snprintf(s->dir, sizeof s->dir, "%s", dir);
-    if (start_services(s) && init_cluster(s) && log_service_calls(s) && settle_cluster(s) &&
-        open_links(s) && start_nodes(s))
+    if (start_services(s) && reserve_ports(s) && init_cluster(s) && log_service_calls(s) &&
+        settle_cluster(s) && open_links(s) && start_nodes(s))
         return s;
     site_stop(s);
     site_free(s);
@@ -340,9 +358,45 @@ int site_node(const struct site *s, const char *name)
     return -1;
 }
 
-static bool datacenter_is_lost(const struct site *s, int node)
+bool site_runs(const struct site *s, int member)
 {
-    return (s->lost >> s->cluster->node[node].datacenter & 1) != 0;
+    return member < SITE_NODES_MAX ? member < s->nodes : s->process[member].program != NULL;
+}
+
+int site_datacenter(const struct site *s, int member)
+{
+    return member < SITE_NODES_MAX ? s->cluster->node[member].datacenter
+                                   : member_datacenter(s->scenario, member);
+}
+
+int site_end(const struct site *s, int member)
+{
+    if (member < SITE_NODES_MAX)
+        return member;
+    if (member < MEMBER_APP(0))
+        return s->cluster->nodes + site_datacenter(s, member);
+    int end = s->cluster->nodes + s->cluster->datacenters;
+    for (int earlier = MEMBER_APP(0); earlier < member; earlier++)
+        end += member_exists(s->scenario, earlier);
+    return end;
+}
+
+int site_owner(const struct site *s, assent *observer, int database)
+{
+    if (!admin_learn_map(observer, OWNER_MS))
+        return -1;
+    const struct view *view = admin_view(observer);
+    const struct cluster_node *node =
+        cluster_node_named(view->cluster, s->scenario->server[database].name);
+    if (node != NULL)
+        node = cluster_node(view->cluster, map_owner(view->map, node->id));
+    return node == NULL ? -1 : site_node(s, node->name);
+}
+
+/* A database server survives its datacenter, because no verdict is possible without its tables. */
+static bool datacenter_is_lost(const struct site *s, int member)
+{
+    return member < MEMBER_SERVER(0) && (s->lost >> site_datacenter(s, member) & 1) != 0;
 }
 
 bool site_has(const struct site *s, int node)
@@ -381,7 +435,8 @@ bool site_stop(struct site *s)
 {
     if (s == NULL)
         return true;
-    bool clean = process_stop_all(s->process, s->nodes) && !s->ended_badly;
+    bool clean = s->deployment == NULL || deployment_stop_gateways(s->deployment);
+    clean = process_stop_all(s->process, s->nodes) && clean && !s->ended_badly;
     wan_close(s->wan);
     s->wan = NULL;
     return clean;
@@ -396,6 +451,7 @@ void site_free(struct site *s)
             munmap((void *)(uintptr_t)s->clock[i], sizeof(int64_t));
     for (int i = 0; i < s->nodes; i++)
         disk_unmap(s->disk[i]);
+    deployment_free(s->deployment);
     services_free(s->services);
     cluster_free(s->cluster);
     plan_free(&s->plan);
@@ -489,8 +545,13 @@ static bool all_ready(const struct site *s, assent *observer)
         if (!n->reachable || (int)n->connections < connections_of(s, node) || n->disk_full > 0 ||
             n->unleased.n > 0)
             good = false;
+        if (participant_database(s->scenario, n->name) >= 0)
+            good &= n->database_owner > 0 ? n->database_up > 0 : n->standby_ready > 0;
     }
     cluster_state_free(state);
+    for (int gateway = MEMBER_GATEWAY(0); gateway < MEMBER_APP(0) && good; gateway++)
+        good = !site_runs(s, gateway) || !site_has(s, gateway) ||
+               deployment_gateway_is_ready(s->deployment, site_datacenter(s, gateway));
     return good;
 }
 
@@ -532,7 +593,7 @@ bool site_wait_ready(struct site *s, uint64_t bound_us)
     assent *observer = site_observer(s);
     bool good = false;
     while (observer != NULL && !(good = all_ready(s, observer) && modes_are_reached(s, observer)) &&
-           all_run(s) && chaos_now_us() < end_us)
+           all_run(s) && !chaos_is_interrupted() && chaos_now_us() < end_us)
         chaos_sleep_us(LOOK_AGAIN_US);
     assent_close(observer);
     return good;

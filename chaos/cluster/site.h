@@ -23,6 +23,8 @@ enum presence {
     NODE_LEFT,    /* switched off */
 };
 
+struct deployment; /* chaos/application/deployment.h */
+
 struct site {
     const struct scenario *scenario;
     char dir[4096];
@@ -30,16 +32,19 @@ struct site {
     struct cluster *cluster; /* with the nodes that come later, behind the `first` ones */
     int first;
     struct wan *wan;
-    struct services *services; /* NULL unless a workload calls them. */
+    struct services *services;     /* NULL unless a workload calls them. */
+    struct deployment *deployment; /* NULL unless the scenario names databases. */
     int nodes;
-    _Atomic enum presence presence[SITE_NODES_MAX];
-    struct process process[SITE_NODES_MAX]; /* in the order of cluster->node */
+    _Atomic enum presence presence[MEMBERS_MAX];
+    struct process process[MEMBERS_MAX];    /* by member: the nodes in the order of cluster->node */
     _Atomic int64_t *clock[SITE_NODES_MAX]; /* us ahead of the true clock, mapped by the node too */
     struct slow_disk *disk[SITE_NODES_MAX]; /* NULL unless the plan has a disk fault. */
     _Atomic uint32_t lost;                  /* mask of datacenters that never come back */
     uint64_t restored_ms[SITE_NODES_MAX];   /* The Unix time of each node's last restore, or 0. */
     struct ports ports;
-    bool ended_badly; /* a node ended by itself where no fault made it: nemesis.h notices */
+    bool ended_badly;      /* a node ended by itself where no fault made it: nemesis.h notices */
+    atomic_int exited_app; /* The member of an application that has ended by itself, or 0. */
+    char unfinished[400];  /* The first planned work that has failed, or "". */
 };
 
 /* Microseconds of one monotonic clock. Any thread. */
@@ -86,7 +91,14 @@ bool site_learn_primaries(const struct site *s, assent *observer);
 uint32_t site_bare_rtt_us(const struct site *s, int from, int to);
 /* Index of a node by its name; -1: there is none. */
 int site_node(const struct site *s, const char *name);
-/* Whether the node must answer; whether it may be started. Any thread. */
+/* Returns whether the member is a node, or a process that the harness has started. */
+bool site_runs(const struct site *s, int member);
+int site_datacenter(const struct site *s, int member);
+/* Returns the member's end among the links. A gateway is one of its datacenter's clients. */
+int site_end(const struct site *s, int member);
+/* Returns the node that owns a database of the scenario, or -1 if no coordinator answers. */
+int site_owner(const struct site *s, assent *observer, int database);
+/* Whether the member must answer; whether it may be started. Any thread. */
 bool site_has(const struct site *s, int node);
 bool site_may_start(const struct site *s, int node);
 /* The next node that can still come to a datacenter; -1: there is none. */

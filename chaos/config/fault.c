@@ -37,7 +37,14 @@ enum fault_target fault_target(enum fault_kind kind)
     case FAULT_ALL_KILLED:
     case FAULT_SPLIT:
     case FAULT_RING:
+    case FAULT_NO_QUORUM:
+    case FAULT_ROLLING_RESTART:
+    case FAULT_COMMAND:
         return TARGET_ALL;
+    case FAULT_HANDOVER:
+    case FAULT_DRAIN:
+    case FAULT_LOSE_DISK:
+        return TARGET_DATABASE;
     case FAULT_ISOLATE:
     case FAULT_ONE_WAY:
     case FAULT_CUT_LINK:
@@ -68,6 +75,29 @@ enum fault_target fault_target(enum fault_kind kind)
 bool fault_of_coordinators(enum fault_kind kind)
 {
     return kind == FAULT_NO_PARTICIPANTS;
+}
+
+bool fault_of_processes(enum fault_kind kind)
+{
+    return kind == FAULT_KILL || kind == FAULT_STORM || kind == FAULT_PAUSE ||
+           kind == FAULT_STUTTER || kind == FAULT_LOST;
+}
+
+bool fault_has_peer(enum fault_kind kind)
+{
+    return kind == FAULT_CUT_LINK || kind == FAULT_FLAP || kind == FAULT_RESET ||
+           kind == FAULT_REFUSE;
+}
+
+bool fault_is_planned(enum fault_kind kind)
+{
+    return fault_target(kind) == TARGET_DATABASE || kind == FAULT_ROLLING_RESTART ||
+           kind == FAULT_COMMAND;
+}
+
+bool fault_needs_application(enum fault_kind kind)
+{
+    return fault_is_planned(kind) || kind == FAULT_NO_QUORUM;
 }
 
 bool fault_changes(enum fault_kind kind)

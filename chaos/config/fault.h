@@ -43,7 +43,13 @@
     X(SLOW_DISK, "slow-disk", "each disk sync takes 500 ms longer")                                \
     X(DISK_HANG, "disk-hang", "disk syncs do not return")                                          \
     X(SNAPSHOT_RESTORE, "snapshot-restore", "a node returns to an earlier copy of its data")       \
-    X(LOST, "lost", "a datacenter fails permanently")
+    X(LOST, "lost", "a datacenter fails permanently")                                              \
+    X(NO_QUORUM, "no-quorum", "a majority of the coordinators is killed and restarted")            \
+    X(HANDOVER, "handover", "a database's owner stops, and a standby takes over")                  \
+    X(DRAIN, "drain", "a database is drained and resumed")                                         \
+    X(ROLLING_RESTART, "rolling-restart", "the nodes and gateways restart one at a time")          \
+    X(LOSE_DISK, "lose-disk", "a database's participant is destroyed and replaced")                \
+    X(COMMAND, "command", "a command of the scenario runs")
 /* clang-format on */
 
 enum fault_kind {
@@ -68,11 +74,18 @@ const char *fault_meaning(enum fault_kind kind);
 bool fault_parse(const char *text, enum fault_kind *out);
 
 /* What a fault can be aimed at: nothing, as it concerns everything; a node, or a datacenter for all
- * of its nodes; a datacenter; a datacenter's links to others, or all links of a node. */
-enum fault_target { TARGET_ALL, TARGET_NODE, TARGET_DATACENTER, TARGET_LINKS };
+ * of its nodes; a datacenter; a datacenter's links to others, or all links of a node; a database. */
+enum fault_target { TARGET_ALL, TARGET_NODE, TARGET_DATACENTER, TARGET_LINKS, TARGET_DATABASE };
 enum fault_target fault_target(enum fault_kind kind);
 /* Whether it is one for coordinators alone. */
 bool fault_of_coordinators(enum fault_kind kind);
+/* Returns whether it can also strike gateways, applications and servers. */
+bool fault_of_processes(enum fault_kind kind);
+/* Returns whether `target` and `peer` can limit it to one link. */
+bool fault_has_peer(enum fault_kind kind);
+/* Returns whether it is an operator's work, which lasts until it is done. */
+bool fault_is_planned(enum fault_kind kind);
+bool fault_needs_application(enum fault_kind kind);
 /* Whether the cluster is changed by it, with a new cluster file. */
 bool fault_changes(enum fault_kind kind);
 /* Whether it needs a node that is not there from the beginning. */
@@ -97,6 +110,7 @@ struct fault {
     /* From begin_us, as result_measure() defines them; FAULT_NEVER: not within the run. */
     uint64_t next_commit_us, no_doubt_us;
     struct fault_damage damage;
+    const uint32_t *limit; /* The scenario's limits for it (enum limit). */
 };
 
 #endif

@@ -39,6 +39,8 @@ uint32_t plan_least_ms(const struct scenario *s, enum fault_kind kind)
     case FAULT_LONG_DOWN:
         return s->retention_ms + LONGER_MS;
     case FAULT_PAUSE:
+        if (scenario_has_application(s)) /* Short pauses matter to blocks too. */
+            return 0;
         for (int i = 0; i < s->loads; i++)
             timeout_ms = longer(timeout_ms, s->load[i].timeout_ms);
         return timeout_ms + LONGER_MS;
@@ -64,7 +66,11 @@ static struct planned *add(struct plan *p)
     if ((p->n & (p->n - 1)) == 0) /* full at 0, 1, 2, 4, ... */
         p->fault = xrealloc(p->fault, (p->n == 0 ? 1 : 2 * (size_t)p->n) * sizeof *p->fault);
     struct planned *f = &p->fault[p->n++];
-    *f = (struct planned){.node = PLAN_NOWHERE, .datacenter = PLAN_NOWHERE, .peer = PLAN_NOWHERE};
+    *f = (struct planned){.node = PLAN_NOWHERE,
+                          .datacenter = PLAN_NOWHERE,
+                          .peer = PLAN_NOWHERE,
+                          .peer_node = PLAN_NOWHERE,
+                          .script = PLAN_NOWHERE};
     return f;
 }
 
@@ -85,11 +91,16 @@ static bool is_busy(const struct plan *p, const struct planned *f, int node)
     return false;
 }
 
-static void choose_node(const struct plan *p, const struct cluster *c, struct planned *f,
-                        struct prng *prng)
+static void choose_node(const struct plan *p, const struct scenario *s, const struct cluster *c,
+                        struct planned *f, struct prng *prng)
 {
+    int member[MEMBERS_MAX], members = 0;
+    for (int i = 0; i < MEMBERS_MAX; i++)
+        if (i < SITE_NODES_MAX ? i < c->nodes
+                               : fault_of_processes(f->kind) && member_is_process(s, i))
+            member[members++] = i;
     for (int tries = 0; tries < TARGET_TRIES || f->node == PLAN_NOWHERE; tries++) {
-        int node = (int)prng_below(prng, (uint64_t)c->nodes);
+        int node = member[prng_below(prng, (uint64_t)members)];
         if (fault_of_coordinators(f->kind) && c->node[node].role != ROLE_COORDINATOR)
             continue;
         f->node = node;
@@ -98,31 +109,38 @@ static void choose_node(const struct plan *p, const struct cluster *c, struct pl
     }
 }
 
-static void choose_target(const struct plan *p, const struct cluster *c, struct planned *f,
-                          struct prng *prng)
+static void choose_target(const struct plan *p, const struct scenario *s, const struct cluster *c,
+                          struct planned *f, struct prng *prng)
 {
     switch (fault_target(f->kind)) {
     case TARGET_NODE:
-        choose_node(p, c, f, prng);
+        choose_node(p, s, c, f, prng);
         break;
     case TARGET_DATACENTER:
     case TARGET_LINKS:
         f->datacenter = (int)prng_below(prng, (uint64_t)c->datacenters);
+        break;
+    case TARGET_DATABASE:
+        f->node = MEMBER_OWNER((int)prng_below(prng, (uint64_t)s->servers));
         break;
     case TARGET_ALL:
         break;
     }
 }
 
-static void find_target(const struct cluster *c, const char *name, struct planned *f)
+static void find_target(const struct scenario *s, const struct cluster *c, const char *name,
+                        int *node, int *datacenter)
 {
+    if (name[0] == '\0')
+        return;
+    *node = member_find(s, name);
     for (int i = 0; i < c->nodes; i++)
         if (strcmp(c->node[i].name, name) == 0)
-            f->node = i;
+            *node = i;
     for (int i = 0; i < c->datacenters; i++)
         if (strcmp(c->datacenter[i], name) == 0)
-            f->datacenter = i;
-    if (f->node == PLAN_NOWHERE && f->datacenter == PLAN_NOWHERE) {
+            *datacenter = i;
+    if (*node == PLAN_NOWHERE && *datacenter == PLAN_NOWHERE) {
         fprintf(stderr, "nemesis: the cluster has no node or datacenter named \"%s\"\n", name);
         abort(); /* the scenario was checked */
     }
@@ -132,7 +150,7 @@ static void find_target(const struct cluster *c, const char *name, struct planne
 
 static void choose_step(const struct cluster *c, struct planned *f, struct prng *prng)
 {
-    bool coordinator = c->node[f->node].role == ROLE_COORDINATOR;
+    bool coordinator = f->node < c->nodes && c->node[f->node].role == ROLE_COORDINATOR;
     const char *const *steps = coordinator ? coordinator_steps : participant_steps;
     size_t n = coordinator ? sizeof coordinator_steps / sizeof coordinator_steps[0]
                            : sizeof participant_steps / sizeof participant_steps[0];
@@ -148,8 +166,8 @@ static void complete(const struct plan *p, const struct scenario *s, const struc
     f->strength = (uint32_t)prng_below(prng, PLAN_STRENGTHS);
     f->seed = prng_u64(prng);
     if (f->node == PLAN_NOWHERE && f->datacenter == PLAN_NOWHERE)
-        choose_target(p, c, f, prng);
-    if (f->kind == FAULT_CUT_LINK && f->peer == PLAN_NOWHERE)
+        choose_target(p, s, c, f, prng);
+    if (f->kind == FAULT_CUT_LINK && f->peer == PLAN_NOWHERE && f->peer_node == PLAN_NOWHERE)
         f->peer = (f->datacenter + 1 + (int)prng_below(prng, (uint64_t)c->datacenters - 1)) %
                   c->datacenters;
     if (f->kind == FAULT_STEP && f->step[0] == '\0' && f->node != PLAN_NOWHERE)
@@ -168,11 +186,11 @@ static void plan_scripted(struct plan *p, const struct scenario *s, const struct
         f->at_ms = from->at_ms;
         f->for_ms = from->for_ms;
         memcpy(f->step, from->step, sizeof f->step);
-        if (from->target[0] != '\0')
-            find_target(c, from->target, f);
-        for (int dc = 0; dc < c->datacenters; dc++)
-            if (strcmp(c->datacenter[dc], from->peer) == 0)
-                f->peer = dc;
+        f->script = i;
+        find_target(s, c, from->target, &f->node, &f->datacenter);
+        find_target(s, c, from->peer, &f->peer_node, &f->peer);
+        if (f->kind == FAULT_HANDOVER || (f->kind == FAULT_DRAIN && f->node != PLAN_NOWHERE))
+            f->node = MEMBER_OWNER(participant_database(s, from->target));
         complete(p, s, c, f, prng);
     }
 }

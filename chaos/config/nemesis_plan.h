@@ -3,7 +3,7 @@
 #ifndef CHAOS_CONFIG_NEMESIS_PLAN_H
 #define CHAOS_CONFIG_NEMESIS_PLAN_H
 
-#include "chaos/config/scenario.h"
+#include "chaos/config/members.h"
 #include "lib/cluster/cluster.h"
 
 #define PLAN_NOWHERE   (-1)
@@ -18,9 +18,11 @@
 struct planned {
     enum fault_kind kind;
     uint32_t at_ms, for_ms;
-    /* Where: a node (index), or a datacenter with all its nodes; both PLAN_NOWHERE: everywhere. */
+    /* Where: a member (members.h), or a datacenter with all its nodes; both PLAN_NOWHERE: everywhere. */
     int node, datacenter;
     int peer;          /* The datacenter at the other end of one link, or PLAN_NOWHERE. */
+    int peer_node;     /* The member at that end instead, or PLAN_NOWHERE. */
+    int script;        /* Its index among the scenario's faults, or PLAN_NOWHERE in a mix. */
     uint32_t strength; /* below PLAN_STRENGTHS: how slow, how much, which way; each kind knows */
     uint64_t seed;     /* of what changes while it lasts */
     char step[64];     /* of FAULT_STEP */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/config/scenario_check.h"
+#include "chaos/config/application.h"
 #include "chaos/history/reservation.h"
 #include "lib/cluster/cluster.h"
 #include "lib/system/file.h"
@@ -308,7 +308,8 @@ static bool read_fault(struct reading *r, int i)
     struct scenario_fault *f = &r->s->fault[i];
     if (!read_kind(r, KEY_FAULTS, i, from->kind, &f->kind) ||
         !read_time(r, KEY_FAULTS, i, "at", from->at, &f->at_ms) ||
-        !read_time(r, KEY_FAULTS, i, "for", from->duration, &f->for_ms))
+        !read_time(r, KEY_FAULTS, i, "for", from->duration, &f->for_ms) ||
+        !application_read_fault(r->doc, i, r->s, r->c))
         return false;
     return (from->target == NULL ||
             copy_name(r, KEY_FAULTS, i, from->target, f->target, sizeof f->target)) &&
@@ -344,7 +345,7 @@ static bool read_mix(struct reading *r)
 static bool read_all(struct reading *r)
 {
     if (!read_top(r) || !read_datacenters(r) || !scenario_nodes_sound(r->s, r->c) || !read_rtt(r) ||
-        !read_placements(r))
+        !read_placements(r) || !application_read(r->doc, r->s, r->c))
         return false;
     for (unsigned i = 0; i < r->doc->loads; i++) {
         if (!read_load(r, (int)i))
@@ -385,7 +386,18 @@ int scenario_services(const struct scenario *s)
 
 int scenario_first_nodes(const struct scenario *s)
 {
-    return s->coordinators + s->datacenters * s->participants + scenario_services(s) + s->databases;
+    int nodes = s->coordinators + s->datacenters * s->participants + scenario_services(s);
+    for (int i = 0; i < s->servers; i++)
+        nodes += 1 + s->server[i].standbys;
+    return nodes + s->databases;
+}
+
+bool scenario_has_ids(const struct scenario *s)
+{
+    for (int i = 0; i < s->servers; i++)
+        if (s->server[i].ids[0] != '\0')
+            return true;
+    return false;
 }
 
 bool scenario_changes(const struct scenario *s)

@@ -16,6 +16,10 @@
 #define SCENARIO_PLACEMENTS_MAX  16
 #define SCENARIO_LOADS_MAX       16
 #define SCENARIO_FAULTS_MAX      64
+#define SCENARIO_SERVERS_MAX     8
+#define SCENARIO_STANDBYS_MAX    2
+#define SCENARIO_COMMAND_BYTES   2048
+#define SCENARIO_URL_BYTES       512
 #define SCENARIO_CLIENTS_MAX     256 /* of all loads together */
 
 #define DATACENTER_BYTES_MAX  (NAME_BYTES_MAX - 8) /* a node's name is this and "-p12" */
@@ -67,13 +71,53 @@ struct scenario_load {
     bool dies; /* clients die in mid-commit, now and then, and ask for the outcome elsewhere */
 };
 
+/* X(NAME, text): what an application may suffer in one period. Times are in ms, and round trips in
+ * thousandths. */
+#define LIMIT_MAP(X)                                                                               \
+    X(FAILED, "failed")                                                                            \
+    X(UNKNOWN, "unknown")                                                                          \
+    X(LATE, "late")                                                                                \
+    X(PAUSE, "pause")                                                                              \
+    X(LOCKED, "locked")                                                                            \
+    X(ROUND_TRIPS, "round-trips")
+
+enum limit {
+#define LIMIT_ENUM(name, text) LIMIT_##name,
+    LIMIT_MAP(LIMIT_ENUM)
+#undef LIMIT_ENUM
+        LIMITS
+};
+
+#define LIMIT_NONE UINT32_MAX
+
+enum server_kind { SERVER_POSTGRESQL, SERVER_MARIADB, SERVER_MYSQL };
+
+/* A database with its server and its participants. */
+struct scenario_server {
+    char name[DATACENTER_BYTES_MAX + 1];
+    enum server_kind kind;        /* A given MySQL server counts as MariaDB. */
+    char url[SCENARIO_URL_BYTES]; /* It is empty for a scratch server. */
+    char ids[200]; /* The TABLE.COLUMN with the ids of the application's attempts, or "". */
+    int in;        /* the datacenter of the server and of its first owner */
+    int standbys, standby_in[SCENARIO_STANDBYS_MAX];
+};
+
+/* The commands are for the shell. Each but `run` may be empty. */
+struct scenario_application {
+    uint32_t in; /* The mask of its datacenters is 0 if there is no application. */
+    char setup[SCENARIO_COMMAND_BYTES], run[SCENARIO_COMMAND_BYTES];
+    char separately[SCENARIO_COMMAND_BYTES], check[SCENARIO_COMMAND_BYTES];
+};
+
 struct scenario_fault {
     enum fault_kind kind;
     uint32_t at_ms, for_ms; /* at_ms from the end of the calm beginning */
     char target[NAME_BYTES_MAX +
                 1];                /* a node or a datacenter; "": chosen by chance, from the seed */
     char step[64];                 /* of FAULT_STEP: as ASSENT_CRASH_AT; "": by chance */
-    char peer[NAME_BYTES_MAX + 1]; /* The datacenter at the other end of one link, or "". */
+    char peer[NAME_BYTES_MAX + 1]; /* The other end of one link, or "". */
+    char run[SCENARIO_COMMAND_BYTES]; /* The command of FAULT_COMMAND. */
+    uint32_t limit[LIMITS];
 };
 
 /* Who holds the keys of all datacenters. */
@@ -105,6 +149,11 @@ struct scenario {
     int participants; /* in each datacenter */
     int databases; /* participants with one, on top; datacenters take turns, after the services */
     char *database[SCENARIO_DATACENTERS_MAX]; /* URLs, of the command line */
+    int servers; /* The databases of the file, which exclude those of the command line. */
+    struct scenario_server server[SCENARIO_SERVERS_MAX];
+    struct scenario_application application;
+    uint32_t limit[LIMITS];
+    const char *path;     /* The command line sets it to the file, beside which commands run. */
     char *branch_program; /* It prepares the branches of the sql workload. NULL: there are none. */
     uint32_t spares; /* mask of datacenters that may get a node later, not by a fault: the demo's */
     enum keeping keeping; /* of "all/": technique.h has others than KEEPING_ALL */
@@ -124,6 +173,11 @@ struct scenario {
     uint32_t every_ms, for_ms;
 };
 
+static inline bool scenario_has_application(const struct scenario *s)
+{
+    return s->application.in != 0;
+}
+
 /* Reads and checks the whole file. False with what, where (file and line) and what to do in `why`
  * (512 bytes). `rtt_file` (NULL: what the scenario says): a matrix as rtt_load() reads it. */
 bool scenario_load(struct scenario *out, const char *path, const char *rtt_file, char *why,
@@ -132,6 +186,11 @@ bool scenario_load(struct scenario *out, const char *path, const char *rtt_file,
 bool scenario_check(const struct scenario *s, char *why, unsigned why_size);
 /* As a scenario file, with all that the one it came from left out: load as it is read. */
 void scenario_write(const struct scenario *s, FILE *out);
+/* Writes the names of a mask of datacenters as a list. */
+void scenario_write_datacenters(const struct scenario *s, uint32_t datacenters, FILE *out);
+const char *limit_text(enum limit limit);
+/* Returns whether a database stores the ids of the application's attempts. */
+bool scenario_has_ids(const struct scenario *s);
 const char *load_text(enum load_kind kind);
 const char *beside_text(enum beside kind);
 /* Whether any of its faults changes the cluster (fault_changes). */

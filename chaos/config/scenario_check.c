@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/config/application.h"
+#include "chaos/config/members.h"
 #include "chaos/config/nemesis_plan.h"
 #include "chaos/history/reservation.h"
 #include "lib/protocol/msg.h"
@@ -173,7 +175,7 @@ static bool check_load(const struct scenario *s, int i, struct complaint *c)
 static bool check_loads(const struct scenario *s, struct complaint *c)
 {
     int clients = 0;
-    if (s->loads < 1 || s->loads > SCENARIO_LOADS_MAX)
+    if ((s->loads < 1 && !scenario_has_application(s)) || s->loads > SCENARIO_LOADS_MAX)
         return complain(c, KEY_LOADS, -1, "there are %d loads: add at least one workload",
                         s->loads);
     for (int i = 0; i < s->loads; i++) {
@@ -194,6 +196,8 @@ static bool find_node(const struct scenario *s, const char *name, enum role *rol
 {
     char made[NAME_BYTES_MAX + 32];
     *role = ROLE_PARTICIPANT;
+    if (participant_database(s, name) >= 0)
+        return true;
     for (int i = 0; i < scenario_services(s); i++)
         if (strcmp(reservation_service_name(i), name) == 0)
             return true;
@@ -225,25 +229,37 @@ static bool is_datacenter(const struct scenario *s, const char *name)
     return false;
 }
 
+/* The role of a member that is not a node is ROLE_NONE. */
+static bool find_member(const struct scenario *s, const char *name, enum role *role)
+{
+    if (find_node(s, name, role))
+        return true;
+    *role = ROLE_NONE;
+    return member_find(s, name) >= 0;
+}
+
 static bool check_target(const struct scenario *s, int i, struct complaint *c)
 {
     const struct scenario_fault *f = &s->fault[i];
     const char *kind = fault_text(f->kind), *target = f->target;
     enum fault_target wants = fault_target(f->kind);
     enum role role;
-    if (target[0] == '\0')
+    if (target[0] == '\0' || wants == TARGET_DATABASE)
         return true;
     if (wants == TARGET_ALL)
         return complain(c, KEY_FAULTS, i, "%s: this fault affects all nodes: leave the target out",
                         kind);
     if (is_datacenter(s, target))
         return f->kind != FAULT_STEP || complain(c, KEY_FAULTS, i, "%s: name one node", kind);
-    if (!find_node(s, target, &role))
+    if (!find_member(s, target, &role))
         return complain(c, KEY_FAULTS, i,
                         "%s: target \"%s\" matches no datacenter and no node; nodes are \"%s-c\", "
-                        "\"%s-p\" and so on, with a number if a datacenter has several",
-                        kind, target, s->datacenter[0], s->datacenter[0]);
-    if (wants == TARGET_DATACENTER)
+                        "\"%s-p\" and so on, with a number if a datacenter has several%s",
+                        kind, target, s->datacenter[0], s->datacenter[0],
+                        s->servers == 0 ? ""
+                                        : "; other targets are DATACENTER-app, DATACENTER-gateway, "
+                                          "DATABASE-server and DATABASE-owner");
+    if (wants == TARGET_DATACENTER && f->peer[0] == '\0')
         return complain(c, KEY_FAULTS, i, "%s: target \"%s\": name a datacenter", kind, target);
     if (fault_of_coordinators(f->kind) && role != ROLE_COORDINATOR)
         return complain(c, KEY_FAULTS, i, "%s: target \"%s\": name a coordinator", kind, target);
@@ -256,16 +272,21 @@ static bool check_peer(const struct scenario *s, int i, struct complaint *c)
     const char *kind = fault_text(f->kind);
     if (f->peer[0] == '\0')
         return true;
-    if (f->kind != FAULT_CUT_LINK && f->kind != FAULT_FLAP)
-        return complain(c, KEY_FAULTS, i, "%s: only cut-link and flap have a peer: remove it",
-                        kind);
+    if (!fault_has_peer(f->kind))
+        return complain(c, KEY_FAULTS, i,
+                        "%s: only cut-link, flap, reset and refuse have a peer: remove it", kind);
     if (f->target[0] == '\0')
         return complain(c, KEY_FAULTS, i,
                         "%s: a link has two ends: name the other one as the target", kind);
-    if (!is_datacenter(s, f->peer) || strcmp(f->peer, f->target) == 0)
+    enum role role;
+    if ((!is_datacenter(s, f->peer) && !find_member(s, f->peer, &role)) ||
+        strcmp(f->peer, f->target) == 0)
         return complain(c, KEY_FAULTS, i,
-                        "%s: peer \"%s\": name a datacenter other than the target", kind, f->peer);
-    return true;
+                        "%s: peer \"%s\": name a datacenter other than the target, or a process",
+                        kind, f->peer);
+    return application_has_link(s, f->target, f->peer) ||
+           complain(c, KEY_FAULTS, i, "%s: %s and %s never connect to each other", kind, f->target,
+                    f->peer);
 }
 
 static bool names_have(const char *const *names, const char *name, size_t len)
@@ -336,12 +357,24 @@ static bool can_change(const struct scenario *s)
 static const char change_needs[] = "changes the cluster: that needs a lease (times.lease) and at "
                                    "least 2 participants in each datacenter";
 
+/* Whether a fault of the application's path can strike at random. */
+static bool suits_application(const struct scenario *s, enum fault_kind kind)
+{
+    bool has_standbys = true;
+    for (int i = 0; i < s->servers; i++)
+        has_standbys &= s->server[i].standbys > 0;
+    return !fault_needs_application(kind) ||
+           (scenario_has_application(s) &&
+            (kind == FAULT_NO_QUORUM || (kind == FAULT_DRAIN && !can_change(s)) ||
+             (kind == FAULT_HANDOVER && has_standbys)));
+}
+
 uint64_t scenario_mixable(const struct scenario *s)
 {
     uint64_t mask = 0;
     for (int i = 0; i < FAULT_KINDS; i++) {
         enum fault_kind kind = (enum fault_kind)i;
-        if (kind != FAULT_LOST && kind != FAULT_SNAPSHOT_RESTORE &&
+        if (kind != FAULT_LOST && kind != FAULT_SNAPSHOT_RESTORE && suits_application(s, kind) &&
             s->datacenters >= least_datacenters(kind) && (!fault_changes(kind) || can_change(s)))
             mask |= FAULT_BIT(kind);
     }
@@ -406,14 +439,17 @@ static bool check_fault(const struct scenario *s, int i, struct complaint *c)
     const struct scenario_fault *f = &s->fault[i];
     const char *kind = fault_text(f->kind);
     uint64_t lasts_ms = duration_ms(s, f);
-    if (s->datacenters < least_datacenters(f->kind))
+    if (!application_check_fault(s, i, c))
+        return false;
+    if (s->datacenters < least_datacenters(f->kind) && member_find(s, f->target) < 0 &&
+        member_find(s, f->peer) < 0)
         return complain(c, KEY_FAULTS, i, "%s: it needs %d datacenters", kind,
                         least_datacenters(f->kind));
     if (fault_changes(f->kind) && !can_change(s))
         return complain(c, KEY_FAULTS, i, "%s %s", kind, change_needs);
     if (f->kind == FAULT_LOST && f->for_ms != 0)
         return complain(c, KEY_FAULTS, i, "%s: it does not end: remove \"for\"", kind);
-    if (f->kind != FAULT_LOST && f->for_ms < FAULT_MS_MIN)
+    if (f->kind != FAULT_LOST && !fault_is_planned(f->kind) && f->for_ms < FAULT_MS_MIN)
         return complain(c, KEY_FAULTS, i, "%s: say how long it lasts, as in for: 5s", kind);
     if (f->step[0] != '\0' && f->kind != FAULT_STEP)
         return complain(c, KEY_FAULTS, i, "%s: only the kind \"step\" has a step", kind);
@@ -449,6 +485,8 @@ static bool check_mix(const struct scenario *s, struct complaint *c)
                 kind == FAULT_LOST ? "never ends, so it can be used only under \"faults\""
                 : kind == FAULT_SNAPSHOT_RESTORE
                     ? "must not overlap other faults, so it can be used only under \"faults\""
+                : !suits_application(s, (enum fault_kind)kind)
+                    ? "cannot strike this scenario at random: put it under \"faults\""
                 : s->datacenters < least_datacenters((enum fault_kind)kind)
                     ? "needs more datacenters than the scenario has: remove it"
                     : change_needs);
@@ -489,7 +527,8 @@ static bool prefix_exists(const struct scenario *s, const char *prefix)
     for (int i = 0; i < scenario_services(s); i++)
         if (strcmp(reservation_service_name(i), name) == 0)
             return false;
-    return find_node(s, name, &role) && role == ROLE_PARTICIPANT;
+    return participant_database(s, name) < 0 && find_node(s, name, &role) &&
+           role == ROLE_PARTICIPANT;
 }
 
 static bool check_placements(const struct scenario *s, struct complaint *c)

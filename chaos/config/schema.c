@@ -2,8 +2,6 @@
 
 #include <cyaml/cyaml.h>
 
-#include "chaos/config/scenario.h"
-
 /* clang-format off */
 #define TEXT(key, flags, type, member) \
     CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | (flags), type, member, 0, CYAML_UNLIMITED)
@@ -52,6 +50,37 @@ static const cyaml_schema_value_t load_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct scenario_document_load, load_fields),
 };
 
+static const cyaml_schema_field_t database_fields[] = {
+    TEXT("name", 0, struct scenario_document_database, name),
+    TEXT("kind", OPTIONAL, struct scenario_document_database, kind),
+    TEXT("url", OPTIONAL, struct scenario_document_database, url),
+    TEXT("in", 0, struct scenario_document_database, in),
+    TEXTS("standbys", OPTIONAL, struct scenario_document_database, standbys, SCENARIO_STANDBYS_MAX),
+    TEXT("ids", OPTIONAL, struct scenario_document_database, ids),
+    CYAML_FIELD_END,
+};
+
+static const cyaml_schema_value_t database_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct scenario_document_database, database_fields),
+};
+
+static const cyaml_schema_field_t application_fields[] = {
+    TEXTS("in", OPTIONAL, struct scenario_document_application, in, SCENARIO_DATACENTERS_MAX),
+    TEXT("setup", OPTIONAL, struct scenario_document_application, setup),
+    TEXT("run", 0, struct scenario_document_application, run),
+    TEXT("separately", OPTIONAL, struct scenario_document_application, separately),
+    TEXT("check", OPTIONAL, struct scenario_document_application, check),
+    CYAML_FIELD_END,
+};
+
+static const cyaml_schema_field_t limits_fields[] = {
+#define LIMIT_FIELD(name, key) \
+    TEXT(key, OPTIONAL, struct scenario_document_limits, text[LIMIT_##name]),
+    LIMIT_MAP(LIMIT_FIELD)
+#undef LIMIT_FIELD
+    CYAML_FIELD_END,
+};
+
 static const cyaml_schema_field_t fault_fields[] = {
     TEXT("kind", 0, struct scenario_document_fault, kind),
     TEXT("at", 0, struct scenario_document_fault, at),
@@ -59,6 +88,8 @@ static const cyaml_schema_field_t fault_fields[] = {
     TEXT("target", OPTIONAL, struct scenario_document_fault, target),
     TEXT("peer", OPTIONAL, struct scenario_document_fault, peer),
     TEXT("step", OPTIONAL, struct scenario_document_fault, step),
+    TEXT("run", OPTIONAL, struct scenario_document_fault, run),
+    CYAML_FIELD_MAPPING("limits", OPTIONAL, struct scenario_document_fault, limits, limits_fields),
     CYAML_FIELD_END,
 };
 
@@ -89,7 +120,13 @@ static const cyaml_schema_field_t file_fields[] = {
     CYAML_FIELD_MAPPING("times", OPTIONAL, struct scenario_document, times, times_fields),
     ENTRIES("placement", OPTIONAL, struct scenario_document, placement, placements,
             &placement_value, SCENARIO_PLACEMENTS_MAX),
-    ENTRIES("loads", 0, struct scenario_document, load, loads, &load_value, SCENARIO_LOADS_MAX),
+    ENTRIES("databases", OPTIONAL, struct scenario_document, database, databases, &database_value,
+            SCENARIO_SERVERS_MAX),
+    CYAML_FIELD_MAPPING("application", OPTIONAL, struct scenario_document, application,
+                        application_fields),
+    CYAML_FIELD_MAPPING("limits", OPTIONAL, struct scenario_document, limits, limits_fields),
+    ENTRIES("loads", OPTIONAL, struct scenario_document, load, loads, &load_value,
+            SCENARIO_LOADS_MAX),
     TEXTS("beside", OPTIONAL, struct scenario_document, beside, BESIDE_KINDS),
     ENTRIES("faults", OPTIONAL, struct scenario_document, fault, faults, &fault_value,
             SCENARIO_FAULTS_MAX),

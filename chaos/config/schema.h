@@ -3,6 +3,7 @@
 #ifndef CHAOS_CONFIG_SCHEMA_H
 #define CHAOS_CONFIG_SCHEMA_H
 
+#include "chaos/config/scenario.h"
 #include "lib/cluster/schema.h"
 
 /* X(NAME, key): the keys at the top of the file. */
@@ -21,6 +22,9 @@
     X(PARTICIPANTS, "participants")                                                                \
     X(TIMES, "times")                                                                              \
     X(PLACEMENT, "placement")                                                                      \
+    X(DATABASES, "databases")                                                                      \
+    X(APPLICATION, "application")                                                                  \
+    X(LIMITS, "limits")                                                                            \
     X(LOADS, "loads")                                                                              \
     X(BESIDE, "beside")                                                                            \
     X(FAULTS, "faults")                                                                            \
@@ -47,8 +51,23 @@ struct scenario_document_load {
     struct cluster_strings in, from;
 };
 
+struct scenario_document_database {
+    char *name, *kind, *url, *in, *ids;
+    struct cluster_strings standbys;
+};
+
+struct scenario_document_application {
+    char *setup, *run, *separately, *check;
+    struct cluster_strings in;
+};
+
+struct scenario_document_limits {
+    char *text[LIMITS];
+};
+
 struct scenario_document_fault {
-    char *kind, *at, *duration, *target, *peer, *step;
+    char *kind, *at, *duration, *target, *peer, *step, *run;
+    struct scenario_document_limits limits;
 };
 
 struct scenario_document_mix {
@@ -63,6 +82,10 @@ struct scenario_document {
     struct scenario_document_times times;
     struct scenario_document_placement *placement;
     unsigned placements;
+    struct scenario_document_database *database;
+    unsigned databases;
+    struct scenario_document_application application;
+    struct scenario_document_limits limits;
     struct scenario_document_load *load;
     unsigned loads;
     struct scenario_document_fault *fault;

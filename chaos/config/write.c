@@ -1,9 +1,9 @@
 /* A scenario as the file that gives it. */
 #include <inttypes.h>
 
-#include "chaos/config/scenario.h"
+#include "chaos/config/application.h"
 
-static void write_names(const struct scenario *s, uint32_t datacenters, FILE *out)
+void scenario_write_datacenters(const struct scenario *s, uint32_t datacenters, FILE *out)
 {
     const char *between = "[";
     for (int dc = 0; dc < s->datacenters; dc++) {
@@ -18,7 +18,7 @@ static void write_names(const struct scenario *s, uint32_t datacenters, FILE *ou
 static void write_cluster(const struct scenario *s, FILE *out)
 {
     fputs("\ndatacenters: ", out);
-    write_names(s, UINT32_MAX, out);
+    scenario_write_datacenters(s, UINT32_MAX, out);
     fputs("\nrtt:\n", out);
     for (int from = 0; from < s->datacenters; from++) {
         fputs("  -", out);
@@ -46,9 +46,9 @@ static void write_load(const struct scenario *s, const struct scenario_load *l, 
             "  - {kind: %s, clients: %d, keys: %d, think: %" PRIu32 "ms, timeout: %" PRIu32
             "ms, in: ",
             load_text(l->kind), l->clients, l->keys, l->think_ms, l->timeout_ms);
-    write_names(s, l->in, out);
+    scenario_write_datacenters(s, l->in, out);
     fputs(", from: ", out);
-    write_names(s, l->from, out);
+    scenario_write_datacenters(s, l->from, out);
     fprintf(out, ", dies: %s}\n", l->dies ? "true" : "false");
 }
 
@@ -64,7 +64,7 @@ static void write_beside(const struct scenario *s, FILE *out)
     fputs(s->beside == 0 ? "" : "]\n", out);
 }
 
-static void write_fault(const struct scenario_fault *f, FILE *out)
+static void write_fault(const struct scenario *s, const struct scenario_fault *f, FILE *out)
 {
     fprintf(out, "  - {kind: %s, at: %" PRIu32 "ms", fault_text(f->kind), f->at_ms);
     if (f->for_ms > 0)
@@ -75,6 +75,8 @@ static void write_fault(const struct scenario_fault *f, FILE *out)
         fprintf(out, ", peer: %s", f->peer);
     if (f->step[0] != '\0')
         fprintf(out, ", step: \"%s\"", f->step);
+    if (scenario_has_application(s))
+        application_write_fault(f, out);
     fputs("}\n", out);
 }
 
@@ -100,13 +102,14 @@ void scenario_write(const struct scenario *s, FILE *out)
     if (s->progress_ms != 0)
         fprintf(out, "progress: %" PRIu32 "ms\n", s->progress_ms);
     write_cluster(s, out);
-    fputs("\nloads:\n", out);
+    application_write(s, out);
+    fputs(s->loads > 0 ? "\nloads:\n" : "", out);
     for (int i = 0; i < s->loads; i++)
         write_load(s, &s->load[i], out);
     write_beside(s, out);
     fputs(s->faults > 0 ? "\nfaults:\n" : "", out);
     for (int i = 0; i < s->faults; i++)
-        write_fault(&s->fault[i], out);
+        write_fault(s, &s->fault[i], out);
     if (s->mix != 0)
         write_mix(s, out);
 }

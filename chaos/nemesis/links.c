@@ -48,6 +48,31 @@ static bool is_participant(const struct nemesis *n, int end)
     return end < n->site->nodes && n->site->process[end].role == ROLE_PARTICIPANT;
 }
 
+static bool is_at(const struct nemesis *n, int member, int datacenter, int end)
+{
+    return member != PLAN_NOWHERE ? site_end(n->site, member) == end
+                                  : datacenter_of(n, end) == datacenter;
+}
+
+/* Whether one end is the fault's target, and the other its peer. Without a peer, any other is. */
+static bool is_between(const struct nemesis *n, const struct planned *p, int a, int b)
+{
+    const bool has_peer = p->peer != PLAN_NOWHERE || p->peer_node != PLAN_NOWHERE;
+    for (int side = 0; side < 2; side++) {
+        const int here = side == 0 ? a : b, there = side == 0 ? b : a;
+        if (here != there && is_at(n, p->node, p->datacenter, here) &&
+            (has_peer ? is_at(n, p->peer_node, p->peer, there)
+                      : !is_at(n, p->node, p->datacenter, there)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_server(const struct nemesis *n, int end)
+{
+    return n->site->scenario->servers > 0 && end >= site_end(n->site, MEMBER_SERVER(0));
+}
+
 /* Whether nothing that one end sends may reach another while the fault lasts. Of a split, `side`
  * says on which side ends are; of a ring, which place datacenters have in it. */
 static bool cuts(const struct nemesis *n, const struct active *a, const int *side, int sender,
@@ -56,17 +81,17 @@ static bool cuts(const struct nemesis *n, const struct active *a, const int *sid
     int from = datacenter_of(n, sender), to = datacenter_of(n, receiver);
     int datacenters = n->site->cluster->datacenters;
     switch (a->p.kind) {
-    case FAULT_ISOLATE:
     case FAULT_LOST:
-        return (from == a->p.datacenter) != (to == a->p.datacenter);
+        return is_between(n, &a->p, sender, receiver) && !is_server(n, sender) &&
+               !is_server(n, receiver);
     case FAULT_ONE_WAY:
         return from == a->p.datacenter && to != a->p.datacenter;
     case FAULT_NO_INBOUND:
         return from != a->p.datacenter && to == a->p.datacenter;
+    case FAULT_ISOLATE:
     case FAULT_CUT_LINK:
     case FAULT_FLAP:
-        return (from == a->p.datacenter) != (to == a->p.datacenter) &&
-               (a->p.peer == PLAN_NOWHERE || from == a->p.peer || to == a->p.peer);
+        return is_between(n, &a->p, sender, receiver);
     case FAULT_SPLIT:
         return side[sender] != side[receiver];
     case FAULT_RING: {
@@ -139,13 +164,11 @@ static void choose_ring(struct nemesis *n, struct active *a, int *side)
 
 static void partition_begin(struct nemesis *n, struct active *a)
 {
-    int side[SITE_NODES_MAX + SCENARIO_DATACENTERS_MAX] = {0}, ends = wan_ends(n->site->wan);
+    int side[MEMBERS_MAX] = {0}, ends = wan_ends(n->site->wan);
     if (a->p.kind == FAULT_SPLIT)
         choose_sides(n, a, side);
     else if (a->p.kind == FAULT_RING)
         choose_ring(n, a, side);
-    else if (a->p.peer != PLAN_NOWHERE)
-        nemesis_say(n, a, " - %s", n->site->cluster->datacenter[a->p.peer]);
     a->cut = xcalloc((size_t)ends * (size_t)ends, sizeof *a->cut);
     for (int sender = 0; sender < ends; sender++)
         for (int receiver = 0; receiver < ends; receiver++)
@@ -181,11 +204,12 @@ static bool concerns(const struct nemesis *n, const struct active *a, int from, 
 {
     if (!wan_link(n->site->wan, from, to))
         return false;
-    if (a->p.node != PLAN_NOWHERE)
-        return from == a->p.node || to == a->p.node;
-    bool out = datacenter_of(n, from) == a->p.datacenter,
-         in = datacenter_of(n, to) == a->p.datacenter;
-    return n->site->cluster->datacenters == 1 || out != in;
+    /* Only the nodes' own protocol detects a changed byte. */
+    if (a->p.kind == FAULT_CORRUPT && to >= n->site->nodes)
+        return false;
+    return is_between(n, &a->p, from, to) ||
+           (a->p.node == PLAN_NOWHERE && a->p.peer_node == PLAN_NOWHERE &&
+            n->site->cluster->datacenters == 1);
 }
 
 static void change_one(struct nemesis *n, int from, int to, enum link_change_kind kind,
@@ -340,6 +364,8 @@ static void slow_close_begin(struct nemesis *n, struct active *a)
     for (int i = 0; i < n->site->nodes && a->victim == PLAN_NOWHERE; i++)
         if (nemesis_hits(n, a, (first + i) % n->site->nodes))
             a->victim = (first + i) % n->site->nodes;
+    if (a->victim == PLAN_NOWHERE) /* The target is not a node. */
+        return;
     node_hold(n, a->victim);
     node_release(n, a->victim);
     nemesis_say(n, a, ": closes delayed by %llu ms; %s killed and restarted",

@@ -1,6 +1,6 @@
 /* When faults begin and end. One thread goes through the plan: it sleeps until the next beginning,
  * tick or end, at most WATCH_US, and looks after nodes that ended by themselves. What a fault does
- * is in nemesis/nodes.c, nemesis/links.c and nemesis/changes.c. */
+ * is in the other files of this folder. */
 #include "chaos/nemesis/nemesis.h"
 
 #include <errno.h>
@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "chaos/nemesis/nemesis_run.h"
@@ -35,7 +36,7 @@ static bool hits_the_leader(const struct cluster *c, const struct planned *p)
     const struct cluster_node *leader = cluster_node(c, c->coordinator[0]);
     if (c->coordinators > 1)
         return false;
-    return p->node != PLAN_NOWHERE ? c->node[p->node].id == leader->id
+    return p->node != PLAN_NOWHERE ? p->node < c->nodes && c->node[p->node].id == leader->id
                                    : p->datacenter == leader->datacenter;
 }
 
@@ -44,34 +45,38 @@ static uint32_t datacenters_of(const struct nemesis *n, const struct planned *p)
     const struct cluster *c = n->site->cluster;
     if (hits_the_leader(c, p))
         return (UINT32_C(1) << c->datacenters) - 1;
-    if (p->node != PLAN_NOWHERE)
-        return UINT32_C(1) << c->node[p->node].datacenter;
-    if (p->peer != PLAN_NOWHERE)
-        return UINT32_C(1) << p->datacenter | UINT32_C(1) << p->peer;
-    if (p->datacenter != PLAN_NOWHERE)
-        return UINT32_C(1) << p->datacenter;
-    return (UINT32_C(1) << c->datacenters) - 1;
+    const int here = p->node != PLAN_NOWHERE ? site_datacenter(n->site, p->node) : p->datacenter;
+    const int there =
+        p->peer_node != PLAN_NOWHERE ? site_datacenter(n->site, p->peer_node) : p->peer;
+    if (here == PLAN_NOWHERE)
+        return (UINT32_C(1) << c->datacenters) - 1;
+    return UINT32_C(1) << here | (there == PLAN_NOWHERE ? 0 : UINT32_C(1) << there);
 }
 
-static const char *place_of(const struct nemesis *n, const struct planned *p)
+static const char *place_of(const struct nemesis *n, int member, int datacenter)
 {
-    const struct cluster *c = n->site->cluster;
-    if (p->node != PLAN_NOWHERE)
-        return c->node[p->node].name;
-    return p->datacenter != PLAN_NOWHERE ? c->datacenter[p->datacenter] : NULL;
+    if (member >= MEMBER_OWNER(0))
+        return n->site->scenario->server[member - MEMBER_OWNER(0)].name;
+    if (member != PLAN_NOWHERE)
+        return n->site->process[member].name;
+    return datacenter != PLAN_NOWHERE ? n->site->cluster->datacenter[datacenter] : NULL;
 }
 
 static void log_begin(struct nemesis *n, struct active *a)
 {
-    const char *place = place_of(n, &a->p);
+    const char *place = place_of(n, a->p.node, a->p.datacenter),
+               *peer = place_of(n, a->p.peer_node, a->p.peer);
+    const struct scenario *s = n->site->scenario;
     struct fault f = {.kind = a->p.kind,
                       .begin_us = a->begin_us,
                       .end_us = FAULT_NEVER,
                       .datacenters = datacenters_of(n, &a->p),
                       .next_commit_us = FAULT_NEVER,
-                      .no_doubt_us = FAULT_NEVER};
-    snprintf(f.text, sizeof f.text, "%s%s%s", fault_text(f.kind), place == NULL ? "" : " ",
-             place == NULL ? "" : place);
+                      .no_doubt_us = FAULT_NEVER,
+                      .limit =
+                          a->p.script == PLAN_NOWHERE ? s->limit : s->fault[a->p.script].limit};
+    snprintf(f.text, sizeof f.text, "%s%s%s%s%s", fault_text(f.kind), place == NULL ? "" : " ",
+             place == NULL ? "" : place, peer == NULL ? "" : " - ", peer == NULL ? "" : peer);
     pthread_mutex_lock(&n->mutex);
     n->log = xrealloc(n->log, ((size_t)n->logged + 1) * sizeof *n->log);
     a->entry = n->logged++;
@@ -130,21 +135,36 @@ struct fault *nemesis_faults(struct nemesis *n, int *count)
 
 /* ---- beginnings and ends ---- */
 
-/* The three tables have different kinds, but for some that are of nodes and links. */
-static const struct deed *const deeds[] = {node_deeds, link_deeds, change_deeds};
+/* The tables have different kinds, but for some that are of nodes and links. */
+static const struct deed *const deeds[] = {node_deeds, link_deeds, change_deeds, operation_deeds};
 
 #define DEEDS (sizeof deeds / sizeof deeds[0])
 
 /* Of a node that was lost for good, the one in its place. */
 static int present(const struct nemesis *n, int node)
 {
-    if (node == PLAN_NOWHERE || n->site->presence[node] != NODE_LOST)
+    if (node == PLAN_NOWHERE || node >= SITE_NODES_MAX || n->site->presence[node] != NODE_LOST ||
+        !cluster_holds_keys(&n->site->cluster->node[node]))
         return node;
     return n->keeper[n->site->cluster->node[node].datacenter];
 }
 
-static void fault_begin(struct nemesis *n, const struct planned *p)
+/* Replaces MEMBER_OWNER() by that node. Returns false while another fault has struck the node. */
+static bool find_owner(const struct nemesis *n, int *member)
 {
+    if (*member < MEMBER_OWNER(0))
+        return true;
+    *member = site_owner(n->site, n->observer, *member - MEMBER_OWNER(0));
+    return *member >= 0 && n->down[*member] == 0 && n->paused[*member] == 0;
+}
+
+/* Returns false if the fault must wait for an owner. */
+static bool fault_begin(struct nemesis *n, const struct planned *plan)
+{
+    struct planned found = *plan;
+    const struct planned *p = &found;
+    if ((p->kind != FAULT_DRAIN && !find_owner(n, &found.node)) || !find_owner(n, &found.peer_node))
+        return false;
     struct active *a = xcalloc(1, sizeof *a);
     a->p = *p;
     a->p.node = present(n, p->node);
@@ -160,6 +180,7 @@ static void fault_begin(struct nemesis *n, const struct planned *p)
         if (deeds[i][p->kind].begin != NULL)
             deeds[i][p->kind].begin(n, a);
     log_damage(n, a);
+    return true;
 }
 
 static void fault_tick(struct nemesis *n, struct active *a)
@@ -183,6 +204,43 @@ static void fault_end(struct nemesis *n, int index)
     free(a);
 }
 
+static void begin_waiting(struct nemesis *n)
+{
+    int kept = 0;
+    for (int i = 0; i < n->waits; i++)
+        if (!fault_begin(n, n->waiting[i]))
+            n->waiting[kept++] = n->waiting[i];
+    n->waits = kept;
+}
+
+/* The plan's clock stops while planned work lasts beyond its time. */
+static void note_overrun(struct nemesis *n)
+{
+    const uint64_t now_us = chaos_now_us();
+    uint64_t overrun_us = 0;
+    bool is_working = false;
+    for (int i = 0; i < n->actives; i++) {
+        const struct active *a = n->active[i];
+        const uint64_t from_us = MAX(n->advanced_us, a->begin_us + (uint64_t)a->p.for_ms * 1000);
+        is_working |= fault_is_planned(a->p.kind);
+        if (fault_is_planned(a->p.kind) && now_us > from_us)
+            overrun_us = MAX(overrun_us, now_us - from_us);
+    }
+    n->overrun_us += overrun_us;
+    n->is_working = is_working;
+    n->advanced_us = now_us;
+}
+
+uint64_t nemesis_overrun_us(const struct nemesis *n)
+{
+    return n->overrun_us;
+}
+
+bool nemesis_is_working(const struct nemesis *n)
+{
+    return n->is_working;
+}
+
 /* Does what is due, and says when to come again. */
 static uint64_t advance(struct nemesis *n, uint64_t began_us)
 {
@@ -195,16 +253,19 @@ static uint64_t advance(struct nemesis *n, uint64_t began_us)
         if (a->end_us <= now_us || a->over)
             fault_end(n, i--);
     }
+    note_overrun(n);
     while (n->next < n->site->plan.n) {
         const struct planned *p = &n->site->plan.fault[n->next];
-        uint64_t at_us = began_us + (uint64_t)p->at_ms * 1000;
+        uint64_t at_us = began_us + n->overrun_us + (uint64_t)p->at_ms * 1000;
         if (at_us > chaos_now_us()) {
             next_us = at_us < next_us ? at_us : next_us;
             break;
         }
-        fault_begin(n, p);
+        n->waiting[n->waits++] = p;
         n->next++;
     }
+    begin_waiting(n);
+    note_overrun(n);
     nodes_watch(n);
     change_tick(n->change);
     for (int i = 0; i < n->actives; i++) {
@@ -253,6 +314,9 @@ struct nemesis *nemesis_start(struct site *site, struct change *change)
     pthread_condattr_t monotonic;
     n->site = site;
     n->change = change;
+    n->waiting = xcalloc((size_t)site->plan.n + 1, sizeof(struct planned *));
+    if (site->deployment != NULL && (n->observer = site_observer(site)) == NULL)
+        abort(); /* The run has opened one before. */
     for (int dc = 0; dc < site->scenario->datacenters; dc++)
         n->keeper[dc] = site_participant(site, dc, site->scenario->participants - 1);
     pthread_mutex_init(&n->mutex, NULL);
@@ -283,6 +347,8 @@ void nemesis_free(struct nemesis *n)
         free(n->active[i]);
     }
     free(n->active);
+    free(n->waiting);
+    assent_close(n->observer);
     free(n->log);
     pthread_cond_destroy(&n->changed);
     pthread_mutex_destroy(&n->mutex);

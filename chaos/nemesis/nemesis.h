@@ -13,6 +13,11 @@ struct nemesis *nemesis_start(struct site *site, struct change *change);
 void nemesis_stop(struct nemesis *n);
 /* How many faults are active now, and their texts, one a line. Any thread. */
 int nemesis_active(struct nemesis *n, char *out, unsigned size);
+/* Returns for how long planned work has lasted beyond its time. Later faults begin that much later.
+ * Any thread. */
+uint64_t nemesis_overrun_us(const struct nemesis *n);
+/* Returns whether planned work is in progress. Any thread. */
+bool nemesis_is_working(const struct nemesis *n);
 /* The log, in the order of begin_us; valid until nemesis_free. After nemesis_stop. */
 struct fault *nemesis_faults(struct nemesis *n, int *count);
 void nemesis_free(struct nemesis *n);

@@ -16,13 +16,14 @@ struct active {
     struct planned p;
     int entry; /* of the log */
     uint64_t begin_us, end_us;
-    uint64_t next_us; /* when its tick comes, FAULT_NEVER: none */
-    struct prng prng; /* of what changes while it lasts */
-    bool *cut;        /* of a partition: as wan_partition() takes it, else NULL */
-    bool resting;     /* A periodic fault is between two of its active periods. */
-    bool over;        /* its purpose is fulfilled: it ends now */
-    int victim;       /* the node that it has restarted or added, or PLAN_NOWHERE */
-    uint32_t change;  /* change_count() after what it ordered; 0: nothing */
+    uint64_t next_us;            /* when its tick comes, FAULT_NEVER: none */
+    struct prng prng;            /* of what changes while it lasts */
+    bool *cut;                   /* of a partition: as wan_partition() takes it, else NULL */
+    bool resting;                /* A periodic fault is between two of its active periods. */
+    bool over;                   /* its purpose is fulfilled: it ends now */
+    int victim;                  /* the node that it has restarted or added, or PLAN_NOWHERE */
+    uint32_t change;             /* change_count() after what it ordered; 0: nothing */
+    struct operation *operation; /* of planned work: nemesis/operations.c */
 };
 
 struct nemesis {
@@ -30,9 +31,16 @@ struct nemesis {
     int next; /* of the site's plan */
     struct active **active;
     int actives;
-    /* By node: how many faults keep it down, let it die by itself, have it stopped. */
-    int down[SITE_NODES_MAX], may_die[SITE_NODES_MAX], paused[SITE_NODES_MAX];
-    int revivals[SITE_NODES_MAX];
+    /* By member: how many faults keep it down, let it die by itself, have it stopped. */
+    int down[MEMBERS_MAX], may_die[MEMBERS_MAX], paused[MEMBERS_MAX];
+    int revivals[MEMBERS_MAX];
+    const struct planned **waiting; /* These are due, but wait for a database's next owner. */
+    int waits;
+    assent *observer;     /* It asks for the owners. NULL unless the scenario names databases. */
+    bool is_changing;     /* Planned work is changing the cluster. */
+    uint64_t advanced_us; /* the time of the last advance */
+    _Atomic uint64_t overrun_us;
+    atomic_bool is_working;
     struct change *change;                /* borrowed */
     int keeper[SCENARIO_DATACENTERS_MAX]; /* who may be lost for good, by datacenter */
     uint32_t replaced;                    /* change_count() after the last that was */
@@ -52,12 +60,12 @@ struct deed {
 };
 
 extern const struct deed node_deeds[FAULT_KINDS], link_deeds[FAULT_KINDS],
-    change_deeds[FAULT_KINDS];
+    change_deeds[FAULT_KINDS], operation_deeds[FAULT_KINDS];
 
 /* Appends to the fault's text in the log. */
 __attribute__((format(printf, 3, 4))) void nemesis_say(struct nemesis *n, const struct active *a,
                                                        const char *format, ...);
-/* Whether the node is one of the fault's target. */
+/* Whether the member is one of the fault's target. */
 bool nemesis_hits(const struct nemesis *n, const struct active *a, int node);
 
 /* nemesis/nodes.c. Kills the node; it stays down until it has been released as often. */

@@ -30,10 +30,21 @@ static uint64_t in_ms(uint64_t ms)
 
 bool nemesis_hits(const struct nemesis *n, const struct active *a, int node)
 {
+    const struct cluster *c = n->site->cluster;
+    if (!site_runs(n->site, node))
+        return false;
     if (a->p.node != PLAN_NOWHERE)
         return a->p.node == node;
-    return a->p.datacenter == PLAN_NOWHERE ||
-           a->p.datacenter == n->site->cluster->node[node].datacenter;
+    if (a->p.kind == FAULT_NO_QUORUM) {
+        for (int i = 0; i <= c->coordinators / 2 && node < c->nodes; i++)
+            if (c->node[node].id == c->coordinator[((int)a->p.strength + i) % c->coordinators])
+                return true;
+        return false;
+    }
+    if (a->p.datacenter == PLAN_NOWHERE)
+        return node < SITE_NODES_MAX;
+    return a->p.datacenter == site_datacenter(n->site, node) &&
+           (a->p.kind != FAULT_LOST || node < MEMBER_SERVER(0));
 }
 
 void node_hold(struct nemesis *n, int node)
@@ -52,18 +63,23 @@ void node_release(struct nemesis *n, int node)
 
 static void say_end(const struct process *p, bool again)
 {
-    bool exited = WIFEXITED(p->status);
-    fprintf(stderr, "\nassent-chaos: %s exited unexpectedly with %s %d%s; see %s/log\n", p->name,
-            exited ? "status" : "signal", exited ? WEXITSTATUS(p->status) : WTERMSIG(p->status),
-            again ? " and will be restarted" : " again and will stay down", p->data_dir);
+    fprintf(stderr, "\nassent-chaos: %s exited unexpectedly with %s%s; see %s%s\n", p->name,
+            process_end_text(p), again ? " and will be restarted" : " again and will stay down",
+            p->program != NULL ? p->program->log : p->data_dir, p->program != NULL ? "" : "/log");
 }
 
 void nodes_watch(struct nemesis *n)
 {
-    for (int i = 0; i < n->site->nodes; i++) {
+    for (int i = 0; i < MEMBERS_MAX; i++) {
         struct process *p = &n->site->process[i];
-        if (n->down[i] > 0 || n->may_die[i] > 0 || !site_has(n->site, i) || process_alive(p))
+        if (!site_runs(n->site, i) || n->down[i] > 0 || n->may_die[i] > 0 ||
+            !site_has(n->site, i) || process_alive(p))
             continue;
+        if (i >= MEMBER_APP(0) && i < MEMBER_SERVER(0)) {
+            n->down[i]++;
+            n->site->exited_app = i;
+            continue;
+        }
         bool again = n->revivals[i]++ < REVIVALS_MAX;
         n->site->ended_badly = true;
         say_end(p, again);
@@ -76,8 +92,9 @@ void nodes_watch(struct nemesis *n)
 
 void nodes_heal(struct nemesis *n)
 {
-    for (int i = 0; i < n->site->nodes; i++)
-        if (site_may_start(n->site, i) && !process_alive(&n->site->process[i]))
+    for (int i = 0; i < MEMBERS_MAX; i++)
+        if (site_runs(n->site, i) && site_may_start(n->site, i) && n->site->exited_app == 0 &&
+            !process_alive(&n->site->process[i]))
             process_start(&n->site->process[i]);
 }
 
@@ -85,7 +102,7 @@ void nodes_heal(struct nemesis *n)
 
 static void kill_begin(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++)
+    for (int i = 0; i < MEMBERS_MAX; i++)
         if (nemesis_hits(n, a, i))
             node_hold(n, i);
     nemesis_say(n, a, ": down for %.1f s", (double)a->p.for_ms / 1000);
@@ -93,7 +110,7 @@ static void kill_begin(struct nemesis *n, struct active *a)
 
 static void kill_end(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++)
+    for (int i = 0; i < MEMBERS_MAX; i++)
         if (nemesis_hits(n, a, i))
             node_release(n, i);
 }
@@ -108,7 +125,7 @@ static void storm_begin(struct nemesis *n, struct active *a)
 /* In turn started, unless another fault keeps it down, and killed. */
 static void storm_tick(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++) {
+    for (int i = 0; i < MEMBERS_MAX; i++) {
         struct process *p = &n->site->process[i];
         if (!nemesis_hits(n, a, i))
             continue;
@@ -122,7 +139,7 @@ static void storm_tick(struct nemesis *n, struct active *a)
 
 static void storm_end(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++)
+    for (int i = 0; i < MEMBERS_MAX; i++)
         if (nemesis_hits(n, a, i))
             process_kill(&n->site->process[i]);
     kill_end(n, a);
@@ -130,7 +147,7 @@ static void storm_end(struct nemesis *n, struct active *a)
 
 static void lost_begin(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++)
+    for (int i = 0; i < MEMBERS_MAX; i++)
         if (nemesis_hits(n, a, i))
             node_hold(n, i);
     n->site->lost |= UINT32_C(1) << a->p.datacenter;
@@ -180,13 +197,12 @@ static void step_end(struct nemesis *n, struct active *a)
 
 static void suspend(struct nemesis *n, const struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++) {
+    for (int i = 0; i < MEMBERS_MAX; i++) {
         struct process *p = &n->site->process[i];
         if (!nemesis_hits(n, a, i))
             continue;
         n->paused[i]++;
-        if (process_alive(p))
-            kill(p->pid, SIGSTOP);
+        process_signal(p, SIGSTOP);
     }
 }
 
@@ -198,10 +214,10 @@ static void pause_begin(struct nemesis *n, struct active *a)
 
 static void pause_end(struct nemesis *n, struct active *a)
 {
-    for (int i = 0; i < n->site->nodes; i++) {
+    for (int i = 0; i < MEMBERS_MAX; i++) {
         struct process *p = &n->site->process[i];
-        if (nemesis_hits(n, a, i) && --n->paused[i] == 0 && process_alive(p))
-            kill(p->pid, SIGCONT);
+        if (nemesis_hits(n, a, i) && --n->paused[i] == 0)
+            process_signal(p, SIGCONT);
     }
 }
 
@@ -404,6 +420,7 @@ static void clock_end(struct nemesis *n, struct active *a)
 
 const struct deed node_deeds[FAULT_KINDS] = {
     [FAULT_KILL] = {kill_begin, NULL, kill_end},
+    [FAULT_NO_QUORUM] = {kill_begin, NULL, kill_end},
     [FAULT_ALL_KILLED] = {kill_begin, NULL, kill_end},
     [FAULT_STORM] = {storm_begin, storm_tick, storm_end},
     [FAULT_PAUSE] = {pause_begin, NULL, pause_end},

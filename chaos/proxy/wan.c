@@ -20,7 +20,7 @@ struct wan_end {
 
 struct wan {
     struct links *links;
-    int nodes, ends;
+    int nodes, datacenters, ends;
     struct wan_end *end;
     int *link;      /* [from * ends + to]: index of the link in `links`, or NO_LINK */
     uint16_t *port; /* the same: where it listens */
@@ -28,8 +28,13 @@ struct wan {
 
 /* ---- opening ---- */
 
-static void name_ends(struct wan *w, const struct cluster *cluster)
+static void name_ends(struct wan *w, const struct cluster *cluster, const struct wan_extras *extras)
 {
+    for (int i = 0; i < extras->ends; i++) {
+        struct wan_end *e = &w->end[w->nodes + w->datacenters + i];
+        snprintf(e->name, sizeof e->name, "%s", extras->end[i].name);
+        e->datacenter = extras->end[i].datacenter;
+    }
     for (int i = 0; i < cluster->nodes; i++) {
         snprintf(w->end[i].name, sizeof w->end[i].name, "%s", cluster->node[i].name);
         w->end[i].datacenter = cluster->node[i].datacenter;
@@ -41,25 +46,37 @@ static void name_ends(struct wan *w, const struct cluster *cluster)
     }
 }
 
-/* The links by which one end dials. */
-static bool open_links(struct wan *w, const struct cluster *cluster, int from,
-                       const uint32_t *rtt_ms, char *why, size_t why_size)
+static bool open_link(struct wan *w, const struct wan_extra_link *l, const uint32_t *rtt_ms,
+                      char *why, size_t why_size)
 {
-    for (int to = 0; to < w->nodes; to++) {
-        const struct cluster_node *node = &cluster->node[to];
-        int pair = from * w->ends + to,
-            distance = w->end[from].datacenter * cluster->datacenters + w->end[to].datacenter;
-        struct link_options options = {.host = node->host,
-                                       .port = node->port,
-                                       .delay_us = rtt_ms[distance] * UINT64_C(500),
-                                       .seed = (uint64_t)pair};
-        if (to == from)
-            continue;
-        w->link[pair] = links_add(w->links, &options, why, why_size);
-        if (w->link[pair] == NO_LINK)
-            return false;
-        w->port[pair] = link_port(links_at(w->links, w->link[pair]));
+    int pair = l->from * w->ends + l->to,
+        distance = w->end[l->from].datacenter * w->datacenters + w->end[l->to].datacenter;
+    struct link_options options = {.host = l->host,
+                                   .port = l->port,
+                                   .delay_us = rtt_ms[distance] * UINT64_C(500),
+                                   .seed = (uint64_t)pair};
+    w->link[pair] = links_add(w->links, &options, why, why_size);
+    if (w->link[pair] == NO_LINK)
+        return false;
+    w->port[pair] = link_port(links_at(w->links, w->link[pair]));
+    return true;
+}
+
+static bool open_links(struct wan *w, const struct cluster *cluster,
+                       const struct wan_extras *extras, const uint32_t *rtt_ms, char *why,
+                       size_t why_size)
+{
+    for (int from = 0; from < w->nodes + w->datacenters; from++) {
+        for (int to = 0; to < w->nodes; to++) {
+            const struct wan_extra_link l = {from, to, cluster->node[to].host,
+                                             cluster->node[to].port};
+            if (to != from && !open_link(w, &l, rtt_ms, why, why_size))
+                return false;
+        }
     }
+    for (int i = 0; i < extras->links; i++)
+        if (!open_link(w, &extras->link[i], rtt_ms, why, why_size))
+            return false;
     return true;
 }
 
@@ -74,25 +91,26 @@ static void raise_file_limit(int links)
     setrlimit(RLIMIT_NOFILE, &files);
 }
 
-struct wan *wan_open(const struct cluster *cluster, const uint32_t *rtt_ms, char *why,
-                     size_t why_size)
+struct wan *wan_open(const struct cluster *cluster, const struct wan_extras *extras,
+                     const uint32_t *rtt_ms, char *why, size_t why_size)
 {
+    static const struct wan_extras none;
     struct wan *w = xcalloc(1, sizeof *w);
     w->nodes = cluster->nodes;
-    w->ends = cluster->nodes + cluster->datacenters;
+    w->datacenters = cluster->datacenters;
+    extras = extras == NULL ? &none : extras;
+    w->ends = w->nodes + w->datacenters + extras->ends;
     w->end = xcalloc((size_t)w->ends, sizeof *w->end);
     w->link = xcalloc((size_t)(w->ends * w->ends), sizeof *w->link);
     w->port = xcalloc((size_t)(w->ends * w->ends), sizeof *w->port);
     for (int i = 0; i < w->ends * w->ends; i++)
         w->link[i] = NO_LINK;
-    name_ends(w, cluster);
+    name_ends(w, cluster, extras);
     raise_file_limit(w->ends * w->nodes);
     w->links = links_new();
-    for (int i = 0; i < w->ends; i++) {
-        if (!open_links(w, cluster, i, rtt_ms, why, why_size)) {
-            wan_close(w);
-            return NULL;
-        }
+    if (!open_links(w, cluster, extras, rtt_ms, why, why_size)) {
+        wan_close(w);
+        return NULL;
     }
     links_start(w->links);
     return w;
@@ -114,7 +132,7 @@ static int routes_to(const struct wan *w, const struct cluster *cluster, int to,
                      struct cluster_route *out)
 {
     int n = 0;
-    for (int from = 0; from < w->ends; from++) {
+    for (int from = 0; from < w->nodes + w->datacenters; from++) {
         bool clients = from >= w->nodes;
         const char *name = w->end[from].name + (clients ? strlen(CLIENT_PREFIX) : 0);
         if (from == to || (!clients && cluster_node_named(cluster, name) == NULL))
@@ -185,6 +203,13 @@ bool wan_link(const struct wan *w, int from, int to)
     return w->link[from * w->ends + to] != NO_LINK;
 }
 
+uint16_t wan_port(const struct wan *w, int from, int to)
+{
+    check_end(w, from);
+    check_end(w, to);
+    return w->port[from * w->ends + to];
+}
+
 /* ---- changes ---- */
 
 /* One visit to the thread of the links: `each` is called there for each ordered pair of ends that
@@ -244,16 +269,6 @@ void wan_flow(struct wan *w, int sender, int receiver, enum link_change_kind kin
 {
     struct link_change change = {.kind = kind, .value = value};
     visit(&(struct visit){.wan = w, .a = sender, .b = receiver, .each = flow_each, .arg = &change});
-}
-
-void wan_cut(struct wan *w, int sender, int receiver)
-{
-    wan_flow(w, sender, receiver, LINK_CUT, 0);
-}
-
-void wan_heal(struct wan *w, int sender, int receiver, uint64_t heal)
-{
-    wan_flow(w, sender, receiver, LINK_HEAL, heal);
 }
 
 struct partition {
@@ -328,12 +343,4 @@ bool wan_link_state(struct wan *w, int from, int to, struct link_state *out)
     check_end(w, to);
     visit(&v);
     return v.good;
-}
-
-bool wan_is_cut(struct wan *w, int sender, int receiver)
-{
-    struct link_state s;
-    if (wan_link_state(w, sender, receiver, &s) && s.up.cut)
-        return true;
-    return wan_link_state(w, receiver, sender, &s) && s.down.cut;
 }

@@ -5,8 +5,8 @@
  * Ends: the nodes, in the order of cluster->node, then for each datacenter its clients, in the
  * order of cluster->datacenter: cluster->nodes + cluster->datacenters in all. There is one link for
  * each ordered pair of who dials and whom; nobody dials clients. Two nodes may dial each other, so
- * what one of them sends to the other goes up its own link or down the other's: wan_cut() and
- * wan_flow() reach both, wan_change() one link.
+ * what one of them sends to the other goes up its own link or down the other's: wan_flow() reaches
+ * both, wan_change() one link.
  *
  * Every function but wan_open() and wan_close() may be called from any thread, and has taken effect
  * when it returns. An end out of range aborts. */
@@ -21,11 +21,30 @@ struct wan;
 /* In the place of an end: all of them. */
 #define WAN_ANY (-1)
 
-/* rtt_ms[a * datacenters + b]: round trip between two datacenters; on the diagonal that within one.
+/* An end beyond the nodes and clients, such as a database server. These follow the others. */
+struct wan_extra_end {
+    char name[NAME_BYTES_MAX + 1];
+    int datacenter;
+};
+
+/* A link by which one end reaches something other than a node. */
+struct wan_extra_link {
+    int from, to;
+    const char *host;
+    uint16_t port;
+};
+
+struct wan_extras {
+    int ends, links;
+    const struct wan_extra_end *end;
+    const struct wan_extra_link *link;
+};
+
+/* `extras` may be NULL. rtt_ms[a * datacenters + b]: round trip between two datacenters; on the diagonal that within one.
  * Starts a thread with its own loop. `cluster` may be freed afterwards. NULL with `why` (512
  * bytes). */
-struct wan *wan_open(const struct cluster *cluster, const uint32_t *rtt_ms, char *why,
-                     size_t why_size);
+struct wan *wan_open(const struct cluster *cluster, const struct wan_extras *extras,
+                     const uint32_t *rtt_ms, char *why, size_t why_size);
 /* Appends the text of a cluster file of some of these nodes, who reach each other through their
  * links. Clients who do not say where they are reach them without. */
 void wan_text(const struct wan *w, const struct cluster *cluster, struct writer *out);
@@ -40,15 +59,14 @@ const char *wan_end_name(const struct wan *w, int end);
 int wan_end_datacenter(const struct wan *w, int end);
 /* Whether `from` dials `to` through a link: false for an end and itself, and to clients. */
 bool wan_link(const struct wan *w, int from, int to);
+/* Returns the loopback port at which `from` dials `to`. */
+uint16_t wan_port(const struct wan *w, int from, int to);
 
 /* Whose bytes reach whom, all at once: of what end a sends to end b nothing arrives where
  * cut[a * ends + b] is set, everything where it is not; NULL: everything to everyone. `heal`
  * (LINK_RESUME, LINK_RESET_ALL) says what becomes of connections that were cut and are not any
  * more. Entries of ends without a link in either direction do nothing. */
 void wan_partition(struct wan *w, const bool *cut, uint64_t heal);
-/* The same of one sender and receiver (or WAN_ANY) and leaves the others as they are. */
-void wan_cut(struct wan *w, int sender, int receiver);
-void wan_heal(struct wan *w, int sender, int receiver, uint64_t heal);
 /* Cuts or heals everything between the datacenter, its clients included, and the others; healed
  * connections are reset. */
 void wan_isolate(struct wan *w, int datacenter, bool cut);
@@ -60,8 +78,6 @@ void wan_flow(struct wan *w, int sender, int receiver, enum link_change_kind kin
  * WAN_ANY and WAN_ANY ends every fault. False if some of them could not listen again. */
 bool wan_change(struct wan *w, int from, int to, const struct link_change *change);
 
-/* Whether anything that `sender` sends to `receiver` is being kept back. */
-bool wan_is_cut(struct wan *w, int sender, int receiver);
 /* Of the link by which `from` dials `to`; false if there is none. */
 bool wan_link_state(struct wan *w, int from, int to, struct link_state *out);
 

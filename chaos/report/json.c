@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/report/application.h"
 #include "chaos/report/availability.h"
 #include "chaos/report/report.h"
 #include "lib/base/bytes.h"
@@ -482,6 +483,8 @@ json_t *report_json(const struct result *r)
     json_object_set_new(out, "series", series_json(r, p));
     json_object_set_new(out, "in_doubt", in_doubt_json(r));
     json_object_set_new(out, "slowest", slowest_json(r, p));
+    if (scenario_has_application(r->scenario))
+        json_object_set_new(out, "application", report_application_json(r));
     json_object_set_new(out, "histories", histories);
     json_object_set_new(out, "logs", logs);
     free(p);

@@ -92,17 +92,17 @@ uint32_t phases_wire_us(const struct result *r, const struct sample *s, int *far
 /* ---- latencies ---- */
 
 /* An attempt, with what of it is needed for more than one phase. */
-struct attempt {
+struct timed_attempt {
     const struct sample *sample;
     uint64_t mask, ended_mask; /* of phases: of all of it, and of its end */
     uint32_t took_us, wire_us;
     int farthest_in;
 };
 
-static struct attempt *attempts_of(const struct result *r, size_t *n)
+static struct timed_attempt *attempts_of(const struct result *r, size_t *n)
 {
     const struct sample *sample = samples_all(r->samples, n);
-    struct attempt *a = xmalloc((*n + 1) * sizeof *a);
+    struct timed_attempt *a = xmalloc((*n + 1) * sizeof *a);
     for (size_t i = 0; i < *n; i++) {
         const struct sample *s = &sample[i];
         uint64_t took_us = s->end_us - s->begin_us;
@@ -115,46 +115,47 @@ static struct attempt *attempts_of(const struct result *r, size_t *n)
     return a;
 }
 
-static bool in_phase(const struct attempt *a, int place)
+static bool in_phase(const struct timed_attempt *a, int place)
 {
     return (a->mask >> place & 1) != 0;
 }
 
-static bool local_commit(const struct attempt *a)
+static bool local_commit(const struct timed_attempt *a)
 {
     return a->sample->status == ASSENT_OK && a->sample->load == LOAD_LOCAL && a->wire_us == 0;
 }
 
-static bool crossing_commit(const struct attempt *a)
+static bool crossing_commit(const struct timed_attempt *a)
 {
     return a->sample->status == ASSENT_OK && a->sample->load != LOAD_LOCAL && a->wire_us > 0;
 }
 
-static uint32_t value_took(const struct attempt *a)
+static uint32_t value_took(const struct timed_attempt *a)
 {
     return a->took_us;
 }
 
-static uint32_t value_wire(const struct attempt *a)
+static uint32_t value_wire(const struct timed_attempt *a)
 {
     return a->wire_us;
 }
 
-static uint32_t value_over(const struct attempt *a)
+static uint32_t value_over(const struct timed_attempt *a)
 {
     return a->took_us > a->wire_us ? a->took_us - a->wire_us : 0;
 }
 
-static uint32_t value_times(const struct attempt *a)
+static uint32_t value_times(const struct timed_attempt *a)
 {
     uint64_t times = (uint64_t)a->took_us * 1000 / a->wire_us;
     return times < UINT32_MAX ? (uint32_t)times : UINT32_MAX;
 }
 
 /* Of the commits of a phase that are of this sort; `h` is the room for it. */
-static struct latency latency_of(const struct attempt *a, size_t n, int place,
-                                 bool (*sort)(const struct attempt *),
-                                 uint32_t (*value)(const struct attempt *), struct histogram *h)
+static struct latency latency_of(const struct timed_attempt *a, size_t n, int place,
+                                 bool (*sort)(const struct timed_attempt *),
+                                 uint32_t (*value)(const struct timed_attempt *),
+                                 struct histogram *h)
 {
     memset(h, 0, sizeof *h);
     for (size_t i = 0; i < n; i++)
@@ -188,12 +189,12 @@ static void count(struct phase *p, const struct sample *s)
     p->status[(unsigned)status < PHASE_STATUSES_MAX ? (unsigned)status : ASSENT_UNKNOWN]++;
 }
 
-static bool is_within(const struct attempt *a)
+static bool is_within(const struct timed_attempt *a)
 {
     return (uint64_t)a->took_us * 100 <= (uint64_t)a->wire_us * 105 + (uint64_t)WITHIN_US * 100;
 }
 
-static void measure_phase(struct phase *p, int place, const struct attempt *a, size_t n,
+static void measure_phase(struct phase *p, int place, const struct timed_attempt *a, size_t n,
                           struct histogram *h)
 {
     for (size_t i = 0; i < n; i++) {
@@ -214,7 +215,7 @@ static void measure_phase(struct phase *p, int place, const struct attempt *a, s
 /* ---- distances ---- */
 
 static void measure_distance(struct phases *p, const struct result *r, int from, int to,
-                             const struct attempt *a, size_t n, struct histogram *h)
+                             const struct timed_attempt *a, size_t n, struct histogram *h)
 {
     memset(h, 0, sizeof *h);
     for (size_t i = 0; i < n; i++)
@@ -252,7 +253,7 @@ struct phases *phases_of(const struct result *r)
 {
     size_t n;
     struct phases *p = xcalloc(1, sizeof *p);
-    struct attempt *a = attempts_of(r, &n);
+    struct timed_attempt *a = attempts_of(r, &n);
     struct histogram *h = xmalloc(sizeof *h);
     name_phases(p, r);
     p->load_end_us = n == 0 ? r->begin_us : a[n - 1].sample->end_us;

@@ -2,6 +2,7 @@
 #ifndef CHAOS_REPORT_RESULT_H
 #define CHAOS_REPORT_RESULT_H
 
+#include "chaos/check/block_figures.h"
 #include "chaos/check/judgement.h"
 #include "chaos/check/progress.h"
 #include "chaos/history/samples.h"
@@ -19,6 +20,8 @@ struct result {
     size_t probes;       /* 0 if the cluster has no leases or the run has no faults. */
     struct probe *probe; /* In the order of end_us. */
     uint64_t probes_end_us;
+    struct block_history blocks; /* These two are empty without an application. */
+    struct block_figures figures;
     struct judgements judgements;
     uint32_t bare_rtt_us[SCENARIO_DATACENTERS_MAX][SCENARIO_DATACENTERS_MAX];
     char dir[4096]; /* where histories and logs are */

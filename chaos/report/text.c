@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/report/application.h"
 #include "chaos/report/availability.h"
 #include "chaos/report/phases.h"
 #include "chaos/report/report.h"
@@ -228,13 +229,17 @@ void report_print(const struct result *r, FILE *out)
     char took[TIME_MAX];
     print_head(r, out);
     print_judgements(r, out);
-    print_phases(p, out);
-    print_distances(r, p, out);
-    print_faults(r, out);
+    if (scenario_has_application(r->scenario))
+        report_print_application(r, out);
+    if (r->scenario->loads > 0) {
+        print_phases(p, out);
+        print_distances(r, p, out);
+        print_faults(r, out);
+    }
     print_availability(r, out);
     if (r->settled_us == FAULT_NEVER)
         fprintf(out, "\nThe cluster never settled: some transactions stayed in doubt.\n");
-    else if (r->settled_us > r->heal_us)
+    else if (r->settled_us > r->heal_us && r->scenario->loads > 0)
         fprintf(out, "\nAll in-doubt transactions were resolved %s after the last fault ended.\n",
                 time_text(r->settled_us - r->heal_us, took));
     if (samples_left_out(r->samples) > 0)

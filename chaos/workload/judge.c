@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/blocks.h"
 #include "chaos/check/cycles.h"
 #include "chaos/check/reads_fresh.h"
 #include "chaos/check/timestamps.h"
@@ -103,7 +104,8 @@ bool loads_can_plant(const struct scenario *s, const char *name, char *why, size
 {
     struct names n = {.wanted = name, .text = why, .size = why_size};
     char load[32];
-    add_name(&n, NULL, "atomicity"); /* that falsifies its own answers */
+    if (s->loads > 0)
+        add_name(&n, NULL, "atomicity"); /* that falsifies its own answers */
     for (int i = 0; i < s->loads; i++) {
         load_name(s, i, load);
         const struct load_work *work = load_work_of(s->load[i].kind);
@@ -112,6 +114,11 @@ bool loads_can_plant(const struct scenario *s, const char *name, char *why, size
         if (has_backups(s) && load_backup_check(work) != NULL)
             add_name(&n, load, load_backup_check(work)->name);
     }
+    static const char *const of_blocks[] = {BLOCK_CHECKS};
+    for (size_t i = 0; scenario_has_application(s) && scenario_has_ids(s) &&
+                       i < sizeof of_blocks / sizeof of_blocks[0];
+         i++)
+        add_name(&n, NULL, of_blocks[i]);
     if ((s->beside >> BESIDE_FEED & 1) != 0)
         add_name(&n, NULL, beside_text(BESIDE_FEED));
     return n.found;

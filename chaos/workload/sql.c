@@ -2,6 +2,7 @@
  * Each has a guard, so that transfers and reads of all accounts are serializable as over keys.
  * Guards do not cover branches, so where transfers use those, reads also lock their rows.
  * Row locks do not order commit timestamps, so these transfers and reads also share one key. */
+#include "chaos/application/deployment.h"
 #include "chaos/workload/load_work.h"
 
 #include <inttypes.h>
@@ -20,18 +21,25 @@ static int sql_keys_most(const struct load *l)
     return ACCOUNTS_MAX;
 }
 
-/* NULL: it is a key. The databases' participants are the last of the first nodes. */
+/* The places are the keys, and each database of the command line or of the scenario. */
+static int places_of(const struct load *l)
+{
+    return l->all->site->scenario->databases + l->all->site->scenario->servers + 1;
+}
+
+/* NULL: it is a key. The participants for the command line's are the last of the first nodes. */
 static const char *database_of(const struct load *l, int64_t account)
 {
     const struct site *s = l->all->site;
-    int64_t turn = account % (s->scenario->databases + 1);
-    return turn == 0 ? NULL : s->cluster->node[s->first - turn].name;
+    int64_t turn = account % places_of(l);
+    return turn == 0               ? NULL
+           : s->deployment != NULL ? s->scenario->server[s->scenario->servers - turn].name
+                                   : s->cluster->node[s->first - turn].name;
 }
 
 static struct load_key key_of(const struct load *l, int64_t account)
 {
-    return load_key_at(l, (int)account / (l->all->site->scenario->databases + 1), "account",
-                       account);
+    return load_key_at(l, (int)account / places_of(l), "account", account);
 }
 
 static struct load_key branch_counter(const struct load *l)
@@ -141,7 +149,10 @@ static void pay_in_branch(struct load_client *c, assent_txn *t, int64_t account,
     for (int i = 0; i < around.prepares; i++)
         writer_format(&text, "; %s", around.prepare[i]);
     writer_u8(&text, 0);
-    char *url = xstrdup(node->database.url);
+    char *url = s->deployment == NULL
+                    ? xstrdup(node->database.url)
+                    : server_application_url(
+                          &s->deployment->server[participant_database(s->scenario, node->name)], 0);
     process_run((char *const[]){s->scenario->branch_program, url, (char *)text.data, NULL});
     free(url);
     writer_free(&text);

@@ -1,0 +1,132 @@
+#include "chaos/history/attempts.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/text.h"
+
+#define TOOK_MS_MAX 86400000.0
+#define UUID_DIGITS 32
+
+static const char *const answers[] = {"committed", "failed", "unknown", "mixed"};
+
+const char *attempt_answer_text(enum attempt_answer answer)
+{
+    return answers[answer];
+}
+
+static bool is_space(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+static void skip_spaces(struct bytes *line)
+{
+    for (; line->len > 0 && is_space(line->data[0]); line->len--)
+        line->data++;
+}
+
+/* Takes the next word off the line. Returns false if it is too long or has other characters. */
+static bool take_word(struct bytes *line, const char *punctuation, char *out, size_t size)
+{
+    size_t len = 0;
+    skip_spaces(line);
+    for (; line->len > 0 && !is_space(line->data[0]); line->data++, line->len--) {
+        const uint8_t byte = line->data[0];
+        if (len + 1 == size || byte == '\0' || (!isalnum(byte) && !strchr(punctuation, byte)))
+            return false;
+        out[len++] = (char)byte;
+    }
+    out[len] = '\0';
+    return true;
+}
+
+static bool take_answer(struct bytes *line, enum attempt_answer *out)
+{
+    char word[16];
+    if (!take_word(line, "", word, sizeof word))
+        return false;
+    for (*out = ATTEMPT_COMMITTED; *out <= ATTEMPT_MIXED; ++*out)
+        if (strcmp(word, answers[*out]) == 0)
+            return true;
+    return false;
+}
+
+static bool take_time(struct bytes *line, uint64_t *out)
+{
+    char word[32], *end;
+    *out = ATTEMPT_UNTIMED;
+    if (!take_word(line, ".+-", word, sizeof word))
+        return false;
+    if (word[0] == '\0')
+        return true;
+    const double ms = strtod(word, &end);
+    if (!isdigit((unsigned char)word[0]) || *end != '\0' || ms > TOOK_MS_MAX)
+        return false;
+    *out = (uint64_t)(ms * 1000);
+    return true;
+}
+
+static void take_reason(struct bytes line, char out[ATTEMPT_REASON_BYTES_MAX + 1])
+{
+    struct writer clean = {0};
+    skip_spaces(&line);
+    while (line.len > 0 && is_space(line.data[line.len - 1]))
+        line.len--;
+    text_clean(line, ATTEMPT_REASON_BYTES_MAX, false, &clean);
+    writer_u8(&clean, '\0');
+    memcpy(out, clean.data, clean.len);
+    writer_free(&clean);
+}
+
+enum attempt_line attempt_parse(struct bytes line, struct attempt *out, const char **why)
+{
+    static const char prefix[] = "attempt ";
+    if (line.len < strlen(prefix) || memcmp(line.data, prefix, strlen(prefix)) != 0)
+        return ATTEMPT_LINE_OTHER;
+    line = bytes_of(line.data + strlen(prefix), line.len - strlen(prefix));
+    *why = NULL;
+    if (!take_word(&line, "._:-", out->id, sizeof out->id) || out->id[0] == '\0')
+        *why = "its id must be 1 to 64 letters, digits and characters of \"._:-\"";
+    else if (!take_answer(&line, &out->answer))
+        *why = "its answer must be committed, failed, unknown or mixed";
+    else if (!take_time(&line, &out->took_us))
+        *why = "its duration must be a number of milliseconds, without a unit";
+    else if (line.len > 0 && memmem(line.data, line.len, prefix, strlen(prefix)) != NULL &&
+             out->answer == ATTEMPT_COMMITTED)
+        *why = "it runs into another line; print each line with one call";
+    else
+        take_reason(line, out->reason);
+    return *why == NULL ? ATTEMPT_LINE_GOOD : ATTEMPT_LINE_BAD;
+}
+
+void attempt_id_normalize(char *id)
+{
+    char digits[UUID_DIGITS + 1];
+    const size_t len = strlen(id);
+    size_t n = 0;
+    if (len != UUID_DIGITS && len != UUID_DIGITS + 4)
+        return;
+    for (size_t i = 0; i < len; i++) {
+        const bool is_dash = len > UUID_DIGITS && (i == 8 || i == 13 || i == 18 || i == 23);
+        if (is_dash ? id[i] != '-' : !isxdigit((unsigned char)id[i]))
+            return;
+        if (!is_dash)
+            digits[n++] = (char)tolower((unsigned char)id[i]);
+    }
+    digits[n] = '\0';
+    memcpy(id, digits, sizeof digits);
+}
+
+void block_history_free(struct block_history *h)
+{
+    for (int database = 0; database < SCENARIO_SERVERS_MAX; database++) {
+        for (size_t i = 0; i < h->stored[database].n; i++)
+            free(h->stored[database].id[i]);
+        free(h->stored[database].id);
+    }
+    free(h->attempt);
+    free(h->span);
+    *h = (struct block_history){0};
+}
