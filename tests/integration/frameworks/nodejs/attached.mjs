@@ -508,8 +508,10 @@ each("an ambient instance follows the block that calls it", async (t) => {
   const injected = ambient(t.derive(t.root));
   const work = (n) => () => t.add(injected, n).then(() => t.transaction(injected, (tx) => t.add(tx, n + 1)));
   for (const client of [db, strict]) await assert.rejects(t.block(() => work(0)().then(raise), {}, client), own);
-  let late;
-  await assert.rejects(t.block(() => ((late = sleep(20).then(work(0))), raise())), own);
+  let resume, late;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  await assert.rejects(t.block(() => ((late = resumed.then(work(0))), raise())), own);
+  resume();
   await assert.rejects(late, says(/has ended/));
   await t.stored();
   await db.atomic({ [t.name]: injected }, work(0));
