@@ -32,7 +32,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -45,6 +47,8 @@ final class ClientChecks {
     }
 
     public static void main(String[] args) throws Exception {
+        // On a small machine, CompletableFuture would not use the common pool.
+        System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
         AssentClient db = AssentClient.builder(args[0]).timeout(PATIENT).build();
         data(db);
         retries(db, new Relay(args[0]));
@@ -257,6 +261,19 @@ final class ClientChecks {
             AssentClient client = AssentClient.builder(args[1]).tls(tls).token("wrong").timeout(PATIENT).build();
             Checks.fails(RefusedException.class, "token", () -> client.commit(put));
             Checks.fails(RefusedException.class, "token", () -> client.watch(Range.prefix("dc1/")));
+        });
+        Checks.check("a commit over TLS does not wait for the common pool", () -> {
+            Semaphore release = new Semaphore(0);
+            int threads = ForkJoinPool.getCommonPoolParallelism();
+            for (int n = 0; n < threads; n++) {
+                ForkJoinPool.commonPool().execute(release::acquireUninterruptibly);
+            }
+            try {
+                Checks.eventually(() -> release.getQueueLength() == threads);
+                AssentClient.builder(args[1]).tls(tls).token(args[3]).timeout(PATIENT).build().commit(put);
+            } finally {
+                release.release(threads);
+            }
         });
         Checks.check("a watch over TLS continues at the next gateway without a gap", () -> {
             AssentClient client =

@@ -104,11 +104,34 @@ final class OverlapChecks {
         });
         check("an interrupt after the request leaves the outcome to Assent", () -> {
             String id = bank.begin();
-            prepareAfterRequest(Thread.currentThread()::interrupt, step -> { });
+            Thread caller = Thread.currentThread();
+            Semaphore first = new Semaphore(1); // The client repeats the request in the background.
+            prepareAfterRequest(() -> {
+                if (first.tryAcquire()) {
+                    caller.interrupt();
+                }
+            }, step -> { });
             Checks.fails(SystemException.class, "unknown", manager::commit);
             Checks.equal(Thread.interrupted(), true);
             Checks.eventually(() -> Bank.CLIENT.get("dc1/item/" + id).isPresent());
             Checks.eventually(() -> Bank.prepared().isEmpty()); // The key can commit before the databases do.
+            Bank.expect(id, true);
+        });
+        check("an interrupt while the request is lost leaves no prepared branch", () -> {
+            manager.setOverlapThreshold(Bank.NEVER);
+            Thread caller = Thread.currentThread();
+            Semaphore first = new Semaphore(1);
+            relay.hook = (step, path) -> {
+                if (step.equals("before PUT") && first.tryAcquire()) {
+                    caller.interrupt();
+                    throw new IllegalStateException("the request was lost");
+                }
+                return 0;
+            };
+            String id = bank.begin();
+            Checks.fails(SystemException.class, "unknown", manager::commit);
+            Checks.equal(Thread.interrupted(), true);
+            Checks.eventually(() -> Bank.CLIENT.get("dc1/item/" + id).isPresent() && Bank.prepared().isEmpty());
             Bank.expect(id, true);
         });
         check("a commit that does not wait for the databases says so, and commits", () -> {

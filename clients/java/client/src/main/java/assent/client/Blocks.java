@@ -63,6 +63,12 @@ public final class Blocks {
                 spares.clear();
             }
             throw e;
+        } catch (UnknownException e) {
+            // The request may not have left, and the prepared branches would then keep their locks until their timeout.
+            if (Thread.currentThread().isInterrupted() && !names.isEmpty()) {
+                Transport.BACKGROUND.submit(() -> client.send(id, operations, "assent-next"));
+            }
+            throw e;
         }
         int index = next.size() - names.size();
         for (Name used : names) {

@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -30,6 +32,11 @@ import javax.net.ssl.SSLException;
 /** Sends a request to one gateway after another until one of them answers. */
 final class Transport {
     static final ObjectMapper JSON = new ObjectMapper();
+    static final ExecutorService BACKGROUND = Executors.newCachedThreadPool(task -> {
+        Thread thread = new Thread(task, "assent-request");
+        thread.setDaemon(true);
+        return thread;
+    });
 
     /** A gateway closes the connection on a larger body before its refusal can be read. */
     private static final int MAX_BODY_BYTES = 64 << 20;
@@ -235,7 +242,9 @@ final class Transport {
         }
         HttpRequest request = request(base, path, headers).method(method, HttpRequest.BodyPublishers.ofByteArray(body))
                 .build();
-        Future<HttpResponse<String>> future = http.sendAsync(request, HttpResponse.BodyHandlers.ofString());
+        // The future of sendAsync() completes in the common pool, which the application may have filled.
+        Future<HttpResponse<String>> future =
+                BACKGROUND.submit(() -> http.send(request, HttpResponse.BodyHandlers.ofString()));
         try {
             HttpResponse<String> response = future.get(patience.toMillis(), TimeUnit.MILLISECONDS);
             return new Response(response.statusCode(), response.body(),
