@@ -211,6 +211,7 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	}
 
 	b.leave(names...)
+	r.caller = ctx
 	var commit *Commit
 	answered := make(chan error, 1)
 	go func() { // Until this request arrives, the branches keep their locks.

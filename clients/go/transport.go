@@ -135,7 +135,9 @@ type request struct {
 	inDoubt      bool          // A copy may have had an effect, or may still have one.
 	first        time.Time     // The time of the first attempt.
 	waited       time.Duration // This much of the client's timeout has passed before the call.
-	next         []*offer      // The answer has these names for the next block.
+	// The call may outlast this context of its caller, but only while a copy is in doubt. It may be nil.
+	caller context.Context
+	next   []*offer // The answer has these names for the next block.
 }
 
 func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }
@@ -291,6 +293,10 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 			return nil
 		}
 		if tries.isFinal(c, index, failure) || failure.RetryAfter > 0 && (r.brief || !tries.awaitQueue(c, failure)) {
+			break
+		}
+		if r.caller != nil && r.caller.Err() != nil && !r.inDoubt {
+			ctx = r.caller
 			break
 		}
 		tries.holds[index] = failure.retryAt

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -175,12 +176,12 @@ func TestA_commit_request_that_was_never_sent_rolls_back_even_without_autocommit
 
 func TestAfter_an_unknown_outcome_the_branches_can_still_commit(t *testing.T) {
 	withEachDriver(t, func(t *testing.T, a *app) {
-		var delayed *http.Request
+		var delayed atomic.Pointer[http.Request] // The client goes on sending after Atomic has returned.
 		cancellable, cancel := context.WithCancel(ctx)
 		defer cancel()
 		c := intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 			if r.Method == http.MethodPut {
-				delayed = r.Clone(ctx)
+				delayed.CompareAndSwap(nil, r.Clone(ctx))
 				cancel()
 				return nil, errOwn
 			}
@@ -190,7 +191,7 @@ func TestAfter_an_unknown_outcome_the_branches_can_still_commit(t *testing.T) {
 		_, err := c.Atomic(cancellable, a.databases, a.work(id, nil), patient)
 		failure := fails(t, err, assent.ErrUnknown, "CONNECTION")
 		equal(t, len(prepared()), len(names))
-		must(new(http.Transport).RoundTrip(delayed)).Body.Close()
+		must(new(http.Transport).RoundTrip(delayed.Load())).Body.Close()
 		equal(t, must(client.Cancel(ctx, failure.ID)).ID, failure.ID)
 		equal(t, a.state(id), "all")
 	})
