@@ -82,7 +82,7 @@ static void stop_looking(struct run *r)
 
 static void say(const struct run *r, const char *what)
 {
-    if (!r->options->quiet)
+    if (!r->options->quiet && !r->is_broken)
         fprintf(stderr, "%6.1f s  %s\n",
                 (double)(chaos_now_us() - r->result->begin_us) / (double)SECOND_US, what);
 }

@@ -33,7 +33,7 @@ static void judge_planned_work(const struct result *r, const struct site *site,
     struct judgement *j = judgements_add(out, "planned-work", "all planned work succeeds");
     j->verdict = site->unfinished[0] == '\0' ? VERDICT_HELD : VERDICT_FAILED;
     if (j->verdict == VERDICT_HELD)
-        snprintf(j->text, sizeof j->text, "none of %d operations failed", count);
+        snprintf(j->text, sizeof j->text, "%d operation%s finished", count, count == 1 ? "" : "s");
     else
         snprintf(j->text, sizeof j->text, "%s", site->unfinished);
 }

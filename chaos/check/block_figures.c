@@ -59,11 +59,39 @@ static size_t first_from(const struct block_history *h, uint64_t from_us)
     return low;
 }
 
-static void measure_period(const struct block_history *h, struct block_period *p)
+/* Returns the instances whose pauses count: those that no fault of the period stops, or else all. */
+static uint32_t watched_instances(const struct block_run *run, const struct block_period *p)
 {
+    uint32_t running = run->scenario->application.in;
+    for (const struct fault *f = run->fault; run->faults > 0 && f < run->fault + run->faults; f++)
+        if (f->begin_us >= p->from_us && f->begin_us < p->to_us)
+            running &= ~f->stopped_instances;
+    return running != 0 ? running : run->scenario->application.in;
+}
+
+static uint64_t longest_pause_us(const struct block_history *h, int datacenter, uint64_t from_us,
+                                 uint64_t end_us)
+{
+    uint64_t longest_us = 0;
+    for (size_t i = first_from(h, from_us); i < h->attempts && h->attempt[i].end_us < end_us; i++) {
+        const struct attempt *a = &h->attempt[i];
+        if (a->datacenter != datacenter || a->answer != ATTEMPT_COMMITTED)
+            continue;
+        longest_us = MAX(longest_us, a->end_us - from_us);
+        from_us = a->end_us;
+    }
+    return MAX(longest_us, end_us - from_us);
+}
+
+static void measure_period(const struct block_run *run, struct block_period *p)
+{
+    const struct block_history *h = run->history;
     struct reasons reasons = {0};
     const uint64_t end_us = MAX(p->from_us, MIN(p->to_us, h->end_us));
-    uint64_t commit_us = p->from_us;
+    for (uint32_t left = watched_instances(run, p); left != 0; left &= left - 1) {
+        const uint64_t pause_us = longest_pause_us(h, __builtin_ctz(left), p->from_us, end_us);
+        p->pause_us = MAX(p->pause_us, pause_us);
+    }
     for (size_t i = first_from(h, p->fault == NULL ? 0 : p->from_us);
          i < h->attempts && h->attempt[i].end_us < p->to_us; i++) {
         const struct attempt *a = &h->attempt[i];
@@ -75,13 +103,9 @@ static void measure_period(const struct block_history *h, struct block_period *p
             count_reason(&reasons, a->reason);
             continue;
         }
-        const uint64_t at_us = MAX(commit_us, MIN(a->end_us, end_us));
         p->committed++;
         p->late += a->late_in != 0;
-        p->pause_us = MAX(p->pause_us, at_us - commit_us);
-        commit_us = at_us;
     }
-    p->pause_us = MAX(p->pause_us, end_us - commit_us);
     list_reasons(&reasons, p);
     /* The stop of the application is no fault, but can leave a branch prepared. */
     for (size_t i = 0; i < h->spans; i++) {
@@ -154,7 +178,7 @@ void block_figures_measure(const struct block_run *run, struct block_figures *ou
                                   .from_us = run->fault[i].begin_us,
                                   .to_us = next_fault_us(run, i, run->fault[i].end_us)};
     for (int i = 0; i < out->periods; i++)
-        measure_period(h, &out->period[i]);
+        measure_period(run, &out->period[i]);
     for (size_t i = 0; i < h->attempts; i++)
         out->has_blocks |= !h->attempt[i].is_separate;
     for (int dc = 0; dc < run->scenario->datacenters; dc++) {
@@ -288,6 +312,7 @@ void block_figures_judge(const struct block_run *run, const struct block_figures
                  "some limits need the application's attempt lines; round-trips also needs their "
                  "durations, and a distance");
     else
-        snprintf(j->text, sizeof j->text, "checked %d figures", t.checked);
+        snprintf(j->text, sizeof j->text, "checked %d figure%s", t.checked,
+                 t.checked == 1 ? "" : "s");
     conclude(j, &t.wrong);
 }

@@ -45,7 +45,7 @@ static void note_wrong(const struct scenario *s, const struct fate *f, struct ta
 {
     if (t->wrong++ >= EXAMPLES_MAX)
         return;
-    writer_format(&t->examples, "\n%.64s (%s)", f->id,
+    writer_format(&t->examples, "\n%.64s (%s)", f->told == NULL ? f->id : f->told->id,
                   f->told == NULL ? "no answer" : attempt_answer_text(f->told->answer));
     const char *before = " has ";
     for (int i = 0; i < s->servers; i++) {

@@ -110,7 +110,8 @@ struct fault {
     /* From begin_us, as result_measure() defines them; FAULT_NEVER: not within the run. */
     uint64_t next_commit_us, no_doubt_us;
     struct fault_damage damage;
-    const uint32_t *limit; /* The scenario's limits for it (enum limit). */
+    uint32_t stopped_instances; /* The datacenters whose application is killed or suspended. */
+    const uint32_t *limit;      /* The scenario's limits for it (enum limit). */
 };
 
 #endif

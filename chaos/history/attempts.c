@@ -72,6 +72,10 @@ static void take_reason(struct bytes line, char out[ATTEMPT_REASON_BYTES_MAX + 1
 {
     struct writer clean = {0};
     skip_spaces(&line);
+    /* The details of an error, which follow a colon, would keep equal reasons apart. */
+    const uint8_t *colon = line.len == 0 ? NULL : memchr(line.data, ':', line.len);
+    if (colon != NULL)
+        line.len = (size_t)(colon - line.data);
     while (line.len > 0 && is_space(line.data[line.len - 1]))
         line.len--;
     text_clean(line, ATTEMPT_REASON_BYTES_MAX, false, &clean);

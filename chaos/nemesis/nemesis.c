@@ -98,6 +98,9 @@ static void log_damage(struct nemesis *n, const struct active *a)
                 UINT32_C(1) << wan_end_datacenter(wan, pair % ends);
     pthread_mutex_lock(&n->mutex);
     n->log[a->entry].damage = damage;
+    for (int dc = 0; dc < n->site->scenario->datacenters; dc++)
+        if (n->down[MEMBER_APP(dc)] + n->paused[MEMBER_APP(dc)] > 0)
+            n->log[a->entry].stopped_instances |= UINT32_C(1) << dc;
     pthread_mutex_unlock(&n->mutex);
 }
 

@@ -152,11 +152,12 @@ static void the_scenarios_that_come_with_it_can_be_run(void **state)
             fail_msg("%s", f->why);
         assert_string_equal(f->s.name, names[i]);
     }
-    const uint64_t scripted = FAULT_BIT(FAULT_LOST) | FAULT_BIT(FAULT_SNAPSHOT_RESTORE);
+    /* A released scenario keeps its faults, so the kinds after `lost` need an application. */
+    const uint64_t mixable = FAULT_BIT(FAULT_LOST) - 1 - FAULT_BIT(FAULT_SNAPSHOT_RESTORE);
     assert_true(scenario_load(&f->s, SHIPPED "mix.yaml", NULL, f->why, sizeof f->why));
-    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - scripted - FAULTS_PARTIAL);
+    assert_int_equal(f->s.mix, mixable - FAULTS_PARTIAL);
     assert_true(scenario_load(&f->s, SHIPPED "long.yaml", NULL, f->why, sizeof f->why));
-    assert_int_equal(f->s.mix, FAULT_BIT(FAULT_KINDS) - 1 - scripted);
+    assert_int_equal(f->s.mix, mixable);
 }
 
 /* Each is one line of the good file gone wrong: the message names that line, what, what to do. */
@@ -225,12 +226,15 @@ static const struct {
     {15, "  - {kind: step, at: 3s, for: 2s, target: ams-c, step: after-send:VOTE:0}", 15,
      "there is no step"},
     {15, "  - {kind: replace, at: 3s, for: 2s, target: ams-p2}", 15, "name a datacenter"},
-    {15, "  - {kind: kill, at: 3s, for: 2s, target: ams, peer: fra}", 15, "only cut-link and flap"},
+    {15, "  - {kind: kill, at: 3s, for: 2s, target: ams, peer: fra}", 15, "have a peer: remove it"},
     {15, "  - {kind: cut-link, at: 3s, for: 2s, peer: fra}", 15, "a link has two ends"},
     {15, "  - {kind: cut-link, at: 3s, for: 2s, target: fra, peer: fra}", 15,
      "other than the target"},
-    {15, "  - {kind: flap, at: 3s, for: 2s, target: fra, peer: ams-c}", 15,
+    {15, "  - {kind: flap, at: 3s, for: 2s, target: fra, peer: ams-app}", 15,
      "other than the target"},
+    {15, "  - {kind: drain, at: 3s}", 15, "it needs the key application"},
+    {10, "limits: {failed: 0}", 10, "limits apply to an application"},
+    {10, "application: {run: x, check: y}", 10, "an application needs databases"},
     {10, "progress: 5s", 10, "the progress check needs leases"},
     {16, "  - 7", 16, "docs/reference/chaos-scenarios.md shows the form"},
     {18, "  kinds: [pause, lost]", 17, "\"lost\" never ends"},
@@ -339,8 +343,9 @@ static void round_trips_are_rounded_as_they_were_measured(void **state)
 static void a_scenario_that_is_written_is_read_as_the_same(void **state)
 {
     struct fixture *f = *state;
-    static const char *const shipped[] = {"calm",        "crowd",  "long",    "lost-leader", "mix",
-                                          "multihoming", "outage", "partial", "services"};
+    static const char *const shipped[] = {"calm",     "crowd",       "long",   "lost-leader",
+                                          "mix",      "multihoming", "outage", "partial",
+                                          "services", "application"};
     for (size_t i = 0; i <= sizeof shipped / sizeof shipped[0]; i++) {
         char path[64], *text = NULL;
         size_t size = 0;
@@ -359,6 +364,55 @@ static void a_scenario_that_is_written_is_read_as_the_same(void **state)
             fail_msg("%s\n%s", f->why, text);
         assert_memory_equal(&f->s, &before, sizeof before);
         free(text);
+    }
+}
+
+static void every_mistake_about_an_application_is_told_with_its_line(void **state)
+{
+    static const char form[] = "duration: 60s\ndatacenters: [ams, fra]\nrtt: [0 9, 9 0]\n"
+                               "databases:\n  - {name: ledger, kind: postgresql, in: ams}\n"
+                               "  - {%s}\napplication: {%s}\nfaults: [{at: 1s, for: 1s, %s}]\n";
+    static const char *const valid[] = {"name: shop, url: 'mysql://u:secret@h/d', in: fra",
+                                        "run: 'a \"b\" \\', check: c",
+                                        "kind: kill, target: ledger-owner, limits: {pause: 2s}"};
+    static const struct {
+        int part;
+        const char *text, *what;
+    } cases[] = {
+        {0, "name: ledger, kind: mysql, in: fra", "already in use"},
+        {0, "name: Shop, kind: mysql, in: fra", "use a-z"},
+        {0, "name: shop, kind: oracle, in: fra", "it must be postgresql"},
+        {0, "name: shop, in: fra", "give either a kind"},
+        {0, "name: shop, kind: mysql, in: par", "is not a datacenter"},
+        {0, "name: shop, kind: mysql, in: fra, ids: t.id;drop", "write TABLE.COLUMN"},
+        {0, "name: shop, url: 'postgresql://u:secret@a,b/d', in: fra", "one TCP address"},
+        {0, "name: shop, url: 'postgresql://u:secret@a/d?host=b', in: fra", "one TCP address"},
+        {1, "run: a", "nothing could judge"},
+        {1, "run: ' ', check: c", "run is empty"},
+        {2, "kind: kill, target: shop-server", "never stops a given server"},
+        {2, "kind: disk-full, target: ams-app", "name a node"},
+        {2, "kind: handover, target: ledger", "needs standbys"},
+        {2, "kind: cut-link, target: ams-app, peer: ams-p", "never connect"},
+        {2, "kind: command", "has the key run"},
+        {2, "kind: kill, limits: {pause: 2}", "a time such as 5s"},
+        {2, "kind: kill, limits: {round-trips: 2}", "top level"},
+    };
+    struct fixture *f = *state;
+    char text[1024], place[32];
+    snprintf(text, sizeof text, form, valid[0], valid[1], valid[2]);
+    if (!load(f, text, NULL))
+        fail_msg("%s", f->why);
+    assert_int_equal(f->s.fault[0].limit[LIMIT_PAUSE], 2000);
+    assert_int_equal(f->s.fault[0].limit[LIMIT_FAILED], LIMIT_NONE);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *part[] = {valid[0], valid[1], valid[2]};
+        part[cases[i].part] = cases[i].text;
+        snprintf(text, sizeof text, form, part[0], part[1], part[2]);
+        assert_false(load(f, text, NULL));
+        snprintf(place, sizeof place, "yaml:%d: ", 6 + cases[i].part);
+        assert_contains(f->why, place);
+        assert_contains(f->why, cases[i].what);
+        assert_null(strstr(f->why, "secret"));
     }
 }
 
@@ -666,6 +720,8 @@ int main(void)
             only_a_cluster_with_a_lease_and_a_participant_to_lose_is_changed, setup, teardown),
         cmocka_unit_test_setup_teardown(
             so_many_new_nodes_come_at_most_and_half_of_the_orders_are_disturbed, setup, teardown),
+        cmocka_unit_test_setup_teardown(every_mistake_about_an_application_is_told_with_its_line,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_mix_has_every_kind_whatever_the_seed, setup, teardown),
         cmocka_unit_test_setup_teardown(scripted_faults_come_where_and_when_they_are_written, setup,
                                         teardown),
