@@ -1,29 +1,25 @@
-"""Prints the figures from the files that bench/takeover/run has written. Exits with 1 if one misses its requirement."""
+"""Prints the figures from the runs of bench/takeover/run. Exits with 1 if one misses its requirement."""
 
+import json
 import sys
-from collections import Counter, defaultdict
 from itertools import pairwise
 from math import inf
 from pathlib import Path
 from statistics import median
+from typing import Any
 
 RTT_SECONDS = 0.08
 KINDS = "without", "with"
 NOISE = 0.5  # An added sync, statement or round trip would add at least 1 to each commit.
-
-
-def lines_of(name: str) -> list[list[str]]:
-    path = Path(sys.argv[1], name)
-    return [line.split() for line in path.read_text().splitlines()] if path.exists() else []
-
-
-results: dict[str, list[list[float]]] = defaultdict(list)
-for figure, *numbers in lines_of("results"):
-    results[figure].append([float(number) for number in numbers])
-blocks = [(float(began), float(ended), result) for _, began, ended, result in lines_of("blocks")]
-commits = [(began, ended) for began, ended, result in blocks if result == "committed"]
-samples = [(float(time), set(owners)) for time, *owners in lines_of("prepared")]
 missed: list[str] = []
+
+
+def files(pattern: str) -> list[Path]:
+    return sorted(Path(sys.argv[1]).glob(pattern))
+
+
+def read(pattern: str) -> list[Any]:
+    return [json.loads(path.read_text()) for path in files(pattern)]
 
 
 def show(title: str, values: list[float], least: float = -inf, most: float = inf) -> None:
@@ -35,14 +31,14 @@ def show(title: str, values: list[float], least: float = -inf, most: float = inf
 
 def counts_of(kind: str) -> dict[str, float]:
     """The work of the idle cluster is subtracted from that of the blocks."""
-    busy, idle = ([after - before for before, after in zip(*pair, strict=True)]
-                  for pair in pairwise(results[f"counters-{kind}"]))
-    count, seconds, syncs, records, statements = busy
-    _, idle_seconds, idle_syncs, idle_records, idle_statements = idle
-    return {"Syncs per block": (syncs - idle_syncs * seconds / idle_seconds) / count,
-            "Log records per block": (records - idle_records * seconds / idle_seconds) / count,
-            "SQL statements per block": (statements - idle_statements * seconds / idle_seconds) / count,
-            "Round trips per block": results[f"latency-{kind}"][0][0] / RTT_SECONDS,
+    [run] = read(f"counts-{kind}/figures.json")
+    busy, idle = ([after - before for before, after in zip(*pair, strict=True)] for pair in pairwise(run["counters"]))
+    seconds, syncs, records, statements = busy
+    idle_seconds, idle_syncs, idle_records, idle_statements = idle
+    return {"Syncs per block": (syncs - idle_syncs * seconds / idle_seconds) / run["blocks"],
+            "Log records per block": (records - idle_records * seconds / idle_seconds) / run["blocks"],
+            "SQL statements per block": (statements - idle_statements * seconds / idle_seconds) / run["blocks"],
+            "Round trips per block": run["latency"] / RTT_SECONDS,
             "Syncs per idle second": idle_syncs / idle_seconds,
             "SQL statements per idle second": idle_statements / idle_seconds}
 
@@ -56,51 +52,50 @@ def show_counts() -> None:
 
 
 def show_throughput() -> None:
-    rates = {kind: [rate for rate, in results[f"rate-{kind}"]] for kind in KINDS}
+    rates = {kind: read(f"rate-{kind}-*/figures.json") for kind in KINDS}
     for kind in KINDS:
         show(f"Blocks per second, {kind} standbys", rates[kind])
     show("Relative throughput", [after / before for before, after in zip(*rates.values(), strict=True)], least=0.95)
 
 
-def longest_pause(start: float, end: float) -> float:
-    times = sorted(ended for _, ended in commits if start < ended < end)
-    return max(later - earlier for earlier, later in pairwise([start, *times]))
+def periods_of(part: str, number: int) -> list[Any]:
+    """Returns that period of each round. Period 0 is calm, and each fault of both databases begins two more."""
+    return [report["application"]["periods"][number] for report in read(f"{part}-*/report.json")]
 
 
-def show_failures(title: str, periods: list[list[float]]) -> None:
-    failures = [Counter(result for _, ended, result in blocks if start < ended < end and result != "committed")
-                for start, end in periods]
-    show(f"{title}: failed blocks", [each.total() for each in failures])
-    for reason, count in sum(failures, Counter[str]()).items():
-        print(f"    {reason} in all rounds: {count}")
+def show_failures(title: str, periods: list[Any]) -> None:
+    show(f"{title}: failed blocks", [period["failed"] + period["unknown"] for period in periods])
+    print("    by round:", "; ".join(period["reasons"] or "none" for period in periods))
 
 
 def show_handovers() -> None:
-    for way in "away", "back":
-        periods = results[f"handover-{way}"]
-        show(f"Handover {way}: pause, s", [longest_pause(*period) for period in periods], most=2)
+    for way, number in ("away", 1), ("back", 3):
+        periods = periods_of("handover", number)
+        show(f"Handover {way}: pause, s", [period["pause_us"] / 1e6 for period in periods], most=2)
         show_failures(f"Handover {way}", periods)
 
 
-def seconds_until_unlocked(loss: float) -> float:
-    """A replacement has another node id, so a lost owner's names never return."""
-    lost = next(owners for time, owners in reversed(samples) if time < loss and len(owners) == 2)
-    return max(after for (_, owners), (after, _) in pairwise(samples) if owners & lost) - loss
+def seconds_until_new_commit(attempts: Path, loss: float) -> float:
+    """The harness's pause would end earlier, with a commit that was decided before the loss."""
+    lines = [line.split() for line in attempts.read_text().splitlines()]
+    return min(float(ended) for ended, _, _, answer, milliseconds, *_ in lines
+               if answer == "committed" and float(ended) - float(milliseconds) / 1000 > loss) - loss
 
 
 def show_losses() -> None:
-    losses = [start for start, _ in results["loss"]]
-    resumed = [min(ended for began, ended in commits if began > loss) - loss for loss in losses]
-    unlocked = [seconds_until_unlocked(loss) for loss in losses]
+    periods = periods_of("loss", 1)
+    resumed = [seconds_until_new_commit(attempts, period["begin_us"] / 1e6)
+               for attempts, period in zip(files("loss-*/attempts.log"), periods, strict=True)]
+    locked = [period["locked_us"] / 1e6 for period in periods]
     show("Loss: until a new block commits, s", resumed)
-    show("Loss: until the owners' prepared transactions are gone, s", unlocked)
-    show("Loss: until both, s", [max(pair) for pair in zip(resumed, unlocked, strict=True)], most=5)
-    show_failures("Loss", results["loss"])
+    show("Loss: longest time for which a row is locked, s", locked)
+    show("Loss: the longer of both, s", [max(pair) for pair in zip(resumed, locked, strict=True)], most=5)
+    show_failures("Loss", periods)
 
 
-for figure, part in {"latency-with": show_counts, "rate-with": show_throughput, "handover-away": show_handovers,
-                     "loss": show_losses}.items():
-    if figure in results:
+for name, part in {"counts": show_counts, "rate": show_throughput, "handover": show_handovers,
+                   "loss": show_losses}.items():
+    if files(f"{name}-*/report.json"):
         part()
 for requirement in missed:
     print("MISSED:", requirement)
