@@ -42,8 +42,6 @@ test-databases: with-servers ## long: kill participant, coordinator and database
 
 chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQL and keys under every fault, and orders through failovers and a restore; SEED=n
 	@$(call install-missing,git curl jq python3-psycopg2 python3-pymysql)
-	@rm -rf chaos-runs/databases && mkdir -p chaos-runs
-	chaos/databases $(BUILD) --dir chaos-runs/databases $(if $(SEED),--seed $(SEED))
-	chaos/takeovers $(BUILD) $(SEED)
-	chaos/points $(BUILD) chaos-runs/points
+	@rm -rf chaos-runs/databases chaos-runs/takeovers chaos-runs/points && mkdir -p chaos-runs
+	set -e; for each in databases takeovers points; do tests/chaos/run $(BUILD) $$each chaos-runs/$$each; done
 	ORDERS=200 RELEASE='24ae6015 0.2.0' bash tests/integration/database/test_disasters.sh $(BUILD)

@@ -1,9 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # The files that are sourced before this one set and use the variables.
 # The owners and standbys of databases. Sourced after lib.sh and databases.sh.
 
-# owner_of DATABASE: prints the participant that says that it owns the database.
-owner_of() { status_lines | grep '"database_owner":1' | cut -d '"' -f 4 | grep -xE "$1(-[0-9])?"; }
-
 # standbys_ready COUNT: whether each database has one owner and this many standbys that could take over.
 standbys_ready() {
     local lines

@@ -29,7 +29,6 @@ import pymysql
 
 WORK, GATEWAY = Path(os.environ["WORK"]), os.environ["GATEWAY"]
 DATABASES, DEADLINE = os.environ["DATABASES"].split(), int(os.environ["DEADLINE"])
-PARTICIPANT = dict(zip(DATABASES, os.environ.get("PARTICIPANTS", "").split() or DATABASES, strict=False))
 KEYS = os.environ.get("MEMBER_KEYS")  # If it is set, each member also writes a key under this prefix.
 SQL_ERRORS, HTTP_ERRORS = (psycopg2.Error, pymysql.Error), (OSError, http.client.HTTPException)
 TIMEOUT = os.environ.get("MEMBER_TIMEOUT", "20s")
@@ -116,10 +115,10 @@ class Member:
     def prepare(self, within=4 * DEADLINE):
         for database in DATABASES:
             if self.way == "statements":
-                self.ops.append({"op": "sql", "database": PARTICIPANT[database], "statement": insert(database),
+                self.ops.append({"op": "sql", "database": database, "statement": insert(database),
                                  "parameters": [self.id]})
                 continue
-            branch = call("POST", f"/v1/branches/{PARTICIPANT[database]}?within={within}s")
+            branch = call("POST", f"/v1/branches/{database}?within={within}s")
             ending = branch["prepare"] if self.way == "bare" else branch.get("prepare_with_id", branch["prepare"])
             run(database, *branch["begin"], f"INSERT INTO joined (id) VALUES ('{self.id}')",
                 *(statement.replace("{id}", self.id.encode().hex()) for statement in ending))
@@ -232,7 +231,7 @@ def transfer_in_block(member):
     accounts = int(os.environ["ACCOUNTS"]) // len(DATABASES)
     try:
         with ExitStack() as stack:
-            connections = {PARTICIPANT[name]: stack.enter_context(closing(connect(name))) for name in DATABASES}
+            connections = {name: stack.enter_context(closing(connect(name))) for name in DATABASES}
             with package().atomic(**connections) as txn:
                 for connection, amount in zip(connections.values(), [-sum(amounts), *amounts], strict=True):
                     cursor = connection.cursor()

@@ -5,7 +5,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from members import DATABASES, GATEWAY, KEYS, PARTICIPANT, SQL_ERRORS, WORK, call, connect, recorded, run
+from members import DATABASES, GATEWAY, KEYS, SQL_ERRORS, WORK, call, connect, recorded, run
 
 import assent
 
@@ -35,7 +35,7 @@ def read_until_stopped(at_points):
     db, connections = assent.Client(GATEWAY, timeout=3), {}
     while not (WORK / "members.stop").exists():
         try:
-            connections = connections or {PARTICIPANT[name]: connect(name) for name in DATABASES}
+            connections = connections or {name: connect(name) for name in DATABASES}
             if at_points:
                 with db.snapshot(**connections) as point:
                     line = "point " + verdict(connections.values(), point)

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Types the guide for PostgreSQL and MariaDB; then runs the bank of `make chaos-databases` for a short while.
+# Types the guide for PostgreSQL and MariaDB; then runs the shipped scenario `databases` on the same servers, and
+# that of `make chaos-databases`, each for a short while.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../manual.sh"
@@ -16,10 +17,14 @@ PATH=$PG_BIN:$PATH type_page docs/guides/postgresql-mariadb.md '^tail|/v1/branch
     's|=postgresql://app:secret@localhost/bank|="$LEDGER"|; s|=mariadb://app:secret@localhost/bank|="$SHOP"|; s|psql bank|psql -X "$LEDGER"|
     '"s|/srv/bank|$WORK/bank|; s/assent up bank /&--base-port $port --gateway-port $((port + 8)) /; $(gateway_on $((port + 8)))"
 is 'the guide has moved the money once in each step' "$(balance ledger alice) $(balance shop bob)" '910 1030'
+
+short='s/^duration: .*/duration: 18s/; s/^calm: .*/calm: 3s/; s/kinds: .all./kinds: [kill, reset]/; s/^participants: .*/participants: 1/'
+for db in ledger shop; do $db 'CREATE TABLE assent_chaos (account int PRIMARY KEY, balance bigint NOT NULL CHECK (balance >= 0))'; done
+cp chaos/scenarios/regions.csv "$WORK"
+sed "$short" chaos/scenarios/databases.yaml >"$WORK/short.yaml"
+ok 'the bank holds in given databases' \
+    "$BUILD/assent-chaos" run "$WORK/short.yaml" --database "$LEDGER" --database "$SHOP" --dir "$WORK/given" --seed 3
 for name in ledger shop; do server_kill $name; done
 
-cp chaos/scenarios/regions.csv "$WORK"
-sed 's/^duration: .*/duration: 18s/; s/^calm: .*/calm: 3s/; s/kinds: .*/kinds: [kill, reset]/; s/^participants: .*/participants: 1/' \
-    chaos/scenarios/databases.yaml >"$WORK/short.yaml"
-like 'the bank holds' "$(SCENARIO=$WORK/short.yaml chaos/databases "$BUILD" --dir "$WORK/run" --seed 3 2>&1)" '^12 passed, 0 failed'
+ok 'it holds next to groups and points, while servers are killed' env EDIT="$short" SEED=3 tests/chaos/run "$BUILD" databases "$WORK/run"
 finish
