@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 
 #include "chaos/application/monitor.h"
+#include "chaos/cluster/descendants.h"
 #include "chaos/cluster/interrupt.h"
 #include "lib/base/text.h"
 #include "lib/system/file.h"
@@ -27,7 +28,7 @@ struct application {
 };
 
 #define EACH_DATACENTER(dc, a)                                                                     \
-    for (int dc = 0; (dc) < (a)->scenario->datacenters; (dc)++)                                    \
+    for (int(dc) = 0; (dc) < (a)->scenario->datacenters; (dc)++)                                   \
         if (((a)->scenario->application.in >> (dc)&1) != 0)
 
 static struct process *instance(const struct application *a, int datacenter)
@@ -269,8 +270,12 @@ bool application_stop(struct application *a, assent *observer, struct block_hist
     EACH_DATACENTER (dc, a)
         process_signal(instance(a, dc), SIGTERM);
     EACH_DATACENTER (dc, a) {
-        chaos_await(instance(a, dc), STOP_US);
-        process_kill(instance(a, dc));
+        struct process *p = instance(a, dc);
+        /* The shell may end before the programs that it has started. */
+        while (p->session != 0 && descendants_run(p->session) && !chaos_is_interrupted() &&
+               chaos_now_us() < end_us + STOP_US)
+            chaos_sleep_us(AGAIN_US);
+        process_kill(p);
     }
     struct judgement *j = judgements_add(out, "unlocked", "no database stays locked or diverges");
     judge_locks(a, j);

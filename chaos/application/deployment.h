@@ -1,6 +1,6 @@
-/* What a test cluster has beside its nodes if the scenario names databases: their servers, a gateway
- * in each datacenter, and the links between all these and the application. site.c calls these
- * functions in this order. Those that return false have said why on stderr. */
+/* What a test cluster has beside its nodes if the scenario names databases: their servers, a
+ * gateway in each datacenter, and the links between all these and the application. site.c calls
+ * these functions in this order. Those that return false have said why on stderr. */
 #ifndef CHAOS_APPLICATION_DEPLOYMENT_H
 #define CHAOS_APPLICATION_DEPLOYMENT_H
 

@@ -2,9 +2,9 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <pwd.h>
 #include <signal.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,6 +12,7 @@
 #include "chaos/cluster/interrupt.h"
 #include "chaos/cluster/site.h"
 #include "lib/cluster/database_url.h"
+#include "lib/wire/random.h"
 
 #define START_US UINT64_C(120000000)
 #define AGAIN_US 100000
@@ -292,12 +293,10 @@ static bool create_database(struct server *s)
 static bool open_scratch(struct server *s, uint16_t port, const char *dir)
 {
     static const char *const schemes[] = {"postgresql", "mariadb", "mysql"};
-    uint8_t secret[12];
     s->address = (struct given_url){.user = APP_USER, .host = LOOPBACK, .port = port};
     snprintf(s->address.scheme, sizeof s->address.scheme, "%s", schemes[s->config->kind]);
     snprintf(s->address.database, sizeof s->address.database, "%s", s->config->name);
-    randombytes_buf(secret, sizeof secret);
-    sodium_bin2hex(s->address.password, sizeof s->address.password, secret, sizeof secret);
+    snprintf(s->address.password, sizeof s->address.password, "%016" PRIx64, random_bits());
     s->program.log = format_text("%s/%s-server.log", dir, s->config->name);
     if (!find(s, kinds[s->config->kind].server, &s->program) || !make_directory(s) ||
         !create_data(s))

@@ -59,7 +59,7 @@ static size_t first_from(const struct block_history *h, uint64_t from_us)
     return low;
 }
 
-/* Returns the instances whose pauses count: those that no fault of the period stops, or else all. */
+/* Returns the instances whose pauses count: those that the faults leave running, or else all. */
 static uint32_t watched_instances(const struct block_run *run, const struct block_period *p)
 {
     uint32_t running = run->scenario->application.in;

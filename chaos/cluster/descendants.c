@@ -14,6 +14,7 @@
 
 struct relative {
     pid_t pid, parent, session;
+    bool has_ended;
 };
 
 void descendants_adopt(void)
@@ -35,6 +36,7 @@ static bool read_relative(const char *number, struct relative *out)
     if (at == NULL || strlen(at) < sizeof ") S ")
         return false;
     out->pid = (pid_t)strtol(number, NULL, 10);
+    out->has_ended = at[strlen(") ")] == 'Z';
     out->parent = (pid_t)strtol(at + strlen(") S "), &at, 10);
     (void)strtol(at, &at, 10);
     out->session = (pid_t)strtol(at, NULL, 10);
@@ -82,6 +84,17 @@ void descendants_signal(pid_t child, int signal)
     for (size_t i = 0; i < n; i++)
         kill(r[i].pid, signal);
     free(r);
+}
+
+bool descendants_run(pid_t child)
+{
+    struct relative *r;
+    bool runs = false;
+    const size_t n = list_family(child, &r);
+    for (size_t i = 0; i < n; i++)
+        runs |= !r[i].has_ended;
+    free(r);
+    return runs;
 }
 
 void descendants_kill(pid_t child)

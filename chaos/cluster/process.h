@@ -35,7 +35,8 @@ int process_run(char *const argv[]);
 bool process_begin(struct process *p, char *const argv[], const char *log);
 /* Waits for its end, and kills it after the bound. Whether it ended with status 0. */
 bool process_wait(struct process *p, uint32_t bound_ms);
-/* Starts its program, or else the node, whose log is appended to <data_dir>/log. False with a line on stderr. */
+/* Starts its program, or else the node, whose log is appended to <data_dir>/log. Returns false
+ * after a line on stderr. */
 bool process_start(struct process *p);
 /* Sends a signal. With a program, all processes that it has started get the signal too. */
 void process_signal(struct process *p, int signal);

@@ -258,7 +258,8 @@ static bool check_database_target(const struct scenario *s, int index, struct co
         return complain(c, KEY_FAULTS, index, "%s: name a database as the target", kind);
     if (f->target[0] == '\0')
         return true;
-    if (database < 0 || (f->kind != FAULT_LOSE_DISK && strcmp(s->server[database].name, f->target)))
+    if (database < 0 ||
+        (f->kind != FAULT_LOSE_DISK && strcmp(s->server[database].name, f->target) != 0))
         return complain(c, KEY_FAULTS, index, "%s: target \"%s\": name a database%s", kind,
                         f->target, f->kind == FAULT_LOSE_DISK ? "'s participant" : "");
     if (f->kind != FAULT_DRAIN && s->server[database].standbys == 0)

@@ -74,7 +74,8 @@ const char *fault_meaning(enum fault_kind kind);
 bool fault_parse(const char *text, enum fault_kind *out);
 
 /* What a fault can be aimed at: nothing, as it concerns everything; a node, or a datacenter for all
- * of its nodes; a datacenter; a datacenter's links to others, or all links of a node; a database. */
+ * of its nodes; a datacenter; a datacenter's links to others, or all links of a node; or a
+ * database. */
 enum fault_target { TARGET_ALL, TARGET_NODE, TARGET_DATACENTER, TARGET_LINKS, TARGET_DATABASE };
 enum fault_target fault_target(enum fault_kind kind);
 /* Whether it is one for coordinators alone. */

@@ -18,7 +18,8 @@
 struct planned {
     enum fault_kind kind;
     uint32_t at_ms, for_ms;
-    /* Where: a member (members.h), or a datacenter with all its nodes; both PLAN_NOWHERE: everywhere. */
+    /* Where: a member (members.h), or a datacenter with all its nodes. If both are
+     * PLAN_NOWHERE, it strikes everywhere. */
     int node, datacenter;
     int peer;          /* The datacenter at the other end of one link, or PLAN_NOWHERE. */
     int peer_node;     /* The member at that end instead, or PLAN_NOWHERE. */

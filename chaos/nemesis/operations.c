@@ -1,6 +1,6 @@
-/* An operator's planned work: a handover, a drain, a rolling restart, the replacement of a disk, or a
- * command of the scenario. Each is a sequence of steps, most of which run the CLI, as the manual says.
- * It lasts until its last step is done. A step that fails ends it, and fails the run. */
+/* An operator's planned work: a handover, a drain, a rolling restart, the replacement of a disk, or
+ * a command of the scenario. Each is a sequence of steps, most of which run the CLI as the manual
+ * says. It lasts until its last step is done. A step that fails ends it, and fails the run. */
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>

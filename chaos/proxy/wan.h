@@ -40,9 +40,9 @@ struct wan_extras {
     const struct wan_extra_link *link;
 };
 
-/* `extras` may be NULL. rtt_ms[a * datacenters + b]: round trip between two datacenters; on the diagonal that within one.
+/* rtt_ms[a * datacenters + b]: round trip between two datacenters; on the diagonal that within one.
  * Starts a thread with its own loop. `cluster` may be freed afterwards. NULL with `why` (512
- * bytes). */
+ * bytes). `extras` may be NULL. */
 struct wan *wan_open(const struct cluster *cluster, const struct wan_extras *extras,
                      const uint32_t *rtt_ms, char *why, size_t why_size);
 /* Appends the text of a cluster file of some of these nodes, who reach each other through their

@@ -81,10 +81,12 @@ static void strike(struct fixture *f, uint64_t begin_ms, uint64_t end_ms)
 static const char *judge(struct fixture *f, const char *planted)
 {
     static char letters[8];
-    free(f->figures.period);
+    struct block_figures figures;
     f->j = (struct judgements){0};
     blocks_judge(&f->s, &f->h, planted, &f->j);
-    block_figures_measure(&f->run, &f->figures);
+    block_figures_measure(&f->run, &figures);
+    free(f->figures.period);
+    f->figures = figures;
     block_figures_judge(&f->run, &f->figures, planted, &f->j);
     memset(letters, 0, sizeof letters);
     for (int i = 0; i < f->j.n; i++) {
