@@ -51,6 +51,8 @@ class AsyncTransaction(Operations):
 class AsyncAtomic(Block, AsyncTransaction):
     """The transaction that AsyncClient.atomic() gives to its block."""
 
+    _is_async = True
+
     def __init__(self, client: AsyncClient, id: str | None) -> None:
         super().__init__(client._blocking, id)
         self._async_client = client

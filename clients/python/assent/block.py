@@ -12,6 +12,7 @@ from .errors import Aborted, Refused, Unknown
 from .names import Spare
 from .psycopg_branches import psycopg_branch_on
 from .transaction import Operations
+from .transport import Delivery
 from .values import Branch, Commit
 from .xa import XaBranch
 
@@ -31,6 +32,7 @@ class Block(Operations):
 
     committed: Commit | None = None
     _sent = False
+    _is_async = False  # Whether another thread sends the requests, and continues after a cancellation.
     _id: str
     _id_known = False  # Whether the application has seen or chosen the id, and so may look up the outcome.
     _local = False  # Whether the transaction commits without Assent.
@@ -40,6 +42,7 @@ class Block(Operations):
         if id is not None:
             self.id = id
         self._client = client
+        self._delivery = Delivery()
         self._branches: list[OpenBranch] = []
         self._readers: list[OpenBranch] = []  # These branches are not prepared, and end after the others.
         self._failure: BaseException | None = None  # The error of a one-phase commit.
@@ -211,20 +214,28 @@ class Block(Operations):
             for open in writers:
                 self.branch(open.branch.name)
             self._request = self._body()
-            self._sent = True  # From now on, only Assent may finish the branches.
         try:
+            self._sent = True  # From now on, only Assent may finish the branches.
             if not self.empty:
                 await self._wait(lambda: self._send(writers))
         except (Aborted, Refused) as error:
             await self._undo(writers if is_first and cannot_commit(error) else [])
             report_mixed(open.ended for open in writers)
             raise
+        except Unknown:
+            raise
+        except BaseException:
+            if is_first and not self._is_async and not self._delivery.is_possible:
+                self._sent = False  # The interrupt has preceded the request.
+                await self._roll_back(*self._branches)
+            raise
 
     def _send(self, writers: list[OpenBranch]) -> None:
         names, label = self._client._names, self._headers.get("Prefer", "")
         prefer = ", ".join(filter(None, [label or self._transport.headers.get("Prefer"), "assent-next"]))
         try:
-            answer = self._transport.call_id("PUT", self.id, self._request, {**self._headers, "Prefer": prefer})
+            headers = {**self._headers, "Prefer": prefer}
+            answer = self._transport.call_id("PUT", self.id, self._request, headers, self._delivery)
         except (Aborted, Refused) as error:
             self._transport.entrance.hear(error, self._ops[:len(self._ops) - len(writers)], label)
             if error.reason == "MAP_CHANGED":

@@ -54,6 +54,12 @@ def attempts(seconds: float) -> Iterator[float]:
         seconds = end - time.monotonic()
 
 
+class Delivery:
+    """Whether a gateway may act on a request. It stays accurate if an exception interrupts the request."""
+
+    is_possible = False
+
+
 class Holds:
     """The pauses that gateways or their proxies have asked one request to make, with Retry-After."""
 
@@ -140,7 +146,7 @@ class Transport:
         self.url = self.urls[(self.urls.index(url) + 1) % len(self.urls)]
 
     def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float,
-                 extra: dict[str, str]) -> tuple[HTTPResponse, bytes]:
+                 extra: dict[str, str], delivery: Delivery | None = None) -> tuple[HTTPResponse, bytes]:
         url = Transport.redirect() if Transport.redirect else url
         idle = self.idle[os.getpid(), url]
         try:
@@ -151,9 +157,13 @@ class Transport:
         try:
             if connection.sock is not None and has_ended(connection.sock):
                 connection.close()
-            if connection.sock is not None:
+            if connection.sock is None:
+                connection.connect()
+            else:
                 connection.sock.settimeout(connection.timeout)
             headers = {**self.headers, **extra, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"}
+            if delivery:
+                delivery.is_possible = True
             connection.request(method, base_path(url) + path, body, headers)
             response = connection.getresponse()
             answer = response, response.read()
@@ -164,7 +174,7 @@ class Transport:
         return answer
 
     def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None,
-             briefly: bool = False, headers: dict[str, str] | None = None) -> Json:
+             briefly: bool = False, headers: dict[str, str] | None = None, delivery: Delivery | None = None) -> Json:
         """The answer, also that a key or an outcome was not found. With `briefly`, each gateway gets one short try."""
         failure: Json = {}
         tls_refused: set[str] = set()
@@ -179,7 +189,8 @@ class Transport:
             extra = {"Idempotency-Age": str(age_ms)} if repeated and method == "PUT" else {}
             extra.update(headers or {})
             try:
-                response, text = self.exchange(url, method, path, body, min(left, self.timeout / 3, 299), extra)
+                seconds = min(left, self.timeout / 3, 299)
+                response, text = self.exchange(url, method, path, body, seconds, extra, delivery)
             except (OSError, HTTPException) as error:
                 failure = {"reason": "CONNECTION", "message": f"{url}: {error}"}
                 self.pass_over(url)
@@ -209,6 +220,8 @@ class Transport:
             if failure.get("status") == "refused" and "retry_after" in failure and not (repeated and decides):
                 if not is_worth_repeating(failure, first + self.timeout - time.monotonic()):
                     raise Refused(failure)
+                if delivery:
+                    delivery.is_possible = repeated
                 holds.note_all(self.urls, failure["retry_after"])
             elif is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):
                 self.pass_over(url)
@@ -221,13 +234,14 @@ class Transport:
             raise Refused(failure)
         raise Unknown({**failure, "id": id})
 
-    def call_id(self, method: str, id: str, body: bytes | None = None, headers: dict[str, str] | None = None) -> Json:
+    def call_id(self, method: str, id: str, body: bytes | None = None, headers: dict[str, str] | None = None,
+                delivery: Delivery | None = None) -> Json:
         if not isinstance(id, str):
             raise TypeError("the id must be a str")
         if body is not None and len(body) > BODY_BYTES_MAX:
             raise Refused({"reason": "TOO_LARGE", "id": id,
                            "message": f"the transaction is too large ({len(body)} bytes); split it"})
-        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id, headers=headers)
+        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id, headers=headers, delivery=delivery)
 
     def pages(self, **parameters: Any) -> Iterator[Json]:
         path: str | None = with_query("/v1/keys", **parameters)

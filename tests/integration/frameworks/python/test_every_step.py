@@ -51,7 +51,7 @@ def django(id, step, within):
 
 
 class Fault:
-    """Strikes at the step with the given number. A step follows each statement, request and response."""
+    """Strikes at the step with the given number. A step follows each statement, connect, request and response."""
 
     def __init__(self, strike, number):
         self.strike, self.left, self.names = strike, number, []
@@ -86,9 +86,17 @@ class Fault:
                 return result
             return call
 
+        send = stepping(HTTPConnection.request)
+
+        def request(connection, *arguments):
+            if connection.sock is None:
+                connection.connect()
+            send(connection, *arguments)
+
         self.sent = False
-        with mock.patch.object(XaBranch, "execute", execute_each), mock.patch.multiple(
-                HTTPConnection, request=stepping(HTTPConnection.request),
+        with mock.patch.object(XaBranch, "execute", execute_each), mock.patch(
+                "assent.transport.has_ended", return_value=True), mock.patch.multiple(
+                HTTPConnection, connect=stepping(HTTPConnection.connect), request=request,
                 getresponse=stepping(HTTPConnection.getresponse)), stepping_in(PsycopgBranch), stepping_in(
                 Psycopg2Branch):
             application(id, self.step, within)
@@ -111,7 +119,7 @@ def in_child(application, id, strike, number):
     fault = Fault(STRIKES[strike], number)
     with suppress(Injected, KeyboardInterrupt, assent.Aborted):  # A slow machine may exceed WITHIN.
         fault.run(application, id, WITHIN)
-    if strike == "exception" and not fault.sent:
+    if not fault.sent:
         assert not set(fault.names) & set(prepared()), "a branch was left prepared"
     return STRUCK if fault.left < 0 else UNHARMED
 
