@@ -17,6 +17,7 @@
  * @property {Scope} [strictScope] That of a strict client's block. No ORM's transaction joins it implicitly.
  * @property {Reading[]} [snapshots]
  * @property {any} [level] The part of a block to which the running operation of Prisma belongs.
+ * @property {import("./inner.js").Inner} [inner] The savepoint whose callback encloses the code.
  */
 
 const CONTEXT = Symbol("assent context");
@@ -89,6 +90,15 @@ export function currentLevel() {
 /** @template T @param {object} level @param {() => T} work @returns {T} */
 export function runAt(level, work) {
   return enter({ ...current(), level }, work);
+}
+
+export function currentInner() {
+  return current()?.inner;
+}
+
+/** @template T @param {import("./inner.js").Inner} inner @param {() => T} work @returns {T} */
+export function runInside(inner, work) {
+  return enter({ ...current(), inner }, work);
 }
 
 export function currentSnapshots() {

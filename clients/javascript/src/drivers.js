@@ -1,6 +1,7 @@
 // Adapters for node-postgres, mysql2 and Knex. They are recognized by their methods, so none is a dependency.
 import { cancelInMysql, cancelInPostgresql } from "./cancel.js";
 import { mysql, postgresql } from "./dialects.js";
+import { followTransactions } from "./inner.js";
 import { checkRead } from "./reads.js";
 
 /** @typedef {import("./guard.js").Guard} Guard */
@@ -147,7 +148,7 @@ async function knexSession(client, isPostgresql) {
         let begun = false;
         const container = (/** @type {any} */ handle) =>
           begun && has(transaction, "_resolver", "_rejecter")
-            ? resolve({ handle })
+            ? (followTransactions(guard, handle), resolve({ handle }))
             : reject(new TypeError("this version of Knex is not supported; see the package's peer dependencies"));
         transaction = client.transaction(container, { connection: guard.wrap(connection, !isPostgresql) });
         transaction.begin = async () => void (begun = true);

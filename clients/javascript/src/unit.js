@@ -1,8 +1,10 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
+import { currentInner } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
 import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
+import { isUndone } from "./inner.js";
 import { Part } from "./part.js";
 import { Transaction, contentOf } from "./transaction.js";
 
@@ -19,6 +21,7 @@ import { Transaction, contentOf } from "./transaction.js";
  * @typedef {object} CommitHooks
  * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
  *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+ *   A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
  */
 /** @typedef {Transaction & CommitHooks} BlockTransaction */
 
@@ -82,7 +85,8 @@ export class Unit {
     const afterCommit = (/** @type {() => unknown} */ hook) => {
       if (typeof hook !== "function") throw new TypeError("afterCommit() needs a function");
       if (this.ending) throw invalid("the block has ended; call afterCommit() before it returns");
-      this.hooks.push(hook);
+      const inner = currentInner();
+      this.hooks.push(() => isUndone(inner, this.guard) || hook());
     };
     const txn = (this.#txn = Object.assign(new Transaction(requests, idPrefix), { afterCommit }));
     units.set(txn, this);

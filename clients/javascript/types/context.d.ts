@@ -19,6 +19,9 @@ export function trackUntil(ended: Promise<unknown>): void;
 export function currentLevel(): any;
 /** @template T @param {object} level @param {() => T} work @returns {T} */
 export function runAt<T>(level: object, work: () => T): T;
+export function currentInner(): import("./inner.js").Inner | undefined;
+/** @template T @param {import("./inner.js").Inner} inner @param {() => T} work @returns {T} */
+export function runInside<T>(inner: import("./inner.js").Inner, work: () => T): T;
 export function currentSnapshots(): Reading[] | undefined;
 /**
  * Runs the work in this context instead of the present one. A strict client's transactions get no scope.
@@ -54,4 +57,8 @@ export type Context = {
      * The part of a block to which the running operation of Prisma belongs.
      */
     level?: any;
+    /**
+     * The savepoint whose callback encloses the code.
+     */
+    inner?: import("./inner.js").Inner | undefined;
 };

@@ -10,6 +10,7 @@
  * @typedef {object} CommitHooks
  * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
  *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+ *   A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
  */
 /** @typedef {Transaction & CommitHooks} BlockTransaction */
 export const WITHIN_MS: 10000;
@@ -87,6 +88,7 @@ export type CommitHooks = {
     /**
      * Runs the hook outside the block, once the commit is known.
      * Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
+     * A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
      */
     afterCommit: (hook: () => unknown) => void;
 };

@@ -3,6 +3,7 @@
 import { currentSnapshots, currentUnit, trackPermanently } from "../context.js";
 import { driverOf } from "../drivers.js";
 import { invalid } from "../errors.js";
+import { KYSELY_DERIVATIONS, followKysely, followTransactions } from "../inner.js";
 import { Lease } from "./lease.js";
 import { checkOf } from "./outside.js";
 import { checkedPool, leasingPool, wrongPool } from "./pools.js";
@@ -14,7 +15,6 @@ import { Turns } from "./turns.js";
 /** @type {WeakMap<object, {attachment: Attachment, derive: Derive}>} */ const attached = new WeakMap();
 /** The context slows all promises, so a strict client looks for mistakes only in the first blocks of an instance. */
 const WATCHED_BLOCKS = 100;
-const KYSELY_DERIVATIONS = ["withPlugin", "withoutPlugins", "withSchema", "withTables"];
 
 /** @param {any} instance */
 function originOf(instance) {
@@ -121,6 +121,7 @@ class Attachment {
     if (handle.selectNoFrom) await handle.connection().execute(async () => {});
     if (leases === 0 && handle.$client !== view) throw wrongPool();
     if (handle.$client) handle.$primary ??= handle;
+    (handle.selectNoFrom ? followKysely : followTransactions)(turns.guard, handle);
     return { handle };
   }
 

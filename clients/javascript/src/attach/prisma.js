@@ -8,6 +8,7 @@
 import { currentLevel, isInside, runAt, trackUntil } from "../context.js";
 import { mayWrite } from "../control.js";
 import { invalid } from "../errors.js";
+import { callInner } from "../inner.js";
 import { Lease, controlOf, resultOf, statementOf } from "./lease.js";
 import { leasingPool, wrongPool } from "./pools.js";
 
@@ -244,9 +245,14 @@ export class PrismaBlocks {
         if (!isValid) return proceed({ promises: [undefined] }); // Prisma explains the mistake.
         const level = levelOf(client);
         level.block.turns.requireLevel(options?.isolationLevel);
-        return level.nest((list) => list.runList(promises));
+        const run = (/** @type {Level} */ list) => list.runList(promises);
+        return callInner(level.block.turns.guard, (work) => level.nest(work), [run]);
       },
-      _transactionWithCallback: async (client, call, proceed) => this.#inner(client, levelOf(client), call, proceed),
+      _transactionWithCallback: async (client, call, proceed) => {
+        const level = levelOf(client);
+        const start = (/** @type {any} */ callback) => this.#inner(client, level, { ...call, callback }, proceed);
+        return callInner(level.block.turns.guard, start, [call.callback]);
+      },
     });
     loan.client._originalClient._engine = this.#engine ??= loan.client._engine;
     return loan;

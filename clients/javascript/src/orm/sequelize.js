@@ -1,6 +1,7 @@
 // The adapter for an instance of Sequelize 6.
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
+import { callInner } from "../inner.js";
 import { checkRead } from "../reads.js";
 import { links } from "./link.js";
 
@@ -122,7 +123,8 @@ export function sequelize(source, { newLink, managed }) {
   const transaction = source.transaction.bind(source);
   source.transaction = (/** @type {any[]} */ ...args) => {
     const [options, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;
-    if (!callback || options?.transaction) return transaction(...args);
+    if (!callback) return transaction(...args);
+    if (options?.transaction) return callInner(links.get(options.transaction)?.unit.guard, transaction, args);
     return managed(options ?? {}, callback, (body) => transaction(options, body));
   };
 

@@ -1,6 +1,7 @@
 // The adapter for a DataSource of TypeORM.
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
+import { callInner, wrapMethod } from "../inner.js";
 import { checkRead } from "../reads.js";
 import { links } from "./link.js";
 import { Transactional } from "./transactional.js";
@@ -49,6 +50,7 @@ export function typeorm(source, { newLink, managed }) {
       if (!link?.isSnapshot) checkRead(source, sql);
       return stream.call(runner, sql, ...rest);
     };
+    wrapMethod(runner.manager, "transaction", (call, args) => callInner(link?.unit.guard, call, args));
     runner.release = () =>
       link && !link.unit.ending
         ? link.end("ROLLBACK").finally(() => release.call(runner)).then(() => {})

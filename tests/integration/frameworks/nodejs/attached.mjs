@@ -15,6 +15,7 @@ const inOtherRequest = AsyncResource.bind((work) => Promise.resolve(work()));
 const ignore = (work) => Promise.resolve().then(work).catch(() => {});
 const says = (pattern) => (error) => pattern.test(`${error} ${error.cause}`);
 const strict = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true });
+const quick = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase: true });
 const raise = () => Promise.reject(own);
 
 /** Runs the test for each library and database that `only` matches. The pools have one connection by default. */
@@ -62,6 +63,32 @@ each("transactions nest further", async ({ block, add, transaction, stored }) =>
   await block((handle) => transaction(handle, (tx) => add(tx, 0).then(() => failing(tx))));
   await stored(0);
 }, { only: /prisma|drizzle/ });
+
+each("a rollback drops the hooks of its transaction, and no others", async (t) => {
+  for (const client of [db, strict]) {
+    const heard = [];
+    await t.block(async (handle, txn) => {
+      const hook = (name) => txn.afterCommit(() => heard.push(name));
+      const failing = (outer, work) => assert.rejects(t.transaction(outer, (tx) => work(tx).then(raise)), own);
+      const nests = t.kind !== "kysely";
+      let begin;
+      const beside = new Promise((resolve) => (begin = resolve)).then(() => hook("beside"));
+      await failing(t.derive(handle), async (tx) => {
+        await t.find(tx, "bob").then(begin).then(() => beside);
+        hook("undone");
+        if (nests) await t.transaction(tx, async () => hook("inside the undone one"));
+      });
+      if (!nests) await t.reserve(handle, (connection) => failing(connection, async () => hook("reserved")));
+      await t.transaction(handle, async (tx) => {
+        if (nests) await failing(tx, async () => hook("nested"));
+        hook("kept");
+      });
+    }, {}, client);
+    assert.deepEqual(heard, ["beside", "kept"]);
+    // A strict client stops following the context after the first blocks of an instance.
+    if (client === db) for (let n = 0; n < 100; n++) await t.block(() => {}, {}, quick);
+  }
+}, { only: /ledger/ });
 
 each("concurrent transactions take turns (typeorm#11404, objection.js#838)", async (t) => {
   const increment = async (tx) => {

@@ -83,6 +83,24 @@ test("no hook runs after a rollback, an abort or an unknown outcome", LIMIT, () 
   }),
 );
 
+for (const kind of ["knex", "typeorm", "sequelize"]) {
+  test(`${kind}: the rollback of a savepoint drops its hooks`, LIMIT, () =>
+    withSources(kind, async (sources) => {
+      const heard = [];
+      const inner = (handle, work) =>
+        handle.sequelize ? handle.sequelize.transaction({ transaction: handle }, work) : handle.transaction(work);
+      await db.atomic(sources, ({ ledger }, txn) =>
+        inner(ledger, async (outer) => {
+          const failing = async () => (txn.afterCommit(() => heard.push("undone")), Promise.reject(own));
+          await assert.rejects(inner(outer, failing), own);
+          txn.afterCommit(() => heard.push("kept"));
+        }),
+      );
+      assert.deepEqual(heard, ["kept"]);
+    }),
+  );
+}
+
 for (const kind of ["typeorm", "sequelize"]) {
   test(`${kind}: an adopted transaction runs its hooks after it has released its connection`, LIMIT, () =>
     withSources(kind, async (sources) => {

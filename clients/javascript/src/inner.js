@@ -1,0 +1,58 @@
+// Finds out to which inner transaction a hook belongs. Other code of the block may run while such a transaction is open,
+// so only the asynchronous context shows that.
+import { currentInner, runInside, trackUntil } from "./context.js";
+
+/** @typedef {import("./guard.js").Guard} Guard */
+/** @typedef {{guard: Guard, outer?: Inner, hasFailed: boolean}} Inner */
+
+export const KYSELY_DERIVATIONS = ["withPlugin", "withoutPlugins", "withSchema", "withTables"];
+const KYSELY_BUILDERS = [...KYSELY_DERIVATIONS, "connection", "transaction", "setIsolationLevel", "setAccessMode"];
+
+/** @param {Inner | undefined} inner @param {Guard} guard That of the hook's block. @returns {boolean} */
+export function isUndone(inner, guard) {
+  return inner !== undefined && ((inner.guard === guard && inner.hasFailed) || isUndone(inner.outer, guard));
+}
+
+/**
+ * Makes a library's call that runs a callback in a savepoint.
+ * @param {Guard | undefined} guard @param {(...args: any[]) => any} call @param {any[]} args
+ * @param {(handle: any) => void} [follow] Receives the callback's argument first. @returns {any}
+ */
+export function callInner(guard, call, args, follow) {
+  if (!guard?.open || !args.some((each) => typeof each === "function")) return call(...args);
+  /** @type {Inner} */ const inner = { guard, outer: currentInner(), hasFailed: false };
+  const enclose = (/** @type {Function} */ callback) => (/** @type {unknown} */ handle) => {
+    follow?.(handle);
+    return runInside(inner, () => callback(handle));
+  };
+  const result = call(...args.map((each) => (typeof each === "function" ? enclose(each) : each)));
+  const ended = Promise.resolve(result).catch(() => (inner.hasFailed = true));
+  trackUntil(ended);
+  // The new promise reports a rejection that the application does not handle. Knex returns an object of its own.
+  return result instanceof Promise ? result.then() : result;
+}
+
+/** @param {any} target @param {string} name @param {(call: (...args: any[]) => any, args: any[]) => unknown} around */
+export function wrapMethod(target, name, around) {
+  const call = target[name]?.bind(target);
+  const value = (/** @type {unknown[]} */ ...args) => around(call, args);
+  if (call) Object.defineProperty(target, name, { value, configurable: true, writable: true });
+}
+
+/** @param {Guard} guard @param {any} handle An instance or a transaction of Drizzle, or a transaction of Knex. */
+export function followTransactions(guard, handle) {
+  wrapMethod(handle.isTransaction ? handle.context : handle, "transaction", (call, args) =>
+    callInner(guard, call, args, (nested) => followTransactions(guard, nested)),
+  );
+}
+
+/** @template T @param {Guard} guard @param {T & Record<string, any>} target An instance or a builder. @returns {T} */
+export function followKysely(guard, target) {
+  for (const name of KYSELY_BUILDERS) wrapMethod(target, name, (call, args) => followKysely(guard, call(...args)));
+  wrapMethod(target, "execute", (call, [callback, ...rest]) =>
+    target.setIsolationLevel
+      ? callInner(guard, call, [callback, ...rest])
+      : call((/** @type {object} */ reserved) => callback(followKysely(guard, reserved)), ...rest),
+  );
+  return target;
+}
