@@ -47,6 +47,9 @@ func (c *routedConn) IsValid() bool {
 }
 
 func (c *routedConn) Close() error {
+	if c.session != nil {
+		c.session.discard()
+	}
 	c.leave()
 	c.lease.isClosed.Store(true)
 	c.connector.pool.discard(&c.lease)
@@ -117,6 +120,8 @@ func send[T any](ctx context.Context, c *routedConn, query string, args []driver
 	outside func([]driver.NamedValue) (T, error)) (result T, err error) {
 	if err = c.check(ctx, query); err != nil {
 		return result, err
+	} else if c.isBranch {
+		return onBranch(ctx, c, args, outside)
 	} else if c.session == nil {
 		return onServer(ctx, c, args, outside)
 	}

@@ -14,8 +14,6 @@ type contextConn interface {
 	driver.ConnPrepareContext
 	driver.ExecerContext
 	driver.QueryerContext
-	driver.Pinger
-	driver.SessionResetter
 }
 
 type serverConnector struct{ driver.Connector }
@@ -38,6 +36,7 @@ type serverConn struct {
 	contextConn
 	opener    *lease      // the first lease that has had it, with which it ages
 	isRetired atomic.Bool // It must not be used again.
+	kill      string      // the statement that ends its session, once it has had an XA branch
 
 	mutex     sync.Mutex
 	abandoned []driver.Stmt // The application has closed these statements while another lease had the connection.
@@ -47,8 +46,12 @@ type serverConn struct {
 func (s *serverConn) Unwrap() driver.Conn { return s.contextConn }
 
 func (s *serverConn) IsValid() bool {
+	return !s.hasExpired() && !s.isBroken()
+}
+
+func (s *serverConn) isBroken() bool {
 	validator, ok := s.contextConn.(driver.Validator)
-	return !s.hasExpired() && (!ok || validator.IsValid())
+	return ok && !validator.IsValid()
 }
 
 func (s *serverConn) hasExpired() bool {
@@ -67,7 +70,17 @@ func (s *serverConn) ResetSession(ctx context.Context) error {
 	for _, stmt := range abandoned {
 		_ = stmt.Close()
 	}
-	return s.contextConn.ResetSession(ctx)
+	if resetter, ok := s.contextConn.(driver.SessionResetter); ok {
+		return resetter.ResetSession(ctx)
+	}
+	return nil
+}
+
+func (s *serverConn) Ping(ctx context.Context) error {
+	if pinger, ok := s.contextConn.(driver.Pinger); ok {
+		return pinger.Ping(ctx)
+	}
+	return nil
 }
 
 func (s *serverConn) abandon(stmt driver.Stmt) {

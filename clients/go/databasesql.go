@@ -116,6 +116,9 @@ func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 	if c.tx, err = c.conn.BeginTx(ctx, nil); err != nil {
 		return err
 	}
+	if err = c.noteSession(ctx); err != nil {
+		return err
+	}
 	statements := []string{"ROLLBACK AND NO CHAIN NO RELEASE"}
 	if isolation := c.options.Isolation; isolation != sql.LevelDefault {
 		statements = append(statements, "SET TRANSACTION ISOLATION LEVEL "+strings.ToUpper(isolation.String()))

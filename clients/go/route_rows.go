@@ -22,7 +22,11 @@ type bufferedRows struct {
 }
 
 func queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
-	rows, err := tx.QueryContext(ctx, query, args...)
+	return buffer(ctx, func(ctx context.Context) (*sql.Rows, error) { return tx.QueryContext(ctx, query, args...) })
+}
+
+func buffer(ctx context.Context, query func(context.Context) (*sql.Rows, error)) (driver.Rows, error) {
+	rows, err := passingPanics(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -16,8 +16,14 @@ type savepoint struct {
 	failure     error // the error of its last failed statement
 
 	// The route's lock turns guards these fields.
-	hooks []*hook        // Its rollback drops them.
-	marks map[string]int // the number of hooks at each of the library's own savepoints
+	hooks []*hook // Its rollback drops them.
+	marks []mark
+}
+
+// mark is one of the library's own savepoints. Several may have the same name.
+type mark struct {
+	name  string
+	hooks int // the number of hooks before it
 }
 
 func (s *session) begin(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
@@ -45,19 +51,26 @@ func (p *savepoint) before(query string) error {
 	} else if r := p.session.route; !r.xa && setsLocally(query) {
 		return r.refuse("a local setting would outlast its inner transaction; make it directly in the block")
 	}
-	if name, isRollback := savepointIn(query); name != "" {
-		p.session.change(func() {
-			if p.marks == nil {
-				p.marks = map[string]int{}
-			}
-			if mark, ok := p.marks[name]; !isRollback {
-				p.marks[name] = len(p.hooks)
-			} else if ok {
-				drop(p.hooks[mark:])
-			}
-		})
+	if verb, name := savepointIn(query); name != "" {
+		p.session.change(func() { p.follow(verb, name) })
 	}
 	return nil
+}
+
+func (p *savepoint) follow(verb, name string) {
+	last := len(p.marks) - 1
+	for last >= 0 && p.marks[last].name != name {
+		last--
+	}
+	switch {
+	case verb == "SAVEPOINT":
+		p.marks = append(p.marks, mark{name, len(p.hooks)})
+	case last >= 0 && verb == "RELEASE":
+		p.marks = p.marks[:last]
+	case last >= 0:
+		drop(p.hooks[p.marks[last].hooks:])
+		p.marks = p.marks[:last+1]
+	}
 }
 
 func (p *savepoint) Commit() error {

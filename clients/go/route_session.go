@@ -80,6 +80,21 @@ func (s *session) release() {
 	s.route.endTurn(s)
 }
 
+// discard precedes the release if the session's user wants its connection closed, with its settings and locks.
+func (s *session) discard() {
+	r := s.route
+	_ = r.whileOpen(func() error {
+		if s.statements > 0 {
+			r.server.isRetired.Store(true)
+		}
+		if s.hasSettings {
+			return r.refuse("a connection with settings was discarded, but the block continues on it; " +
+				"reset the settings, and close the connection instead")
+		}
+		return nil
+	})
+}
+
 // prepare reports the errors that the driver would report. It does not wait for a turn, and checks a query only once.
 func (s *session) prepare(ctx context.Context, stmt *routedStmt) error {
 	r := s.route

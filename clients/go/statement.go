@@ -8,7 +8,7 @@ import (
 var (
 	localSetting    = regexp.MustCompile(`(?i)\bSET\s+LOCAL\s+[\w"]|\bset_config\s*\(`)
 	sessionCommand  = regexp.MustCompile(`^(?i:SET|USE|CALL|DO|CREATE\s+TEMP\w*)\b`)
-	savepointPrefix = regexp.MustCompile(`^(?i:SAVEPOINT|(ROLLBACK)\s+TO(?:\s+SAVEPOINT)?)\s+([^\s;]+)`)
+	savepointPrefix = regexp.MustCompile(`(?i)^(SAVEPOINT|RELEASE|ROLLBACK(?:\s+\w+)?\s+TO)(?:\s+SAVEPOINT)?\s+([^\s;]+)`)
 )
 
 // withoutComments removes the spaces and comments at the beginning of a statement.
@@ -53,12 +53,12 @@ func readsTable(query string) bool {
 	return strings.Contains(upper, "FROM") || strings.Contains(upper, "RETURNING")
 }
 
-// savepointIn returns the name of the savepoint that a statement defines or rolls back to, or "".
-func savepointIn(query string) (name string, isRollback bool) {
+// savepointIn returns the command and the name in a statement that defines, releases or rolls back to a savepoint.
+func savepointIn(query string) (verb, name string) {
 	if match := savepointPrefix.FindStringSubmatch(withoutComments(query)); match != nil {
-		return match[2], match[1] != ""
+		return strings.ToUpper(match[1]), strings.ToLower(strings.Trim(match[2], "\"`"))
 	}
-	return "", false
+	return "", ""
 }
 
 func isPlainRead(query string) bool {
