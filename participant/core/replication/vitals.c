@@ -44,7 +44,8 @@ bool vitals_lacks_room(const struct participant *p)
 static enum health_failure failure_of(const struct participant *p, const struct vitals_link *link)
 {
     uint64_t due_us = MAX(link->waiting_us + link->baseline_us, link->answered_us);
-    bool stalled = p->vitals.log_wait_us >= HEALTH_STALLED_US;
+    /* The time for which the process itself stood still says nothing about its disk. */
+    bool stalled = p->vitals.log_wait_us >= HEALTH_STALLED_US + p->vitals.paused_us;
     bool unanswered =
         link->waiting_us != 0 && link->baseline_us != 0 && p->now_us > due_us + UNANSWERED_US;
     if (MUTANT(STALLED_KEEPS_LEASE))

@@ -829,6 +829,23 @@ static void a_pause_is_reported_with_the_next_lease_request(void **state)
     assert_true(report != NULL && report->msg->health.paused_us >= SECOND - LEASE_ASK_US);
 }
 
+static void a_write_that_has_waited_through_a_pause_does_not_waive_the_lease(void **state)
+{
+    struct event waiting = {.kind = EVENT_TICK, .log_wait_us = SECOND};
+    (void)state;
+    r.lease_ms = 1200;
+    r.understands = UNDERSTANDS_ALL;
+    begin(REPLICA_FULL, REPLICA_FULL);
+    r.now_us += SECOND;
+    step(&waiting);
+    assert_int_equal(emitted(EFFECT_SEND, MSG_HEALTH)->msg->health.failure, HEALTH_WORKING);
+    clear();
+    r.now_us += LEASE_ASK_US;
+    waiting.log_wait_us += LEASE_ASK_US;
+    step(&waiting);
+    assert_int_equal(emitted(EFFECT_SEND, MSG_HEALTH)->msg->health.failure, HEALTH_STALLED);
+}
+
 static void a_slow_disk_is_written_again_until_it_is_fast(void **state)
 {
     struct event slow = {.kind = EVENT_TICK, .log_wait_us = SECOND / 2};
@@ -1132,6 +1149,8 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(a_lease_counts_from_when_it_was_asked_for, teardown),
         cmocka_unit_test_teardown(a_pause_is_reported_with_the_next_lease_request, teardown),
+        cmocka_unit_test_teardown(a_write_that_has_waited_through_a_pause_does_not_waive_the_lease,
+                                  teardown),
         cmocka_unit_test_teardown(a_slow_disk_is_written_again_until_it_is_fast, teardown),
         cmocka_unit_test_teardown(a_full_disk_is_tested_with_a_write, teardown),
         cmocka_unit_test_teardown(a_new_map_ends_a_lease, teardown),
