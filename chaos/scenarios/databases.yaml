@@ -1,5 +1,4 @@
-# A bank workload over databases and keys, under every kind of fault. It needs --database;
-# `make chaos-databases` starts three servers for it.
+# A bank workload over databases and keys, under every kind of fault. It needs --database.
 duration: 150s
 calm: 15s
 settle: 60s
