@@ -303,7 +303,22 @@ static void quote_output(const char *log, struct judgement *j)
     writer_free(&clean);
 }
 
-static bool check_invariant(const struct application *a, struct judgements *out)
+/* Returns whether an instance has sent anything to a gateway or a server. */
+static bool has_used_links(const struct application *a)
+{
+    const struct site *site = a->site;
+    struct link_state link;
+    EACH_DATACENTER (dc, a)
+        for (int to = MEMBER_GATEWAY(0); to < MEMBERS_MAX; to++)
+            if (member_exists(a->scenario, to) &&
+                wan_link_state(site->wan, site_end(site, MEMBER_APP(dc)), site_end(site, to),
+                               &link) &&
+                link.up.bytes > 0)
+                return true;
+    return false;
+}
+
+static bool check_invariant(struct application *a, struct judgements *out)
 {
     struct program check;
     int status;
@@ -314,6 +329,12 @@ static bool check_invariant(const struct application *a, struct judgements *out)
         j->verdict = status == 0 ? VERDICT_HELD : VERDICT_FAILED;
         snprintf(j->text, sizeof j->text, "the command `check` exited with status %d", status);
         quote_output(check.log, j);
+        if (status == 0 && !has_used_links(a) && application_count(a, ATTEMPT_COMMITTED) == 0) {
+            j->verdict = VERDICT_UNJUDGED;
+            snprintf(j->text, sizeof j->text,
+                     "the command `run` has sent nothing to a database or a gateway; make it use "
+                     "the addresses in its environment");
+        }
     }
     program_free(&check);
     return good;

@@ -111,6 +111,7 @@ bool deployment_open(struct site *site, int first_port)
     d->dir = directory_of(site->dir);
     d->workplace = directory_of(s->path == NULL ? "." : s->path);
     descendants_adopt();
+    server_unset_client_variables(s);
     for (int member = SITE_NODES_MAX; member < MEMBERS_MAX; member++)
         if (member_exists(s, member))
             member_name(s, member, site->process[member].name);

@@ -70,13 +70,29 @@ static void reject(struct monitor *m, int datacenter, struct bytes line, const c
     writer_free(&clean);
 }
 
+/* Programs color their output for a terminal. Copies the line without its control sequences. */
+static struct bytes without_colors(const char *line, size_t len, char *out)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (line[i] == '\033' && i + 1 < len && line[i + 1] == '[') {
+            for (i += 2; i < len && line[i] >= ' ' && line[i] < '@';)
+                i++;
+        } else {
+            out[n++] = line[i];
+        }
+    }
+    return bytes_of(out, n);
+}
+
 static void take_line(struct monitor *m, int datacenter, bool is_whole)
 {
     struct output *o = &m->output[datacenter];
     struct block_history *h = &m->history;
     struct attempt a = {
         .end_us = chaos_now_us(), .datacenter = datacenter, .is_separate = m->is_separate};
-    const struct bytes line = bytes_of(o->line, o->len - is_whole);
+    char plain[LINE_BYTES_MAX];
+    const struct bytes line = without_colors(o->line, o->len - is_whole, plain);
     const char *why = NULL;
     enum attempt_line kind = o->is_overlong ? ATTEMPT_LINE_OTHER : attempt_parse(line, &a, &why);
     if (kind == ATTEMPT_LINE_OTHER) {

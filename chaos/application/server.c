@@ -19,6 +19,8 @@
 #define STOP_MS  10000
 #define LOOPBACK "127.0.0.1"
 #define APP_USER "app"
+/* The path of a socket has at most 107 bytes, of which a scratch server adds 35. */
+#define TMPDIR_BYTES_MAX 72
 #define MARIADB_CLIENT                                                                             \
     "--no-defaults --batch --skip-column-names --unbuffered --skip-reconnect --connect-timeout=5"
 
@@ -64,7 +66,12 @@ static char *url_of(const struct server *s, const char *scheme, const char *pass
 
 char *server_participant_url(const struct server *s, uint16_t port)
 {
-    return url_of(s, s->address.scheme, "", port);
+    char *url = url_of(s, s->address.scheme, "", port);
+    /* The user's option files describe other servers. */
+    const bool skips_files = s->scratch != NULL && !is_postgresql(s);
+    char *whole = format_text("%s%s", url, skips_files ? "?defaults-file=/dev/null" : "");
+    free(url);
+    return whole;
 }
 
 char *server_application_url(const struct server *s, uint16_t port)
@@ -119,7 +126,8 @@ static void set_session(const struct server *s, const char *database, struct sql
         words_add(&client->argv, "postgresql://root@/%s?host=%s&port=%u", database, s->scratch,
                   a->port);
     } else if (s->scratch != NULL) {
-        words_add_all(&client->argv, "--loose-skip-ssl --user=root");
+        words_add_all(&client->argv,
+                      "--loose-skip-ssl --user=root --protocol=socket --host=localhost");
         words_add(&client->argv, "--socket=%s/socket", s->scratch);
         words_add(&client->argv, "--database=%s", database);
     } else if (is_postgresql(s)) {
@@ -181,13 +189,39 @@ static bool find(const struct server *s, const char *names, struct program *out)
     return false;
 }
 
+void server_unset_client_variables(const struct scenario *s)
+{
+    bool has_given[2] = {false, false};
+    struct words names = {0};
+    for (int i = 0; i < s->servers; i++)
+        has_given[s->server[i].kind == SERVER_POSTGRESQL] |= s->server[i].url[0] != '\0';
+    if (!has_given[true])
+        words_add_all(&names, "PGHOST PGHOSTADDR PGPORT PGDATABASE PGUSER PGPASSWORD PGSERVICE "
+                              "PGOPTIONS PGSSLMODE PGREQUIRESSL PGSSLROOTCERT PGSSLNEGOTIATION "
+                              "PGSSLCERTMODE PGGSSENCMODE PGCHANNELBINDING PGREQUIREAUTH "
+                              "PGREQUIREPEER PGTARGETSESSIONATTRS");
+    if (!has_given[false])
+        words_add_all(&names, "MYSQL_HOST MARIADB_HOST MYSQL_TCP_PORT MYSQL_UNIX_PORT MYSQL_PWD");
+    for (int i = 0; i < names.n; i++)
+        unsetenv(names.word[i]);
+    words_free(&names);
+}
+
+/* The servers' scripts and options split a path at characters such as a space or a comma. */
+static const char *temporary_directory(void)
+{
+    const char *base = getenv("TMPDIR");
+    bool good = base != NULL && base[0] == '/' && strlen(base) <= TMPDIR_BYTES_MAX;
+    for (const char *at = base; good && *at != '\0'; at++)
+        good = isalnum((unsigned char)*at) || strchr("/._-", *at) != NULL;
+    return good ? base : "/tmp";
+}
+
 /* The servers refuse to run as root. Another user may be unable to enter the run's directory. */
 static bool make_directory(struct server *s)
 {
-    const char *base = getenv("TMPDIR");
     const struct passwd *nobody = geteuid() == 0 ? getpwnam("nobody") : NULL;
-    char *path =
-        format_text("%s/assent-chaos.XXXXXX", base == NULL || *base != '/' ? "/tmp" : base);
+    char *path = format_text("%s/assent-chaos.XXXXXX", temporary_directory());
     s->program.uid = nobody == NULL ? 0 : nobody->pw_uid;
     s->program.gid = nobody == NULL ? 0 : nobody->pw_gid;
     s->scratch = mkdtemp(path);

@@ -40,5 +40,8 @@ const char *server_prepared_query(const struct server *s);
 const char *server_locks_query(const struct server *s);
 /* Returns the pause that the server needs between two such queries. */
 uint32_t server_locks_pause_us(const struct server *s);
+/* Removes the variables that would lead the clients of a scratch server elsewhere, or change their
+ * settings. A kind of server keeps its variables if one server of that kind is given. */
+void server_unset_client_variables(const struct scenario *s);
 
 #endif

@@ -66,9 +66,9 @@ static void print_head(const struct result *r, FILE *out)
             "NOT JUDGED: no check failed, but some had too little data for a verdict",
     };
     fprintf(out, "\n%s\n", sentence[judgements_verdict(&r->judgements)]);
-    fprintf(out, "scenario %s, seed %" PRIu64 ": %d datacenters, %d coordinator%s, %d fault%s\n",
-            s->name, s->seed, s->datacenters, s->coordinators, s->coordinators == 1 ? "" : "s",
-            r->faults, r->faults == 1 ? "" : "s");
+    fprintf(out, "scenario %s, seed %" PRIu64 ": %d datacenter%s, %d coordinator%s, %d fault%s\n",
+            s->name, s->seed, s->datacenters, s->datacenters == 1 ? "" : "s", s->coordinators,
+            s->coordinators == 1 ? "" : "s", r->faults, r->faults == 1 ? "" : "s");
     if (r->interrupted)
         fprintf(out, "Interrupted by a signal. The verdict covers the run up to that point.\n");
 }

@@ -53,7 +53,7 @@ failed_checks() {
 }
 
 scenario liar 'ledger "BEGIN; UPDATE account SET balance = 0; PREPARE TRANSACTION \$\$left\$\$";
-    store ledger half; store ledger denied; store shop denied; echo attempt denied failed;
+    store ledger half; store ledger denied; store shop denied; printf "\033[1;31mattempt denied failed\033[0m\n";
     echo attempt half committed; linger' 'echo the totals differ; exit 1'
 fails 'an application that lies fails' 1 'half \(committed\) has 1 row in ledger, 0 rows in shop' run liar
 is 'each of its faults fails a check' "$(failed_checks liar)" \
@@ -78,6 +78,15 @@ scenario missing linger true 's/url: .mariadb[^,]*/kind: mariadb/'
 mkdir "$WORK/bin" && ln -s "$(command -v mariadb)" "$WORK/bin/"
 printf '#!/bin/sh\necho this server is broken; exit 1\n' | install /dev/stdin "$WORK/bin/mariadb-install-db"
 PATH=$WORK/bin:$PATH fails 'a server that cannot be created is an error' 2 'this server is broken' run missing
+
+scenario idle 'sleep 1000' true 's/url: .postgresql[^,]*/kind: postgresql/; s/url: .mariadb[^,]*/kind: mariadb/
+    s/, ids: attempt.id//; /setup:/d; $a loads: [{kind: counter, clients: 1}]'
+mkdir "$WORK/my home" && printf '[client]\nssl-verify-server-cert\n' >"$WORK/my home/.my.cnf"
+HOME="$WORK/my home" TMPDIR="$WORK/my home" PGSSLMODE=require PGOPTIONS='-c default_transaction_read_only=on' \
+    run idle >"$WORK/idle.out" 2>&1
+is 'an application that does nothing does not pass' $? 2
+like "scratch servers ignore the user's settings" "$(<"$WORK/idle.out")" 'NOT JUDGED'
+like 'the report says that the application was idle' "$(<"$WORK/idle.out")" 'has sent nothing'
 
 scenario interrupted 'succeed a; linger' true 's/^duration.*/duration: 1h/; s/url: .postgresql[^,]*/kind: postgresql/
     s/ledger .DELETE FROM attempt./ledger "CREATE TABLE attempt (id text)"/'
