@@ -252,6 +252,9 @@ static bool has_failed(const struct server *s, const char *step)
         return false;
     fprintf(stderr, "assent-chaos: cannot %s the scratch server of %s:\n", step, s->config->name);
     process_show_log(s->program.log);
+    if (s->config->kind == SERVER_MYSQL)
+        fprintf(stderr, "  If this mysqld is MariaDB's, put MySQL's first in PATH, or use the kind "
+                        "mariadb.\n");
     return false;
 }
 
