@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
 
 /** A bank that moves money from PostgreSQL to MariaDB in JTA transactions. The script `bank` starts it. */
-public final class Bank {
+public final class Transfers {
     private static final int ACCOUNTS = Integer.parseInt(System.getenv("BANK_ACCOUNTS"));
     private static final int THREADS = Integer.parseInt(System.getenv("BANK_THREADS"));
 
@@ -32,7 +32,7 @@ public final class Bank {
         void run(String id) throws Exception;
     }
 
-    private Bank() {
+    private Transfers() {
         manager.setOnePhase(true);
     }
 
@@ -130,7 +130,7 @@ public final class Bank {
     }
 
     public static void main(String[] arguments) throws SQLException {
-        Bank bank = new Bank();
+        Transfers bank = new Transfers();
         if (arguments[0].equals("separately")) {
             bank.transferSeparately(UUID.randomUUID().toString()); // This opens the connections.
             for (int i = 0; i < 10; i++) {
