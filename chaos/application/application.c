@@ -329,11 +329,14 @@ static bool check_invariant(struct application *a, struct judgements *out)
         j->verdict = status == 0 ? VERDICT_HELD : VERDICT_FAILED;
         snprintf(j->text, sizeof j->text, "the command `check` exited with status %d", status);
         quote_output(check.log, j);
-        if (status == 0 && !has_used_links(a) && application_count(a, ATTEMPT_COMMITTED) == 0) {
+        const bool has_failed = application_count(a, ATTEMPT_FAILED) > 0;
+        if (status == 0 && application_count(a, ATTEMPT_COMMITTED) == 0 &&
+            (has_failed || !has_used_links(a))) {
             j->verdict = VERDICT_UNJUDGED;
-            snprintf(j->text, sizeof j->text,
-                     "the command `run` has sent nothing to a database or a gateway; make it use "
-                     "the addresses in its environment");
+            snprintf(j->text, sizeof j->text, "the command `run` has %s",
+                     has_failed ? "reported failures, but no success; see attempts.log"
+                                : "sent nothing to a database or a gateway; make it use the "
+                                  "addresses in its environment");
         }
     }
     program_free(&check);

@@ -116,9 +116,15 @@ bool deployment_open(struct site *site, int first_port)
         if (member_exists(s, member))
             member_name(s, member, site->process[member].name);
     bool good = has_siblings(s);
-    for (int i = 0; i < s->servers && good; i++)
+    struct words scratch = {0};
+    for (int i = 0; i < s->servers && good; i++) {
         good = open_server(d, i);
-    return good && link_cli(d);
+        if (d->server[i].scratch != NULL)
+            words_add(&scratch, "%s", d->server[i].scratch);
+    }
+    good = good && sweeper_start(&d->sweeper, &scratch) && link_cli(d);
+    words_free(&scratch);
+    return good;
 }
 
 /* ---- the participants ---- */
@@ -368,6 +374,7 @@ void deployment_command(const struct deployment *d, const char *command, int dat
     words_add(&out->variables, "ASSENT_DATACENTER=%s", s->datacenter[datacenter]);
     words_add(&out->variables, "CHAOS_DIR=%s", d->dir);
     words_add(&out->variables, "CHAOS_SEED=%" PRIu64, s->seed);
+    words_add(&out->variables, "%s", d->sweeper.mark);
     add_gateways(d, datacenter, is_linked, &out->variables);
     for (int i = 0; i < s->servers; i++)
         server_add_variables(
@@ -383,6 +390,7 @@ void deployment_free(struct deployment *d)
     for (int i = 0; i < SCENARIO_SERVERS_MAX; i++)
         server_close(&d->server[i]);
     descendants_kill(0);
+    sweeper_free(&d->sweeper);
     for (int dc = 0; dc < SCENARIO_DATACENTERS_MAX; dc++)
         program_free(&d->gateway[dc]);
     words_free(&d->urls);

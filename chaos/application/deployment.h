@@ -6,6 +6,7 @@
 
 #include "chaos/application/server.h"
 #include "chaos/cluster/site.h"
+#include "chaos/cluster/sweeper.h"
 
 #define DEPLOYMENT_PORTS (SCENARIO_DATACENTERS_MAX + SCENARIO_SERVERS_MAX)
 
@@ -16,6 +17,7 @@ struct deployment {
     int first_port;  /* of DEPLOYMENT_PORTS: the gateways', and then the servers' */
     struct server server[SCENARIO_SERVERS_MAX];
     struct program gateway[SCENARIO_DATACENTERS_MAX];
+    struct sweeper sweeper;
     struct words urls; /* The cluster borrows these, which its participants use. */
 };
 

@@ -90,14 +90,22 @@ like 'the report says that the application was idle' "$(<"$WORK/idle.out")" 'has
 
 scenario interrupted 'succeed a; linger' true 's/^duration.*/duration: 1h/; s/url: .postgresql[^,]*/kind: postgresql/
     s/ledger .DELETE FROM attempt./ledger "CREATE TABLE attempt (id text)"/'
-"$BUILD/assent-chaos" run "$WORK/interrupted.yaml" --dir "$WORK/interrupted" >"$WORK/interrupted.out" 2>&1 &
-chaos=$!
-children+=("$chaos")
-DEADLINE=$((3 * DEADLINE)) eventually grep -q ' load$' "$WORK/interrupted.out"
-ok 'the run has processes' test "$(processes_of interrupted)" -gt 5
-kill -INT "$chaos"
-wait "$chaos"
-like 'Ctrl-C ends the load, and the run is still judged' "$(<"$WORK/interrupted.out")" 'checked 1 successes'
-ok 'no process remains after Ctrl-C' has_no_processes interrupted
-is 'no scratch server remains' "$(find "$WORK" -maxdepth 1 -name 'assent-chaos.*')" ''
+# interrupt SIGNAL: sends the signal during the load of a run into the directory SIGNAL.
+interrupt() {
+    "$BUILD/assent-chaos" run "$WORK/interrupted.yaml" --dir "$WORK/$1" >"$WORK/$1.out" 2>&1 &
+    local chaos=$!
+    children+=("$chaos")
+    DEADLINE=$((3 * DEADLINE)) eventually grep -q ' load$' "$WORK/$1.out"
+    ok 'the run has processes' test "$(processes_of "$1")" -gt 5
+    kill "-$1" "$chaos"
+    wait "$chaos" 2>/dev/null
+}
+has_no_scratch() { ! compgen -G "$WORK/assent-chaos.*" >/dev/null; }
+interrupt INT
+like 'Ctrl-C ends the load, and the run is still judged' "$(<"$WORK/INT.out")" 'checked 1 successes'
+ok 'no process remains after Ctrl-C' has_no_processes INT
+ok 'no scratch server remains' has_no_scratch
+interrupt KILL
+ok 'no process remains after kill -9' eventually has_no_processes KILL
+ok 'nor does a scratch server' eventually has_no_scratch
 finish
