@@ -14,11 +14,10 @@ import (
 	"assent.example/assent"
 )
 
-func must[T any](value T, err error) T {
+func check(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	return value
 }
 
 func add(db *gorm.DB, name string, amount int) error {
@@ -26,19 +25,25 @@ func add(db *gorm.DB, name string, amount int) error {
 }
 
 func main() {
-	client := must(assent.NewClient(os.Getenv("ASSENT_URL"), assent.Config{})) // http://127.0.0.1:7080
-	ledgerDB := must(assent.Open("pgx", os.Getenv("LEDGER")))                  // postgres://app:secret@localhost/bank
-	shopDB := must(assent.Open("mysql", os.Getenv("SHOP")))                    // app:secret@tcp(localhost)/bank
+	client, err := assent.NewClient(os.Getenv("ASSENT_URL"), assent.Config{}) // http://127.0.0.1:7080
+	check(err)
+	ledgerDB, err := assent.Open("pgx", os.Getenv("LEDGER")) // postgres://app:secret@localhost/bank
+	check(err)
 	ledgerDB.SetMaxOpenConns(20)
-	ledger := must(gorm.Open(postgres.New(postgres.Config{Conn: ledgerDB})))
-	shop := must(gorm.Open(mysql.New(mysql.Config{Conn: shopDB})))
+	shopDB, err := assent.Open("mysql", os.Getenv("SHOP")) // app:secret@tcp(localhost)/bank
+	check(err)
+	ledger, err := gorm.Open(postgres.New(postgres.Config{Conn: ledgerDB}))
+	check(err)
+	shop, err := gorm.Open(mysql.New(mysql.Config{Conn: shopDB}))
+	check(err)
 
 	databases := assent.Databases{"ledger": assent.DB(ledgerDB), "shop": assent.DB(shopDB)}
-	must(client.Atomic(context.Background(), databases, func(ctx context.Context, b *assent.Block) error {
+	_, err = client.Atomic(context.Background(), databases, func(ctx context.Context, b *assent.Block) error {
 		b.AfterCommit(func(context.Context) { fmt.Println("Alice has paid Bob.") })
 		if err := add(ledger.WithContext(ctx), "alice", -30); err != nil {
 			return err
 		}
 		return add(shop.WithContext(ctx), "bob", 30)
-	}))
+	})
+	check(err)
 }
