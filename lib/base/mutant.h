@@ -332,6 +332,7 @@
     X(SQL_JUDGED_IS_ADOPTED, "a branch is voted for while its rollback is under way")              \
     X(SQL_FORGOTTEN_IS_ABORT, "what a restore brings back from long ago is rolled back")           \
     X(SQL_BRANCH_NOT_AWAITED, "a branch whose prepare is still running is refused at once")        \
+    X(SQL_SLOW_PREPARE_REFUSED, "a branch is refused although its prepare is seen to be running")  \
     X(SQL_LAST_BRANCH_VOTES, "only the last of several branches has to be prepared")               \
     X(SQL_FIRST_BRANCH_FINISHES, "only the first of several branches is committed")                \
     X(SQL_OVERTAKES_IN_ROW, "statements do not wait for an earlier writer of their row")           \

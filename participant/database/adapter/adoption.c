@@ -4,6 +4,8 @@
 
 #include "participant/database/adapter/part.h"
 
+#define WAIT_US (SQL_BRANCH_WAIT_MS * UINT64_C(1000))
+
 static struct job *new_job(struct piece *piece)
 {
     piece->job = job_new(JOB_ADOPT, piece->name);
@@ -93,14 +95,20 @@ static void take_result(struct liaison *l, struct piece *piece)
 void adoption_ran(struct liaison *l, struct part *p)
 {
     const uint64_t waited_us = l->now_us - p->queued_us;
-    const uint64_t again_us = l->now_us + waited_us / 4 + 1;
-    bool waits = false, may_wait = !p->group && waited_us < SQL_BRANCH_WAIT_MS * UINT64_C(1000) &&
-                                   again_us < p->held->deadline_us;
+    const uint64_t again_us = l->now_us + MIN(waited_us, WAIT_US) / 4 + 1;
+    EACH_PIECE (piece, p)
+        if (piece->job != NULL && piece->job->preparing)
+            p->preparing_us = l->now_us;
+    if (MUTANT(SQL_SLOW_PREPARE_REFUSED))
+        p->preparing_us = 0;
+    bool waits = false, may_wait = !p->group && again_us < p->held->deadline_us &&
+                                   l->now_us < MAX(p->queued_us, p->preparing_us) + WAIT_US;
     if (MUTANT(SQL_BRANCH_NOT_AWAITED))
         may_wait = false;
     EACH_PIECE (piece, p) {
         if (piece->job != NULL && piece->job->absent && may_wait) {
             job_rewind(piece->job);
+            piece->job->overdue = waited_us >= WAIT_US / 20;
             waits = true;
         } else if (piece->job != NULL) {
             take_result(l, piece);

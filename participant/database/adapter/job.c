@@ -49,7 +49,7 @@ void job_rewind(struct job *job)
     job->done = job->columns = 0;
     job->found.len = job->values.len = job->types.len = 0;
     job->answered = job->unsettled = job->again = job->prepared = job->absent = false;
-    job->recalled = false;
+    job->recalled = job->preparing = false;
     job->retry = JOB_RETRY_NEVER;
     job->retry_after_us = 0;
 }

@@ -153,6 +153,8 @@ struct job {
     char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
     bool prepared;                     /* RUN, ADOPT: it is, or may be, whatever the status */
     bool absent;                       /* ADOPT has failed because nothing has that name yet. */
+    bool overdue;                      /* ADOPT also asks whether the prepare is running. */
+    bool preparing;                    /* ADOPT has seen it running. */
     enum fate fate;                    /* COMMIT, ROLLBACK */
     struct writer found;               /* See job_found() and job_statement_done(). */
     uint32_t done;                     /* RUN: statements that have ended */

@@ -5,7 +5,7 @@
 
 #include "participant/database/mariadb/session.h"
 
-enum step { STEP_LIST, STEP_ISOLATION, STEP_BRANCH_ROWS, STEP_ID_ROWS };
+enum step { STEP_PREPARING, STEP_LIST, STEP_ISOLATION, STEP_BRANCH_ROWS, STEP_ID_ROWS };
 
 /* ---- the messages ---- */
 
@@ -15,6 +15,14 @@ static bool ask(struct mariadb *m, enum step rows)
     const bool branches = rows == STEP_BRANCH_ROWS;
     m->message.len = m->steps.len = m->answered = 0;
     m->call = CALL_NONE;
+    for (uint32_t i = 0; branches && i < m->c.adoptions.n; i++) {
+        const struct job *job = m->c.adoptions.job[i];
+        if (!job->overdue)
+            continue;
+        writer_u8(&m->steps, STEP_PREPARING);
+        writer_format(&m->message, "SELECT '%s' FROM DUAL WHERE IS_USED_LOCK('%s') LIMIT 1;",
+                      job->name.text, job->name.text);
+    }
     if (branches)
         writer_u8(&m->steps, STEP_LIST);
     writer_raw(&m->steps, (const uint8_t[]){STEP_ISOLATION, (uint8_t)rows}, 2);
@@ -80,7 +88,10 @@ static void take_rows(struct mariadb *m, enum step step, struct job *job)
 {
     MYSQL_ROW row;
     mysql_data_seek(m->rows, 0);
-    if (step == STEP_LIST && asks_for_branch(job)) {
+    if (step == STEP_PREPARING) {
+        row = mysql_fetch_row(m->rows);
+        job->preparing |= row != NULL && strcmp(row[0], job->name.text) == 0;
+    } else if (step == STEP_LIST && asks_for_branch(job)) {
         job->prepared = maria_is_listed(m, m->rows, &job->name);
         if (!job->prepared)
             fail_absent(job);
@@ -103,7 +114,7 @@ void maria_take_lookup(struct mariadb *m, bool good)
         for (uint32_t i = 0; i < all->n; i++)
             if (!all->job[i]->recalled)
                 maria_fail(m, all->job[i], false);
-        m->c.broken |= step != STEP_LIST; /* The isolation level may still be pending. */
+        m->c.broken |= step > STEP_LIST; /* The isolation level may still be pending. */
         m->call = CALL_NONE;
         return;
     }

@@ -13,9 +13,10 @@ enum { GID, NUMBER, OLDEST, TIMELINE, HAS_ROLE, OWNER, DATABASE, OWN_ROLE, OWN_D
 
 static bool needs(const struct job *job, enum query query)
 {
-    return query == QUERY_BRANCHES ? asks_for_branch(job)
-           : query == QUERY_IDS    ? asks_for_id(job)
-                                   : job->records && job->journaled;
+    return query == QUERY_BRANCHES    ? asks_for_branch(job)
+           : query == QUERY_PREPARING ? job->overdue
+           : query == QUERY_IDS       ? asks_for_id(job)
+                                      : job->records && job->journaled;
 }
 
 /* ---- the message ---- */
@@ -36,6 +37,10 @@ static void define(const struct postgresql *pg, enum query query, struct writer 
             "(SELECT "
             "FROM pg_stat_get_activity(NULL) WHERE backend_xid = transaction OFFSET 0) END",
             PQserverVersion(pg->conn) < VERSION_WITH_SET_OPTION ? "MEMBER" : "SET");
+    else if (query == QUERY_PREPARING)
+        writer_format(text, "PREPARE preparing(text[]) AS SELECT gid FROM unnest($1) gid, "
+                            "pg_stat_get_activity(NULL) WHERE state = 'active' AND "
+                            "query ILIKE '%%PREPARE TRANSACTION ''' || gid || '%%'");
     else if (query == QUERY_IDS)
         writer_format(text,
                       "PREPARE ids(text[]) AS SELECT entry, name FROM unnest((SELECT $1)) p, "
@@ -56,7 +61,7 @@ static struct writer *begin_step(struct postgresql *pg, unsigned step, struct wr
 /* Without the settings, a plan that was made for an empty journal would read all of a full one. */
 static void begin_query(struct postgresql *pg, enum query query, struct writer *text)
 {
-    static const char *const names[QUERIES] = {"branches", "ids", "record"};
+    static const char *const names[QUERIES] = {"branches", "preparing", "ids", "record"};
     if (query == QUERY_IDS) {
         writer_format(begin_step(pg, STEP_SETTING, text), "SET LOCAL jit = off");
         writer_format(begin_step(pg, STEP_SETTING, text), "SET LOCAL enable_seqscan = off");
@@ -77,7 +82,7 @@ static void append_query(struct postgresql *pg, enum query query, struct writer 
             begin_query(pg, query, text);
         else
             writer_u8(text, ',');
-        if (query == QUERY_BRANCHES)
+        if (query == QUERY_BRANCHES || query == QUERY_PREPARING)
             writer_format(text, "%s", job->name.text);
         else if (query == QUERY_IDS)
             writer_format(text, SQL_ID_ROWS "%s", job->id.hash);
@@ -127,6 +132,8 @@ static void take_result(struct postgresql *pg, unsigned step, const PGresult *fo
         struct job *job = pg->c.adoptions.job[i];
         if (step == QUERY_BRANCHES && asks_for_branch(job))
             take_branch(job, found);
+        for (int row = 0; step == QUERY_PREPARING && row < PQntuples(found); row++)
+            job->preparing |= strcmp(PQgetvalue(found, row, GID), job->name.text) == 0;
         for (int row = 0; step == QUERY_IDS && asks_for_id(job) && row < PQntuples(found); row++)
             sql_id_row_read(&job->id, PQgetvalue(found, row, 0), PQgetvalue(found, row, 1),
                             job->now_ms, &job->evidence);

@@ -25,7 +25,7 @@
 #define PG_TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
 /* The statements for adoptions, in the order in which they run. */
-enum query { QUERY_BRANCHES, QUERY_IDS, QUERY_RECORD, QUERIES };
+enum query { QUERY_BRANCHES, QUERY_PREPARING, QUERY_IDS, QUERY_RECORD, QUERIES };
 
 enum table_check { TABLE_CHECK_FULL, TABLE_CHECK_SHORT, TABLE_CHECKS };
 

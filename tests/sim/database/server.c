@@ -170,6 +170,8 @@ static void do_work(struct world *w, struct work *work)
         ids_recall(w, job);
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
         job->absent = !job->prepared;
+        job->preparing = job->overdue && work->txn->state == ABSENT && work->txn->late;
+        work->txn->preparing_us = job->preparing ? w->now_us : 0;
         job->proof = work->txn->row = (struct proof){"its number"};
         work->txn->released |= is_release(work);
     } else {

@@ -10,6 +10,7 @@
 #define HOME         1
 #define RETENTION_MS 120000u
 #define BRANCH_MS    3000u
+#define TIME_LEFT_MS 10000u
 #define STEPS        2500
 #define MUTANT_SEEDS 5000
 
@@ -79,6 +80,12 @@ static void heard(struct run *r, const struct msg *m)
                     t->state != ABSENT || txid_ms(&t->id) < hlc_to_ms(r->floor_emitted) ||
                     r->w.now_us - t->sent_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000),
                 "a branch is refused before its application had time to prepare it");
+        require(&r->w,
+                t->vote.reason != ASSENT_SQL_FAILED || t->twin != NULL || t->preparing_us == 0 ||
+                    r->w.now_us - t->preparing_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000) ||
+                    r->w.now_us - t->sent_us >=
+                        (TIME_LEFT_MS - SQL_BRANCH_WAIT_MS) * UINT64_C(1000),
+                "a branch is refused while its prepare is running");
     } else if (m->type == MSG_DECIDED) {
         txn_of(r, &m->head.txid)->settled = true;
     } else if (m->type == MSG_READ_RESULT && m->read_result.request >= QUESTIONS) {
@@ -227,7 +234,7 @@ static void die(struct run *r)
     for (int i = 0; i < r->w.works; i++)
         r->w.work[i].job = NULL;
     for (int i = 0; i < r->w.txns; i++) {
-        r->w.txn[i].not_before_us = 0;
+        r->w.txn[i].not_before_us = r->w.txn[i].preparing_us = 0;
         r->w.txn[i].commit_lost = false;
         r->w.txn[i].witnessed &= r->w.txn[i].noted;
     }
@@ -381,7 +388,7 @@ static void send_prepare(struct run *r, struct txn *t)
     m->prepare = (struct msg_prepare){.participants = both,
                                       .priority_ms = txid_ms(&t->id),
                                       .ts = hlc_from_ms(wall_ms(r)),
-                                      .time_left_ms = 10000,
+                                      .time_left_ms = TIME_LEFT_MS,
                                       .pin = t->pin,
                                       .ops = r->w.service ? ops_encode(op + 4, 1)
                                              : sql_is_branch(&t->id)
