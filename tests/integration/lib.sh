@@ -26,6 +26,8 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 # The shell's own remarks, most of them about processes that were killed; cleanup() shows the others.
 exec 3>&1 2>"$WORK/shell.err"
 export ASSENT_LOG=json
+# On a busy machine, the client packages could take a database for a distant one. DISTANT=1 makes them always do so.
+export ASSENT_TEST_OVERLAP_MS=$((${DISTANT:-0} ? 0 : 3600000))
 export XDG_STATE_HOME=$WORK/state
 unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA "${!OTEL_@}"
 children=()

@@ -209,6 +209,10 @@ void options_parse(int argc, char **argv, struct options *out)
         .client_timeout_ms = 60000,
         .body_bytes_max = 16u << 20,
         .connections_max = 16384,
+        .overlap_ms = 5,
     };
+    const char *overlap = getenv("ASSENT_TEST_OVERLAP_MS");
+    if (overlap != NULL && !number_parse(bytes_of_text(overlap), &out->overlap_ms))
+        argp_failure(NULL, argp_err_exit_status, 0, "ASSENT_TEST_OVERLAP_MS must be a number");
     argp_parse(&argp, argc, argv, 0, NULL, out);
 }

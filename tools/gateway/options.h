@@ -23,6 +23,7 @@ struct options {
     uint32_t client_timeout_ms;
     uint32_t body_bytes_max;
     uint32_t connections_max;
+    int64_t overlap_ms; /* From this round trip on, a client commits during its prepare. */
 };
 
 /* Ends the process after --help, and with EX_USAGE after saying what is wrong. */

@@ -59,6 +59,7 @@ static json_t *describe(const struct request *r, const char *database, const cha
     json_t *answer = command_json_branch(r->gateway->db, database, name);
     add_prepare_with_id(r, answer, database, name);
     json_object_set_new(answer, "keep_ms", json_integer(SLOTS_KEEP_MS));
+    json_object_set_new(answer, "overlap_ms", json_integer(r->gateway->options.overlap_ms));
     return answer;
 }
 

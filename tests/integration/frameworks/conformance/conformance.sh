@@ -28,6 +28,9 @@ conformance_tables() {
     ledger "CREATE TABLE trial_fatal (n int); CREATE FUNCTION trial_die() RETURNS trigger LANGUAGE plpgsql
             AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep($DEADLINE); END';
         CREATE CONSTRAINT TRIGGER die AFTER INSERT ON trial_fatal INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION trial_die()"
+    ledger "CREATE TABLE trial_prepare (query text); CREATE FUNCTION trial_run() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN EXECUTE NEW.query; RETURN NULL; END';
+        CREATE CONSTRAINT TRIGGER run AFTER INSERT ON trial_prepare INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION trial_run()"
     for db in "${databases[@]:1}"; do "${db}_root" 'CREATE DATABASE trial_schema; GRANT ALL ON trial_schema.* TO app@localhost'; done
     ledger_root "CREATE ROLE \"trial's tenant\" ROLE app"
 }

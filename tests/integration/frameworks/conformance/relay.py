@@ -16,6 +16,7 @@ FORGOTTEN = 504, b'{"status": "unknown", "reason": "FORGOTTEN", "message": "from
 MISPLACED = 409, b'{"status": "aborted", "reason": "SQL_FAILED", "message": "from the relay"}'
 OVERLOADED = {"reason": "OVERLOADED", "message": "from the relay", "retry_after": 1}
 HOUR_MS = 3600000
+GENERATED_ID = re.compile("0[0-9a-f]{35}")
 NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
 
 
@@ -60,9 +61,12 @@ class Handler(BaseHTTPRequestHandler):
     def adapt(self, branch):
         """Makes the id visible in a table, and the life of a name independent of the machine's speed."""
         branch["keep_ms"] = HOUR_MS if self.server.keeps_names and branch["keep_ms"] else 0
+        if self.server.distant:
+            branch["overlap_ms"] = 0
         if branch["begin"][0].startswith("XA "):
             statements = branch.get("prepare_with_id", branch["prepare"])
-            branch["prepare_with_id"] = ["INSERT INTO bank.trial VALUES ('{id}')", *statements]
+            extra = self.server.in_prepare if self.path.startswith("/v1/branches/shop") else []
+            branch["prepare_with_id"] = ["INSERT INTO bank.trial VALUES ('{id}')", *extra, *statements]
         return branch
 
     def commit(self, body):
@@ -75,21 +79,26 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_PUT(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.commits.append((self.path.rpartition("/")[2], self.headers["Idempotency-Age"]))
+        id = self.path.rpartition("/")[2]
+        if GENERATED_ID.fullmatch(id) and int(id[:12], 16) < self.server.began_ms:
+            self.answer(*self.commit(body))  # An earlier block, whose prepare has failed, did not wait for it.
+            return
+        self.server.commits.append((id, self.headers["Idempotency-Age"]))
         self.server.branches = sum(op["op"] == "branch" for op in json.loads(body)["ops"])
         fault, *rest = self.server.faults.pop(0) if self.server.faults else [""]
         if fault == "cancelled":
             forward("DELETE", self.path)
         elif fault == "reused":
             forward("PUT", self.path, b'{"ops": [{"op": "delete", "key": "dc1/absent"}]}')
-        self.server.step("request", b"PUT")
+        step = self.server.step  # The response may arrive during a later scenario.
+        step("request", b"PUT")
         if fault == "overloaded":
             response = 409, json.dumps({"status": "aborted", "closed": {"ms": HOUR_MS, "op": 1}, **OVERLOADED}).encode()
         elif fault == "denied":
             response = 403, b'{"status": "refused", "reason": "DENIED", "message": "from the relay"}'
         else:
             response = MISPLACED if fault == "misplaced" else self.commit(body)
-        self.server.step("response", b"PUT")
+        step("response", b"PUT")
         if fault.isdigit():
             response = int(fault), "".join(rest).encode()
         self.answer(*FORGOTTEN if fault == "forgotten" else response)
@@ -106,6 +115,10 @@ class Relay(ThreadingHTTPServer):
         self.down = False  # Whether each connection is closed without an answer.
         self.keeps_names = False  # Whether a package may keep names for later blocks.
         self.hurried = False  # Whether branches get a short timeout.
+        self.distant = False  # Whether a package is told that every database is distant.
+        self.in_prepare = []  # Further statements for the prepare in shop.
+        self.began_ms = 0  # The Unix time at which the current block began.
+        self.travel = lambda server: None  # It is called before the requests that wait for a database are read.
         self.step = lambda *_: None  # It is called before a request or its response is forwarded.
         background(self.serve_forever)
 
@@ -134,8 +147,12 @@ class Relay(ThreadingHTTPServer):
     def copy(self, client, path):
         with suppress(OSError), client, socket.socket(socket.AF_UNIX) as server:
             server.connect(path)
-            request = b""
-            while data := (source := select.select([client, server], [], [])[0][0]).recv(65536):
+            request, name = b"", Path(path).parent.name
+            while True:
+                if (source := select.select([client, server], [], [])[0][0]) is client:
+                    self.travel(name)
+                if not (data := source.recv(65536)):
+                    return
                 request = data if source is client else request
-                self.step("request" if source is client else "response", request, Path(path).parent.name)
+                self.step("request" if source is client else "response", request, name)
                 (server if source is client else client).sendall(data)

@@ -16,7 +16,8 @@ from pathlib import Path
 import assent
 import psycopg
 import pymysql
-from relay import Relay
+from distance import LatePrepare, excess_trips
+from relay import GENERATED_ID, Relay
 from traffic import Traffic
 
 WORK, DEADLINE = os.environ["WORK"], int(os.environ["DEADLINE"])
@@ -159,7 +160,7 @@ class Trial:
     def __init__(self, adapter, driver, traits):
         self.adapter, self.driver, self.traits = adapter, driver, traits
         self.databases = ["ledger"] if "only-postgresql" in traits else DATABASES
-        self.chosen, self.listens = None, False
+        self.chosen, self.listens, self.late = None, False, None
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
 
@@ -183,22 +184,26 @@ class Trial:
         level = next((step[5:] for step in steps if step.startswith("open ")), "default")
         level = level.replace("default", "read committed").replace(" ", "\\ ")
         modes = [step for step in steps if step in MODES]
-        relay.down = "down" in steps
+        relay.down, relay.distant = "down" in steps, "distant" in steps
+        relay.in_prepare = [step.split(" ", 2)[2] for step in steps if step.startswith("in-prepare ")]
         if self.adapter.opened != (self.driver, level, modes) or relay.down:
             self.expect(["ok"], "open", self.driver, f"-c default_transaction_isolation={level}")
             for mode in modes:
                 self.expect(["ok"], mode)
             self.adapter.opened = self.driver, level, modes
         self.earlier = prepared()
+        relay.began_ms, usual_step = time.time_ns() // 10**6, relay.step
         relay.faults, relay.commits, relay.branches = [], [], 0
         self.logged = LOG.stat().st_size
         snapshot = next((step[9:] for step in steps if step.startswith("snapshot")), None)
         if (self.expect(["ok"], "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
             for step in steps:
                 self.step(*step.replace("ID", self.id).split(" ", 2))
-        if self.faults or relay.down:
+        if self.late and not self.late.has_overlapped:
+            self.faults.append("the commit request has waited for the prepare")
+        if self.faults or relay.down or self.late and (self.late.fault != "late" or relay.in_prepare):
             self.adapter.opened = None
-        relay.down = False
+        relay.down, relay.step = False, usual_step
         return self.faults
 
     def begin_snapshot(self, how):
@@ -228,8 +233,11 @@ class Trial:
 
     def step(self, verb, *rest):
         match verb:
-            case _ if verb in ["needs", "open", "kill", "down", "snapshot", *MODES]:
+            case _ if verb in ["needs", "open", "kill", "down", "snapshot", "distant", "in-prepare", *MODES]:
                 pass
+            case "prepare":
+                self.late = LatePrepare(*rest)
+                relay.step = self.late.step
             case "commit":
                 txn = db.txn().put(f"dc1/trial/{rest[0]}", "")
                 for name in self.databases:
@@ -316,7 +324,7 @@ class Trial:
 
     def check_requests(self, answer, committed):
         (id, age), *retries = relay.commits
-        if not re.fullmatch(self.chosen or "0[0-9a-f]{35}", id) or answer == "unknown" and id not in self.answer:
+        if not re.fullmatch(self.chosen or GENERATED_ID, id) or answer == "unknown" and id not in self.answer:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
         if age is not None or not all(again == id and (age or "").isdigit() for again, age in retries):
             self.faults.append(f"the ids and ages of the requests were {relay.commits}")
@@ -410,6 +418,14 @@ def needless_probes(command, driver):
     return faults + ["a savepoint was set"] * (query("depot", count) != before)
 
 
+def count_trips(adapter, driver, traits):
+    places = [["ledger"]] if "only-postgresql" in traits else [["ledger"], ["shop"], ["ledger", "shop"]]
+    for modes in [[], ["one-phase"]][:1 + ("one-phase" in traits)]:
+        faults = (excess_trips(relay, lambda: Trial(adapter, driver, traits), modes, servers) for servers in places)
+        report(driver, "one phase: " * len(modes) + "a distant block stays within its round trips",
+               next(filter(None, faults), []))
+
+
 def main(language, *command):
     driver, name = next(iter(DRIVERS[language])), "a prepare in MySQL has no test without a non-transactional table"
     if "probe" in PACKAGES[language] and "depot" in DATABASES and os.environ.get("SCENARIO", "") in name:
@@ -420,13 +436,17 @@ def main(language, *command):
         for result in Traffic(relay, lambda driver: Trial(tapped, driver, [])).check(DRIVERS[language]):
             report(*result)
         tapped.close()
+    tapped = Adapter(command, **kills.environment)
     for driver, own in DRIVERS[language].items():
         traits = f"{own} {PACKAGES[language]}".split()
+        if chosen or os.environ.get("SCENARIO", "") in "trips":
+            count_trips(tapped, driver, traits)
         for name, variants in (each for each in scenarios() if os.environ.get("SCENARIO", "") in each[0]):
             if driver != "clients":  # They send the same messages as pools.
                 deadly += [(driver, name, traits, steps) for steps in variants
                            if "kill" in steps and Trial(adapter, driver, traits).applies(steps)]
-            trials = [(Trial(adapter, driver, traits), steps) for steps in variants if "kill" not in steps]
+            trials = [(Trial(tapped if "distant" in steps else adapter, driver, traits), steps)
+                      for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
     # Each run kills a sample of the drivers at every step, and at least one of them.
@@ -434,7 +454,7 @@ def main(language, *command):
     sampled = deadly[int(os.environ["SAMPLE"]) % stride::stride]
     for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in sampled]:
         report(driver, name, next(filter(None, map(Kills.check, trials)), []))
-    return adapter.close() or kills.adapter and kills.adapter.close()
+    return adapter.close() or tapped.close() or kills.adapter and kills.adapter.close()
 
 
 sys.exit(main(*sys.argv[1:]))
