@@ -1,6 +1,7 @@
 package assent
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -104,9 +105,9 @@ func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 // databases or in none, together with its keys and events.
 //
 // If block returns an error or panics, Atomic rolls every database back and passes the error or the panic on. It
-// also rolls back if the context ends before all databases have prepared. After that, only Assent completes the
-// branches. Atomic then waits two more seconds for the outcome, and otherwise returns [ErrUnknown] while its request
-// continues.
+// also rolls back if the context ends before the commit request leaves, which does not wait for distant databases to
+// prepare. After that, only Assent completes the branches. Atomic then waits two more seconds for the outcome, and
+// otherwise returns [ErrUnknown] while its request continues.
 //
 // The block must not commit or roll back its transactions, and must wait for any goroutines that use them.
 func (c *Client) Atomic(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
@@ -144,28 +145,21 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		}
 	}
 
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stopGrace := func() bool { return false }
 	defer func() {
+		defer stopGrace()
 		if err = b.finish(ctx, err); commit != nil {
 			b.scope.runHooks(ctx)
 		}
 	}()
-	for _, name := range names {
-		var conn BranchConn
-		if deferred {
-			conn, err = c.beginDeferred(ctx, databases, name, o)
-		} else if own, ok := databases[name].(sqlDatabase); ok {
-			conn, err = own.beginNamed(ctx, *b.branches[name], o.Isolation, &c.surveys)
-		} else {
-			conn, err = databases[name].Begin(ctx, *b.branches[name], o.Isolation)
-		}
-		if err != nil {
-			return nil, b.failure(ErrRefused, "BEGIN_FAILED", "cannot begin a transaction in "+name, err)
-		}
-		b.conns[name], b.undecided = conn, append(b.undecided, name)
+	if err := b.begin(ctx, databases, names, o); err != nil {
+		return nil, err
 	}
 	b.scope = c.newScope(databases, false, func(name string) *route {
 		own := b.conns[name].(*sqlConn)
-		return &route{tx: own.tx, server: own.server, xa: own.xa, isolation: o.Isolation}
+		return &route{tx: own.tx, server: own.server, branch: own, xa: own.xa, isolation: o.Isolation}
 	})
 	if err := b.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, b) }); err != nil {
 		return nil, err
@@ -174,9 +168,7 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	if refusal := c.entrance.check(&b.Ops, b.id); refusal != nil && len(b.ops) > 0 {
 		return nil, refusal
 	}
-	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })()
+	stopGrace = context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })
 	if deferred {
 		return b.commitDeferred(ctx, patient, names, o)
 	}
@@ -193,6 +185,12 @@ func (b *Block) leave(names ...string) {
 	b.undecided = slices.DeleteFunc(b.undecided, func(name string) bool { return slices.Contains(names, name) })
 }
 
+// reclaim undoes leave.
+func (b *Block) reclaim(names ...string) {
+	b.leave(names...)
+	b.undecided = append(b.undecided, names...)
+}
+
 // commitPrepared commits in two phases. The context patient ends prepareGrace later than ctx.
 func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
 	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, label: b.label, err: b.err}
@@ -206,35 +204,14 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	}
 	r.preference = strings.TrimPrefix(r.preference+", assent-next", ", ")
 	b.unused = nil
-	if err := b.prepare(ctx, patient, names); err != nil {
+	p := &prepares{block: b}
+	defer p.wait()
+	// A failed prepare must leave an id of the application unused.
+	if err := p.start(ctx, patient, names, o.id == nil); err != nil {
 		return nil, err
 	}
-
-	b.leave(names...)
-	r.caller = ctx
-	var commit *Commit
-	answered := make(chan error, 1)
-	go func() { // Until this request arrives, the branches keep their locks.
-		var err error
-		commit, err = b.client.callTxn(context.WithoutCancel(ctx), r)
-		answered <- err
-	}()
-	select {
-	case err = <-answered:
-	case <-patient.Done():
-		b.unknown = true
-		return nil, b.failure(ErrUnknown, "CONNECTION", "the context ended before the commit was answered", ctx.Err())
-	}
+	commit, err := b.decide(ctx, patient, r, p, names)
 	if err != nil {
-		b.client.entrance.hear(&b.Ops, err)
-		if hasReason(err, "MAP_CHANGED") {
-			b.client.spares.clear()
-		}
-		// If the only copy of the request has failed for certain, no participant may ever see the branches.
-		if !r.sent || !r.inDoubt && (errors.Is(err, ErrAborted) || errors.Is(err, ErrRefused)) {
-			b.undecided = append(b.undecided, names...)
-		}
-		b.unknown = r.sent && errors.Is(err, ErrUnknown)
 		return nil, err
 	}
 	for i, next := range r.next {
@@ -244,6 +221,54 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	}
 	commit.Results = commit.Results[:min(len(commit.Results), own)]
 	return commit, nil
+}
+
+// decide sends the commit request. Its answer is the outcome, whatever an overlapped prepare reports, unless
+// PostgreSQL has rejected one.
+func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, names []string) (*Commit, error) {
+	b.leave(names...)
+	r.caller = ctx
+	var commit *Commit
+	var err error
+	var isAnswered atomic.Bool
+	waiting, stop := context.WithCancel(patient)
+	go func() { // Until this request arrives, the branches keep their locks.
+		defer stop()
+		commit, err = b.client.callTxn(context.WithoutCancel(ctx), r)
+		isAnswered.Store(true)
+	}()
+	var rejected *prepare
+	select {
+	case <-waiting.Done():
+	case rejected = <-p.rejected:
+	}
+	p.wait()
+	switch rejected = cmp.Or(rejected, p.rejection()); {
+	case rejected != nil:
+		b.reclaim(names...)
+		failure := b.rollBack(ctx, b.prepareFailed(rejected.database, rejected.err))
+		if len(b.ops)+len(b.seen) > 0 {
+			<-waiting.Done() // A retry would meet the locks on the keys.
+		}
+		return nil, failure
+	case !isAnswered.Load():
+		b.unknown = true
+		return nil, b.failure(ErrUnknown, "CONNECTION", "the context ended before the commit was answered", ctx.Err())
+	case err == nil:
+		return commit, nil
+	}
+	b.client.entrance.hear(&b.Ops, err)
+	if hasReason(err, "MAP_CHANGED") {
+		b.client.spares.clear()
+	}
+	// If the only copy of the request has failed for certain, no participant may ever see the branches.
+	if !r.sent || !r.inDoubt && (errors.Is(err, ErrAborted) || errors.Is(err, ErrRefused)) {
+		b.reclaim(names...)
+	}
+	if b.unknown = r.sent && errors.Is(err, ErrUnknown); b.unknown || errors.Is(err, ErrMixed) {
+		return nil, err
+	}
+	return nil, p.explain(err)
 }
 
 // finish releases the connections, and returns the error for the caller.
@@ -320,24 +345,6 @@ func (b *Block) cancelled(ctx context.Context) *Error {
 	return b.failure(ErrAborted, "CANCELLED", "the context ended before the commit", ctx.Err())
 }
 
-func (b *Block) prepare(ctx, patient context.Context, names []string) error {
-	for _, name := range names {
-		if ctx.Err() != nil {
-			break
-		}
-		if own, ok := b.conns[name].(*sqlConn); ok {
-			own.surveys = &b.client.surveys
-		}
-		if err := b.conns[name].Prepare(patient); err != nil && ctx.Err() == nil {
-			return b.prepareFailed(name, err)
-		}
-	}
-	if ctx.Err() != nil {
-		return b.cancelled(ctx)
-	}
-	return nil
-}
-
 // rollBack ends the undecided branches, and returns the caller's error. A failed rollback is not reported: the
 // server rolls back when the connection is discarded, and Assent rolls back a prepared branch after its timeout.
 func (b *Block) rollBack(ctx context.Context, cause error) error {
@@ -351,5 +358,6 @@ func (b *Block) rollBack(ctx context.Context, cause error) error {
 		}
 		cancel()
 	}
+	b.undecided = nil
 	return result
 }

@@ -55,7 +55,7 @@ type Client struct {
 	start    slowStart
 	spares   spares
 
-	surveys   sync.Map // a survey for each stem of a branch name
+	sites     sync.Map // a *site for each database
 	dialects  sync.Map // a dialect for each database
 	lastNames sync.Map // the gateway's last branchName for each nameKey
 	warned    sync.Map // see poolWatch

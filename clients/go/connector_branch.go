@@ -14,6 +14,15 @@ const (
 	killTimeout    = 10 * time.Second
 )
 
+// reserveForBranch takes the server connection on which a block will run its own transaction.
+func (c *routedConn) reserveForBranch(ctx context.Context) (*serverConn, error) {
+	if err := c.connector.pool.take(ctx, &c.lease); err != nil {
+		return nil, err
+	}
+	c.isBranch = true
+	return c.lease.server, nil
+}
+
 // noteSession finds out how to end the session of an XA branch. It asks once for each server connection.
 func (c *sqlConn) noteSession(ctx context.Context) error {
 	if c.server == nil || c.server.kill != "" {

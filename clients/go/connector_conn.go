@@ -133,6 +133,9 @@ func send[T any](ctx context.Context, c *routedConn, query string, args []driver
 		result, err = inside(ctx, c.session.route.tx, query, values)
 		if rows, ok := any(result).(*bufferedRows); ok {
 			_ = c.session.note(rows.err)
+			if branch := c.session.route.branch; branch != nil && len(rows.rows) > 0 {
+				branch.noteRows(query)
+			}
 		}
 		return err
 	})

@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 
 	"assent.example/assent/internal/postgresql"
 	"assent.example/assent/internal/rules"
 )
+
+// plainRollback ignores the completion_type of a session in MariaDB or MySQL.
+const plainRollback = "ROLLBACK AND NO CHAIN NO RELEASE"
 
 var errKeptWrites = errors.New("writes to non-transactional tables cannot be rolled back")
 
@@ -46,14 +49,19 @@ type sqlConn struct {
 	conn      *sql.Conn
 	tx        *sql.Tx
 	server    *serverConn        // set if the pool comes from OpenDB
+	shim      *shim              // It is nil if tx is the driver's own transaction.
 	interrupt context.CancelFunc // cancels the context of tx, which also governs its Rollback method
 	bracket   postgresql.Bracket
 	clean     bool // The connection is known to be outside any transaction.
 	// The branch may have writes that a rollback does not undo.
 	keepsWrites bool
 	prepared    bool
-	surveys     *sync.Map
+	site        *site // With an adapter of the application, it is nil until the prepare.
+	overlaps    bool
 	options     sql.TxOptions
+
+	isDeferred bool        // The branch may commit in one phase.
+	wrote      atomic.Bool // It was seen to write.
 
 	// These fields serve an XA branch that may commit in one phase.
 	derived      branchName
@@ -62,56 +70,79 @@ type sqlConn struct {
 }
 
 func (d sqlDatabase) Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error) {
-	return d.beginNamed(ctx, branch, isolation, new(sync.Map))
-}
-
-func (d sqlDatabase) beginNamed(ctx context.Context, branch Branch, isolation sql.IsolationLevel,
-	surveys *sync.Map) (BranchConn, error) {
-	options := sql.TxOptions{Isolation: isolation}
-	return d.begin(ctx, sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: options, surveys: surveys})
-}
-
-func (d sqlDatabase) begin(ctx context.Context, settings sqlConn) (BranchConn, error) {
 	// As in sql.DB.BeginTx, a pooled connection that the server has closed is replaced.
-	for tries := d.pool.Stats().Idle + 1; ; tries-- {
-		conn, err := d.tryBegin(ctx, settings)
-		if tries == 0 || !errors.Is(err, driver.ErrBadConn) {
-			return conn, err
+	for tries := d.idle() + 1; ; tries-- {
+		conn, err := d.reserveNamed(ctx, branch, isolation, nil)
+		if err == nil {
+			err = conn.Start(ctx)
+		}
+		if err == nil {
+			return conn, nil
+		} else if tries == 0 || !errors.Is(err, driver.ErrBadConn) {
+			return nil, err
 		}
 	}
 }
 
-func (d sqlDatabase) tryBegin(ctx context.Context, c sqlConn) (BranchConn, error) {
-	ctx = forBranch(ctx, &c.server)
-	conn, err := d.pool.Conn(ctx)
-	if err != nil {
-		return nil, err
+func (d sqlDatabase) idle() int {
+	if d.connector != nil {
+		return d.pool.Stats().Idle + d.connector.pool.servers.Stats().Idle
 	}
-	c.conn = conn
-	txCtx, interrupt := context.WithCancel(context.WithoutCancel(ctx))
+	return d.pool.Stats().Idle
+}
+
+func (d sqlDatabase) reserveNamed(ctx context.Context, branch Branch, level sql.IsolationLevel, s *site) (*sqlConn, error) {
+	c := &sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: sql.TxOptions{Isolation: level}, site: s}
+	return c, c.reserve(ctx, d.pool)
+}
+
+func (c *sqlConn) reserve(ctx context.Context, pool *sql.DB) (err error) {
+	ctx = Outside(ctx)
+	if c.conn, err = pool.Conn(ctx); err != nil {
+		return err
+	}
+	err = c.conn.Raw(func(current any) (err error) {
+		if routed, ok := current.(*routedConn); ok && routed.session == nil {
+			c.server, err = routed.reserveForBranch(ctx)
+		}
+		c.installShim(current)
+		return err
+	})
+	if err != nil {
+		_ = c.conn.Close()
+	}
+	return err
+}
+
+func (c *sqlConn) Start(ctx context.Context) (err error) {
+	txCtx, interrupt := context.WithCancel(context.WithoutCancel(forBranch(ctx, &c.server)))
 	c.interrupt = interrupt
 	stop := context.AfterFunc(ctx, interrupt)
 	if c.xa {
 		err = c.beginXA(txCtx)
-	} else if c.tx, err = conn.BeginTx(txCtx, &c.options); err == nil {
-		err = c.bracket.Open(c.counting(txCtx), c.options.Isolation)
+	} else if c.tx, err = c.conn.BeginTx(txCtx, &c.options); err == nil {
+		begin := ""
+		if c.shim != nil {
+			begin = c.shim.prelude + postgresql.Begin(c.options) + "; "
+		}
+		err = c.bracket.Open(c.counting(txCtx), begin, c.options.Isolation)
 	}
 	if !stop() {
 		err = ctx.Err()
 	}
 	if err != nil {
 		c.Release()
-		return nil, err
 	}
-	return &c, nil
+	return err
 }
 
-// beginXA starts the branch inside a sql.Tx, so that the block can use code that requires that type. The driver's
-// own transaction must end first, because XA START fails inside it.
+// beginXA starts the branch inside a sql.Tx, so that the block can use code that requires that type.
 func (c *sqlConn) beginXA(ctx context.Context) (err error) {
-	// This statement fails in an open transaction, which BeginTx would commit implicitly.
-	if _, err = c.conn.ExecContext(ctx, "SET TRANSACTION READ WRITE"); err != nil {
-		return err
+	if c.shim == nil {
+		// This statement fails in an open transaction, which the driver's BeginTx would commit implicitly.
+		if _, err = c.conn.ExecContext(ctx, "SET TRANSACTION READ WRITE"); err != nil {
+			return err
+		}
 	}
 	if c.tx, err = c.conn.BeginTx(ctx, nil); err != nil {
 		return err
@@ -119,7 +150,15 @@ func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 	if err = c.noteSession(ctx); err != nil {
 		return err
 	}
-	statements := []string{"ROLLBACK AND NO CHAIN NO RELEASE"}
+	s, hasAsked, err := c.surveyEarly(ctx)
+	if err != nil {
+		return err
+	}
+	var statements []string
+	if c.shim == nil || hasAsked {
+		// XA START fails inside a transaction. The driver has begun one, and a survey does so without autocommit.
+		statements = append(statements, plainRollback)
+	}
 	if isolation := c.options.Isolation; isolation != sql.LevelDefault {
 		statements = append(statements, "SET TRANSACTION ISOLATION LEVEL "+strings.ToUpper(isolation.String()))
 	}
@@ -127,13 +166,25 @@ func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 		statements = append(statements, "SET TRANSACTION READ ONLY")
 	}
 	statements = append(statements, c.branch.Begin...)
-	if s, ok := c.surveys.Load(parseName(c.branch.Name).stem); ok && s.(survey).isMariaDB && c.options == (sql.TxOptions{}) {
-		statements = []string{"BEGIN NOT ATOMIC " + strings.Join(statements, "; ") + "; END"}
+	if c.countsWrites {
+		statements = append(statements, rules.CountWrites)
 	}
-	if err = c.exec(ctx, statements...); err == nil && c.countsWrites {
-		c.writesBefore, err = c.values(ctx, rules.CountWrites)
+	if s.isMariaDB && len(statements) > 1 {
+		statements = []string{compound(statements...)}
+	}
+	if !c.countsWrites {
+		return c.exec(ctx, statements...)
+	}
+	last := len(statements) - 1
+	if err = c.exec(ctx, statements[:last]...); err == nil {
+		c.writesBefore, err = c.values(ctx, statements[last])
 	}
 	return err
+}
+
+// compound makes one request for MariaDB.
+func compound(statements ...string) string {
+	return "BEGIN NOT ATOMIC " + strings.Join(statements, "; ") + "; END"
 }
 
 func (c *sqlConn) exec(ctx context.Context, statements ...string) error {
@@ -157,25 +208,36 @@ func (c *sqlConn) counting(ctx context.Context) postgresql.Exec {
 	}
 }
 
+// Overlap declines if the block has ended the sql.Tx, so that an unknown outcome cannot hide a mixed one. It also
+// declines in MySQL, where a prepare takes several requests.
+func (c *sqlConn) Overlap(ctx context.Context) bool {
+	// Tx.Stmt checks the transaction before it rejects the foreign statement, and sends nothing.
+	c.overlaps = !errors.Is(c.tx.Stmt(new(sql.Stmt)).Close(), sql.ErrTxDone)
+	if c.overlaps && c.xa {
+		defer context.AfterFunc(ctx, c.interrupt)()
+		s, err := c.survey(ctx)
+		c.overlaps = err == nil && s.isMariaDB
+	}
+	return c.overlaps
+}
+
 func (c *sqlConn) Prepare(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, c.interrupt)()
 	if c.xa {
 		err = c.prepareXA(ctx)
-	} else {
-		err = c.bracket.Prepare(c.counting(ctx), c.branch.Prepare)
+	} else if err = c.bracket.Prepare(c.counting(ctx), c.branch.Prepare, c.shim == nil); err == nil {
+		err = c.endTx()
 	}
-	if err != nil {
-		return err
+	c.clean, c.prepared = err == nil, err == nil
+	return err
+}
+
+// endTx ends the sql.Tx after the branch has left the connection.
+func (c *sqlConn) endTx() error {
+	if c.shim != nil {
+		c.shim.isIdle.Store(true)
 	}
-	// The branch has left the connection, so this only ends the sql.Tx.
-	if err := c.tx.Rollback(); err != nil {
-		if c.xa {
-			return fmt.Errorf("the branch was not detached; in MySQL, check xa_detach_on_prepare: %w", err)
-		}
-		return err
-	}
-	c.clean, c.prepared = true, true
-	return nil
+	return c.tx.Rollback()
 }
 
 func (c *sqlConn) prepareXA(ctx context.Context) error {
@@ -185,20 +247,39 @@ func (c *sqlConn) prepareXA(ctx context.Context) error {
 	}
 	statements := s.qualify(c.branch.Prepare)
 	if s.isMariaDB {
-		err = c.exec(ctx, fmt.Sprintf(rules.ProbeAndRun, rules.StopAtProbe, strings.Join(statements, "; ")))
-		if err == nil || !slices.Contains(rules.IncompleteRollback, errorNumber(err)) {
-			return err
-		}
-		c.keepsWrites, err = true, nil
-	} else if s.needsProbe {
+		return c.prepareInMariaDB(ctx, strings.Join(statements, "; "))
+	}
+	if s.needsProbe {
 		if err = c.exec(ctx, "SAVEPOINT assent_probe", "ROLLBACK TO assent_probe"); err == nil {
 			err = c.noteWarnings(c.tx.QueryContext(ctx, "SHOW WARNINGS"))
 		}
 	}
+	if err == nil {
+		err = c.exec(ctx, statements...)
+	}
 	if err != nil {
 		return err
 	}
-	return c.exec(ctx, statements...)
+	if err = c.tx.Rollback(); err != nil {
+		return fmt.Errorf("the branch was not detached; in MySQL, check xa_detach_on_prepare: %w", err)
+	}
+	return nil
+}
+
+func (c *sqlConn) prepareInMariaDB(ctx context.Context, statements string) error {
+	statements += "; " + plainRollback // The session would otherwise keep the branch's isolation level.
+	if name := c.branch.Name; c.overlaps {
+		statements = fmt.Sprintf(rules.WhileLocked, name, name, statements, name)
+	}
+	err := c.exec(ctx, fmt.Sprintf(rules.ProbeAndRun, rules.StopAtProbe, statements))
+	if err != nil && slices.Contains(rules.IncompleteRollback, errorNumber(err)) {
+		c.keepsWrites = true
+		err = c.exec(ctx, compound(statements))
+	}
+	if err != nil {
+		return err
+	}
+	return c.endTx()
 }
 
 func (c *sqlConn) noteWarnings(rows *sql.Rows, err error) error {
@@ -263,9 +344,14 @@ func (c *sqlConn) rollBackXA(ctx context.Context) error {
 
 func (c *sqlConn) Release() {
 	c.interrupt()
-	if !c.clean {
-		// Close alone would return the connection to the pool with its branch still open.
-		_ = c.conn.Raw(func(any) error { return driver.ErrBadConn })
-	}
+	_ = c.conn.Raw(func(any) error {
+		if c.shim != nil {
+			c.shim.remove()
+		}
+		if !c.clean {
+			return driver.ErrBadConn // Close alone would return the connection to the pool with its branch still open.
+		}
+		return nil
+	})
 	_ = c.conn.Close()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,8 +12,11 @@ import (
 	"assent.example/assent/internal/rules"
 )
 
-// A sql.Tx hides the block's statements, but MariaDB can skip the count if the last one has changed rows.
-const recountWrites = "/*M! IF ROW_COUNT() < 1 THEN */ " + rules.CountWrites + " /*M! ; END IF */"
+// endIfUnwritten takes the sum of the earlier write counts and a name. It returns a row if it has ended the branch in
+// MariaDB. It skips the count if the block's last statement has changed rows.
+const endIfUnwritten = "IF ROW_COUNT() < 1 THEN IF (SELECT SUM(variable_value) FROM information_schema.session_status " +
+	"WHERE variable_name IN ('HANDLER_WRITE', 'HANDLER_UPDATE', 'HANDLER_DELETE')) = %s " +
+	"THEN XA END '%s'; SELECT 1; END IF; END IF"
 
 type dialect struct {
 	pool *sql.DB
@@ -33,9 +37,10 @@ func (c *Client) isXA(ctx context.Context, database string, pool *sql.DB) (bool,
 	return xa, nil
 }
 
-func (d sqlDatabase) beginDeferred(ctx context.Context, client *Client, key nameKey, options sql.TxOptions,
+func (d sqlDatabase) reserveDeferred(ctx context.Context, client *Client, key nameKey, options sql.TxOptions,
 	alone bool) (_ BranchConn, err error) {
-	c := sqlConn{options: options, surveys: &client.surveys, countsWrites: !alone && !options.ReadOnly}
+	c := &sqlConn{options: options, site: client.site(key.database), isDeferred: true,
+		countsWrites: !alone && !options.ReadOnly}
 	if c.xa, err = client.isXA(ctx, key.database, d.pool); c.xa {
 		c.derived, err = client.deriveName(ctx, key)
 		c.branch = Branch{Name: c.derived.String(), Begin: []string{"XA START '" + c.derived.String() + "'"}}
@@ -43,10 +48,13 @@ func (d sqlDatabase) beginDeferred(ctx context.Context, client *Client, key name
 	if err != nil {
 		return nil, err
 	}
-	return d.begin(ctx, c)
+	return c, c.reserve(ctx, d.pool)
 }
 
 func (c *sqlConn) HasWritten(ctx context.Context) (bool, error) {
+	if c.wrote.Load() {
+		return true, nil
+	}
 	defer context.AfterFunc(ctx, c.interrupt)()
 	if !c.xa {
 		return c.bracket.HasWritten(c.counting(ctx))
@@ -55,7 +63,11 @@ func (c *sqlConn) HasWritten(ctx context.Context) (bool, error) {
 		if len(c.writesBefore) == 0 {
 			return true, nil
 		}
-		if writes, err := c.values(ctx, recountWrites); err != nil || !slices.Equal(writes, c.writesBefore) {
+		if c.site.survey.Load().isMariaDB {
+			ended, err := c.values(ctx, fmt.Sprintf(endIfUnwritten, strings.Join(c.writesBefore, " + "), c.branch.Name))
+			return len(ended) == 0, err
+		}
+		if writes, err := c.values(ctx, rules.CountWrites); err != nil || !slices.Equal(writes, c.writesBefore) {
 			return true, err
 		}
 	}
@@ -74,7 +86,7 @@ func (c *sqlConn) Commit(ctx context.Context) (rejected bool, err error) {
 	defer context.AfterFunc(ctx, c.interrupt)()
 	if c.xa {
 		if err = c.exec(ctx, "XA COMMIT '"+c.branch.Name+"' ONE PHASE"); err == nil {
-			c.clean = c.tx.Rollback() == nil // This only ends the sql.Tx.
+			c.clean = c.endTx() == nil
 		}
 		return slices.Contains(rules.XARejections, errorNumber(err)), err
 	}

@@ -31,7 +31,7 @@ func (d sqlDatabase) Connect(ctx context.Context) (SnapshotConn, error) {
 
 // Begin replaces the driver's own transaction in MariaDB and MySQL, and configures it in PostgreSQL.
 func (c sqlSnapshot) Begin(ctx context.Context, statements []string) error {
-	first := "ROLLBACK AND NO CHAIN NO RELEASE"
+	first := plainRollback
 	if modes, ok := strings.CutPrefix(statements[0], "BEGIN"); ok {
 		first, statements = "SET TRANSACTION"+modes, statements[1:]
 	}

@@ -73,6 +73,7 @@ func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spar
 
 func (c *Client) receive(key nameKey, answer offer) spare {
 	c.lastNames.Store(key, parseName(answer.Name))
+	c.site(key.database).overlapMs.Store(answer.OverlapMs)
 	return spare{answer.Branch, key, time.Now().Add(time.Duration(answer.KeepMs) * time.Millisecond)}
 }
 

@@ -2,18 +2,13 @@ package assent
 
 import (
 	"context"
-	"database/sql"
 	"slices"
 )
 
-// deferringDatabase begins a PostgreSQL branch without a name. Its connections implement deferredConn.
-type deferringDatabase interface {
-	BeginDeferred(ctx context.Context, options sql.TxOptions, alone bool) (BranchConn, error)
-}
-
 // deferredConn has a branch for which the choice between one and two phases is made after the block.
 type deferredConn interface {
-	// HasWritten asks the server. If in doubt, it returns true. If it returns false, it has done the work of End.
+	// HasWritten asks the server unless it has seen a write. If in doubt, it returns true. If it returns false, it has
+	// done the work of End.
 	HasWritten(ctx context.Context) (bool, error)
 	// End checks that the transaction can commit. It keeps the locks.
 	End(ctx context.Context) error
@@ -26,20 +21,11 @@ type deferredConn interface {
 // canDefer is false if the application has an adapter of its own, which knows only two phases.
 func (databases Databases) canDefer() bool {
 	for _, database := range databases {
-		switch database.(type) {
-		case sqlDatabase, deferringDatabase:
-		default:
+		if !isOwn(database) {
 			return false
 		}
 	}
 	return true
-}
-
-func (c *Client) beginDeferred(ctx context.Context, all Databases, name string, o atomicOptions) (BranchConn, error) {
-	if own, ok := all[name].(sqlDatabase); ok {
-		return own.beginDeferred(ctx, c, nameKey{name, o.within}, o.TxOptions, len(all) == 1)
-	}
-	return all[name].(deferringDatabase).BeginDeferred(ctx, o.TxOptions, len(all) == 1)
 }
 
 func (b *Block) deferred(name string) deferredConn { return b.conns[name].(deferredConn) }

@@ -18,6 +18,7 @@ type route struct {
 	connector *connector
 	tx        *sql.Tx
 	server    *serverConn // the connection of tx
+	branch    *sqlConn    // It is nil in a snapshot.
 	xa        bool
 	isolation sql.IsolationLevel
 	patience  time.Duration // the longest wait for one session

@@ -9,7 +9,8 @@ import (
 // offer is a gateway's answer with a name.
 type offer struct {
 	Branch
-	KeepMs uint32 `json:"keep_ms"`
+	KeepMs    uint32  `json:"keep_ms"`
+	OverlapMs *uint32 `json:"overlap_ms"`
 }
 
 // spare is a name under which nothing has been prepared.

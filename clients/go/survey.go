@@ -1,6 +1,7 @@
 package assent
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -13,48 +14,78 @@ import (
 	"assent.example/assent/internal/rules"
 )
 
+// A block that is shorter than this finds the survey from its begin still valid at its prepare.
+const surveyMargin = 10 * time.Second
+
 var numberedError = regexp.MustCompile(`^Error (\d+)\b`)
 
-// survey has the facts about a MariaDB or MySQL server that a prepare needs.
+// survey has the facts about a MariaDB or MySQL server that a begin and a prepare need.
 type survey struct {
 	isMariaDB     bool
 	needsProbe    bool
 	journalPrefix string // the journal's quoted schema and a dot, or ""
+	table         string // the journal's table, if the gateway names no schema for it
+	stem          string // the stem of the branch names, or "" if the survey serves only the begin
 	expiry        time.Time
 }
 
+// surveyEarly renews a survey that is about to expire while the branch has no locks yet.
+func (c *sqlConn) surveyEarly(ctx context.Context) (s survey, hasAsked bool, err error) {
+	if c.site == nil {
+		return s, false, nil
+	}
+	if known := c.site.survey.Load(); known != nil {
+		s = *known
+	}
+	if time.Until(s.expiry) > surveyMargin {
+		return s, false, nil
+	}
+	if !c.isDeferred {
+		s.stem, s.table = parseName(c.branch.Name).stem, c.journalTable()
+	}
+	s, err = c.renewSurvey(ctx, s.stem, s.table)
+	return s, true, err
+}
+
 func (c *sqlConn) survey(ctx context.Context) (survey, error) {
+	if c.site == nil {
+		c.site = new(site)
+	}
 	stem := parseName(c.branch.Name).stem
-	if known, ok := c.surveys.Load(stem); ok && time.Now().Before(known.(survey).expiry) {
-		return known.(survey), nil
+	if known := c.site.survey.Load(); known != nil && known.stem == stem && time.Now().Before(known.expiry) {
+		return *known, nil
 	}
+	return c.renewSurvey(ctx, stem, c.journalTable())
+}
+
+func (c *sqlConn) renewSurvey(ctx context.Context, stem, table string) (survey, error) {
 	rows, err := c.values(ctx, rules.IsMariadb)
-	isMariaDB := len(rows) > 0
-	if err == nil && !isMariaDB {
+	s := survey{isMariaDB: len(rows) > 0, stem: stem, table: table, expiry: time.Now().Add(time.Minute)}
+	if err == nil && !s.isMariaDB && stem != "" {
 		rows, err = c.values(ctx, rules.HasOtherEngines)
+		s.needsProbe = len(rows) > 0
 	}
-	if err != nil {
-		return survey{}, err
+	if err == nil && table != "" {
+		s.journalPrefix, err = c.findJournal(ctx, stem, table)
 	}
-	s := survey{isMariaDB: isMariaDB, needsProbe: len(rows) > 0, expiry: time.Now().Add(time.Minute)}
-	if s.journalPrefix, err = c.findJournal(ctx, stem); err == nil {
-		c.surveys.Store(stem, s)
+	if err == nil {
+		c.site.survey.Store(&s)
 	}
 	return s, err
 }
 
-// findJournal allows for a connection with another default schema than the participant's, and another journal there.
-func (c *sqlConn) findJournal(ctx context.Context, stem string) (string, error) {
-	var table []string
+func (c *sqlConn) journalTable() string {
 	for _, statement := range c.branch.Prepare {
-		if table == nil {
-			table = rules.UnqualifiedJournal.FindStringSubmatch(statement)
+		if match := rules.UnqualifiedJournal.FindStringSubmatch(statement); match != nil {
+			return match[1]
 		}
 	}
-	if table == nil {
-		return "", nil
-	}
-	schemas, err := c.values(ctx, fmt.Sprintf(rules.JournalSchemas, table[1]))
+	return ""
+}
+
+// findJournal allows for a connection with another default schema than the participant's, and another journal there.
+func (c *sqlConn) findJournal(ctx context.Context, stem, table string) (string, error) {
+	schemas, err := c.values(ctx, fmt.Sprintf(rules.JournalSchemas, table))
 	if err != nil {
 		return "", err
 	}
@@ -64,7 +95,7 @@ func (c *sqlConn) findJournal(ctx context.Context, stem string) (string, error) 
 		if len(schemas) == 1 {
 			return prefix, nil
 		}
-		rows, err := c.values(ctx, fmt.Sprintf(rules.JournalIdentity, prefix, table[1], stem))
+		rows, err := c.values(ctx, fmt.Sprintf(rules.JournalIdentity, prefix, table, stem))
 		if len(rows) > 0 || err != nil && !slices.Contains(rules.Unreadable, errorNumber(err)) {
 			return prefix, err
 		}
@@ -97,7 +128,7 @@ func (c *sqlConn) values(ctx context.Context, query string) (values []string, er
 		}
 		values = append(values, value)
 	}
-	return values, rows.Err()
+	return values, cmp.Or(rows.Err(), rows.Close())
 }
 
 // errorNumber returns the number of a MariaDB or MySQL error, or 0. The driver's error has no method for it.

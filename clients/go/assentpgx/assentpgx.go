@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -79,6 +78,40 @@ func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) 
 	return tag, err
 }
 
+func (t blockTx) Query(ctx context.Context, query string, arguments ...any) (pgx.Rows, error) {
+	rows, err := t.Tx.Query(ctx, query, arguments...)
+	if err == nil && rules.WritingStatement.MatchString(query) {
+		t.conn.returning = rows
+	}
+	return rows, err
+}
+
+func (t blockTx) QueryRow(ctx context.Context, query string, arguments ...any) pgx.Row {
+	row := t.Tx.QueryRow(ctx, query, arguments...)
+	if rules.WritingStatement.MatchString(query) {
+		return writtenRow{row, t.conn}
+	}
+	return row
+}
+
+// writtenRow is the result of a statement with RETURNING.
+type writtenRow struct {
+	pgx.Row
+	conn *branchConn
+}
+
+func (r writtenRow) Scan(targets ...any) error {
+	err := r.Row.Scan(targets...)
+	r.conn.wrote = r.conn.wrote || err == nil
+	return err
+}
+
+const (
+	// This key in a connection's custom data says whether its default level was last seen to be READ COMMITTED.
+	readCommittedKey = "assent.readCommitted"
+	endTimeout       = 10 * time.Second
+)
+
 var errNotPostgreSQL = errors.New("the participant's database is not PostgreSQL")
 
 type database struct {
@@ -87,25 +120,38 @@ type database struct {
 }
 
 type branchConn struct {
-	branch   assent.Branch
-	conn     *pgx.Conn
-	release  func()
-	tx       pgx.Tx
-	prepared bool
-	wrote    bool // The server has reported changed rows.
-	alone    bool // The bracket shares its round trips with BEGIN and COMMIT.
-	bracket  postgresql.Bracket
+	branch    assent.Branch
+	conn      *pgx.Conn
+	release   func()
+	tx        pgx.Tx
+	options   sql.TxOptions
+	ended     chan struct{} // It exists after the prepare, and is closed when tx has ended.
+	returning pgx.Rows      // the result of the last query that may have written
+	wrote     bool          // The server has reported changed rows.
+	alone     bool          // The bracket shares its round trips with BEGIN and COMMIT.
+	bracket   postgresql.Bracket
 }
 
 func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.IsolationLevel) (assent.BranchConn, error) {
-	if !postgresql.Matches(branch.Begin) {
-		return nil, errNotPostgreSQL
+	conn, err := d.Reserve(ctx, &branch, sql.TxOptions{Isolation: level}, false)
+	if err == nil {
+		err = conn.(*branchConn).Start(ctx)
 	}
-	return d.begin(ctx, &branchConn{branch: branch}, sql.TxOptions{Isolation: level})
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
 }
 
-func (d database) BeginDeferred(ctx context.Context, options sql.TxOptions, alone bool) (assent.BranchConn, error) {
-	return d.begin(ctx, &branchConn{alone: alone}, options)
+func (d database) Reserve(ctx context.Context, branch *assent.Branch, options sql.TxOptions,
+	alone bool) (assent.BranchConn, error) {
+	c := &branchConn{options: options, alone: alone}
+	if branch != nil {
+		if err := c.Adopt(branch); err != nil {
+			return nil, err
+		}
+	}
+	return c, d.acquire(ctx, c)
 }
 
 func (d database) acquire(ctx context.Context, c *branchConn) error {
@@ -124,30 +170,49 @@ func (d database) acquire(ctx context.Context, c *branchConn) error {
 	return nil
 }
 
-func (d database) begin(ctx context.Context, c *branchConn, options sql.TxOptions) (assent.BranchConn, error) {
-	if err := d.acquire(ctx, c); err != nil {
-		return nil, err
-	}
-	begin, level := "BEGIN", options.Isolation
-	if level != sql.LevelDefault {
-		begin += " ISOLATION LEVEL " + strings.ToUpper(level.String())
-	}
-	if options.ReadOnly {
-		begin += " READ ONLY"
-	}
-	queries := pgx.TxOptions{BeginQuery: begin}
-	if c.alone {
-		queries = pgx.TxOptions{BeginQuery: c.bracket.OpenWith(begin), CommitQuery: postgresql.Commit}
-	}
-	var err error
-	if c.tx, err = c.conn.BeginTx(ctx, queries); err == nil && !c.alone {
-		err = c.bracket.Open(c.counting(ctx), level)
+func (c *branchConn) Start(ctx context.Context) (err error) {
+	switch begin := postgresql.Begin(c.options); {
+	case c.alone:
+		c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: c.bracket.OpenWith(begin), CommitQuery: postgresql.Commit})
+	case c.options.Isolation > sql.LevelReadCommitted:
+		err = c.begin(ctx, c.bracket.OpenWith(begin))
+	case c.options.Isolation != sql.LevelDefault:
+		err = c.begin(ctx, c.bracket.OpenForbidding(begin))
+	default:
+		err = c.beginAtDefault(ctx, begin)
 	}
 	if err != nil {
 		c.Release()
-		return nil, err
 	}
-	return c, nil
+	return err
+}
+
+func (c *branchConn) begin(ctx context.Context, statements string) (err error) {
+	c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: statements})
+	return err
+}
+
+// beginAtDefault takes one request if the connection's last block ran at READ COMMITTED. pgx hides the result of that
+// request, so only an error can show that the level has changed.
+func (c *branchConn) beginAtDefault(ctx context.Context, begin string) error {
+	known := c.conn.PgConn().CustomData()
+	if known[readCommittedKey] == true {
+		if err := c.begin(ctx, c.bracket.OpenForbidding(begin)); postgresql.State(err) != postgresql.LevelTooHigh {
+			return err
+		}
+		begin = "ROLLBACK; " + begin
+	}
+	err := c.begin(ctx, begin)
+	if err == nil {
+		err = c.bracket.Open(c.counting(ctx), "", sql.LevelDefault)
+	}
+	known[readCommittedKey] = c.bracket.ForbidsCommit
+	return err
+}
+
+func (c *branchConn) isInTransaction() bool {
+	pg := c.conn.PgConn()
+	return !pg.IsClosed() && !pg.IsBusy() && pg.TxStatus() == 'T'
 }
 
 func (c *branchConn) idle() bool {
@@ -162,7 +227,7 @@ func (c *branchConn) counting(ctx context.Context) postgresql.Exec {
 }
 
 func (c *branchConn) HasWritten(ctx context.Context) (bool, error) {
-	if c.wrote {
+	if c.wrote || c.returning != nil && rules.ChangedRows.MatchString(c.returning.CommandTag().String()) {
 		return true, nil
 	}
 	written, err := c.bracket.HasWritten(c.counting(ctx))
@@ -173,7 +238,7 @@ func (c *branchConn) HasWritten(ctx context.Context) (bool, error) {
 }
 
 func (c *branchConn) End(ctx context.Context) error {
-	if pg := c.conn.PgConn(); c.alone && !pg.IsClosed() && !pg.IsBusy() && pg.TxStatus() == 'T' {
+	if c.alone && c.isInTransaction() {
 		return nil
 	}
 	return c.bracket.Close(c.counting(ctx))
@@ -193,21 +258,39 @@ func (c *branchConn) Adopt(fresh *assent.Branch) error {
 	return nil
 }
 
+// Overlap declines if the prepare is bound to fail.
+func (c *branchConn) Overlap(context.Context) bool { return c.isInTransaction() && !c.bracket.Ended }
+
 func (c *branchConn) Prepare(ctx context.Context) error {
-	if err := c.bracket.Prepare(c.counting(ctx), c.branch.Prepare); errors.Is(err, pgx.ErrTxClosed) {
+	if err := c.bracket.Prepare(c.counting(ctx), c.branch.Prepare, true); errors.Is(err, pgx.ErrTxClosed) {
 		return fmt.Errorf("the block must not call Commit or Rollback: %w", err)
 	} else if err != nil {
 		return err
 	}
-	c.prepared = true
-	// The branch has left the connection, so this only ends the pgx.Tx.
-	return c.tx.Rollback(ctx)
+	// The branch has left the connection, so this only ends the pgx.Tx. If it fails, pgx closes the connection.
+	c.ended = make(chan struct{})
+	go func() {
+		defer close(c.ended)
+		ctx, cancel := context.WithTimeout(ctx, endTimeout)
+		defer cancel()
+		_ = c.tx.Rollback(ctx)
+	}()
+	return nil
+}
+
+// awaitEnd waits until the connection is free, and reports whether the branch was prepared.
+func (c *branchConn) awaitEnd() bool {
+	if c.ended != nil {
+		<-c.ended
+	}
+	return c.ended != nil
 }
 
 func (c *branchConn) Rollback(ctx context.Context) error {
+	prepared := c.awaitEnd()
 	c.bracket.Verify(c.counting(ctx))
 	err := c.tx.Rollback(ctx)
-	if c.prepared {
+	if prepared {
 		err = postgresql.Withdraw(func(statement string) (int64, error) {
 			tag, err := c.conn.Exec(ctx, statement)
 			return tag.RowsAffected(), err
@@ -220,7 +303,7 @@ func (c *branchConn) Rollback(ctx context.Context) error {
 }
 
 func (c *branchConn) Release() {
-	if !c.idle() {
+	if c.awaitEnd(); !c.idle() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_ = c.conn.Close(ctx)

@@ -21,6 +21,9 @@ const (
 	savepoint   = "SAVEPOINT assent_block"
 	// Commit closes a bracket from OpenWith, and commits. Pass its error to Note.
 	Commit = "RELEASE " + savepoint + "; COMMIT"
+	// LevelTooHigh is the SQLSTATE of the division by zero in requireReadCommitted.
+	LevelTooHigh         = "22012"
+	requireReadCommitted = "SELECT 1 / (NOT EXISTS (" + rules.IsAboveReadCommitted + "))::int"
 )
 
 // ErrEnded means that the block has ended the transaction itself.
@@ -39,13 +42,26 @@ type Bracket struct {
 	closed bool
 }
 
-// Open follows BEGIN. Above READ COMMITTED, the snapshot must be left to the block's first query. If the session's
-// default turns out to be such a level, the transaction therefore begins again without the cursor.
-func (b *Bracket) Open(exec Exec, level sql.IsolationLevel) error {
+// Begin returns the statement that begins a transaction.
+func Begin(options sql.TxOptions) string {
+	begin := "BEGIN"
+	if options.Isolation != sql.LevelDefault {
+		begin += " ISOLATION LEVEL " + strings.ToUpper(options.Isolation.String())
+	}
+	if options.ReadOnly {
+		begin += " READ ONLY"
+	}
+	return begin
+}
+
+// Open sends the prefix in the same request, which begins the transaction unless the driver has done so. Above READ
+// COMMITTED, the snapshot must be left to the block's first query. If the session's default turns out to be such a
+// level, the transaction therefore begins again without the cursor.
+func (b *Bracket) Open(exec Exec, prefix string, level sql.IsolationLevel) error {
 	b.open = true
-	statements := savepoint
+	statements := prefix + savepoint
 	if level <= sql.LevelReadCommitted {
-		higher, err := exec(ForbidCommit + "; " + savepoint + "; " + rules.IsAboveReadCommitted)
+		higher, err := exec(prefix + ForbidCommit + "; " + savepoint + "; " + rules.IsAboveReadCommitted)
 		if b.ForbidsCommit = higher == 0; err != nil || b.ForbidsCommit {
 			return err
 		}
@@ -55,10 +71,16 @@ func (b *Bracket) Open(exec Exec, level sql.IsolationLevel) error {
 	return err
 }
 
-// OpenWith replaces Open. It extends the BEGIN statement, which saves a round trip but does not forbid a commit.
+// OpenWith replaces Open for a request whose result is hidden. It extends BEGIN, and does not forbid a commit.
 func (b *Bracket) OpenWith(begin string) string {
 	b.open = true
 	return begin + "; " + savepoint
+}
+
+// OpenForbidding is like OpenWith, but forbids a commit. Above READ COMMITTED, the request fails with LevelTooHigh.
+func (b *Bracket) OpenForbidding(begin string) string {
+	b.ForbidsCommit = true
+	return b.OpenWith(begin+"; "+ForbidCommit) + "; " + requireReadCommitted
 }
 
 // closeWith closes the bracket if necessary, and runs the statements in the same round trip.
@@ -89,10 +111,14 @@ func (b *Bracket) HasWritten(exec Exec) (bool, error) {
 	return count != 1, err
 }
 
-// Prepare prepares the branch. It then begins an empty transaction, which the driver's own rollback ends. The driver
-// therefore never sees an unexpected state.
-func (b *Bracket) Prepare(exec Exec, statements []string) error {
-	_, err := b.closeWith(exec, strings.Join(statements, "; ")+"; BEGIN")
+// Prepare prepares the branch. If the driver has a transaction of its own, Prepare then begins an empty one for the
+// driver's rollback to end. The driver therefore never sees an unexpected state.
+func (b *Bracket) Prepare(exec Exec, statements []string, driverHasTx bool) error {
+	request := strings.Join(statements, "; ")
+	if driverHasTx {
+		request += "; BEGIN"
+	}
+	_, err := b.closeWith(exec, request)
 	return err
 }
 

@@ -27,8 +27,14 @@ const IsPrepared = "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'"
 // After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
 var InconclusiveState = regexp.MustCompile("(?i)^($|08|40003|57P|58|XX)")
 
+// A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare.
+var RejectedPrepare = regexp.MustCompile("(?i)^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)")
+
 // It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege.
 const CountWrites = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"
+
+// A branch in MariaDB or MySQL that has sent such a statement counts as one that has written.
+var WritingStatement = regexp.MustCompile("(?i)^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b")
 
 // It returns a row in MariaDB. MySQL skips the comment.
 const IsMariadb = "SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */"
@@ -43,6 +49,10 @@ const ProbeAndRun = "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 
 
 // It ends a compound statement with the error of an incomplete rollback.
 const StopAtProbe = "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196"
+
+// It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
+const WhileLocked = "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO " +
+	"GET_LOCK('%s', 0); %s; DO RELEASE_LOCK('%s'); END"
 
 // The transaction has written a non-transactional table.
 var IncompleteRollback = []int{1196}

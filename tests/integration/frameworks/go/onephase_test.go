@@ -82,7 +82,7 @@ func TestOne_phase_adds_only_the_round_trips_that_the_guide_states(t *testing.T)
 		}
 		return steps/2 - 3
 	}
-	equal(t, []int{added(a, "ledger"), added(b, "ledger"), added(b, "shop")}, []int{0, 2, 5})
+	equal(t, []int{added(a, "ledger"), added(b, "ledger"), added(b, "shop")}, []int{0, 1, 1})
 }
 
 func TestThe_journal_in_another_default_schema_is_not_used(t *testing.T) {

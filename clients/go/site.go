@@ -1,0 +1,51 @@
+package assent
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// site is a client's knowledge of one database.
+type site struct {
+	survey    atomic.Pointer[survey]
+	overlapMs atomic.Pointer[uint32] // It comes from the gateway's last name. A gateway of 0.4.0 sends none.
+
+	mutex   sync.Mutex
+	fastest time.Duration // the duration of the fastest recent begin or prepare
+	expiry  time.Time
+}
+
+func (c *Client) site(database string) *site {
+	known, ok := c.sites.Load(database)
+	if !ok {
+		known, _ = c.sites.LoadOrStore(database, new(site))
+	}
+	return known.(*site)
+}
+
+func (s *site) record(sample time.Duration) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if now := time.Now(); sample <= s.fastest || now.After(s.expiry) {
+		s.fastest, s.expiry = sample, now.Add(time.Minute)
+	}
+}
+
+// measure ignores a request that fails, because it may not have reached the server.
+func (s *site) measure(request func() error) (time.Duration, error) {
+	start := time.Now()
+	if err := request(); err != nil {
+		return 0, err
+	}
+	took := time.Since(start)
+	s.record(took)
+	return took, nil
+}
+
+func (s *site) isDistant() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	limit := s.overlapMs.Load()
+	return limit != nil && s.fastest.Milliseconds() >= int64(*limit)
+}
