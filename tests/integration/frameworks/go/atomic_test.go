@@ -135,7 +135,7 @@ func TestCancellation_rolls_back_prepared_branches(t *testing.T) {
 		id := rand.Text()
 		ctx, cancel := context.WithCancel(ctx)
 		databases := assent.Databases{"shop": afterPrepare(func() error {
-			equal(t, len(prepared()), len(a.databases))
+			eventually(t, "the other branches are prepared", func() bool { return len(prepared()) == len(a.databases) })
 			cancel()
 			return nil
 		})}
