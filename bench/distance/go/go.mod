@@ -1,0 +1,3 @@
+module distance
+
+go 1.25.0
