@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 
 /**
@@ -52,10 +53,8 @@ final class Bank {
     final Map<String, DataSource> sources = new LinkedHashMap<>();
     volatile Hook background = step -> { };
 
-    /** The commit request follows the prepares, however slow the machine is, unless a test lowers the threshold. */
     Bank(AssentClient client, Duration branchTimeout) {
         manager = new AssentTransactionManager(client, PATIENT.multipliedBy(4), branchTimeout);
-        manager.setOverlapThreshold(NEVER);
         Hook hook = step -> (Thread.currentThread().getName().equals("assent-jta") ? background : HOOK.get()).at(step);
         POOLS.forEach((name, pool) ->
                 sources.put(name, manager.dataSource(name, hooked(name, DataSource.class, pool, hook))));
@@ -64,7 +63,7 @@ final class Bank {
     static <T> T hooked(String name, Class<T> type, Object target, Hook hook) {
         Class<?>[] types = {type};
         return type.cast(Proxy.newProxyInstance(Bank.class.getClassLoader(), types, (self, method, args) -> {
-            String step = method.getName().equals("execute") ? name + " " + args[0] : null;
+            String step = method.getName().matches("execute(Update|Query)?") ? name + " " + args[0] : null;
             if (step != null) {
                 hook.at("before " + step);
             }
@@ -130,6 +129,16 @@ final class Bank {
             names.addAll(query(name, name.equals("ledger") ? "SELECT gid FROM pg_prepared_xacts" : "XA RECOVER"));
         }
         return names;
+    }
+
+    /** Requires that no connection is borrowed. That of a distant database returns on another thread. */
+    static void expectIdlePools() throws Exception {
+        Callable<Boolean> idle = () -> POOLS.values().stream().filter(HikariDataSource::isRunning)
+                .allMatch(pool -> pool.getHikariPoolMXBean().getActiveConnections() == 0);
+        if ("1".equals(System.getenv("DISTANT"))) {
+            Checks.eventually(idle);
+        }
+        Checks.equal(idle.call(), true);
     }
 
     /** Requires that the id is everywhere or nowhere, and that its rows are not locked. */

@@ -64,6 +64,7 @@ final class ManagerChecks {
         load(new Relay(Bank.GATEWAY));
         new OnePhaseChecks(new Relay(Bank.GATEWAY)).run();
         new OverlapChecks(new Relay(Bank.GATEWAY)).run();
+        new RoundTripChecks().run();
         System.exit(0);
     }
 
@@ -75,13 +76,14 @@ final class ManagerChecks {
                 Checks.equal(TM.getStatus(), Status.STATUS_NO_TRANSACTION);
             } finally {
                 Bank.HOOK.remove();
+                TM.setOverlapThreshold(null);
                 TM.setTransactionTimeout(0);
                 if (TM.getTransaction() != null) {
                     TM.rollback();
                 }
             }
             Checks.equal(Bank.prepared(), List.of());
-            Bank.POOLS.values().forEach(pool -> Checks.equal(pool.getHikariPoolMXBean().getActiveConnections(), 0));
+            Bank.expectIdlePools();
         });
     }
 
@@ -430,6 +432,7 @@ final class ManagerChecks {
             Checks.eventually(() -> Bank.prepared().isEmpty());
         });
         check("a failed prepare rolls back the branches that are already prepared", () -> {
+            TM.setOverlapThreshold(Bank.NEVER);
             String id = BANK.begin();
             AtomicInteger prepares = new AtomicInteger();
             Bank.HOOK.set(step -> {
@@ -449,6 +452,7 @@ final class ManagerChecks {
             SystemException e = Checks.fails(SystemException.class, "unknown", relayed.manager::commit);
             Checks.equal(((UnknownException) e.getCause()).id().isPresent(), true);
             Checks.equal(calls, List.of("s", "s " + Status.STATUS_UNKNOWN));
+            Bank.expectIdlePools();
             Operations late = new Operations().put("dc1/item/" + id, "");
             Bank.prepared().forEach(late::branch);
             Bank.CLIENT.commit(late);

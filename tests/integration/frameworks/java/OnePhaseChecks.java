@@ -30,6 +30,7 @@ final class OnePhaseChecks {
 
     private void newManager() {
         bank = new Bank(client, Duration.ofHours(1));
+        bank.background = steps::add;
         manager = bank.manager;
         manager.setOnePhase(true);
     }
@@ -64,7 +65,7 @@ final class OnePhaseChecks {
                 }
             }
             Checks.equal(Bank.prepared(), List.of());
-            Bank.POOLS.values().forEach(pool -> Checks.equal(pool.getHikariPoolMXBean().getActiveConnections(), 0));
+            Bank.expectIdlePools();
         });
     }
 
@@ -193,6 +194,7 @@ final class OnePhaseChecks {
             Checks.fails(HeuristicMixedException.class, "the application ran", manager::commit);
         });
         check("a branch of another role is rolled back at once if a later prepare fails", () -> {
+            manager.setOverlapThreshold(Bank.NEVER);
             Bank.HOOK.set(step -> Checks.equal(step.matches("before shop .*PREPARE.*"), false));
             bank.begin(id);
             bank.sql("ledger", "SET LOCAL ROLE \"trial's tenant\"");

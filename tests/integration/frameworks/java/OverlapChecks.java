@@ -31,6 +31,7 @@ final class OverlapChecks {
     void run() {
         commits();
         failures();
+        failedPrepares();
         choice();
     }
 
@@ -39,6 +40,7 @@ final class OverlapChecks {
         Checks.check("overlap: " + sentence, () -> {
             useBank(HOUR);
             requests.clear();
+            relay.editAnswer = text -> text;
             relay.hook = (step, path) -> {
                 requests.add(step);
                 return 0;
@@ -63,9 +65,9 @@ final class OverlapChecks {
         CountDownLatch sent = new CountDownLatch(1);
         CountDownLatch prepared = new CountDownLatch(2);
         bank.background = step -> {
-            if (step.matches("before .*PREPARE .*")) {
+            if (step.matches("before (ledger|shop) .*PREPARE .*")) {
                 sent.await();
-            } else if (step.matches("after .*PREPARE .*")) {
+            } else if (step.matches("after (ledger|shop) .*PREPARE .*")) {
                 prepared.countDown();
                 afterPrepare.at(step);
             }
@@ -158,7 +160,7 @@ final class OverlapChecks {
             manager.begin();
             bank.sources.get("ledger").getConnection().unwrap(org.postgresql.jdbc.PgConnection.class).commit();
             Checks.fails(HeuristicMixedException.class, "the application ran COMMIT", manager::commit);
-            Checks.equal(requests.contains("after PUT"), true);
+            Checks.eventually(() -> requests.contains("after PUT"));
         });
         check("an interrupt before the request rolls back without a request", () -> {
             String id = bank.begin();
@@ -197,61 +199,109 @@ final class OverlapChecks {
                     }
                 }
                 Operations commit = new Operations().branch(branch.name());
-                Checks.fails(AbortedException.class, "nothing is prepared", () -> Bank.CLIENT.commit(commit));
+                // Through the relay, the request has the gateway's own, shorter timeout.
+                AssentClient client = AssentClient.builder(relay.url).timeout(Bank.PATIENT).build();
+                Checks.fails(AbortedException.class, "nothing is prepared", () -> client.commit(commit));
                 statement.execute("DO RELEASE_LOCK('" + branch.name() + "')");
                 Bank.CLIENT.commit(commit);
             }
         });
     }
 
-    /** Runs a transaction whose statements take at least 20 ms, and returns whether it prepared in the background. */
+    private void failedPrepares() {
+        check("a rejected prepare rolls back the other branches without the gateway's answer", () -> {
+            CountDownLatch reported = new CountDownLatch(1);
+            relay.hook = (step, path) -> {
+                if (step.equals("before PUT")) {
+                    reported.await();
+                }
+                requests.add(step);
+                return 0;
+            };
+            String id = Bank.newId();
+            manager.begin();
+            bank.sql("shop", "INSERT INTO item VALUES ('" + id + "')");
+            bank.sql("ledger", "INSERT INTO trial_deferred VALUES (1), (1)");
+            Checks.fails(RollbackException.class, "duplicate", manager::commit);
+            Checks.equal(Bank.prepared(), List.of());
+            reported.countDown();
+            Checks.eventually(() -> requests.contains("after PUT"));
+            Bank.expect(id, false);
+        });
+        check("a failed prepare after a write to a non-transactional table is a mixed outcome", () -> {
+            ManagerChecks.beginWithBlockedJournal(bank, Bank.newId());
+            bank.sql("shop", "INSERT INTO trial_myisam VALUES (1)");
+            Checks.fails(HeuristicMixedException.class, "Duplicate", manager::commit);
+        });
+    }
+
+    /** Starts with a new manager without a threshold. The member replaces overlap_ms in the gateway's answers. */
+    private void useGateway(String member) {
+        useBank(HOUR);
+        manager.setOverlapThreshold(null);
+        relay.editAnswer = text -> text.replaceAll("\"overlap_ms\": *\\d+", member);
+        relay.body = "{\"status\": \"aborted\", \"reason\": \"SQL_FAILED\", \"message\": \"injected\"}";
+        relay.hook = (step, path) -> step.equals("before PUT") ? 409 : 0;
+    }
+
+    /** Aborts a transaction whose statements take at least 20 ms, and returns whether it prepared in the background. */
     private boolean overlaps(long prepareMillis) throws Exception {
-        Semaphore onOwnThread = new Semaphore(0);
-        bank.background = step -> Thread.sleep(10);
-        Bank.HOOK.set(step -> {
+        List<Thread> preparers = new CopyOnWriteArrayList<>();
+        bank.background = step -> {
             Thread.sleep(10);
             if (step.matches("before .*PREPARE .*")) {
-                onOwnThread.release();
+                preparers.add(Thread.currentThread());
                 Thread.sleep(prepareMillis);
-                throw new SQLException("injected");
             }
-        });
-        if (manager.getTransaction() == null) {
-            manager.begin();
-        }
-        bank.sql("ledger", "SELECT 1");
+        };
+        Bank.HOOK.set(bank.background);
         try {
-            manager.commit();
-        } catch (RollbackException e) {
-            // Only the thread that ran the prepare matters here.
+            manager.begin();
+            bank.sql("ledger", "SELECT 1");
+            Checks.fails(RollbackException.class, "injected", manager::commit);
         } finally {
             Bank.HOOK.remove();
         }
-        return !onOwnThread.tryAcquire();
+        return preparers.get(0) != Thread.currentThread();
     }
 
     private void choice() {
-        check("it needs 16 slow statements, and neither a chosen id nor a recent slow prepare", () -> {
-            Checks.eventually(this::becomesFar);
-            manager.begin();
-            manager.setTransactionId(Bank.newId());
-            Checks.equal(overlaps(500), false);
+        check("the manager's threshold takes precedence over the gateway's", () -> {
+            useGateway("\"overlap_ms\": 0");
+            Checks.equal(overlaps(0), true);
+            manager.setOverlapThreshold(Bank.NEVER);
+            Checks.equal(overlaps(0), false);
+            useGateway("\"overlap_ms\": 3600000");
+            Checks.equal(overlaps(0) || overlaps(0), false);
+            manager.setOverlapThreshold(Duration.ZERO);
+            Checks.equal(overlaps(0), true);
+        });
+        check("it begins with the second transaction, and ends after an abort with a slow prepare", () -> {
+            useGateway("\"overlap_ms\": 10");
+            Checks.equal(List.of(overlaps(0), overlaps(1001), overlaps(0)), List.of(false, true, false));
+        });
+        check("it also works with an earlier gateway, until a prepare takes half a second", () -> {
+            Checks.eventually(() -> { // On a slow machine, the first prepare can take that long.
+                useGateway("\"other\": 0");
+                return !overlaps(0) && overlaps(500);
+            });
             Checks.equal(overlaps(0), false);
         });
-    }
-
-    /** Starts with a new manager. On a slow machine, an early prepare can rule its overlap out. */
-    private boolean becomesFar() throws Exception {
-        useBank(Duration.ofSeconds(1));
-        manager.setOverlapThreshold(Duration.ofMillis(10));
-        for (int i = 0; i < 15; i++) {
-            Checks.equal(overlaps(0), false);
-        }
-        for (int i = 0; i < 100; i++) {
-            if (overlaps(0)) {
-                return true;
-            }
-        }
-        return false;
+        check("with a chosen id, the databases prepare at the same time, and before the request", () -> {
+            CountDownLatch together = new CountDownLatch(Bank.POOLS.size());
+            bank.background = step -> {
+                if (step.matches("after .*PREPARE .*")) {
+                    together.countDown();
+                    together.await();
+                    requests.add("prepared");
+                }
+            };
+            String id = bank.begin();
+            manager.setTransactionId(id);
+            manager.commit();
+            Checks.equal(together.getCount(), 0L);
+            Checks.equal(requests.lastIndexOf("prepared") < requests.indexOf("before PUT"), true);
+            Bank.expect(id, true);
+        });
     }
 }

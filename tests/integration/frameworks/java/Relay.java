@@ -9,6 +9,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executors;
+import java.util.function.UnaryOperator;
 
 /** An HTTP proxy in front of the test's gateway that lets a test intervene before and after each request. */
 final class Relay {
@@ -25,6 +26,7 @@ final class Relay {
     volatile String lastRequest;
     /** Without this, a client may keep no name, so the relay sees a request for every branch. */
     volatile boolean keepsNames;
+    volatile UnaryOperator<String> editAnswer = text -> text;
     final String url;
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
@@ -70,8 +72,8 @@ final class Relay {
             status = hook.at("after " + method, path);
             if (status == 0) {
                 status = response.statusCode();
-                answer = keepsNames ? response.body() : new String(response.body(), StandardCharsets.UTF_8)
-                        .replace("\"keep_ms\"", "\"ignored\"").getBytes(StandardCharsets.UTF_8);
+                String text = editAnswer.apply(new String(response.body(), StandardCharsets.UTF_8));
+                answer = (keepsNames ? text : text.replace("\"keep_ms\"", "\"ignored\"")).getBytes(StandardCharsets.UTF_8);
             }
         }
         exchange.sendResponseHeaders(status, answer.length);

@@ -65,7 +65,7 @@ final class SpringApp implements AutoCloseable {
     private final List<String> options = new ArrayList<>(List.of("--spring.config.name=none", "--logging.level.root=off",
             "--spring.main.banner-mode=off", "--assent.url=" + Bank.GATEWAY, "--assent.one-phase=true",
             "--assent.branch-timeout=90s", "--assent.request-timeout=15m", "--assent.jms.recovery-prefix=false",
-            "--assent.overlap-threshold=1h", "--spring.flyway.enabled=false", "--spring.liquibase.enabled=false",
+            "--spring.flyway.enabled=false", "--spring.liquibase.enabled=false",
             "--spring.data.jpa.repositories.enabled=false"));
     private final List<String> excluded = new ArrayList<>();
     private ConfigurableApplicationContext context;
@@ -87,8 +87,7 @@ final class SpringApp implements AutoCloseable {
             String id = Bank.newId();
             body.run(id);
             expect(id, databases);
-            Bank.POOLS.values().stream().filter(pool -> pool.isRunning())
-                    .forEach(pool -> Checks.equal(pool.getHikariPoolMXBean().getActiveConnections(), 0));
+            Bank.expectIdlePools();
         });
     }
 

@@ -145,7 +145,7 @@ final class SpringSteps {
                 System.err.println(kind + " in " + second + ": " + covered.size() + " steps");
                 // If the hooks saw nothing, the loop would end at once.
                 Checks.equal(covered.toString().contains("after PUT")
-                        && (!filter.isEmpty() || covered.toString().contains("executeUpdate")), true);
+                        && (!filter.isEmpty() || covered.toString().contains("ledgerDataSource executeUpdate")), true);
                 return transfers;
             } else if (step == null) {
                 failures++; // A timeout has ended too early, because the machine is slow.

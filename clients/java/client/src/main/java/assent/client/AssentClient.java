@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.sql.DataSource;
@@ -67,10 +68,11 @@ public final class AssentClient {
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
-        return Commit.fromJson(send(id, operations, null));
+        return Commit.fromJson(request(id, operations, null).get());
     }
 
-    JsonNode send(String id, Operations operations, String preference) {
+    /** Builds a commit request with this thread's trace context. Any thread can then send it. */
+    Supplier<JsonNode> request(String id, Operations operations, String preference) {
         Map<String, String> headers = new HashMap<>(preference == null ? Map.of() : Map.of("Prefer", preference));
         ObjectNode body = Transport.object();
         ArrayNode list = body.putArray("ops").addAll(operations.list);
@@ -87,7 +89,8 @@ public final class AssentClient {
             headers.merge("Prefer", operations.labelPreference, (first, second) -> first + ", " + second);
         }
         Tracing.traceparent().ifPresent(value -> headers.put("traceparent", value));
-        return call("PUT", id, body.toString().getBytes(UTF_8), headers);
+        byte[] bytes = body.toString().getBytes(UTF_8);
+        return () -> call("PUT", id, bytes, headers);
     }
 
     /** Commits as {@link #commit(String, Operations)} does, and never calls the predicate. */

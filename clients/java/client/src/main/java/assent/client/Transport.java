@@ -217,13 +217,18 @@ final class Transport {
                 failure = failure("CONNECTION", base + ": no response in time");
                 mayHaveDecided = decides;
             } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new UnknownException(failure("INTERRUPTED", "the thread was interrupted"), id);
+                throw interrupted(id);
             }
             passOver(base);
         } while ((persists || --untried > 0) && attempts.pauseFor(this));
         throw isTurnedAway(failure) && !mayHaveDecided ? new RefusedException(failure, id)
                 : new UnknownException(failure, id);
+    }
+
+    /** Restores the thread's interrupt, and returns the error that reports it. */
+    static UnknownException interrupted(String id) {
+        Thread.currentThread().interrupt();
+        return new UnknownException(failure("INTERRUPTED", "the thread was interrupted"), id);
     }
 
     private static boolean isTurnedAway(JsonNode answer) {

@@ -17,16 +17,16 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
     final BranchNames names;
     final Distance distance;
     final Journal journal = new Journal();
+    final Reconnection reconnection = new Reconnection();
     final AssentTransactionManager manager;
     private volatile Boolean readOnly;
-    private volatile Boolean maySwitchServers;
 
     AssentDataSource(AssentTransactionManager manager, String database, DataSource pool) {
         this.manager = manager;
         this.database = Objects.requireNonNull(database);
         this.pool = Objects.requireNonNull(pool);
-        this.names = new BranchNames(manager, database);
         this.distance = new Distance(manager);
+        this.names = new BranchNames(manager, database, distance);
     }
 
     /** Returns whether the pool's connections are read-only. The answer is kept, because MySQL's driver runs a query. */
@@ -35,15 +35,6 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
             readOnly = sample.isReadOnly();
         }
         return readOnly;
-    }
-
-    /** In auto-commit mode, a driver that knows several servers may move to another one between two statements. */
-    boolean maySwitchServers(Connection sample) throws SQLException {
-        if (maySwitchServers == null) {
-            maySwitchServers = !String.valueOf(sample.getMetaData().getURL())
-                    .matches("(?i)(?!.*reconnect)jdbc:(mariadb|mysql)://[^,/]*(/.*)?");
-        }
-        return maySwitchServers;
     }
 
     /** Returns the name of the participant. */

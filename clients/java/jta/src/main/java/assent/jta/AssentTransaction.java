@@ -145,9 +145,10 @@ final class AssentTransaction implements Transaction {
         return (onePhase || readOnly) && hasOnlyDatabases();
     }
 
-    /** Returns whether it is worth a round trip to find out that a branch has only read. */
-    boolean looksForReaders() {
-        return chosenId == null && (onePhase ? databases.all.size() > 1 || readOnly && !hasOnlyDatabases() : readOnly);
+    /** Returns whether it is worth a request to find out that a branch has only read, once more branches have joined. */
+    boolean looksForReaders(int joining) {
+        return chosenId == null
+                && (onePhase ? databases.all.size() + joining > 1 || readOnly && !hasOnlyDatabases() : readOnly);
     }
 
     boolean supportsSavepoints() {
@@ -387,12 +388,16 @@ final class AssentTransaction implements Transaction {
         MixedException mixed = null;
         try {
             databases.submit(finalId, operations, chosenId == null);
+        } catch (SQLException e) {
+            reportRollback(resources.rollback() && !databases.outlastRollback(), e);
         } catch (AbortedException | RefusedException e) {
             reportAbort(e);
         } catch (MixedException e) {
             mixed = e;
         } catch (RuntimeException e) {
             throw failure(SystemException::new, "the outcome of the transaction is unknown", e);
+        } finally {
+            databases.writers.forEach(DatabaseBranch::afterOutcome);
         }
         Set<Outcome> outcomes = resources.commit();
         if (mixed != null) {
@@ -410,24 +415,11 @@ final class AssentTransaction implements Transaction {
         status = STATUS_COMMITTED;
     }
 
-    /** If a prepare has failed in the background, its error explains the abort better than Assent's does. */
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         boolean complete = leavesToRecovery || resources.rollbackIfAborted();
-        Throwable cause = abort;
-        for (DatabaseBranch branch : databases.writers) {
-            Throwable error = branch.awaitHandOver();
-            // A participant cannot roll back a branch in another server or PostgreSQL database than its own.
-            if (!abort.isRepeated() && error == null) {
-                branch.takeBack();
-            }
-            complete &= !branch.outlastsRollback();
-            if (error != null && cause == abort) {
-                error.addSuppressed(abort);
-                cause = error;
-            }
-        }
-        reportRollback(complete, cause);
+        Throwable cause = databases.afterAbort(abort);
+        reportRollback(complete && !databases.outlastRollback(), cause);
     }
 
     private void reportRollback(boolean complete, Throwable cause) throws RollbackException, HeuristicMixedException {
@@ -444,7 +436,7 @@ final class AssentTransaction implements Transaction {
             status = STATUS_ROLLING_BACK;
         }
         databases.all.forEach(DatabaseBranch::rollback);
-        return resources.rollback() && databases.all.stream().noneMatch(DatabaseBranch::outlastsRollback);
+        return resources.rollback() && !databases.outlastRollback();
     }
 
     /**

@@ -39,7 +39,7 @@ public final class AssentTransactionManager
     volatile boolean combines = true;
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
-    volatile Duration overlapThreshold = Duration.ofMillis(5);
+    volatile Duration overlapThreshold;
     private final Duration defaultTimeout;
     private final ThreadLocal<AssentTransaction> current = new ThreadLocal<>();
     private final ThreadLocal<Duration> threadTimeout = new ThreadLocal<>();
@@ -123,12 +123,12 @@ public final class AssentTransactionManager
 
     /**
      * Sets the round-trip time to a PostgreSQL or MariaDB server from which {@code commit} sends its request while
-     * that server is still preparing. This saves one round trip, but a prepare that takes more than a second then
-     * aborts the transaction. The manager takes the fastest recent statement as the round-trip time. The default is
-     * 5 milliseconds. Zero means always, and a very long time means never.
+     * that server is still preparing. This saves one round trip. The manager takes the fastest recent statement as
+     * the round-trip time. Zero means always, and a very long time means never. The default is null, which selects the
+     * gateway's value, or 5 milliseconds if the gateway has none.
      */
     public void setOverlapThreshold(Duration roundTrip) {
-        if (roundTrip.isNegative()) {
+        if (roundTrip != null && roundTrip.isNegative()) {
             throw new IllegalArgumentException("the threshold must not be negative");
         }
         overlapThreshold = roundTrip;

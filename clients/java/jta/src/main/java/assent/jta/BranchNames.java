@@ -43,14 +43,16 @@ final class BranchNames {
 
     private final AssentTransactionManager manager;
     private final String database;
+    private final Distance distance;
     private long lastFetchMillis;
     private volatile TimedName latest;
     private CompletableFuture<Void> firstFetch;
     private CompletableFuture<Void> firstWait;
 
-    BranchNames(AssentTransactionManager manager, String database) {
+    BranchNames(AssentTransactionManager manager, String database, Distance distance) {
         this.manager = manager;
         this.database = database;
+        this.distance = distance;
     }
 
     /** Returns a new name without a request, once the gateway has supplied one. */
@@ -104,6 +106,7 @@ final class BranchNames {
         try {
             Blocks.Name name = manager.client.blocks().takeName(database, manager.branchTimeout);
             latest = new TimedName(name.branch().name(), name.receivedNanos());
+            distance.gatewayThreshold = name.overlap();
             return name;
         } catch (AssentException e) {
             throw new SQLException("cannot begin a branch in " + database + ": " + e.getMessage(), e);

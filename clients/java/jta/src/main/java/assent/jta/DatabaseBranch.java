@@ -41,6 +41,9 @@ final class DatabaseBranch {
     private volatile boolean usable = true;
     private volatile CompletableFuture<Void> background;
     private volatile Throwable backgroundError;
+    /** This is 0 until the prepare has succeeded. */
+    private volatile long prepareNanos;
+    private boolean overlapped;
     private boolean madeReadOnly;
     private boolean mayBePrepared;
     private boolean prepared;
@@ -77,12 +80,16 @@ final class DatabaseBranch {
         return session.named.name();
     }
 
-    /** Asks the gateway for the statements of the prepare, unless the branch began with them. */
-    void obtainName() throws SQLException {
+    /** Asks the gateway for the statements of the prepare, unless the branch began with them, and completes them. */
+    void beforePrepare() throws SQLException {
         if (session.named == null) {
             supplied = source.names.next();
             run(() -> session.setName(supplied.branch()));
         }
+        run(() -> {
+            closeStatements();
+            session.beforePrepare();
+        });
     }
 
     /** Returns whether some work may last although the branch is rolled back. */
@@ -191,38 +198,45 @@ final class DatabaseBranch {
         }
     }
 
-    boolean canOverlap() {
-        return session.canOverlap() && source.distance.preparesInTime();
-    }
-
-    void prepare() throws SQLException {
-        prepare(false);
-    }
-
-    /** Begins the prepare on another thread. {@link #awaitHandOver} returns its error. */
-    void prepareInBackground() {
+    /** Begins the prepare on another thread. The future gets an error that proves that the branch cannot commit. */
+    void prepareInBackground(boolean mayOverlap, CompletableFuture<SQLException> rejection) {
+        overlapped = mayOverlap && session.canOverlap();
         background = CompletableFuture.runAsync(() -> {
             try {
-                prepare(true);
+                prepare();
             } catch (SQLException | RuntimeException | Error e) {
                 backgroundError = e;
+                if (e instanceof SQLException error && session.isRejection(error)) {
+                    rejection.complete(error);
+                }
             }
         }, transaction.manager.background);
     }
 
-    private void prepare(boolean overlapped) throws SQLException {
+    void prepare() throws SQLException {
         long start = System.nanoTime();
-        try {
-            run(() -> {
-                usable = false;
-                closeStatements();
-                mayBePrepared = true;
-                session.prepare(overlapped);
-                prepared = true;
-            });
-        } finally {
-            source.distance.notePrepare(start);
-        }
+        run(() -> {
+            usable = false;
+            mayBePrepared = true;
+            session.prepare(overlapped);
+            prepared = true;
+        });
+        prepareNanos = System.nanoTime() - start;
+        source.distance.notePrepare(prepareNanos);
+    }
+
+    boolean isNear() {
+        return background == null;
+    }
+
+    boolean isOverlapped() {
+        return overlapped;
+    }
+
+    /** Waits for a prepare in the background, and returns its error or null. The transaction's timeout cancels it. */
+    Throwable awaitPrepare() {
+        background.join();
+        return backgroundError;
     }
 
     /**
@@ -231,42 +245,57 @@ final class DatabaseBranch {
      */
     void handOver() {
         if (background == null) {
-            release();
+            end(() -> { });
             return;
         }
         Future<?> watchdog = transaction.manager.schedule(this::abortUnlessReleased, transaction.manager.branchTimeout);
         background = background.thenRunAsync(() -> {
             watchdog.cancel(false);
-            release();
+            if (!needsOutcome()) {
+                end(backgroundError == null ? () -> { } : session::rollback);
+            }
         }, transaction.manager.background);
-    }
-
-    boolean isNear() {
-        return background == null && !source.distance.isFar();
-    }
-
-    /** Waits until the connection is released, and returns the error of a prepare in the background, or null. */
-    Throwable awaitHandOver() {
-        if (background != null) {
-            long patienceMillis = 2 * transaction.manager.branchTimeout.toMillis();
-            background.copy().completeOnTimeout(null, patienceMillis, TimeUnit.MILLISECONDS).join();
-        }
-        return backgroundError;
     }
 
     /**
      * A prepare that has reported an error may still have succeeded, and Assent may be committing the branch. A plain
-     * ROLLBACK cannot affect a prepared branch, but XA ROLLBACK could, so such a connection is discarded instead.
+     * ROLLBACK cannot affect a prepared branch, but XA ROLLBACK could, so such a connection waits for the outcome.
      */
-    private void release() {
-        if (backgroundError == null) {
-            end(() -> { });
-        } else if (session instanceof XaSession) {
-            end(() -> {
-                throw new SQLException("the prepare failed: " + backgroundError);
+    private boolean needsOutcome() {
+        return backgroundError != null && session instanceof XaSession;
+    }
+
+    /**
+     * Waits for the prepare of a branch that was handed over, and returns its error or null.
+     *
+     * @param rollsBack whether it is certain that no request can commit the branch
+     */
+    Throwable afterAbort(boolean rollsBack) {
+        if (background != null) {
+            long patienceMillis = 2 * transaction.manager.branchTimeout.toMillis();
+            background.copy().completeOnTimeout(null, patienceMillis, TimeUnit.MILLISECONDS).join();
+        }
+        if (overlapped) {
+            source.distance.noteAbort(prepareNanos);
+        }
+        if (rollsBack && needsOutcome()) {
+            rollback();
+        } else if (rollsBack && backgroundError == null) {
+            takeBack();
+        }
+        return backgroundError;
+    }
+
+    /** Discards a connection that has waited for the outcome, unless an abort has released it. */
+    void afterOutcome() {
+        if (overlapped) {
+            background.thenRun(() -> {
+                if (needsOutcome()) {
+                    end(() -> {
+                        throw new SQLException("the prepare failed: " + backgroundError);
+                    });
+                }
             });
-        } else {
-            end(session::rollback);
         }
     }
 
@@ -295,8 +324,11 @@ final class DatabaseBranch {
         });
     }
 
-    /** Rolls back a branch that was handed over but can never commit. If that fails, its timeout applies. */
-    void takeBack() {
+    /**
+     * Rolls back a branch that was handed over, because a participant cannot do so in another server or PostgreSQL
+     * database than its own. If that fails, the branch's timeout applies.
+     */
+    private void takeBack() {
         quietly(() -> {
             try (Connection other = source.pool.getConnection()) {
                 boolean originalAutoCommit = other.getAutoCommit();

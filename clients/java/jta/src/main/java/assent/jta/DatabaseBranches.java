@@ -2,11 +2,14 @@ package assent.jta;
 
 import static jakarta.transaction.Status.STATUS_PREPARING;
 
+import assent.client.AssentException;
+import assent.client.Blocks;
 import assent.client.Operations;
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
@@ -18,6 +21,7 @@ final class DatabaseBranches {
     final List<DatabaseBranch> all = new CopyOnWriteArrayList<>();
     final List<DatabaseBranch> writers = new ArrayList<>();
     private final List<DatabaseBranch> readers = new ArrayList<>();
+    private final CompletableFuture<SQLException> rejection = new CompletableFuture<>();
     private final AssentTransaction transaction;
 
     DatabaseBranches(AssentTransaction transaction) {
@@ -28,7 +32,7 @@ final class DatabaseBranches {
     void separateReaders(boolean allowsOneWriter) throws SQLException {
         for (DatabaseBranch branch : all) {
             boolean decides = allowsOneWriter && readers.size() == all.size() - 1;
-            if (decides || !transaction.looksForReaders() || branch.hasWritten()) {
+            if (decides || !transaction.looksForReaders(0) || branch.hasWritten()) {
                 writers.add(branch);
             } else {
                 branch.endWork();
@@ -37,44 +41,105 @@ final class DatabaseBranches {
         }
     }
 
-    /** If one database is far, the request waits for no prepare that it can overlap, not even for a near one. */
+    /**
+     * Prepares the distant databases at the same time, and the near ones meanwhile on this thread. It returns as soon
+     * as only those prepares are left that the commit request can overlap.
+     */
     void prepareWriters(boolean mayOverlap) throws SQLException {
         for (DatabaseBranch branch : writers) {
-            branch.obtainName();
+            branch.beforePrepare();
         }
-        boolean overlaps = mayOverlap
-                && writers.stream().anyMatch(branch -> branch.source.distance.isFar() && branch.canOverlap());
-        List<DatabaseBranch> awaited = new ArrayList<>();
         for (DatabaseBranch branch : writers) {
-            if (transaction.getStatus() == STATUS_PREPARING && overlaps && branch.canOverlap()) {
-                branch.prepareInBackground();
-            } else {
-                awaited.add(branch);
+            if (isPreparing() && branch.source.distance.isDistant()) {
+                branch.prepareInBackground(mayOverlap, rejection);
             }
         }
-        for (DatabaseBranch branch : awaited) {
-            if (transaction.getStatus() == STATUS_PREPARING) {
+        for (DatabaseBranch branch : writers) {
+            if (isPreparing() && branch.isNear()) {
                 branch.prepare();
             }
         }
+        for (DatabaseBranch branch : writers) {
+            Throwable error = isPreparing() && !branch.isNear() && !branch.isOverlapped() ? branch.awaitPrepare() : null;
+            if (error != null) {
+                transaction.markForRollback(error);
+            }
+        }
+    }
+
+    private boolean isPreparing() {
+        return transaction.getStatus() == STATUS_PREPARING;
     }
 
     /**
      * Sends the commit request, and releases the writers' connections. Nobody can see that a transaction with only
      * branches and a generated id shares its txid.
+     *
+     * @throws SQLException if a database has rejected its prepare, in which case the writers have been rolled back
      */
-    void submit(String id, Operations operations, boolean generatedId) {
+    void submit(String id, Operations operations, boolean generatedId) throws SQLException {
         AssentTransactionManager manager = transaction.manager;
-        boolean plain = operations.isEmpty() && !writers.isEmpty() && writers.stream().allMatch(DatabaseBranch::isNear);
+        boolean hasOperations = !operations.isEmpty();
+        if (!hasOperations && writers.isEmpty()) {
+            return;
+        }
         writers.forEach(branch -> operations.branch(branch.name()));
-        if (plain && generatedId && !operations.hasChosenCombining() && manager.combines) {
+        if (!hasOperations && generatedId && !operations.hasChosenCombining() && manager.combines
+                && writers.stream().allMatch(DatabaseBranch::isNear)) {
             operations.combine(true);
         }
-        if (!operations.isEmpty()) {
-            writers.forEach(DatabaseBranch::handOver);
-            manager.client.blocks().commit(id, manager.waitsForDatabases ? operations : operations.noWait(),
-                    writers.stream().map(branch -> branch.supplied).toList());
+        if (!manager.waitsForDatabases) {
+            operations.noWait();
         }
+        writers.forEach(DatabaseBranch::handOver);
+        List<Blocks.Name> names = writers.stream().map(branch -> branch.supplied).toList();
+        if (writers.stream().anyMatch(DatabaseBranch::isOverlapped)) {
+            awaitOverlapped(id, manager.client.blocks().commitInBackground(id, operations, names), hasOperations);
+        } else {
+            manager.client.blocks().commit(id, operations, names);
+        }
+    }
+
+    /** A rejected prepare settles the outcome at once, whereas the participant would wait a second for its branch. */
+    private void awaitOverlapped(String id, CompletableFuture<Void> answer, boolean hasOperations) throws SQLException {
+        try {
+            Blocks.await(id, CompletableFuture.anyOf(answer, rejection));
+        } catch (RuntimeException e) {
+            if (!rejection.isDone()) {
+                throw e;
+            }
+        }
+        SQLException error = rejection.getNow(null);
+        if (error == null) {
+            return;
+        }
+        writers.forEach(branch -> branch.afterAbort(true));
+        if (hasOperations) { // A retry would meet their locks.
+            try {
+                Blocks.await(id, answer);
+            } catch (RuntimeException e) {
+                error.addSuppressed(e);
+            }
+        }
+        throw error;
+    }
+
+    /** Ends the writers after an abort, and returns its cause. A failed prepare explains it better than Assent does. */
+    Throwable afterAbort(AssentException abort) {
+        Throwable cause = abort;
+        for (DatabaseBranch branch : writers) {
+            Throwable error = branch.afterAbort(!abort.isRepeated());
+            if (error != null && cause == abort) {
+                error.addSuppressed(abort);
+                cause = error;
+            }
+        }
+        return cause;
+    }
+
+    /** Returns whether some work may last although the branches are rolled back. */
+    boolean outlastRollback() {
+        return all.stream().anyMatch(DatabaseBranch::outlastsRollback);
     }
 
     void finishReaders(boolean commit) {

@@ -1,53 +1,65 @@
 package assent.jta;
 
 import java.time.Duration;
+import java.util.Objects;
 
 /**
- * Decides from recent transactions whether the commit request should overlap a database's prepare. That saves a round
- * trip, but the participant has to poll for the branch, and it aborts if the branch has not appeared within a second.
+ * Decides whether a database is distant, so that the commit request should overlap its prepare. That saves a round
+ * trip, but the participant has to poll for the branch. A busy machine delays many requests, but only distance delays
+ * all of them, so the fastest recent request counts.
  */
 final class Distance {
-    /** A busy machine delays many statements for a moment, but only distance delays all of them for long. */
-    private static final int STATEMENTS = 16;
-    private static final long PERIOD_NANOS = Duration.ofSeconds(1).toNanos();
-    private static final long SLOW_PREPARE_NANOS = Duration.ofMillis(500).toNanos();
-    private static final long CAUTION_NANOS = Duration.ofMinutes(1).toNanos();
+    private static final Duration DEFAULT_THRESHOLD = Duration.ofMillis(5);
+    private static final long RECENT_NANOS = Duration.ofMinutes(1).toNanos();
+    /** A participant waits this long for a prepare that it does not see running. */
+    private static final long PATIENCE_NANOS = Duration.ofSeconds(1).toNanos();
 
+    /** This comes with each branch name, except from a gateway of release 0.4.0. */
+    volatile Duration gatewayThreshold;
     private final AssentTransactionManager manager;
-    private int slowStatements;
-    private long firstSlowNanos;
-    private long cautiousUntilNanos = System.nanoTime();
-    private boolean far;
+    private volatile long fastestNanos;
+    private long expiryNanos = System.nanoTime();
 
     Distance(AssentTransactionManager manager) {
         this.manager = manager;
     }
 
-    /** Notes that a statement has ended, which began at this value of nanoTime. */
-    synchronized void noteStatement(long startNanos) {
+    /** Notes the duration of one of the manager's own requests. */
+    synchronized void noteRequest(long nanos) {
         long now = System.nanoTime();
-        if (slowStatements == 0) {
-            firstSlowNanos = now;
-        }
-        boolean slow = Duration.ofNanos(now - startNanos).compareTo(manager.overlapThreshold) >= 0;
-        slowStatements = slow ? Math.min(slowStatements + 1, STATEMENTS) : 0;
-        far = slowStatements == STATEMENTS && now - firstSlowNanos >= PERIOD_NANOS;
-    }
-
-    /** Notes that a prepare has ended, which began at this value of nanoTime. */
-    synchronized void notePrepare(long startNanos) {
-        long now = System.nanoTime();
-        if (now - startNanos >= SLOW_PREPARE_NANOS) {
-            cautiousUntilNanos = now + CAUTION_NANOS;
+        if (nanos <= fastestNanos || now - expiryNanos >= 0) {
+            fastestNanos = nanos;
+            expiryNanos = now + RECENT_NANOS;
         }
     }
 
-    synchronized boolean isFar() {
-        return far || manager.overlapThreshold.isZero();
+    /**
+     * A statement of the application can show only that the database is near. In PostgreSQL, the manager's only request
+     * is usually the prepare, so a slow disk would otherwise pass for distance.
+     */
+    void noteStatement(long nanos) {
+        if (nanos < fastestNanos) {
+            noteRequest(nanos);
+        }
     }
 
-    /** Returns false if a recent prepare has come close to the participant's limit. */
-    synchronized boolean preparesInTime() {
-        return System.nanoTime() - cautiousUntilNanos >= 0 || manager.overlapThreshold.isZero();
+    /** Participants of release 0.4.0 do not wait for a running prepare, so one near their limit suspends the overlap. */
+    void notePrepare(long nanos) {
+        if (gatewayThreshold == null && nanos >= PATIENCE_NANOS / 2) {
+            noteRequest(0);
+        }
+    }
+
+    /** A slow prepare may have caused the abort although it succeeded, so a retry should not overlap it. */
+    void noteAbort(long prepareNanos) {
+        if (prepareNanos > PATIENCE_NANOS) {
+            noteRequest(0);
+        }
+    }
+
+    boolean isDistant() {
+        Duration threshold = Objects.requireNonNullElse(manager.overlapThreshold,
+                Objects.requireNonNullElse(gatewayThreshold, DEFAULT_THRESHOLD));
+        return Duration.ofNanos(fastestNanos).compareTo(threshold) >= 0;
     }
 }

@@ -16,6 +16,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.sql.Timestamp;
+import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -175,12 +176,28 @@ final class Handle {
             long start = System.nanoTime();
             String sql = arguments != null && arguments[0] instanceof String text ? text : preparedSql;
             Object result = branch.session.runStatement(method.getName(), sql, () -> forward(method, arguments));
-            branch.source.distance.noteStatement(start);
-            if (result instanceof Number rows && rows.longValue() > 0 || Boolean.FALSE.equals(result)
-                    && Rules.WRITING_STATEMENT.matcher(sql).lookingAt() && ((Statement) target).getUpdateCount() > 0) {
+            if (!method.getName().endsWith("Batch")) { // An empty batch does not reach the server.
+                branch.source.distance.noteStatement(System.nanoTime() - start);
+            }
+            if (!branch.changedRows && showsChangedRows(result, sql)) {
                 branch.changedRows = true;
             }
             return result;
+        }
+
+        private boolean showsChangedRows(Object result, String sql) throws SQLException {
+            if (result instanceof Number count) {
+                return count.longValue() > 0;
+            } else if (result instanceof int[] counts) {
+                return Arrays.stream(counts).anyMatch(count -> count > 0);
+            } else if (result instanceof long[] counts) {
+                return Arrays.stream(counts).anyMatch(count -> count > 0);
+            } else if (!Rules.WRITING_STATEMENT.matcher(sql).lookingAt()) {
+                return false;
+            } else if (result instanceof ResultSet rows) {
+                return branch.session instanceof PostgresqlSession && rows.isBeforeFirst(); // It has RETURNING.
+            }
+            return Boolean.FALSE.equals(result) && ((Statement) target).getUpdateCount() > 0;
         }
 
         /** Closing the connection closes only its statements, because the branch still needs it. */

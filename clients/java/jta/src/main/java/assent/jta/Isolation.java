@@ -2,7 +2,7 @@ package assent.jta;
 
 import java.sql.Connection;
 
-/** An isolation level of JDBC, and the statement that sets it for one transaction. */
+/** An isolation level of JDBC, and a statement that sets it without leaving a setting in a pooled session. */
 record Isolation(int level, String statement) {
     static Isolation of(int level) {
         String name = switch (level) {

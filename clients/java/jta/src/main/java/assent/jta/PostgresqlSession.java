@@ -30,7 +30,9 @@ final class PostgresqlSession extends Session {
                     e.getSQLState(), e);
         }
         connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
-        applyIsolation();
+        if (transaction.isolation() != null) {
+            execute(transaction.isolation().statement());
+        }
     }
 
     @Override
@@ -86,6 +88,11 @@ final class PostgresqlSession extends Session {
     @Override
     boolean canOverlap() {
         return true;
+    }
+
+    @Override
+    boolean isRejection(SQLException error) {
+        return Rules.REJECTED_PREPARE.matcher(state(error)).find();
     }
 
     @Override

@@ -23,6 +23,9 @@ final class Rules {
     /** After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed. */
     static final Pattern INCONCLUSIVE_STATE = Pattern.compile("(?i)^($|08|40003|57P|58|XX)");
 
+    /** A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare. */
+    static final Pattern REJECTED_PREPARE = Pattern.compile("(?i)^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)");
+
     /** It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege. */
     static final String COUNT_WRITES =
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
@@ -34,6 +37,11 @@ final class Rules {
     static final String PROBE_AND_RUN =
             "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 %s; BEGIN SAVEPOINT assent_probe; "
             + "ROLLBACK TO assent_probe; END; END; %s; END";
+
+    /** It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held. */
+    static final String WHILE_LOCKED =
+            "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO "
+            + "GET_LOCK('%s', 0); %s; DO RELEASE_LOCK('%s'); END";
 
     /** The transaction has written a non-transactional table. */
     static final Set<Integer> INCOMPLETE_ROLLBACK = Set.of(1196);

@@ -64,13 +64,6 @@ class Session {
         connection.setAutoCommit(false);
     }
 
-    /** Unlike the driver's method, the statement leaves no setting in a pooled session. */
-    final void applyIsolation() throws SQLException {
-        if (transaction.isolation() != null) {
-            execute(transaction.isolation().statement());
-        }
-    }
-
     boolean wouldEndWith(String sql) {
         return TransactionControl.atStart(sql);
     }
@@ -111,6 +104,15 @@ class Session {
         return false;
     }
 
+    /** Does whatever would delay the start of the prepare, for which a participant waits only briefly. */
+    void beforePrepare() throws SQLException {
+    }
+
+    /** Returns whether an error from {@link #prepare} proves that the branch will never be prepared. */
+    boolean isRejection(SQLException error) {
+        return false;
+    }
+
     void prepare(boolean overlapped) throws SQLException {
         throw new SQLException("Assent cannot prepare a transaction in " + source.database);
     }
@@ -135,15 +137,21 @@ class Session {
         }
     }
 
-    /** Returns whether the command has returned rows. */
-    final boolean execute(String command) throws SQLException {
+    /** Returns the last column of each row in the command's first result. */
+    final List<String> execute(String command) throws SQLException {
         Statement outer = running;
         try (Statement statement = connection.createStatement()) {
             running = statement;
             long start = System.nanoTime();
-            boolean hasRows = statement.execute(command);
-            source.distance.noteStatement(start);
-            return hasRows;
+            boolean hasRows = false;
+            if (command.startsWith("INSERT ")) {
+                // In execute, MySQL's driver would first ask the server whether the session is read-only.
+                statement.executeUpdate(command);
+            } else {
+                hasRows = statement.execute(command);
+            }
+            source.distance.noteRequest(System.nanoTime() - start);
+            return hasRows ? lastColumn(statement.getResultSet()) : List.of();
         } finally {
             running = outer;
         }
@@ -151,8 +159,14 @@ class Session {
 
     /** Returns the last column of each row. */
     static List<String> query(Connection connection, String sql) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            return lastColumn(statement.executeQuery(sql));
+        }
+    }
+
+    private static List<String> lastColumn(ResultSet rows) throws SQLException {
         List<String> values = new ArrayList<>();
-        try (Statement statement = connection.createStatement(); ResultSet rows = statement.executeQuery(sql)) {
+        try (rows) {
             while (rows.next()) {
                 values.add(rows.getString(rows.getMetaData().getColumnCount()));
             }

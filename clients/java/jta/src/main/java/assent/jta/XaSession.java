@@ -5,6 +5,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
+import java.util.ArrayList;
 import java.util.List;
 
 /** A branch's commands in MariaDB and MySQL, which need the branch's name before its first statement. */
@@ -16,6 +17,8 @@ final class XaSession extends Session {
     private final boolean mariadb;
     private BranchNames.TimedName derived;
     private String name;
+    private List<String> prepareCommands;
+    private boolean mayReconnect;
     private boolean hasRun;
     private boolean idle;
     private List<String> initialWriteCounts = List.of();
@@ -43,11 +46,38 @@ final class XaSession extends Session {
     void begin() throws SQLException {
         derived = named == null ? source.names.derive() : null;
         name = named == null ? derived.name() : named.name();
-        if (!transaction.onePhase || source.maySwitchServers(connection)) {
+        mayReconnect = source.reconnection.isPossible(connection);
+        if (mayReconnect) {
             connection.setAutoCommit(false);
         }
-        applyIsolation();
-        execute("XA START '" + name + "'");
+        start();
+    }
+
+    /**
+     * MariaDB begins in one request. If it is distant, that includes the counts of writes, although the first statement
+     * may make them unnecessary. That statement cannot join the request: a compound statement would hide its update
+     * count and its generated keys, and in a batch it would run even if XA START failed.
+     */
+    private void start() throws SQLException {
+        List<String> commands = new ArrayList<>();
+        if (transaction.isolation() != null) {
+            commands.add(transaction.isolation().statement());
+        }
+        commands.add("XA START '" + name + "'");
+        if (mariadb && transaction.looksForReaders(1) && source.distance.isDistant()) {
+            commands.add(Rules.COUNT_WRITES);
+        }
+        if (mariadb && commands.size() > 1) {
+            initialWriteCounts = execute("BEGIN NOT ATOMIC " + String.join("; ", commands) + "; END");
+        } else {
+            executeEach(commands);
+        }
+    }
+
+    private void executeEach(List<String> commands) throws SQLException {
+        for (String command : commands) {
+            execute(command);
+        }
     }
 
     /**
@@ -75,8 +105,7 @@ final class XaSession extends Session {
             rollback();
             allowsTemporaryTables = true;
             execute("SET xa_detach_on_prepare = OFF");
-            applyIsolation();
-            execute("XA START '" + name + "'");
+            start();
         } catch (SQLException | RuntimeException | Error e) {
             throw new SQLException("cannot allow temporary tables in " + source.database + ": " + e.getMessage(),
                     "25S03", e);
@@ -87,7 +116,7 @@ final class XaSession extends Session {
     /** The server counts writes only for the whole session. Reading the counts costs a round trip. */
     @Override
     void watch() throws SQLException {
-        if (!hasRun && transaction.looksForReaders()) {
+        if (!hasRun && initialWriteCounts.isEmpty() && transaction.looksForReaders(0)) {
             initialWriteCounts = query(connection, Rules.COUNT_WRITES);
         }
         hasRun = true;
@@ -126,8 +155,7 @@ final class XaSession extends Session {
     /** A driver that reconnects may have repeated the commit, and then reports the error of the second one. */
     @Override
     boolean provesRollback(SQLException error) throws SQLException {
-        return super.provesRollback(error)
-                || Rules.XA_REJECTIONS.contains(error.getErrorCode()) && !source.maySwitchServers(connection);
+        return super.provesRollback(error) || Rules.XA_REJECTIONS.contains(error.getErrorCode()) && !mayReconnect;
     }
 
     /** MySQL needs a round trip for each statement, and cannot tell its participant when the last has ended. */
@@ -137,15 +165,17 @@ final class XaSession extends Session {
     }
 
     @Override
+    void beforePrepare() throws SQLException {
+        prepareCommands = source.journal.qualify(named.prepareFor(transaction.id()), name, connection);
+    }
+
+    @Override
     void prepare(boolean overlapped) throws SQLException {
-        List<String> commands = source.journal.qualify(named.prepareFor(transaction.id()), name, connection);
         try {
             if (mariadb) {
-                prepareInMariadb(String.join("; ", commands), overlapped);
+                prepareInMariadb(String.join("; ", prepareCommands), overlapped);
             } else {
-                for (String command : commands) {
-                    execute(command);
-                }
+                executeEach(prepareCommands);
             }
         } catch (SQLException e) {
             source.journal.forget();
@@ -158,11 +188,22 @@ final class XaSession extends Session {
      * another session can safely commit it, so a participant waits while a user lock has the branch's name.
      */
     private void prepareInMariadb(String commands, boolean overlapped) throws SQLException {
-        String body = !overlapped ? commands
-                : "DO GET_LOCK('" + name + "', 0); " + commands + "; DO RELEASE_LOCK('" + name + "')";
+        String body = overlapped ? Rules.WHILE_LOCKED.formatted(name, name, commands, name) : commands;
         holdsUserLock = overlapped;
-        outlastsRollback = execute(Rules.PROBE_AND_RUN.formatted("SELECT 1", body));
-        holdsUserLock = false;
+        try {
+            outlastsRollback = !execute(Rules.PROBE_AND_RUN.formatted("SELECT 1", body)).isEmpty();
+            holdsUserLock = false;
+        } finally {
+            DatabaseBranch.quietly(this::releaseUserLock);
+        }
+    }
+
+    /** A cancellation skips the handler that releases the lock, and the participant would continue to wait. */
+    private void releaseUserLock() throws SQLException {
+        if (holdsUserLock) {
+            execute("DO RELEASE_LOCK('" + name + "')");
+            holdsUserLock = false;
+        }
     }
 
     @Override
@@ -170,9 +211,7 @@ final class XaSession extends Session {
         // XA END fails if the branch is already idle or was undone. XA ROLLBACK is needed in any case.
         DatabaseBranch.quietly(() -> execute("XA END '" + name + "'"));
         rollbackPrepared(connection);
-        if (holdsUserLock) {
-            execute("DO RELEASE_LOCK('" + name + "')");
-        }
+        releaseUserLock();
     }
 
     @Override
