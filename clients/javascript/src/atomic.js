@@ -10,7 +10,7 @@ import { Refused, invalid, requireKnown, withoutEffect } from "./errors.js";
 import { ormOf } from "./orm/index.js";
 import { Member } from "./orm/member.js";
 import { withCls } from "./orm/sequelize.js";
-import { Unit, WITHIN_MS } from "./unit.js";
+import { Unit, WITHIN_MS, completeAll } from "./unit.js";
 
 /**
  * @typedef {object} AtomicOptions
@@ -101,10 +101,10 @@ async function askGateway(client, unit, drivers, id) {
 /**
  * Begins one database's part, and returns the object that the block receives for it.
  * @param {Unit} unit @param {ReturnType<typeof driversOf>[0]} driver @param {boolean} hasCompany
- * @param {AtomicOptions} options
+ * @param {AtomicOptions} options @param {() => void} onConnection Is called when the wait for the pool is over.
  * @returns {Promise<{handle: unknown}>}
  */
-async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }) {
+async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }, onConnection) {
   if (driver.orm) {
     const member = new Member(
       unit,
@@ -114,6 +114,7 @@ async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }
       hasCompany,
     );
     unit.members.set(driver.identity, member);
+    member.onConnection = onConnection;
     await member.begun;
     member.requireBegun();
     return member.transaction;
@@ -123,10 +124,37 @@ async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }
     opening.then((late) => late.release?.()).catch(() => {});
     throw error;
   });
+  onConnection();
   if (session.release) watchPool(driver.identity, driver.database, unit.guard);
   await unit.add(driver.database, driver.dialect, session).begin(unit.branches.get(driver.database), hasCompany, level);
   if (driver.dialect === postgresql && !session.release) unit.guard.watch(session.connection, unit.shared.onePhase);
-  return session.expose(unit.guard, { level, patienceMs: unit.shared.transport.timeoutMs });
+  const { isDistant } = unit.database(driver.database);
+  return session.expose(unit.guard, { level, isDistant, patienceMs: unit.shared.transport.timeoutMs });
+}
+
+/**
+ * Takes the connections in order, and lets distant databases begin at the same time.
+ * @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers @param {AtomicOptions} options
+ */
+async function beginAll(unit, drivers, options) {
+  /** @type {Record<string, unknown>} */ const connections = {};
+  /** @type {Promise<unknown>[]} */ const begins = [];
+  let hasFailed = false;
+  for (const driver of drivers) {
+    if (hasFailed) break;
+    connections[driver.database] = undefined; // The order of the names must not depend on the servers' speed.
+    await new Promise((proceed) => {
+      const onConnection = () => unit.database(driver.database).isDistant && proceed(undefined);
+      const begun = begin(unit, driver, drivers.length > 1, options, onConnection);
+      begins.push(begun);
+      begun.then(
+        ({ handle }) => proceed(void (connections[driver.database] = handle)),
+        () => proceed((hasFailed = true)),
+      );
+    });
+  }
+  await completeAll(begins);
+  return connections;
 }
 
 /**
@@ -149,10 +177,7 @@ export async function atomic(client, shared, sources, block, options) {
   if (id !== undefined) unit.txn.id = id;
   try {
     await unlessAborted(signal, () => askGateway(client, unit, drivers, id)).catch(withoutEffect);
-    /** @type {Record<string, unknown>} */ const connections = {};
-    for (const driver of drivers) {
-      connections[driver.database] = (await begin(unit, driver, drivers.length > 1, { isolationLevel, signal })).handle;
-    }
+    const connections = await beginAll(unit, drivers, { isolationLevel, signal });
     // The innermost function is async, so that a lazy query that the block returns runs in its context.
     const result = await unlessAborted(signal, async () =>
       runIn({ scope: { unit, inside: [] } }, () => withCls(connections, async () => block(connections, unit.txn))),

@@ -1,6 +1,7 @@
-// A client's knowledge of one database, from which it names branches without the gateway.
+// A client's knowledge of one database, from which it names branches without the gateway and judges the distance.
 import { builtin } from "./context.js";
 import { Aborted } from "./errors.js";
+import { Survey } from "./survey.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {{text: string, madeAt: number}} Name `madeAt` is the performance.now() of the time in the text. */
@@ -10,6 +11,7 @@ export const ID_DIGITS = 32;
 const SKEW_MS_MAX = 5000;
 /** A gateway that does not answer takes at most this share of the application's time. */
 const WAITING_SHARE = 0.01;
+const FASTEST_AGE_MS_MAX = 60_000;
 
 /** @param {Name} name */
 function clockOf({ text, madeAt }) {
@@ -17,16 +19,30 @@ function clockOf({ text, madeAt }) {
 }
 
 export class Database {
-  /** @type {import("./dialects.js").Survey} */ survey = { needsProbe: false, journalPrefix: "", expiry: 0 };
+  survey = new Survey();
   /** @type {Branch[]} Earlier blocks have left these names. */ spares = [];
   /** @type {WeakMap<Branch, {withinMs: number, expiry: number}>} */ #terms = new WeakMap();
   /** @type {Map<number, Name>} The gateway's last name for each timeout. */ #last = new Map();
   #nextTry = 0;
+  /** A gateway of release 0.4.0 gives no threshold, and no database is then distant. */
+  #overlapMs = Infinity;
+  #fastest = { ms: 0, expiry: 0 };
 
   /** @param {string} name @param {import("./transport.js").Transport} transport */
   constructor(name, transport) {
     this.name = name;
     this.transport = transport;
+  }
+
+  /** Whether a round trip costs more than the work that avoids it. */
+  get isDistant() {
+    return this.#fastest.ms >= this.#overlapMs;
+  }
+
+  /** @param {number} ms The duration of one of the package's own requests to the server. */
+  noteRequest(ms) {
+    const now = performance.now();
+    if (ms <= this.#fastest.ms || now > this.#fastest.expiry) this.#fastest = { ms, expiry: now + FASTEST_AGE_MS_MAX };
   }
 
   /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
@@ -38,8 +54,9 @@ export class Database {
     return this.receive(withinMs, answer);
   }
 
-  /** @param {number} withinMs @param {Branch & {keep_ms?: number}} answer @returns {Branch} */
+  /** @param {number} withinMs @param {Branch & {keep_ms?: number, overlap_ms?: number}} answer @returns {Branch} */
   receive(withinMs, answer) {
+    this.#overlapMs = answer.overlap_ms ?? Infinity;
     this.#terms.set(answer, { withinMs, expiry: performance.now() + (answer.keep_ms ?? 0) });
     this.#last.set(withinMs, { text: answer.branch, madeAt: performance.now() });
     return answer;

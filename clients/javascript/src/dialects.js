@@ -1,22 +1,26 @@
 // The statements that begin, prepare, commit and roll back a branch in each kind of server.
-import { ID_DIGITS } from "./databases.js";
 import { Mixed, Refused } from "./errors.js";
 import * as rules from "./rules.js";
 import { attempts } from "./transport.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
-/** @typedef {{isMariadb?: boolean, needsProbe: boolean, journalPrefix: string, expiry: number}} Survey */
+/**
+ * @typedef {object} Preparation
+ * @property {import("./survey.js").Survey} survey
+ * @property {() => void} kept Is called if the branch may have writes that a rollback does not undo.
+ * @property {boolean} isMarked Whether the transaction began with the branch's name.
+ * @property {boolean} overlaps Whether the participant may already be waiting for the prepare.
+ */
 /**
  * @typedef {object} Dialect
  * @property {string} server
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
  * @property {(query: Query, branch: Branch, isolationLevel?: string, isIdle?: boolean) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
- * @property {(query: Query, branch: Branch, kept: () => void, survey: Survey) => Promise<void>} prepare
+ * @property {(query: Query, branch: Branch, preparation: Preparation) => Promise<void>} prepare
  * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
  *   Promise<void>} rollBack
- *   Both call `kept` if the branch may have writes that a rollback does not undo.
  * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
@@ -25,13 +29,15 @@ import { attempts } from "./transport.js";
 
 export const PG_IN_FAILED_TRANSACTION = "25P02";
 const PG_UNDEFINED_OBJECT = "42704";
+const PG_INVALID_TEXT = "22P02";
 const PG_BUSY = "55000";
 const BUSY_MS_MAX = 5000;
+const ER_PARSE_ERROR = 1064;
 export const ER_XAER_RMFAIL = 1399;
 const ER_XAER_OUTSIDE = 1400;
 const ER_CANT_CHANGE_TX_CHARACTERISTICS = 1568;
 const SERVER_STATUS_IN_TRANS = 1;
-const SURVEY_MS = 60_000;
+const MARKER = "pg_catalog.current_setting('assent.branch', true)";
 
 /** @param {any} error @returns {string | undefined} */
 export function sqlstateOf(error) {
@@ -94,7 +100,7 @@ export const postgresql = {
   },
 
   async verify(query, { branch }) {
-    const show = "SELECT pg_catalog.current_setting('assent.branch', true) AS marker";
+    const show = `SELECT ${MARKER} AS marker`;
     const result = await query(show).catch(ignoring(PG_IN_FAILED_TRANSACTION));
     if (result?.rows[0].marker === branch) return;
     if (result === undefined && (await query(`ROLLBACK; ${show}`))[1].rows[0].marker !== `committed ${branch}`) {
@@ -103,11 +109,15 @@ export const postgresql = {
     throw branchEnded();
   },
 
-  async prepare(query, { prepare }) {
-    let result;
-    for (const statement of prepare) result = await query(statement);
+  async prepare(query, { branch, prepare }, { isMarked }) {
+    // In any other transaction, the cast fails with an error that quotes this text, and the server skips the prepare.
+    const ended = `the block has ended ${branch}`;
+    const guard = `SELECT (CASE ${MARKER} WHEN '${branch}' THEN '0' ELSE '${ended}' END)::int; `;
+    const results = await query((isMarked ? guard : "") + prepare.join("; ")).catch((error) => {
+      throw error.code === PG_INVALID_TEXT && error.message.includes(ended) ? branchEnded() : error;
+    });
     // After a failed statement, PREPARE TRANSACTION rolls back without an error.
-    if (result.command !== "PREPARE") throw statementFailed();
+    if ([results].flat().at(-1).command !== "PREPARE") throw statementFailed();
   },
 
   async rollBack(query, { branch }, maybePrepared, _, isIdle) {
@@ -132,22 +142,38 @@ async function runRollback(query, statement, kept) {
   if (warnings.flatMap(Object.values).some((code) => rules.INCOMPLETE_ROLLBACK.includes(Number(code)))) kept();
 }
 
+/** @param {Branch} branch @param {string} [isolationLevel] */
+function openingOf({ begin }, isolationLevel) {
+  return isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`, ...begin] : begin;
+}
+
+/** @param {unknown} error That of a statement which begins an XA transaction. @returns {never} */
+function refuseOpening(error) {
+  ignoring(ER_XAER_OUTSIDE, ER_XAER_RMFAIL, ER_CANT_CHANGE_TX_CHARACTERISTICS)(error);
+  throw alreadyInTransaction();
+}
+
 /**
- * Returns the journal's schema and a dot. The connection may have another default schema than the participant, and
- * even another journal there.
- * @param {Query} query @param {Branch} branch
+ * Sends a compound statement. If the server cannot parse it, the next prepare asks again whether it is MariaDB.
+ * @param {Query} query @param {import("./survey.js").Survey} survey @param {string} sql
  */
-async function findJournal(query, { branch, prepare }) {
-  const table = rules.UNQUALIFIED_JOURNAL.exec(prepare.find((statement) => statement.includes(branch)) ?? "");
-  if (table === null) return "";
-  const schemas = await query(rules.JOURNAL_SCHEMAS(table[1]));
-  for (let schema of schemas) {
-    while (typeof schema === "object" && !ArrayBuffer.isView(schema)) [schema] = Object.values(schema);
-    const prefix = `\`${decodeURIComponent(String(schema).replace(/../g, "%$&")).replaceAll("`", "``")}\`.`;
-    const identity = rules.JOURNAL_IDENTITY(prefix, table[1], branch.slice(0, -ID_DIGITS));
-    if (schemas.length === 1 || (await query(identity).catch(ignoring(...rules.UNREADABLE)))?.length) return prefix;
-  }
-  return "";
+function runCompound(query, survey, sql) {
+  return query(sql).catch((error) => {
+    if (error.errno === ER_PARSE_ERROR) survey.isMariadb = undefined;
+    throw error;
+  });
+}
+
+/**
+ * Begins a branch in one request, and returns the session's write counts if they are wanted.
+ * @param {Query} query @param {import("./survey.js").Survey} survey @param {Branch} branch @param {boolean} counts
+ * @param {string} [isolationLevel] @returns {Promise<unknown>}
+ */
+export async function beginInMariadb(query, survey, branch, counts, isolationLevel) {
+  const statements = [...openingOf(branch, isolationLevel), ...(counts ? [rules.COUNT_WRITES] : [])];
+  const sql = statements.length > 1 ? `BEGIN NOT ATOMIC ${statements.join("; ")}; END` : statements[0];
+  const results = await runCompound(query, survey, sql).catch(refuseOpening);
+  return counts ? results[0] : undefined;
 }
 
 /** @type {Dialect} */
@@ -155,13 +181,11 @@ export const mysql = {
   server: "MariaDB or MySQL",
   canRun: ({ begin }) => begin.some((statement) => statement.startsWith("XA ")),
 
-  async begin(query, { begin }, isolationLevel) {
-    const isolation = isolationLevel ? [`SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`] : [];
+  async begin(query, branch, isolationLevel) {
     try {
-      for (const statement of [...isolation, ...begin]) await query(statement);
+      for (const statement of openingOf(branch, isolationLevel)) await query(statement);
     } catch (error) {
-      ignoring(ER_XAER_OUTSIDE, ER_XAER_RMFAIL, ER_CANT_CHANGE_TX_CHARACTERISTICS)(error);
-      throw alreadyInTransaction();
+      refuseOpening(error);
     }
   },
 
@@ -172,21 +196,19 @@ export const mysql = {
   commit: ({ branch }) => `XA COMMIT '${branch}' ONE PHASE`,
   isRejection: (error) => rules.XA_REJECTIONS.includes(error.errno),
 
-  async prepare(query, branch, kept, survey) {
-    if (performance.now() >= survey.expiry) {
-      survey.isMariadb = (await query(rules.IS_MARIADB)).length > 0;
-      survey.needsProbe = survey.isMariadb || (await query(rules.HAS_OTHER_ENGINES)).length > 0;
-      survey.journalPrefix = await findJournal(query, branch);
-      survey.expiry = performance.now() + SURVEY_MS;
-    }
+  async prepare(query, branch, { survey, kept, overlaps }) {
     const prepare = branch.prepare.map((each) =>
       rules.UNQUALIFIED_JOURNAL.test(each) ? each.replace("INTO ", (into) => into + survey.journalPrefix) : each,
     );
     if (survey.isMariadb) {
-      const all = rules.PROBE_AND_RUN(rules.STOP_AT_PROBE, prepare.join("; "));
-      if (await query(all).catch(ignoring(...rules.INCOMPLETE_ROLLBACK))) return;
+      const name = branch.branch;
+      const body = overlaps ? rules.WHILE_LOCKED(name, name, prepare.join("; "), name) : prepare.join("; ");
+      const probed = rules.PROBE_AND_RUN(rules.STOP_AT_PROBE, body);
+      if (await runCompound(query, survey, probed).catch(ignoring(...rules.INCOMPLETE_ROLLBACK))) return;
       kept();
-    } else if (survey.needsProbe) {
+      return void (await query(`BEGIN NOT ATOMIC ${body}; END`));
+    }
+    if (survey.hasOtherEngines || survey.isMariadb === undefined) {
       await query("SAVEPOINT assent_probe");
       await runRollback(query, "ROLLBACK TO assent_probe", kept);
     }

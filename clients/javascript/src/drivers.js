@@ -2,6 +2,7 @@
 import { cancelInMysql, cancelInPostgresql } from "./cancel.js";
 import { mysql, postgresql } from "./dialects.js";
 import { followTransactions } from "./inner.js";
+import { canPost, hasPosted, post } from "./pipeline.js";
 import { checkRead } from "./reads.js";
 
 /** @typedef {import("./guard.js").Guard} Guard */
@@ -10,6 +11,11 @@ import { checkRead } from "./reads.js";
  * @property {any} connection The driver's underlying connection, which emits "error".
  * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
+ * @property {() => boolean} [hasFailed] Whether the driver knows that the transaction can only roll back.
+ * @property {(sql: string) => Promise<unknown> | undefined} [post] Sends statements of the package so that the next
+ *   one need not wait for their answer. It returns nothing, and sends nothing, if that is not possible now.
+ * @property {(sql: string) => Promise<unknown> | undefined} [announce] If the driver cannot show its statements, each
+ *   statement of the block must be passed to this function, and wait for its promise.
  * @property {() => boolean} [isBusy] Whether a statement or a cursor occupies the connection.
  * @property {() => unknown} [cancel] Asks the server to end the running statement.
  * @property {() => void} [sever] Breaks the connection, so that its statements fail.
@@ -54,7 +60,12 @@ function pgSession(client) {
   return {
     connection: client,
     query: client.query.bind(client),
-    isIdle: () => transactionStatus(client) === "I" && client.readyForQuery,
+    isIdle: () => transactionStatus(client) === "I" && client.readyForQuery && !hasPosted(client),
+    hasFailed: () => transactionStatus(client) === "E",
+    post(sql) {
+      const status = transactionStatus(client);
+      return status !== "E" && canPost(client) ? post(client, sql.split("; "), status === "T") : undefined;
+    },
     isBusy: () => client.readyForQuery === false && client._queryable !== false,
     cancel: () => cancelInPostgresql(client),
     sever: () => client.connection?.stream.destroy(),
@@ -107,6 +118,8 @@ async function mariadbPoolSession(pool) {
     connection,
     query: async (sql) =>
       Object.assign(await connection.query({ sql, metaAsArray: false }), { serverStatus: connection.info.status }),
+    post: (sql) => connection.query(sql), // This driver pipelines its commands.
+    announce: () => undefined,
     expose: async (guard) => ({ handle: guard.wrap(connection) }),
     cancel: () => connection.destroy(), // This driver then kills the session through another connection.
     release: () => void connection.release().catch(() => {}),

@@ -1,7 +1,10 @@
 // One database's part of a transaction.
 import { noteConflict } from "./conflicts.js";
-import { PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql, sqlstateOf, statementFailed } from "./dialects.js";
+import { ID_DIGITS } from "./databases.js";
+import { PG_IN_FAILED_TRANSACTION, beginInMariadb, branchEnded, mysql, postgresql } from "./dialects.js";
+import { sqlstateOf, statementFailed } from "./dialects.js";
 import { Aborted, AssentError, Mixed, Refused, Unknown, invalid } from "./errors.js";
+import * as rules from "./rules.js";
 import { hex } from "./values.js";
 import { PostgresqlWrites, XaWrites } from "./writes.js";
 
@@ -19,6 +22,10 @@ export class Part {
   /** @type {PostgresqlWrites | XaWrites | undefined} */ #writes;
   /** Whether the server has confirmed a rollback before any prepare, so that the name is unused. */
   #undone = false;
+  /** Whether a prepare has failed, and may have left a transaction on the connection. */
+  #needsRollback = false;
+  /** Whether the server has proved that the branch is not prepared, and never will be. */
+  isRejected = false;
   /** @type {Promise<void> | undefined} */ #verified;
   /** @type {Error | undefined} */ #connectionError;
   /** @type {Error | undefined} */ #statementError;
@@ -40,6 +47,16 @@ export class Part {
     this.mixed = new Mixed({ reason: "NOT_TRANSACTIONAL", message });
   };
 
+  #timedQuery = (/** @type {string} */ sql) => this.#timed(performance.now(), this.session.query(sql));
+
+  /** The block starts at once, and the server runs its first statement only if this one succeeds. */
+  #postBegin = async (/** @type {string} */ sql) => {
+    const start = performance.now();
+    const posted = this.session.post?.(sql);
+    if (posted) this.#timed(start, posted).catch(() => (this.#usable = false));
+    else await this.#timedQuery(sql);
+  };
+
   /**
    * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect
    * @param {import("./drivers.js").Session} session @param {number} withinMs
@@ -55,6 +72,14 @@ export class Part {
     this.dialect = dialect;
     this.session = session;
     this.withinMs = withinMs;
+  }
+
+  /** @param {number} start @param {Promise<any>} request */
+  #timed(start, request) {
+    return request.then((result) => {
+      this.database.noteRequest(performance.now() - start);
+      return result;
+    });
   }
 
   /** @param {Branch} fresh */
@@ -77,15 +102,21 @@ export class Part {
     }
     if (this.#local && this.dialect === postgresql) this.#writes = new PostgresqlWrites(this.session);
     else if (this.#local && hasCompany) this.#writes = new XaWrites(this.session);
+    const { session, database } = this;
+    const isIdle = session.isIdle?.();
+    const query = isIdle && database.isDistant ? this.#postBegin : this.#timedQuery;
+    let counts;
     try {
-      await this.dialect.begin(this.session.query, this.branch, isolationLevel, this.session.isIdle?.());
+      if (this.dialect === mysql && database.isDistant && database.survey.isMariadb) {
+        counts = await beginInMariadb(query, database.survey, this.branch, Boolean(this.#writes), isolationLevel);
+      } else await this.dialect.begin(query, this.branch, isolationLevel, isIdle);
       this.#state = "begun";
     } catch (error) {
       // The caller's own open transaction is left alone. A pool must not keep a connection that has one.
       this.#usable = error instanceof Refused && this.session.release === undefined;
       throw error;
     }
-    await this.#writes?.begun();
+    await this.#writes?.begun(counts);
   }
 
   /** The server is asked once, because that ends a transaction that has failed. */
@@ -99,8 +130,7 @@ export class Part {
   /** @template T @param {string} verb @param {() => Promise<T>} step */
   async #attempt(verb, step) {
     try {
-      const verified = this.#verify();
-      if (verified) await verified;
+      if (this.#local) this.#verify(); // Any other branch is verified in the request of its prepare.
       return await step();
     } catch (/** @type {any} */ cause) {
       if (cause instanceof AssentError) throw cause;
@@ -138,32 +168,60 @@ export class Part {
     });
   }
 
-  /** Gets the statements for prepare(), unless the branch began with them. */
-  async name() {
+  /** Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on. */
+  async plan() {
     if (this.#local) this.#accept(await this.database.take(this.withinMs));
+    this.#writes?.close();
+    const { survey } = this.database;
+    if (this.dialect !== mysql || !survey.isDue) return;
+    const { branch, prepare } = this.branch;
+    await this.#attempt("prepare", () => survey.refresh(this.session.query, prepare, branch.slice(0, -ID_DIGITS)));
   }
 
-  /** @param {string} id */
-  prepare(id) {
-    this.#writes?.close();
+  /**
+   * Whether the commit request may leave during the prepare. MySQL's last check follows its prepare. A prepare that
+   * is certain to fail, or waits behind a statement, would only keep the participant waiting.
+   */
+  get canOverlap() {
+    const { database, session } = this;
+    if (!database.isDistant || (this.dialect === mysql && !database.survey.isMariadb)) return false;
+    return !(this.#connectionError || session.isBusy?.() || session.isIdle?.() || session.hasFailed?.());
+  }
+
+  /** @param {string} id @param {boolean} [overlaps] */
+  prepare(id, overlaps = false) {
     const prepare = this.branch.prepare_with_id?.map((each) => each.replace(/\{id\}/g, hex(id))) ?? this.branch.prepare;
+    const preparation = { survey: this.database.survey, kept: this.#noteKeptWrites, isMarked: !this.#local, overlaps };
     return this.#attempt("prepare", () => {
       this.#state = "preparing";
-      return this.dialect.prepare(
-        this.session.query,
-        { ...this.branch, prepare },
-        this.#noteKeptWrites,
-        this.database.survey,
-      );
+      const prepared = this.dialect.prepare(this.#timedQuery, { ...this.branch, prepare }, preparation);
+      return prepared.catch((error) => this.#failPrepare(error));
     });
+  }
+
+  /** @param {any} error @returns {Promise<never>} */
+  async #failPrepare(error) {
+    this.#needsRollback = true;
+    if (this.dialect !== postgresql) throw error;
+    const hadFailed = error.code === PG_IN_FAILED_TRANSACTION;
+    this.isRejected = hadFailed || error instanceof Mixed || rules.REJECTED_PREPARE.test(sqlstateOf(error) ?? "");
+    try {
+      // The transaction that has failed may be one that the block began after a commit.
+      if (hadFailed && !this.#local) await this.#verify();
+      throw error;
+    } catch (cause) {
+      if (cause instanceof Mixed) this.mixed = cause;
+      throw cause;
+    }
   }
 
   /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
     this.#writes?.close();
     if (this.#state === "idle") return;
+    this.#needsRollback = false;
     try {
-      await this.#verify();
+      if (this.#state === "begun") await this.#verify();
     } catch (error) {
       if (error instanceof Mixed) this.mixed = error;
     }
@@ -171,7 +229,7 @@ export class Part {
       .rollBack(
         this.session.query,
         this.branch,
-        this.#state === "preparing",
+        this.#state === "preparing" && !this.isRejected,
         this.#noteKeptWrites,
         this.session.isIdle?.(),
       )
@@ -181,7 +239,8 @@ export class Part {
 
   /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */
   async withdraw() {
-    await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
+    if (this.#needsRollback) await this.rollBack();
+    else await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
   }
 
   /** @param {{error: unknown}} [failure] */
@@ -192,7 +251,7 @@ export class Part {
     busy.delete(this.session.connection);
     this.session.connection.connection?.off("errorMessage", this.#noteStatementError);
     this.session.settle?.(failure);
-    if (!this.#usable) return this.session.discard();
+    if (!this.#usable || (this.#needsRollback && !this.session.isIdle?.())) return this.session.discard();
     this.session.connection.off("error", this.#noteLoss);
     this.session.release?.();
   }

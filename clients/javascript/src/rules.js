@@ -26,6 +26,9 @@ export const IS_PREPARED = template(
 // After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
 export const INCONCLUSIVE_STATE = /^($|08|40003|57P|58|XX)/i;
 
+// A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare.
+export const REJECTED_PREPARE = /^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)/i;
+
 // It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege.
 export const COUNT_WRITES =
   "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
@@ -51,6 +54,12 @@ export const PROBE_AND_RUN = template(
 // It ends a compound statement with the error of an incomplete rollback.
 export const STOP_AT_PROBE =
   "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196";
+
+// It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
+export const WHILE_LOCKED = template(
+  "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO " +
+  "GET_LOCK('%s', 0); %s; DO RELEASE_LOCK('%s'); END",
+);
 
 // The transaction has written a non-transactional table.
 export const INCOMPLETE_ROLLBACK = [1196];

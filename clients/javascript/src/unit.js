@@ -5,6 +5,7 @@ import { mysql } from "./dialects.js";
 import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { isUndone } from "./inner.js";
+import { Overlap } from "./overlap.js";
 import { Part } from "./part.js";
 import { Transaction, contentOf } from "./transaction.js";
 
@@ -34,7 +35,7 @@ export const units = new WeakMap();
  * Waits for all steps, even if one fails.
  * @param {Promise<unknown>[]} steps
  */
-async function completeAll(steps) {
+export async function completeAll(steps) {
   for (const step of await Promise.allSettled(steps)) if (step.status === "rejected") throw step.reason;
 }
 
@@ -58,6 +59,10 @@ export class Unit {
   /** @type {string | undefined} */ #id;
   /** Whether the application has seen or chosen the id, and so may look up the outcome. */
   #idKnown = false;
+  /** @type {string | undefined} */ #generatedId;
+  /** @type {Overlap | undefined} */ #overlap;
+  /** @type {unknown} The error of the commit request. The block may report that of a prepare instead. */ #requestError;
+  #hasOperations = false;
   #innerRunning = 0;
 
   /** @param {Shared} shared */
@@ -91,7 +96,7 @@ export class Unit {
     const txn = (this.#txn = Object.assign(new Transaction(requests, idPrefix), { afterCommit }));
     units.set(txn, this);
     txn.commit = () => Promise.reject(this.guard.forbid("commit()"));
-    this.#id = txn.id;
+    this.#id = this.#generatedId = txn.id;
     const reveal = (/** @type {string | undefined} */ id) => {
       this.#idKnown = true;
       return (this.#id = id);
@@ -188,16 +193,29 @@ export class Unit {
 
   /** @param {Part[]} writers @param {() => void} check */
   async #commitInTwoPhases(writers, check) {
-    const { txn } = this;
-    const { id } = txn;
+    const { id } = this.txn;
     if (typeof id !== "string") throw new TypeError("the id must be a string");
-    await completeAll(writers.map((part) => part.name())).catch(withoutEffect);
-    await completeAll(writers.map((part) => part.prepare(id)));
+    await completeAll(writers.map((part) => part.plan())).catch(withoutEffect);
+    // A failed prepare must leave the application's own id unused.
+    if (id === this.#generatedId && writers.some((part) => part.canOverlap)) {
+      this.#overlap = new Overlap(writers);
+      await this.#overlap.commit(id, () => this.#request(id, writers, check));
+    } else {
+      await completeAll(writers.map((part) => part.prepare(id)));
+      await this.#request(id, writers, check);
+    }
+  }
+
+  /** @param {string} id @param {Part[]} writers @param {() => void} check */
+  async #request(id, writers, check) {
+    const { txn } = this;
     check();
+    this.#hasOperations = !txn.empty;
     for (const { branch } of writers) txn.branch(branch.branch);
-    const { results } = await Transaction.prototype.commit
-      .call(txn, id)
-      .catch((error) => (this.#delivery.possible ? Promise.reject(error) : withoutEffect(error)));
+    const { results } = await Transaction.prototype.commit.call(txn, id).catch((error) => {
+      this.#requestError = error;
+      return this.#delivery.possible ? Promise.reject(error) : withoutEffect(error);
+    });
     results.splice(results.length - writers.length); // Only the block's own operations have results in txn.committed.
   }
 
@@ -210,12 +228,15 @@ export class Unit {
     this.ending = true;
     this.interrupted = true;
     this.failure = { error };
-    const { possible, repeated } = this.#delivery;
+    const possible = this.#delivery.possible && !this.#overlap?.isRejected;
+    const answer = this.#requestError;
     // If a gateway may have received the commit request, only Assent may decide about the prepared branches.
     await Promise.all((possible ? this.#readers : this.parts).map((part) => part.rollBack()));
-    if (possible && !repeated && (error instanceof Aborted || error instanceof Refused))
+    if (possible && !this.#delivery.repeated && (answer instanceof Aborted || answer instanceof Refused))
       await Promise.all(this.#writers.map((part) => part.withdraw()));
-    if (error instanceof Aborted && error.reason === "MAP_CHANGED")
+    // A retry would meet the locks of the keys.
+    if (this.#hasOperations) await this.#overlap?.answered;
+    if (answer instanceof Aborted && answer.reason === "MAP_CHANGED")
       for (const { database } of this.parts) database.spares = [];
     const mixed = this.parts.find((part) => part.mixed)?.mixed;
     const isMixed = mixed && !(error instanceof Mixed) && !(possible && error instanceof Unknown);

@@ -40,16 +40,17 @@ export class XaWrites {
    */
   constructor(session) {
     this.session = session;
+    if (session.announce) {
+      session.announce = (sql) => (this.#needsCount(sql) ? (this.#before = this.#tryCount()) : this.#before);
+      return;
+    }
     const { connection } = session;
     const add = connection.addCommand;
     if (typeof add !== "function" || Object.hasOwn(connection, "addCommand")) return;
     const observe = (connection.addCommand = (/** @type {{sql?: string, query?: string}} */ command) => {
-      const isFirst = this.#isEmpty;
       const number = ++this.#observed;
-      this.#isEmpty = false;
-      this.#seen ||= rules.WRITING_STATEMENT.test(command.sql ?? command.query ?? "");
-      if (isFirst && !this.#seen) {
-        const count = this.#count().catch(() => undefined);
+      if (this.#needsCount(command.sql ?? command.query ?? "")) {
+        const count = this.#tryCount();
         if (this.#observed > number) this.#before = count; // A wrapper of query() could delay it.
       }
       return add.call(connection, command);
@@ -57,13 +58,30 @@ export class XaWrites {
     this.close = () => void (connection.addCommand === observe && delete connection.addCommand);
   }
 
+  /**
+   * Notes a statement, and returns whether the first count must precede it.
+   * @param {string} sql
+   */
+  #needsCount(sql) {
+    const isFirst = this.#isEmpty;
+    this.#isEmpty = false;
+    this.#seen ||= rules.WRITING_STATEMENT.test(sql);
+    return isFirst && !this.#seen && !this.#before;
+  }
+
+  #tryCount() {
+    return this.#count().catch(() => undefined);
+  }
+
   async #count() {
     return JSON.stringify(await this.session.query(rules.COUNT_WRITES));
   }
 
-  async begun() {
-    this.#isEmpty = this.#observed > 0;
-    if (!this.#isEmpty) await (this.#before = this.#count());
+  /** @param {unknown} [counts] The rows of the first count, if it has come with the beginning. */
+  async begun(counts) {
+    if (counts) this.#before = Promise.resolve(JSON.stringify(counts));
+    this.#isEmpty = this.#observed > 0 || this.session.announce !== undefined;
+    if (!this.#isEmpty) await (this.#before ??= this.#count());
   }
 
   async hasWritten() {

@@ -5,15 +5,20 @@ export const ID_DIGITS: 32;
 export class Database {
     /** @param {string} name @param {import("./transport.js").Transport} transport */
     constructor(name: string, transport: import("./transport.js").Transport);
-    /** @type {import("./dialects.js").Survey} */ survey: import("./dialects.js").Survey;
+    survey: Survey;
     /** @type {Branch[]} Earlier blocks have left these names. */ spares: Branch[];
     name: string;
     transport: import("./transport.js").Transport;
+    /** Whether a round trip costs more than the work that avoids it. */
+    get isDistant(): boolean;
+    /** @param {number} ms The duration of one of the package's own requests to the server. */
+    noteRequest(ms: number): void;
     /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
     request(withinMs: number, how?: "call" | "callOnce" | undefined): Promise<Branch>;
-    /** @param {number} withinMs @param {Branch & {keep_ms?: number}} answer @returns {Branch} */
+    /** @param {number} withinMs @param {Branch & {keep_ms?: number, overlap_ms?: number}} answer @returns {Branch} */
     receive(withinMs: number, answer: Branch & {
         keep_ms?: number;
+        overlap_ms?: number;
     }): Branch;
     /**
      * Asks the gateway only if no earlier block has left a name.
@@ -40,3 +45,4 @@ export type Name = {
     text: string;
     madeAt: number;
 };
+import { Survey } from "./survey.js";

@@ -4,19 +4,30 @@ export function statementFailed(): Error & {
     code: string;
 };
 export function branchEnded(): Mixed;
+/**
+ * Begins a branch in one request, and returns the session's write counts if they are wanted.
+ * @param {Query} query @param {import("./survey.js").Survey} survey @param {Branch} branch @param {boolean} counts
+ * @param {string} [isolationLevel] @returns {Promise<unknown>}
+ */
+export function beginInMariadb(query: Query, survey: import("./survey.js").Survey, branch: Branch, counts: boolean, isolationLevel?: string | undefined): Promise<unknown>;
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {(sql: string) => Promise<any>} Query */
-/** @typedef {{isMariadb?: boolean, needsProbe: boolean, journalPrefix: string, expiry: number}} Survey */
+/**
+ * @typedef {object} Preparation
+ * @property {import("./survey.js").Survey} survey
+ * @property {() => void} kept Is called if the branch may have writes that a rollback does not undo.
+ * @property {boolean} isMarked Whether the transaction began with the branch's name.
+ * @property {boolean} overlaps Whether the participant may already be waiting for the prepare.
+ */
 /**
  * @typedef {object} Dialect
  * @property {string} server
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
  * @property {(query: Query, branch: Branch, isolationLevel?: string, isIdle?: boolean) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
- * @property {(query: Query, branch: Branch, kept: () => void, survey: Survey) => Promise<void>} prepare
+ * @property {(query: Query, branch: Branch, preparation: Preparation) => Promise<void>} prepare
  * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
  *   Promise<void>} rollBack
- *   Both call `kept` if the branch may have writes that a rollback does not undo.
  * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
@@ -30,11 +41,20 @@ export const postgresql: Dialect;
 export const mysql: Dialect;
 export type Branch = import("./values.js").Branch;
 export type Query = (sql: string) => Promise<any>;
-export type Survey = {
-    isMariadb?: boolean;
-    needsProbe: boolean;
-    journalPrefix: string;
-    expiry: number;
+export type Preparation = {
+    survey: import("./survey.js").Survey;
+    /**
+     * Is called if the branch may have writes that a rollback does not undo.
+     */
+    kept: () => void;
+    /**
+     * Whether the transaction began with the branch's name.
+     */
+    isMarked: boolean;
+    /**
+     * Whether the participant may already be waiting for the prepare.
+     */
+    overlaps: boolean;
 };
 export type Dialect = {
     server: string;
@@ -47,10 +67,7 @@ export type Dialect = {
      * Throws Mixed if the block ended the transaction.
      */
     verify: (query: Query, branch: Branch) => Promise<void>;
-    prepare: (query: Query, branch: Branch, kept: () => void, survey: Survey) => Promise<void>;
-    /**
-     *   Both call `kept` if the branch may have writes that a rollback does not undo.
-     */
+    prepare: (query: Query, branch: Branch, preparation: Preparation) => Promise<void>;
     rollBack: (query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) => Promise<void>;
     /**
      * Rolls the branch back if it is prepared.

@@ -14,6 +14,20 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
      */
     isIdle?: (() => boolean) | undefined;
     /**
+     * Whether the driver knows that the transaction can only roll back.
+     */
+    hasFailed?: (() => boolean) | undefined;
+    /**
+     * Sends statements of the package so that the next
+     * one need not wait for their answer. It returns nothing, and sends nothing, if that is not possible now.
+     */
+    post?: ((sql: string) => Promise<unknown> | undefined) | undefined;
+    /**
+     * If the driver cannot show its statements, each
+     * statement of the block must be passed to this function, and wait for its promise.
+     */
+    announce?: ((sql: string) => Promise<unknown> | undefined) | undefined;
+    /**
      * Whether a statement or a cursor occupies the connection.
      */
     isBusy?: (() => boolean) | undefined;
@@ -71,6 +85,20 @@ export type Session = {
      * Whether the driver knows that no transaction is open.
      */
     isIdle?: (() => boolean) | undefined;
+    /**
+     * Whether the driver knows that the transaction can only roll back.
+     */
+    hasFailed?: (() => boolean) | undefined;
+    /**
+     * Sends statements of the package so that the next
+     * one need not wait for their answer. It returns nothing, and sends nothing, if that is not possible now.
+     */
+    post?: ((sql: string) => Promise<unknown> | undefined) | undefined;
+    /**
+     * If the driver cannot show its statements, each
+     * statement of the block must be passed to this function, and wait for its promise.
+     */
+    announce?: ((sql: string) => Promise<unknown> | undefined) | undefined;
     /**
      * Whether a statement or a cursor occupies the connection.
      */

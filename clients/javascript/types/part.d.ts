@@ -7,6 +7,8 @@ export class Part {
      * @param {import("./drivers.js").Session} session @param {number} withinMs
      */
     constructor(database: import("./databases.js").Database, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, withinMs: number);
+    /** Whether the server has proved that the branch is not prepared, and never will be. */
+    isRejected: boolean;
     /** @type {Branch} */ branch: Branch;
     /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed: Mixed | undefined;
     /** @type {unknown} The driver's error that kept this part from committing. */ nativeError: unknown;
@@ -21,10 +23,15 @@ export class Part {
     end(): Promise<void | undefined>;
     /** Commits in one phase, after end(). */
     commit(): Promise<void>;
-    /** Gets the statements for prepare(), unless the branch began with them. */
-    name(): Promise<void>;
-    /** @param {string} id */
-    prepare(id: string): Promise<void>;
+    /** Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on. */
+    plan(): Promise<void>;
+    /**
+     * Whether the commit request may leave during the prepare. MySQL's last check follows its prepare. A prepare that
+     * is certain to fail, or waits behind a statement, would only keep the participant waiting.
+     */
+    get canOverlap(): boolean;
+    /** @param {string} id @param {boolean} [overlaps] */
+    prepare(id: string, overlaps?: boolean | undefined): Promise<void>;
     /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
     rollBack(): Promise<void>;
     /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */

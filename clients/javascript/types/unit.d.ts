@@ -1,4 +1,9 @@
 /**
+ * Waits for all steps, even if one fails.
+ * @param {Promise<unknown>[]} steps
+ */
+export function completeAll(steps: Promise<unknown>[]): Promise<void>;
+/**
  * @typedef {object} Shared The state that all units of a client share.
  * @property {import("./transport.js").Transport} transport
  * @property {string} idPrefix

@@ -17,7 +17,8 @@ export class XaWrites {
     constructor(session: Session);
     close: () => void;
     session: import("./drivers.js").Session;
-    begun(): Promise<void>;
+    /** @param {unknown} [counts] The rows of the first count, if it has come with the beginning. */
+    begun(counts?: unknown): Promise<void>;
     hasWritten(): Promise<boolean>;
     #private;
 }

@@ -93,7 +93,7 @@ class Level {
   /** @template T @param {() => Promise<T>} work @param {"write" | "level"} [kind] @returns {Promise<T>} */
   run(work, kind) {
     const { turns } = this.block;
-    if (!this.outer) return turns.inTurn(kind ? () => turns.inTransaction(work) : work);
+    if (!this.outer) return turns.inTurn(kind ? () => turns.inTransaction(work, kind === "write") : work);
     const name = `assent_level_${this.block.savepoints++}`;
     const result = this.#last.then(kind === "level" ? () => turns.inSavepoint(name, this.send, work) : work);
     this.#last = result.catch(() => {});

@@ -12,6 +12,7 @@ import { LocalSettings } from "../orm/settings.js";
  * @property {number} patienceMs The longest wait for a transaction, stream or reserved connection that is idle.
  * @property {string} [level] The block's isolation level.
  * @property {boolean} [isSnapshot]
+ * @property {boolean} [isDistant]
  */
 
 const ER_LOCK_DEADLOCK = 1213;
@@ -126,7 +127,7 @@ export class Turns {
     const control = transactionControlIn(this.session.connection, sql);
     if (control) throw this.guard.forbid(control);
     this.guard.noteSavepoint(this.session.connection, sql);
-    const ready = this.#settings?.before(sql, values);
+    const ready = this.#settings?.before(sql, values) ?? this.session.announce?.(sql);
     if (ready) await ready;
     if (!this.guard.open) throw this.guard.forbidLate();
     this.running++;
@@ -141,6 +142,17 @@ export class Turns {
     }
   }
 
+  /**
+   * Sends a statement, if possible without waiting for its answer. Its failure then fails the block.
+   * @param {string} sql
+   */
+  #post(sql) {
+    return this.send(sql, undefined, () => {
+      const posted = this.session.post?.(sql)?.catch((cause) => this.#abort(cause));
+      return posted ? undefined : this.session.query(sql);
+    });
+  }
+
   /** @param {string | undefined} level One that an inner transaction asks for, in any library's spelling. */
   requireLevel(level) {
     const wanted = level?.replace(/(?<=[a-z])(?=[A-Z])/, " ").toLowerCase();
@@ -152,12 +164,15 @@ export class Turns {
 
   /**
    * Runs a transaction for the holder of the turn. Its local settings end with it.
-   * @template T @param {() => Promise<T>} work @returns {Promise<T>}
+   * @template T @param {() => Promise<T>} work
+   * @param {boolean} [isImplicit] Whether it encloses a single operation, whose savepoint should cost no round trip.
+   * @returns {Promise<T>}
    */
-  inTransaction(work) {
+  inTransaction(work, isImplicit = false) {
+    const posts = isImplicit && this.terms.isDistant;
     return this.inSavepoint(
       "assent_inner",
-      (sql) => this.send(sql),
+      (sql) => (posts && !sql.startsWith("ROLLBACK") ? this.#post(sql) : this.send(sql)),
       () => this.#settings?.during({}, work) ?? work(),
     );
   }

@@ -9,6 +9,7 @@ export class Member extends Link {
   /** @type {Promise<void> | undefined} The ORM's commit, including its hooks. */ #commit;
   /** @type {((value?: unknown) => void) | undefined} */ #noteCommit;
   /** @type {((value?: unknown) => void) | undefined} */ #answerCommit;
+  /** @type {() => void} */ onConnection = () => {};
   #isClosed = false;
   /** @type {LocalSettings | undefined} */ #settings;
 
@@ -56,6 +57,7 @@ export class Member extends Link {
 
   /** @param {import("../drivers.js").Session} session */
   async begin(session) {
+    this.onConnection();
     const result = await super.begin(session);
     if (this.dialect === postgresql) this.#settings = new LocalSettings(this.unit, this.database, session);
     if (!this.unit.ending) return result;

@@ -37,9 +37,11 @@ export class Turns {
     requireLevel(level: string | undefined): void;
     /**
      * Runs a transaction for the holder of the turn. Its local settings end with it.
-     * @template T @param {() => Promise<T>} work @returns {Promise<T>}
+     * @template T @param {() => Promise<T>} work
+     * @param {boolean} [isImplicit] Whether it encloses a single operation, whose savepoint should cost no round trip.
+     * @returns {Promise<T>}
      */
-    inTransaction<T_1>(work: () => Promise<T_1>): Promise<T_1>;
+    inTransaction<T_1>(work: () => Promise<T_1>, isImplicit?: boolean | undefined): Promise<T_1>;
     /**
      * @template T
      * @param {string} name @param {(sql: string) => Promise<unknown>} send @param {() => Promise<T>} work
@@ -58,4 +60,5 @@ export type Terms = {
      */
     level?: string | undefined;
     isSnapshot?: boolean | undefined;
+    isDistant?: boolean | undefined;
 };

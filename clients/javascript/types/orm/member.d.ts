@@ -5,6 +5,7 @@ export class Member extends Link {
      */
     constructor(unit: import("../unit.js").Unit, database: string, orm: import("./index.js").Orm, options: import("./index.js").Options, hasCompany: boolean);
     /** @type {Promise<void>} */ closed: Promise<void>;
+    /** @type {() => void} */ onConnection: () => void;
     options: import("./index.js").Options;
     orm: import("./index.js").Orm;
     before: (sql: string, values: unknown) => Promise<unknown> | undefined;

@@ -1,0 +1,71 @@
+// Sends a commit request while distant databases are still preparing. Their participants wait for the prepares.
+//
+// Once the request may have left, a prepared branch can be committed at any moment, even if its prepare reports an
+// error. The gateway's answer is therefore the outcome, unless a server has proved that it has prepared nothing.
+import { builtin } from "./context.js";
+import { Aborted, Mixed, Unknown } from "./errors.js";
+
+/** @typedef {import("./part.js").Part} Part */
+
+/** A participant waits this long for a prepare that it cannot see running. */
+const PARTICIPANT_WAIT_MS = 1000;
+
+export class Overlap {
+  /** @type {Promise<unknown> | undefined} It resolves when the commit request has ended in any way. */ answered;
+  /** @type {Map<Part, unknown>} */ #errors = new Map();
+  /** @type {Part[]} Their prepares have succeeded, but perhaps too late. */ #slow = [];
+  /** @type {(error: unknown) => void} */ #stopWaiting = () => {};
+  #writers;
+
+  /** @param {Part[]} writers */
+  constructor(writers) {
+    this.#writers = writers;
+  }
+
+  /** Whether the transaction can never commit, whatever the gateway answers. */
+  get isRejected() {
+    return this.#writers.some((part) => part.isRejected);
+  }
+
+  /** @param {Part} part @param {string} id @param {boolean} overlaps */
+  async #prepare(part, id, overlaps) {
+    const start = performance.now();
+    try {
+      await part.prepare(id, overlaps);
+      if (overlaps && performance.now() - start > PARTICIPANT_WAIT_MS) this.#slow.push(part);
+    } catch (error) {
+      this.#errors.set(part, error);
+      if (part.isRejected) this.#stopWaiting(error);
+    }
+  }
+
+  #requireNoError() {
+    const failed = this.#writers.filter((part) => this.#errors.has(part));
+    if (failed.length > 0) throw this.#errors.get(failed.find((part) => part.isRejected) ?? failed[0]);
+  }
+
+  /**
+   * Prepares all writers and commits them. It settles only after every prepare has ended.
+   * @param {string} id @param {() => Promise<void>} request Makes the last checks, and sends the commit request.
+   */
+  async commit(id, request) {
+    const overlaps = this.#writers.map((part) => part.canOverlap);
+    const prepares = this.#writers.map((part, index) => this.#prepare(part, id, overlaps[index]));
+    try {
+      await Promise.all(prepares.filter((_, index) => !overlaps[index]));
+      // A statement that the block did not await may still be on its way through a library to the guard.
+      await (await builtin("timers/promises")).setImmediate();
+      this.#requireNoError();
+      await new Promise((resolve, reject) => {
+        this.#stopWaiting = reject;
+        this.answered = request().then(resolve, reject);
+      });
+    } catch (error) {
+      await Promise.all(prepares);
+      if (error instanceof Aborted) for (const { database } of this.#slow) database.noteRequest(0);
+      if (this.isRejected || !(error instanceof Unknown || error instanceof Mixed)) this.#requireNoError();
+      throw error;
+    }
+    await Promise.all(prepares);
+  }
+}
