@@ -245,9 +245,11 @@ each("each missing row of a batch is an error (prisma#29638)", async ({ block, i
   for (const { reason } of await block((handle) => Promise.allSettled(read(handle)))) assert.equal(reason.code, "P2025");
 }, { only: /prisma/ });
 
-each("a transaction that times out is undone", async ({ block, add, stored }) => {
+each("a transaction that times out is undone", async ({ block, add, ids, stored }) => {
+  // In MariaDB, create() has two statements, and a timeout between them would fail the whole block.
+  const insert = (tx) => tx.account.createMany({ data: [{ name: ids[0], balance: 0 }] });
   await block(async (handle) => {
-    const slow = (tx) => ignore(() => add(tx, 0)).then(() => add(handle, 1));
+    const slow = (tx) => ignore(() => insert(tx)).then(() => add(handle, 1));
     await assert.rejects(handle.$transaction(slow, { timeout: 50, maxWait: PATIENT_MS }), { code: "P2028" });
   });
   await stored(1);
