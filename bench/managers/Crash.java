@@ -1,8 +1,10 @@
+import assent.jta.AssentTransactionManager;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.SocketFactory;
@@ -45,11 +47,10 @@ public final class Crash extends SocketFactory {
 
     /** Each transfer needs its own pools, because a halted thread can block all users of a pool of Atomikos. */
     private static Manager connect(String name) throws Exception {
-        Manager manager = switch (name) {
-            case "Assent" -> Manager.assent(name, 1, true);
-            case "Narayana" -> Manager.narayana(1, false);
-            default -> Manager.atomikos(1);
-        };
+        Manager manager = Manager.named(name, 1);
+        if (manager.transactions() instanceof AssentTransactionManager assent) {
+            assent.setOverlapThreshold(Duration.ofDays(1)); // Only the transfer's own thread counts its steps.
+        }
         manager.beginTransfer(1);
         manager.transactions().commit();
         return manager;

@@ -4,6 +4,7 @@ import com.arjuna.ats.arjuna.common.ObjectStoreEnvironmentBean;
 import com.arjuna.ats.arjuna.common.arjPropertyManager;
 import com.arjuna.ats.internal.arjuna.objectstore.hornetq.HornetqJournalEnvironmentBean;
 import com.arjuna.ats.internal.arjuna.objectstore.hornetq.HornetqObjectStoreAdaptor;
+import com.arjuna.ats.internal.arjuna.objectstore.jdbc.JDBCStore;
 import com.arjuna.ats.internal.jta.transaction.arjunacore.TransactionSynchronizationRegistryImple;
 import com.arjuna.common.internal.util.propertyservice.BeanPopulator;
 import com.atomikos.icatch.jta.UserTransactionManager;
@@ -24,12 +25,14 @@ import org.postgresql.xa.PGXADataSource;
 
 /**
  * A transaction manager with a connection pool for each database. The addresses come from the environment variables
- * GATEWAY, LEDGER and SHOP. Logs are written to the working directory, and every decision is synced.
+ * GATEWAY, LEDGER and SHOP. Log files are written to the working directory, and every decision is synced.
  */
 record Manager(String name, TransactionManager transactions, DataSource ledger, DataSource shop) {
+    static final String NODE = "bench";
     private static final String LEDGER = System.getenv("LEDGER") + System.getProperty("jdbc.options", "");
     private static final String SHOP = System.getenv("SHOP") + System.getProperty("jdbc.options", "");
     private static final int TIMEOUT_SECONDS = 60;
+    private static final int LOG_CONNECTIONS = 64;
     private static final AtomicInteger POOLS = new AtomicInteger();
 
     /** Begins a transaction that moves one unit of an account from PostgreSQL to MariaDB. */
@@ -49,6 +52,16 @@ record Manager(String name, TransactionManager transactions, DataSource ledger, 
                 throw new SQLException("the account " + account + " does not exist");
             }
         }
+    }
+
+    static Manager named(String name, int connections) throws Exception {
+        return switch (name) {
+            case "Assent" -> assent(name, connections, true);
+            case "Narayana" -> narayana(connections, false);
+            case "Narayana-JDBC" -> narayanaJdbc(connections);
+            case "Atomikos" -> atomikos(connections);
+            default -> throw new IllegalArgumentException(name + " is not a manager");
+        };
     }
 
     static Manager assent(String name, int connections, boolean waits) {
@@ -72,9 +85,6 @@ record Manager(String name, TransactionManager transactions, DataSource ledger, 
      * prepares shorten a commit, but cost CPU time.
      */
     static Manager narayana(int connections, boolean preparesInParallel) throws Exception {
-        arjPropertyManager.getCoreEnvironmentBean().setNodeIdentifier("bench");
-        arjPropertyManager.getCoordinatorEnvironmentBean().setTransactionStatusManagerEnable(false);
-        arjPropertyManager.getCoordinatorEnvironmentBean().setDefaultTimeout(TIMEOUT_SECONDS);
         arjPropertyManager.getCoordinatorEnvironmentBean().setAsyncPrepare(preparesInParallel);
         BeanPopulator.getDefaultInstance(ObjectStoreEnvironmentBean.class)
                 .setObjectStoreType(HornetqObjectStoreAdaptor.class.getName());
@@ -82,8 +92,26 @@ record Manager(String name, TransactionManager transactions, DataSource ledger, 
         journal.setSyncWrites(true);
         journal.setSyncDeletes(false); // A lost deletion only makes recovery repeat a commit.
         journal.setBufferFlushesPerSecond(4000); // The default of 500 would add up to 2 ms to a commit.
+        return narayana("Narayana", connections);
+    }
+
+    /** Keeps the log in PostgreSQL, where it survives the application's machine. A JVM can have only one kind of log. */
+    static Manager narayanaJdbc(int connections) throws Exception {
+        ObjectStoreEnvironmentBean store = BeanPopulator.getDefaultInstance(ObjectStoreEnvironmentBean.class);
+        if (store.getJdbcDataSource() == null) {
+            store.setObjectStoreType(JDBCStore.class.getName());
+            store.setJdbcDataSource(hikari(LEDGER, LOG_CONNECTIONS));
+            store.setCreateTable(true);
+        }
+        return narayana("Narayana-JDBC", connections);
+    }
+
+    private static Manager narayana(String name, int connections) throws Exception {
+        arjPropertyManager.getCoreEnvironmentBean().setNodeIdentifier(NODE);
+        arjPropertyManager.getCoordinatorEnvironmentBean().setTransactionStatusManagerEnable(false);
+        arjPropertyManager.getCoordinatorEnvironmentBean().setDefaultTimeout(TIMEOUT_SECONDS);
         TransactionManager manager = com.arjuna.ats.jta.TransactionManager.transactionManager();
-        return new Manager("Narayana", manager, agroal(manager, PGXADataSource.class, LEDGER, connections),
+        return new Manager(name, manager, agroal(manager, PGXADataSource.class, LEDGER, connections),
                 agroal(manager, MariaDbDataSource.class, SHOP, connections));
     }
 

@@ -1,6 +1,7 @@
 import java.lang.management.CompilationMXBean;
 import java.lang.management.ManagementFactory;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.Callable;
@@ -9,7 +10,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** The Java application of cost.py, which describes the commands and the answers. */
+/** The Java application of cost.py, which describes the commands and the answers. The arguments name the managers. */
 final class Throughput {
     private static final int THREADS_MAX = 64;
     private static final ExecutorService POOL = Executors.newFixedThreadPool(THREADS_MAX);
@@ -19,8 +20,10 @@ final class Throughput {
 
     public static void main(String[] args) throws Exception {
         Rounds.exitOnFailure();
-        Map<String, Manager> managers = Map.of("Assent", Manager.assent("Assent", THREADS_MAX, true),
-                "Narayana", Manager.narayana(THREADS_MAX, false), "Atomikos", Manager.atomikos(THREADS_MAX));
+        Map<String, Manager> managers = new HashMap<>();
+        for (String name : args) {
+            managers.put(name, Manager.named(name, THREADS_MAX));
+        }
         CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
         for (Scanner commands = new Scanner(System.in); commands.hasNext();) {
             long compiledMillis = compiler.getTotalCompilationTime();

@@ -4,8 +4,7 @@ import collections
 import statistics
 import sys
 
-MANAGERS = ("Assent", "Narayana", "Atomikos")
-OTHERS = MANAGERS[1:]
+MANAGERS = ("Assent", "Narayana", "Atomikos", "Narayana-JDBC")
 FAR = {"ledger": "PostgreSQL", "shop": "MariaDB"}
 PROGRAMS = ("application", "PostgreSQL", "MariaDB", "adapters", "gateway", "coordinator", "receipts")
 RATE_REQUIRED = {"Java/1": 0.55, "Java/8": 0.55, "Java/64": 0.75, "Python/1": 1 / 3}
@@ -24,28 +23,28 @@ def read_results() -> Results:
 
 def row(title: str, cells: list[str], required: str = "", met: bool = True) -> list[str]:
     verdict = "" if not required else "met" if met else "MISSED"
-    return [title, *cells, *[""] * (len(MANAGERS) - len(cells)), required, verdict]
+    return [title, *cells, required, verdict]
 
 
 def medians(values: dict[str, list[float]], form: str) -> list[str]:
-    return [format(statistics.median(values[manager]), form) for manager in MANAGERS]
+    return [format(statistics.median(values[manager]), form) if manager in values else "" for manager in MANAGERS]
 
 
 def crash_rows(results: Results) -> list[list[str]]:
     rows = [row("Steps at which the process was killed", medians(results["steps"], ".0f"))]
     for figure, title in ("half", "Half-committed transactions"), ("prepared", "Branches still prepared after 15 s"):
         rows.append(row(title, medians(results[figure], ".0f"), "0", results[figure]["Assent"] == [0]))
-    return rows
+    return [*rows, row("Of both, left after a new JVM has read the log", medians(results["left"], ".0f"))]
 
 
 def latency_rows(results: Results, far: str) -> list[list[str]]:
     commits = results[f"commit-{far}"]
     median = {manager: statistics.median(values) for manager, values in commits.items()}
-    met = all(median["Assent"] <= median[other] for other in OTHERS)
+    met = all(median["Assent"] <= median[other] for other in MANAGERS if other in median)
     title = f"{FAR[far]} 100 ms away: "
     return [
         row(title + "commit, ms", medians(commits, ".1f"), "no slower", met),
-        row(title + "commit without waiting, ms", [f"{median['Assent-nowait']:.1f}"]),
+        row(title + "commit without waiting, ms", medians({"Assent": commits["Assent-nowait"]}, ".1f")),
         row(title + "whole transfer, ms", medians(results[f"transfer-{far}"], ".1f")),
     ]
 
@@ -58,7 +57,8 @@ def cost_rows(results: Results, load: str) -> list[list[str]]:
 
 
 def ratio_row(results: Results, load: str, title: str, figures: list[str], limit: float | None) -> list[str]:
-    other = "Narayana" if load.startswith("Java") else "bare"
+    """Compares Assent with the last way of the load."""
+    other = list(results[f"rate/{load}"])[-1]
     own, others = (map(sum, zip(*(results[f"{figure}/{load}"][way] for figure in figures), strict=True))
                    for way in ("Assent", other))
     ratios = [a / b for a, b in zip(own, others, strict=True)]
