@@ -54,6 +54,11 @@ def side_by_side(options: Namespace, run: Callable[[Case], Outcome], cases: Iter
         pool.shutdown(cancel_futures=True)
 
 
+def without_receipts(text: str) -> str:
+    """Return a file of `assent init` without the majority prefix of the gateway's receipts."""
+    return re.sub(r"(?s)  - prefix: ._txn/.*?writes: majority\n", "", text)
+
+
 def placement_text() -> str:
     """Return the entries that follow those of `assent init` in the cluster file."""
     entry = '  - {{prefix: "{}", participants: [dc1-p, dc2-p, dc3-p], writes: {}}}\n'
@@ -63,9 +68,9 @@ def placement_text() -> str:
 class Cluster(Assent):
     def configure(self) -> None:
         super().configure()
-        # Without the replicated prefix of `assent init`, a fault changes the map only for these prefixes.
+        # Without the replicated prefixes of `assent init`, a fault changes the map only for these prefixes.
         text = re.sub(r'(- prefix: ""\s+participants:\n.*\n).*\n.*\n', r"\1", self.file.read_text())
-        self.file.write_text(text + placement_text())
+        self.file.write_text(without_receipts(text) + placement_text())
 
     def command(self, dc: int, *words: str) -> Command:
         return [self.daemons / "assent", *words, "--cluster", self.file, "--dc", f"dc{dc}"]

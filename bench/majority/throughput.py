@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster import AT_ALL, DATACENTERS, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until
+from cluster import AT_ALL, DATACENTERS, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until, without_receipts
 from faults import DISK_HANGS
 from network import SetupError
 from table import markdown
@@ -51,7 +51,7 @@ class Loopback(Cluster):
     def configure(self) -> None:
         self.network.run(1, [self.build / "assent", "init", self.directory, "--datacenters", 4, "--coordinators", 3])
         text = re.sub(r'(- prefix: ""\s+participants:\n.*\n)(?: +- "dc.*\n)+', r"\1", self.file.read_text())
-        self.file.write_text(text + placement_text() + self.more_prefixes)
+        self.file.write_text(without_receipts(text) + placement_text() + self.more_prefixes)
 
     def start(self) -> None:
         for node in (*(f"dc{dc}-{role}" for dc in (1, 2, 3) for role in "cp"), SLOW_NODE):

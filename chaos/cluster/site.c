@@ -147,6 +147,17 @@ static bool is_restored(const struct scenario *s, const struct cluster_node *nod
     return false;
 }
 
+/* Only an application's gateways write receipts, and their majority prefix needs leases. */
+static bool has_majority_receipts(const struct scenario *s)
+{
+    return scenario_has_application(s) && s->lease_ms != 0 && s->datacenters >= MAJORITY_MIN;
+}
+
+static bool may_have_primaries(const struct scenario *s)
+{
+    return s->placements > 0 || has_majority_receipts(s);
+}
+
 /* Adds "all/", on one participant of every datacenter, and "p/<name>/" on each. `text` keeps the
  * prefixes. Where nodes are lost for good two always have all: if a second one falls silent, too,
  * it is waited for. */
@@ -173,6 +184,9 @@ static void add_placements(struct cluster *c, const struct scenario *s,
             all.follower[all.followers++] = keeper(c, s, dc);
     }
     for (int i = 0; i < c->placements; i++) {
+        if (bytes_equal(c->placement[i].prefix, bytes_of_text("_txn/")) &&
+            !has_majority_receipts(s))
+            continue;
         /* A node that will be restored gives up the unused prefix that `assent init` gave it. */
         if (c->placement[i].replicas == 1 &&
             is_restored(s, cluster_node(c, c->placement[i].replica[0])))
@@ -557,13 +571,13 @@ static bool all_ready(const struct site *s, assent *observer)
 
 bool site_learn_primaries(const struct site *s, assent *observer)
 {
-    return s->scenario->placements == 0 || admin_learn_map(observer, LOOK_MS);
+    return !may_have_primaries(s->scenario) || admin_learn_map(observer, LOOK_MS);
 }
 
 /* A majority prefix starts as one that is written at all replicas, until a map converts it. */
 static bool modes_are_reached(const struct site *s, assent *observer)
 {
-    if (s->scenario->placements == 0)
+    if (!may_have_primaries(s->scenario))
         return true;
     if (!site_learn_primaries(s, observer))
         return false;

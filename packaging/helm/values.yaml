@@ -25,6 +25,7 @@ externalService:
   loadBalancerSourceRanges: []
 
 # Whether a new cluster commits at `all` replicas or at a `majority`. To change it later, use `assent prefix set`.
+# With three or more datacenters, the gateway's receipts commit at a majority in both modes. An upgrade changes no prefix.
 writes: all
 # The name of your own Secret, whose key `secret` has at least 32 random characters. By default, the chart creates one.
 existingJoinSecret: ""

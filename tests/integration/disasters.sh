@@ -2,7 +2,10 @@
 # Failovers of the receipts and of the database servers. Sourced after lib.sh and databases.sh.
 
 # Call this before the cluster starts.
-receipts_get_follower() { echo '  - {prefix: "_txn/", participants: [dc1-p], followers: [dc2-p]}' >>"$ASSENT_CLUSTER"; }
+receipts_get_follower() {
+    receipts_unplace
+    echo '  - {prefix: "_txn/", participants: [dc1-p], followers: [dc2-p]}' >>"$ASSENT_CLUSTER"
+}
 
 follower_has() { [ "$("$ASSENT" get _txn/probe --at dc2 --level eventual --timeout 1s 2>/dev/null)" = "$1" ]; }
 

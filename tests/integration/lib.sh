@@ -311,9 +311,12 @@ cluster_make() {
         finish
     }
     sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 200ms/' "$cluster/cluster.yaml"
-    [ -n "${leases-}" ] || sed -i '/^  lease: /d' "$cluster/cluster.yaml"
+    [ -n "${leases-}" ] || { receipts_unplace && sed -i '/^  lease: /d' "$cluster/cluster.yaml"; }
     cluster_nodes
 }
+
+# Removes the receipts' majority prefix from the file of a cluster that has not started yet.
+receipts_unplace() { sed -i '/^  - prefix: ._txn\/.$/,/writes: majority/d' "$cluster/cluster.yaml"; }
 
 # The nodes of the cluster file in $cluster, which commands use from then on.
 cluster_nodes() {

@@ -84,7 +84,7 @@ all_clear 'the warning ends when the participant has returned without leftovers'
 lose_a_transfer 200
 assent map --save next.yaml
 sed -i -e '/^  - id: 4$/,/^  - id: 5$/{/id: 5/!d}' -e '/followers:/,/dc2-p/d' -e "/prefix: 'dc1\\/'/,/dc1-p/s/dc1-p/dc2-p/" \
-    -e '/- "dc1-p"/d' next.yaml
+    -e '/- "dc1-p"/d' -e '/writes: majority/d' next.yaml
 ok 'the participant is removed' assent apply --yes next.yaml
 unset 'starts[dc1-p]'
 abandoned="a failover discarded the writes of dc1-p to 'dc1/' after 20.*cannot be listed"

@@ -175,7 +175,7 @@ check 'and written by hand it is as good' 0 '^late-p' '' node init --cluster wid
 check 'init makes the cluster of this test' 0 'assent up' '' init c --base-port "$port"
 verdict 'lost replicas will be dropped in it' "$(grep -q '^  lease: 1200ms$' c/cluster.yaml; echo $?)"
 # But not at first: a part of this test is about a cluster that waits for them.
-sed -i '/^  lease: /d' c/cluster.yaml
+sed -i '/^  lease: /d; /prefix: ._txn/,/writes: majority/d' c/cluster.yaml
 verdict 'keys are for the owner only' "$([ "$(stat -c %a c/app.key c/dc1-c/node.key | sort -u)" = 600 ]; echo $?)"
 export ASSENT_CLUSTER=$work/c/cluster.yaml
 

@@ -13,6 +13,7 @@ updates() { "$ASSENT" txn --once sql ledger 'UPDATE account SET balance = 1'; }
 servers_make
 members_make
 LEDGER=${LEDGER/bank/bnak} leases=1 databases_cluster c
+receipts_unplace
 ok 'the cluster starts' start_all || finish
 ok 'status shows the wrong database' eventually says bnak status
 ok 'node add corrects the URL' change node add "ledger=$(address_of ledger)" --datacenter dc1 --database "$LEDGER"

@@ -10,6 +10,7 @@
 servers_make
 for db in "${databases[@]}"; do $db 'CREATE TABLE item (id varchar(40) PRIMARY KEY)'; done
 leases=1 databases_cluster c
+receipts_unplace
 printf '  - prefix: "_txn/"\n    participants:\n      - "dc1-p"\n' >>"$ASSENT_CLUSTER"
 ok 'the cluster starts' start_all || finish
 gateway=(--dc dc1 --listen "127.0.0.1:$((base_port + 31))")

@@ -22,6 +22,7 @@ shows() {
 }
 
 leases=1 cluster_make majority
+receipts_unplace
 cp "$cluster/cluster.yaml" "$WORK/base.yaml"
 echo "  - {prefix: 'm/', participants: [dc1-p, dc2-p, dc3-p]}" >>"$cluster/cluster.yaml"
 for node in dc1-c dc2-c dc3-c dc1-p dc2-p; do start $node; done

@@ -117,7 +117,7 @@ ok 'Prometheus, set up as in the manual, has data for every query of the dashboa
 
 metric 'a database without a server is down' 'database_up.node="ledger"' 'x == 0'
 ok 'and the page is told why' eventually probed /overview.json '"text":"ledger: '
-metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 10'
+metric 'all replicas are full' 'replicas.node="dc.-p",state="full"' 'x == 11'
 kill9 dc3-p
 metric 'a lost replica is out' 'replicas.node="dc3-p",state="out"' 'x == 1'
 metric 'and the keys that only it has are unavailable' prefixes_unavailable 'x == 1'

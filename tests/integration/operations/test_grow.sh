@@ -42,6 +42,7 @@ children+=($!)
 ok 'the application commits' commits dc1
 ok 'the cluster grows' follow deploy 'Grow from one machine to three' || finish
 as_shown deploy 'Grow from one machine to three' 1 "$(cat said)"
+like 'the receipts commit at a majority' "$(assent map)" "^'_txn/' .*dc1-p primary.*; writes: majority$"
 ok 'the application still commits' commits dc1
 cut -d ' ' -f 2- dc1.out | sort | uniq -c | sed 's/^/# /'
 

@@ -15,11 +15,13 @@
 
 #include "lib/cluster/write.h"
 #include "lib/cluster/database_url.h"
+#include "lib/cluster/draft.h"
 #include "lib/cluster/service_url.h"
 #include "lib/service/secret.h"
 #include "tools/cli/cluster/node_files.h"
 #include "lib/daemon/daemon.h"
 #include "lib/wire/random.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
 
@@ -264,6 +266,16 @@ static struct placement *plan_placement(struct init_call *own, const char *prefi
     return p;
 }
 
+static void plan_receipts(struct init_call *own, const struct placement *all)
+{
+    if (!receipts_suit_majority(&own->plan, all))
+        return;
+    struct placement *receipts = plan_placement(own, RECEIPTS_PREFIX);
+    receipts->majority = true;
+    for (int i = 0; i < all->replicas; i++)
+        draft_add_replica(receipts, all->replica[i], false);
+}
+
 /* "" at the first participants of all datacenters; "dc1/" at dc1's first, "dc1/2/" at its second.
  */
 static void plan_placements(struct init_call *own)
@@ -272,15 +284,14 @@ static void plan_placements(struct init_call *own)
     int participants = plan->datacenters * (int)own->participants_per_dc;
     int per_dc = (int)own->participants_per_dc;
     char prefix[NAME_BYTES_MAX + 16];
-    plan->placement = xcalloc((size_t)participants + 1, sizeof *plan->placement);
+    plan->placement = xcalloc((size_t)participants + 2, sizeof *plan->placement);
     struct placement *all = plan_placement(own, "");
-    for (int i = 0; i < participants; i++) {
+    for (int i = 0; i < participants && all->replicas < REPLICAS_MAX; i += per_dc)
+        all->replica[all->replicas++] = plan->node[plan->coordinators + i].id;
+    plan_receipts(own, all);
+    for (int i = 0; i < participants && own->request == NULL; i++) {
         const struct cluster_node *node = &plan->node[plan->coordinators + i];
         int number = i % per_dc + 1;
-        if (number == 1 && all->replicas < REPLICAS_MAX)
-            all->replica[all->replicas++] = node->id;
-        if (own->request != NULL)
-            continue;
         if (number == 1)
             snprintf(prefix, sizeof prefix, "%s/", plan->datacenter[node->datacenter]);
         else
@@ -298,6 +309,7 @@ static int plan(struct init_call *own)
         rc = plan_nodes(own);
     if (rc != 0)
         return rc;
+    cluster_set_defaults(p);
     plan_placements(own);
     uint64_t id[2] = {random_bits(), random_bits()};
     _Static_assert(sizeof id == sizeof p->id, "a cluster id is 128 random bits");
@@ -305,7 +317,6 @@ static int plan(struct init_call *own)
     NAME_COPY(p->name, "%s", own->name == NULL ? "local" : own->name);
     if (own->name != NULL && strlen(own->name) > NAME_BYTES_MAX)
         return command_fail(EX_USAGE, "--name: at most %d characters", NAME_BYTES_MAX);
-    cluster_set_defaults(p);
     p->client = xcalloc(1, sizeof *p->client);
     p->clients = 1;
     p->client->keys = 1;

@@ -9,6 +9,7 @@
 #include "lib/cluster/write.h"
 #include "lib/system/clock.h"
 #include "lib/system/secret_mode.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/repair/doctor_nodes.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
@@ -21,8 +22,6 @@
 #include "tools/status/rollbacks.h"
 #include "tools/status/verify.h"
 #include "tools/status/waits.h"
-
-#define RECEIPTS "_txn/"
 
 /* The cluster file, and the keys of clients that lie beside it. */
 static void look_at_files(const struct checkup *c, const char *file)
@@ -113,21 +112,28 @@ static void add_lines(const struct checkup *c, const struct majority_nodes *all,
 static void look_at_receipts(const struct checkup *c)
 {
     const struct cluster *cluster = c->view->cluster;
-    const struct placement *receipts = cluster_place(cluster, bytes_of_text(RECEIPTS));
+    const struct placement *receipts = cluster_place(cluster, bytes_of_text(RECEIPTS_PREFIX));
     const struct placement *majority = cluster->placement;
+    if (receipts == NULL || receipts->majority)
+        return;
     while (majority < cluster->placement + cluster->placements && !majority->majority)
         majority++;
-    if (majority == cluster->placement + cluster->placements || receipts == NULL ||
-        receipts->majority)
+    if (majority == cluster->placement + cluster->placements) {
+        if (receipts_suit_majority(cluster, receipts))
+            findings_add(c->findings, false, "receipts",
+                         "every commit through a gateway waits for the farthest replica of its "
+                         "receipt, and pauses if one fails. To wait only for a majority, run "
+                         "'assent prefix set " RECEIPTS_PREFIX " --writes majority'");
         return;
+    }
     struct writer names = {0};
     for (int i = 0; i < majority->replicas; i++)
         writer_format(&names, "%s%s", i == 0 ? "" : ",",
                       view_node_name(c->view, majority->ranked[i]));
     findings_add(c->findings, false, "receipts",
-                 "%s is written at a majority, but the gateway's receipts under '" RECEIPTS
+                 "%s is written at a majority, but the gateway's receipts under '" RECEIPTS_PREFIX
                  "' are not, so its transactions with an id also depend on every replica of %s. If "
-                 "you use the gateway, run 'assent prefix set " RECEIPTS
+                 "you use the gateway, run 'assent prefix set " RECEIPTS_PREFIX
                  " --participants %.*s --writes majority'",
                  cluster_word_prefix(majority->prefix).text,
                  cluster_word_prefix(receipts->prefix).text, (int)names.len,

@@ -10,6 +10,7 @@
 #include "lib/cluster/credentials.h"
 #include "lib/cluster/keys.h"
 #include "lib/wire/random.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/tasks/admit.h"
 #include "tools/cli/tasks/newcomers.h"
 #include "tools/common/show.h"
@@ -41,7 +42,9 @@ static const struct argp_option options[] = {
     {"save", OPTION_SAVE, "FILE", 0,
      "Write the admin's credentials to FILE (default: NAME.credentials)", 0},
     {"writes", OPTION_WRITES, "MODE", 0,
-     "Commit at all replicas (all, the default) or at a majority (majority)", 0},
+     "Commit at all replicas (all, the default) or at a majority (majority). With three or more "
+     "datacenters, the gateway's receipts commit at a majority in both modes",
+     0},
     {"database", OPTION_DATABASE, "NAME=URL", 0,
      "Add a participant for the database at postgresql://..., mariadb://... or mysql://... If "
      "repeated, the participants are assigned to the datacenters in turn",
@@ -162,6 +165,8 @@ static int edit(struct change *c, struct cluster *draft, void *arg)
         if (cluster_holds_keys(&n->node))
             draft_add_replica(all, n->node.id, false);
     }
+    if (rc == 0)
+        receipts_follow(c, draft);
     return rc;
 }
 
@@ -184,6 +189,8 @@ static void describe(struct create_call *own)
     change_note(c, false, "stores all keys at %d participant%s%s", next->placement[0].replicas,
                 next->placement[0].replicas == 1 ? "" : "s",
                 own->majority ? ", and commits at a majority of them" : "");
+    if (next->placements > 1)
+        change_note(c, false, "commits the gateway's receipts at a majority of them");
     if (next->coordinators == 1)
         change_note(c, true, "with one coordinator, nothing commits while it is down");
     if (local > 0 && local < next->nodes)

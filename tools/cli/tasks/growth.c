@@ -1,6 +1,7 @@
 #include "tools/cli/tasks/growth.h"
 
 #include "lib/cluster/write.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/tasks/admit.h"
 
 /* In this member of intake.notes, a released command lists the majority prefixes to restore. */
@@ -85,6 +86,8 @@ static int edit_all(struct change *c, struct cluster *draft, void *arg)
             draft_set_url(draft, &draft->node[i], g->url);
     for (int i = 0; i < draft->placements; i++)
         draft->placement[i].majority |= is_suspended(g, &draft->placement[i]);
+    if (rc == 0)
+        receipts_follow(c, draft);
     return rc;
 }
 

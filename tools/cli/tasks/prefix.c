@@ -3,6 +3,7 @@
 
 #include "lib/cluster/write.h"
 #include "tools/cli/cluster/history.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/tasks/task.h"
 
 enum {
@@ -137,6 +138,8 @@ static int set_mode(const struct prefix_call *own, struct change *c, struct plac
         p->majority = strcmp(own->writes, "majority") == 0;
     if (own->min_replicas != 0)
         p->least = (int)own->min_replicas;
+    if (own->writes == NULL)
+        receipts_fit_mode(p);
     if (p->merge && (own->writes != NULL || own->min_replicas != 0))
         return task_fail(c, EX_USAGE,
                          "each master of the multi-master prefix %s commits alone: leave out "
@@ -171,6 +174,8 @@ static int edit_set(struct change *c, struct cluster *draft, void *arg)
     if (rc == 0)
         rc = set_mode(own, c, &p);
     *draft_placement(draft, own->prefix, true) = p;
+    if (rc == 0)
+        receipts_follow(c, draft);
     return rc;
 }
 

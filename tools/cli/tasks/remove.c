@@ -3,6 +3,7 @@
 
 #include "lib/cluster/write.h"
 #include "tools/cli/cluster/history.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/tasks/task.h"
 
 static const struct argp_option options[] = {
@@ -86,6 +87,9 @@ static int edit(struct change *c, struct cluster *draft, void *arg)
     (void)arg;
     for (int i = 0; rc == 0 && i < c->call->words; i++)
         rc = remove_named(c, draft, c->call->word[i]);
+    receipts_follow(c, draft);
+    for (int i = 0; i < draft->placements; i++)
+        receipts_fit_mode(&draft->placement[i]);
     if (rc == 0)
         rc = check_coordinators(c, draft);
     return rc == 0 ? check_prefixes(c, draft) : rc;

@@ -10,6 +10,7 @@
 #include "lib/cluster/write.h"
 #include "lib/system/file.h"
 #include "lib/wire/armor.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
 
@@ -91,7 +92,7 @@ static void warn_of_comments(struct change *c)
 /* The gateway adds a receipt to each transaction, by default under _txn/. */
 static void warn_of_receipts(struct change *c)
 {
-    const struct placement *receipts = cluster_place(c->next, bytes_of_text("_txn/"));
+    const struct placement *receipts = cluster_place(c->next, bytes_of_text(RECEIPTS_PREFIX));
     bool converts = false;
     for (int i = 0; i < c->next->placements; i++) {
         const struct placement *is = &c->next->placement[i];
