@@ -53,7 +53,7 @@ commits() {
 
 # All that a replica holds of what all hold, with its versions.
 held_by() {
-    "$ASSENT" scan --client app --at "$1" -o json 2>&1
+    "$ASSENT" scan --client app --at "$1" -o json || echo "the scan at $1 has failed"
 }
 same() {
     local dc

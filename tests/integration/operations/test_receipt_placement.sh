@@ -18,6 +18,8 @@ town
 like 'cluster create waits until they have a primary' "$(assent map)" "^'_txn/' +ams-p primary, fra-p standby, lhr-p standby"
 is 'doctor has no advice for them' "$(advice)" ''
 ok 'a receipt is stored' eventually assent put _txn/kept 1
+is "a scan of all keys works in a standby's datacenter" "$(assent scan --at fra 2>/dev/null)" $'_txn/kept\t1'
+fails 'unless it must be strong' 64 fra-p assent scan --at fra --level strong
 
 # ---- they follow the enclosing prefix ----
 

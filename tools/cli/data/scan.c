@@ -2,6 +2,7 @@
 #include "tools/cli/subcommands.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "clients/c/admin.h"
@@ -16,8 +17,9 @@ enum { OPTION_AT = 256, OPTION_FROM, OPTION_TO, OPTION_LIMIT };
 struct scan_call {
     const char *at, *from, *to;
     struct command_level level;
-    int64_t limit; /* 0: none */
-    bool held;     /* some part of the range is where --at says */
+    int64_t limit;        /* 0: none */
+    bool held;            /* some part of the range is where --at says */
+    assent_ts standby_ts; /* The snapshot at which standbys are read, or 0 before the first one. */
     enum command_output output;
     bool terminal; /* Standard output is one. */
     const char *prefix;
@@ -104,6 +106,39 @@ static void show(void *arg, const assent_entry *entry)
     own->shown++;
 }
 
+/* Returns whether --at selects only standbys of the key's prefix, which serve no strong reads. */
+static bool is_at_standby(const struct scan_call *own, struct bytes key)
+{
+    const struct view *view = admin_view(own->db);
+    const struct placement *p = cluster_place(view->cluster, key);
+    if (own->at == NULL || p == NULL)
+        return false;
+    const struct map_placement *m = view_replicas(view, p);
+    bool standby = false;
+    for (const struct map_replica *r = m->replica; r < m->replica + m->replicas; r++) {
+        const struct cluster_node *node = cluster_node(view->cluster, r->node);
+        if (node == NULL || (strcmp(node->name, own->at) != 0 &&
+                             strcmp(view->cluster->datacenter[node->datacenter], own->at) != 0))
+            continue;
+        if (r->state == REPLICA_FULL)
+            return false;
+        standby |= r->member;
+    }
+    return standby;
+}
+
+static assent_ts standby_snapshot(struct scan_call *own)
+{
+    if (own->standby_ts == 0) {
+        fprintf(stderr,
+                "assent: scan: %s is a standby for some of these keys, so they are read at level "
+                "snapshot\n",
+                own->at);
+        own->standby_ts = assent_now(own->db);
+    }
+    return own->standby_ts;
+}
+
 static assent_status read_some(void *arg, struct bytes key, struct bytes end, uint32_t limit,
                                assent_list **out)
 {
@@ -111,6 +146,10 @@ static assent_status read_some(void *arg, struct bytes key, struct bytes end, ui
     assent_read_options read = command_level_for(own->call, &own->level, own->db, key);
     read.where = own->at;
     read.limit = limit;
+    if (!own->level.given && is_at_standby(own, key)) {
+        read.level = ASSENT_SNAPSHOT;
+        read.snapshot = standby_snapshot(own);
+    }
     assent_status status =
         assent_scan_with(own->db, key.data, key.len, end.data, end.len, &read, out);
     /* These keys are held elsewhere. If the range was split instead, the walk cuts it again. */
@@ -186,7 +225,8 @@ const struct command command_scan = {
         "Each line has a key, a tab and a value, with \\xNN for unprintable bytes and \\\\ for a "
         "backslash. A long scan, or one over several placements, consists of several reads; use "
         "--level snapshot to make them consistent with each other. By default, multi-master "
-        "prefixes are read at level eventual, with a notice on standard error. 'assent load' can "
+        "prefixes are read at level eventual, and a standby that --at selects at level snapshot, "
+        "with a notice on standard error. 'assent load' can "
         "read the output of -o json and -o csv, which is complete if the exit status is 0.",
     .csv = true,
     .connects = true,
