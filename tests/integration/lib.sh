@@ -389,10 +389,16 @@ all_leased() {
     ! status_lines | grep -q '"unleased\.'
 }
 
+# A new cluster pauses the receipts' prefix briefly while it converts it to a majority prefix.
+receipts_converted() {
+    ! grep -qs "^  - prefix: '_txn/'$" "$cluster/cluster.yaml" ||
+        [[ $("$STATUS_PROGRAM" map --client app 2>/dev/null | grep "^'_txn/'") = *' standby'* ]]
+}
+
 start_all() {
     local node
     for node in "${nodes[@]}"; do start "$node"; done
-    connected && eventually all_leased
+    connected && eventually all_leased && eventually receipts_converted
 }
 
 coordinators() {

@@ -4,6 +4,7 @@
 . "$(dirname "$0")/advice.sh"
 
 leases=1 cluster_make local
+receipts_unplace # Its conversion would replace the first map, for which some of this advice is meant.
 cd "$WORK" || exit 1
 ok 'a cluster starts' start_all || finish
 cp local/cluster.yaml local/first.yaml

@@ -67,7 +67,7 @@ is 'the new replica has what was there' "$("$ASSENT" get dc2/before --at dc2-p2 
 is 'and what comes' "$("$ASSENT" get dc2/after --at dc2-p2 2>&1)" 2
 like 'the map has it' "$("$ASSENT" map)" "'dc2/'  dc2-p full, dc2-p2 full" 'ordered by app'
 like 'and its history who did what' "$("$ASSENT" map --history)" \
-    '^map 2, 20.*Z, by app: a new cluster file' '^  adds participant dc2-p2 in dc2' "^  dc2-p2 is full in 'dc2/'"
+    '^map 4, 20.*Z, by app: a new cluster file' '^  adds participant dc2-p2 in dc2' "^  dc2-p2 is full in 'dc2/'"
 { read -r show_map; read -r show_history; } < <(commands_of reconfigure 'Verify a change')
 as_shown reconfigure 'Verify a change' 1 "$(bash -c "$show_map")"
 as_shown reconfigure 'Verify a change' 2 "$(bash -c "$show_history")"
