@@ -11,7 +11,17 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster import AT_ALL, DATACENTERS, FIRST, READY_TIMEOUT_S, Cluster, open_network, placement_text, wait_until, without_receipts
+from cluster import (
+    AT_ALL,
+    DATACENTERS,
+    FIRST,
+    READY_TIMEOUT_S,
+    Cluster,
+    open_network,
+    placement_text,
+    wait_until,
+    without_receipts,
+)
 from faults import DISK_HANGS
 from network import SetupError
 from table import markdown
