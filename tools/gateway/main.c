@@ -28,6 +28,7 @@ static void on_check(uv_timer_t *timer)
 {
     secrets_poll(timer->data);
     health_log_revocation(timer->data);
+    liveness_renew(((struct gateway *)timer->data)->liveness);
 }
 
 static void on_map(struct node_answers answers, void *arg)

@@ -160,6 +160,15 @@ void liveness_check_owners(struct liveness *all)
             check(&all->probe[each->node]);
 }
 
+void liveness_renew(struct liveness *all)
+{
+    for (node_id node = 1; all->gateway->db != NULL && node <= NODES_MAX; node++) {
+        struct probe *p = &all->probe[node];
+        if (p->works && clock_now_us() - p->worked_us >= VALID_US / 2)
+            check(p);
+    }
+}
+
 bool liveness_is_known(struct liveness *all, node_id participant)
 {
     return check(&all->probe[participant]);

@@ -16,5 +16,8 @@ void liveness_require(struct request *r, node_id participant, void (*proceed)(st
 bool liveness_is_known(struct liveness *all, node_id participant);
 /* Asks the owners of all databases that have standbys, before clients need their names. */
 void liveness_check_owners(struct liveness *all);
+/* Asks the working participants again before their answers expire, so that a block after an idle
+ * period does not wait for that round trip. Call it at least once a second. */
+void liveness_renew(struct liveness *all);
 
 #endif
