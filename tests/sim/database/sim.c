@@ -83,8 +83,7 @@ static void heard(struct run *r, const struct msg *m)
         require(&r->w,
                 t->vote.reason != ASSENT_SQL_FAILED || t->twin != NULL || t->preparing_us == 0 ||
                     r->w.now_us - t->preparing_us >= SQL_BRANCH_WAIT_MS * UINT64_C(1000) ||
-                    r->w.now_us - t->sent_us >=
-                        (TIME_LEFT_MS - SQL_BRANCH_WAIT_MS) * UINT64_C(1000),
+                    r->w.now_us - t->sent_us >= TIME_LEFT_MS * 3 / 4 * UINT64_C(1000),
                 "a branch is refused while its prepare is running");
     } else if (m->type == MSG_DECIDED) {
         txn_of(r, &m->head.txid)->settled = true;
