@@ -89,6 +89,12 @@ bench-managers: with-servers ## bench: blocks, compared with Narayana, Atomikos 
 	bench/managers/run $(BUILD) $(call pass,SECONDS,--seconds) $(call pass,ROUNDS,--rounds) \
 	  $(call pass,PORT,--base-port) $(PARTS)
 
+.PHONY: bench-distance
+bench-distance: with-servers ## bench: the round trips of a block with distant databases, in every package; LANGUAGES
+	@$(call install-missing,$(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven) \
+	  $(call unless-there,npm,npm))
+	bench/distance/run $(BUILD) $(LANGUAGES)
+
 bench-django: with-servers ## bench: Django's transactions in one database, with and without Assent; SECONDS
 	bench/django/run "$(SECONDS)"
 
