@@ -15,6 +15,7 @@ from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 from .aio_drivers import AsyncConnection, async_branch_on, uninterrupted
 from .aio_snapshot import AsyncSnapshot, read_at_point
 from .atomic import WITHIN_SECONDS
+from .background import AsyncBackground
 from .block import Block
 from .blocking import Step
 from .client import Client, Level
@@ -52,6 +53,7 @@ class AsyncAtomic(Block, AsyncTransaction):
     """The transaction that AsyncClient.atomic() gives to its block."""
 
     _is_async = True
+    _background = AsyncBackground()
 
     def __init__(self, client: AsyncClient, id: str | None) -> None:
         super().__init__(client._blocking, id)
@@ -62,7 +64,7 @@ class AsyncAtomic(Block, AsyncTransaction):
         answer = asyncio.wrap_future(self._async_client._threads.submit(call))
         return await (asyncio.shield(answer) if self._sent else answer)
 
-    async def _step(self, open: OpenBranch, step: Step[T]) -> T:
+    async def _uninterrupted(self, step: Step[T]) -> T:
         return await uninterrupted(step)
 
     async def _decide(self) -> None:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import inspect
 from contextlib import suppress
+from functools import partial
 from typing import Any, Awaitable, TypeVar
 
+from . import rules
 from .drivers import already_in_transaction, is_psycopg
-from .postgresql import PostgresqlBranch
+from .postgresql import PostgresqlBranch, begin_statement
 from .psycopg_branches import PsycopgBranch
 from .values import Branch
 
@@ -52,7 +54,7 @@ class AsyncpgBranch(PostgresqlBranch):
     is_async = tracks_transaction = True
 
     async def execute(self, statements: str) -> int:
-        command, _, rows = (await self.connection.execute(statements)).partition(" ")
+        command, _, rows = (await self.connection.execute(self.with_begin(statements))).partition(" ")
         return int(rows) if command == "SELECT" else 0
 
     def is_closed(self) -> bool:
@@ -60,16 +62,38 @@ class AsyncpgBranch(PostgresqlBranch):
             return bool(self.connection.is_closed())
         return True
 
-    async def ask(self, query: str) -> str:
+    async def ask(self, *statements: str) -> str:
+        *first, query = statements
+        if first:
+            await self.execute("; ".join(first))
         return str(await self.connection.fetchval(query))
 
     def check(self) -> None:
         if self.connection.is_in_transaction():
             raise already_in_transaction(self.database)
 
-    async def enter(self) -> None:
-        self.transaction = self.connection.transaction()
-        await self.transaction.start()
+    async def enter(self, is_above: bool) -> None:
+        self.begin_later()
+
+    def begin_later(self, level: str | None = None, read_only: bool = False, deferrable: bool = False) -> None:
+        """Does what the transaction's start() does, except that BEGIN gets no request of its own."""
+        transaction = self.transaction = self.connection.transaction(isolation=level)
+        transaction._state = type(transaction._state).STARTED
+        transaction._connection._top_xact = transaction
+        self.pending_begin = begin_statement(level, read_only or None, deferrable or None)
+
+    def watch(self) -> None:
+        """The driver shows only the text of a statement that has run. That saves asking a distant server."""
+        if self.name is None and self.distance.is_far and hasattr(self.connection, "add_query_logger"):
+            driver = self.transaction._connection
+            driver.add_query_logger(self.note_query)
+            self.guard.changes.append(partial(driver.remove_query_logger, self.note_query))
+
+    def note_query(self, record: Any) -> None:
+        self.guard.saw_write |= bool(rules.WRITING_STATEMENT.match(record.query))
+
+    def disconnect(self) -> None:
+        self.connection.terminate()
 
     async def leave(self, commit: bool = False) -> None:
         await (self.transaction.commit() if commit else self.transaction.rollback())

@@ -40,7 +40,7 @@ async def enter(database: str, connection: AsyncConnection, cleanup: AsyncExitSt
     reader.check()
     reader.begun = True
     cleanup.push_async_callback(lambda: uninterrupted(reader.roll_back()))
-    await uninterrupted(reader.enter())
+    await uninterrupted(reader.enter(is_above=True))
     await uninterrupted(reader.execute(SHOW_ISOLATION))  # Psycopg sends BEGIN now, and not while commits pause.
     reader.watch()
     return reader

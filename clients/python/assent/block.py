@@ -6,10 +6,12 @@ import inspect
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, TypeVar
 
+from .background import Background
 from .blocking import Step
 from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
-from .errors import Aborted, Refused, Unknown
+from .errors import Aborted, Error, Refused, Unknown
 from .names import Spare
+from .prepares import PARTICIPANT_WAIT_SECONDS, Prepares
 from .psycopg_branches import psycopg_branch_on
 from .transaction import Operations
 from .transport import Delivery
@@ -36,6 +38,9 @@ class Block(Operations):
     _id: str
     _id_known = False  # Whether the application has seen or chosen the id, and so may look up the outcome.
     _local = False  # Whether the transaction commits without Assent.
+    _overlaps = False  # Whether _decide() prepares the branches, together with the commit request.
+    _background = Background()
+    _prepares: Prepares
 
     def __init__(self, client: Client, id: str | None = None) -> None:
         Operations.__init__(self, client._transport, client._id_prefix)
@@ -45,7 +50,7 @@ class Block(Operations):
         self._delivery = Delivery()
         self._branches: list[OpenBranch] = []
         self._readers: list[OpenBranch] = []  # These branches are not prepared, and end after the others.
-        self._failure: BaseException | None = None  # The error of a one-phase commit.
+        self._failure: BaseException | None = None  # The error of a one-phase commit, or of a prepare in _decide().
 
     @property
     def id(self) -> Any:
@@ -78,6 +83,10 @@ class Block(Operations):
 
     async def _step(self, open: OpenBranch, step: Step[T]) -> T:
         """Runs a step of one branch."""
+        return await self._uninterrupted(step)
+
+    async def _uninterrupted(self, step: Step[T]) -> T:
+        """Delays a cancellation until the step has ended."""
         return await step
 
     async def _take_name(self, database: str, within: float) -> Spare:
@@ -108,6 +117,7 @@ class Block(Operations):
             open = xa = XaBranch(database, connection, derived, client._surveys)
             xa.counts_writes = counts_writes
         open.name, open.within = name, None if name else within
+        open.distance = client._names.distances[database]
         return open
 
     async def _begin_all(self, connections: Mapping[str, Connection], within: float,
@@ -167,7 +177,36 @@ class Block(Operations):
                 open.accept(open.name.branch)
         for open in self._writers():
             with open.errors():
-                await self._step(open, open.prepare(self._id))
+                open.settle()
+            open.id = self._id
+        # A failed prepare must leave an id unused that the application has chosen.
+        for open in self._writers() if not binding and self._id == self._unsent_id else []:
+            open.overlaps = open.distance.is_far and open.can_overlap()
+            self._overlaps |= open.overlaps
+        if not self._overlaps:
+            await self._prepare_writers()
+
+    async def _prepare_writers(self) -> None:
+        """Returns when only the prepares that overlap the commit request are still running."""
+        writers = self._writers()
+        distant = [open for open in writers if open.overlaps or open.distance.is_far and len(writers) > 1]
+        prepares = self._prepares = Prepares(self._background)
+        try:
+            for open in distant:
+                prepares.start(open, self._step(open, open.prepare()))
+            for open in writers:
+                if open not in distant:
+                    with open.errors():
+                        await self._step(open, open.prepare())
+            if distant:
+                for open in (each for each in distant if not each.overlaps):
+                    await prepares.wait_for(prepares.tasks[open])
+                prepares.raise_error()
+                if not self._overlaps:
+                    await prepares.finish()
+        except BaseException as error:
+            await self._uninterrupted(prepares.finish(is_urgent=not isinstance(error, Exception)))
+            raise
 
     async def _decide(self) -> None:
         """Commits after _prepare_all(). A second call gets the same outcome.
@@ -176,6 +215,8 @@ class Block(Operations):
         reports the serialization failure of a reader at a query, never at its COMMIT.
         """
         try:
+            if self._failure is not None:
+                raise self._failure
             await self._commit_locally() if self._local else await self._commit_prepared()
             for open in self._readers:
                 with suppress(Exception):
@@ -185,8 +226,6 @@ class Block(Operations):
             await self._undo(self._readers)
 
     async def _commit_locally(self) -> None:
-        if self._failure is not None:
-            raise self._failure
         try:
             if len(self._writers()) > 1:
                 raise RuntimeError("a branch has begun after the prepare; commit all connections together")
@@ -205,7 +244,7 @@ class Block(Operations):
             return
         writers = self._writers()
         for open in writers:
-            if not open.prepared and not self._sent:
+            if not (open.prepared or self._overlaps and open.id and open.begun) and not self._sent:
                 raise RuntimeError(f"the branch in {open.database} is not prepared; commit all connections together")
             if open.id != self._id:
                 raise RuntimeError("the id has changed after the prepare; set it earlier")
@@ -214,6 +253,8 @@ class Block(Operations):
             for open in writers:
                 self.branch(open.branch.name)
             self._request = self._body()
+            if self._overlaps:
+                return await self._commit_during_prepares(writers)
         try:
             self._sent = True  # From now on, only Assent may finish the branches.
             if not self.empty:
@@ -222,13 +263,57 @@ class Block(Operations):
             await self._undo(writers if is_first and cannot_commit(error) else [])
             report_mixed(open.ended for open in writers)
             raise
-        except Unknown:
-            raise
-        except BaseException:
-            if is_first and not self._is_async and not self._delivery.is_possible:
-                self._sent = False  # The interrupt has preceded the request.
+        except BaseException as error:
+            if is_first and self._is_unsent(error):
+                self._sent = False
                 await self._roll_back(*self._branches)
             raise
+
+    def _is_unsent(self, error: BaseException | None) -> bool:
+        """Whether the error is an interrupt that has preceded the request."""
+        return not (error is None or isinstance(error, Error) or self._is_async or self._delivery.is_possible)
+
+    async def _commit_during_prepares(self, writers: list[OpenBranch]) -> None:
+        try:
+            await self._prepare_writers()
+            self._sent, prepares = True, self._prepares
+            request = self._background.new_task()
+            try:
+                self._background.start(request, self._wait(lambda: self._send(writers)))
+                await prepares.wait_for(request)
+            except BaseException:
+                if not self._is_async:  # The process may exit after an interrupt, and the request releases its locks.
+                    await self._background.wait([request], PARTICIPANT_WAIT_SECONDS)
+                raise
+            await prepares.finish()
+            if prepares.is_rejected() or cannot_commit(request.result()) or self._is_unsent(request.result()):
+                self._sent = False
+                await self._roll_back(*writers)
+                if len(self._ops) > len(writers):
+                    await self._background.wait([request])  # A retry would conflict with the locks on its keys.
+                prepares.note_abort()
+                prepares.raise_error()
+                self._sent = True
+                raise request.result()
+        except BaseException as error:
+            self._failure = None if self._sent else error
+            await self._uninterrupted(self._abandon_prepares() if self._sent else self._roll_back(*writers))
+            raise
+        await self._abandon_prepares()
+        if isinstance(request.result(), (Aborted, Refused)):
+            report_mixed(open.ended for open in writers)
+        if request.result() is not None:
+            raise request.result()
+
+    async def _abandon_prepares(self) -> None:
+        """Leaves all branches to Assent. A prepare that has reported an error may still have succeeded."""
+        prepares = self._prepares
+        await prepares.finish(is_urgent=True)
+        for open in prepares.failed():
+            with suppress(Exception):
+                await self._step(open, open.abandon())
+            with suppress(Exception), open.errors():  # The framework replaces a lost connection.
+                raise prepares.tasks[open].result()
 
     def _send(self, writers: list[OpenBranch]) -> None:
         names, label = self._client._names, self._headers.get("Prefer", "")
@@ -261,7 +346,7 @@ class Block(Operations):
                 report_mixed(open.ended for open in branches)
 
 
-def cannot_commit(error: BaseException) -> bool:
+def cannot_commit(error: BaseException | None) -> bool:
     """Whether the only copy of a commit request has failed for certain.
 
     The package then rolls back the branches itself, because no participant ends one that is in the wrong database.

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
+import socket
+import time
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from typing import Any, Callable, Iterable
 from weakref import WeakSet
 
+from .distance import Distance
 from .errors import Mixed, Unknown
 from .guard import Guard
 from .names import Spare
@@ -86,6 +89,11 @@ class OpenBranch(ABC):
     """Follows one branch from its beginning until it is prepared, committed or rolled back."""
 
     is_async = False  # Whether its steps need an event loop. They must not be cancelled.
+    distance = Distance()  # A block replaces it with that of its client and database.
+    overlaps = False  # Whether the commit request may leave before the prepare has ended.
+    rejected = False  # Whether the prepare has failed in a way that proves that nothing is prepared.
+    descriptor: int | None = None  # A copy of the connection's socket.
+    prepare_seconds = 0.0  # The duration of a successful prepare.
 
     def __init__(self, database: str, connection: Connection, branch: Branch) -> None:
         self.database, self.given, self.branch = database, connection, branch
@@ -144,9 +152,37 @@ class OpenBranch(ABC):
     async def undo(self) -> None:
         """Rolls back, whichever step was the last to reach the server."""
 
+    @abstractmethod
+    def can_overlap(self) -> bool:
+        """Whether the participant can safely look for the branch during its prepare."""
+
+    @abstractmethod
+    async def abandon(self) -> None:
+        """Frees the connection after an error in the prepare, without rolling back a branch that is prepared."""
+
+    def hold_socket(self) -> None:
+        """Precedes disconnect(). A driver may refuse to show its socket while another thread uses it."""
+        with suppress(Exception):
+            self.descriptor = os.dup((getattr(self.connection, "_sock", None) or self.connection).fileno())
+
+    def release_socket(self) -> None:
+        descriptor, self.descriptor = self.descriptor, None
+        if descriptor is not None:
+            os.close(descriptor)
+
+    def disconnect(self) -> None:
+        """Ends a request for which another thread or task is waiting."""
+        descriptor, self.descriptor = self.descriptor, None
+        if descriptor is None:
+            self.connection.driver_connection.close()  # This is SQLAlchemy's adapter for asyncio.
+            return
+        with socket.socket(fileno=descriptor) as copy:
+            copy.shutdown(socket.SHUT_RDWR)
+
     async def begin(self) -> None:
-        steady = steady_connection(self.given)
+        steady, start = steady_connection(self.given), time.monotonic()
         await self.start()
+        self.distance.note(time.monotonic() - start)
         if steady is not None:
             self.guard.replace_all(steady, NO_RECONNECTION)
 
@@ -161,11 +197,11 @@ class OpenBranch(ABC):
         report_mixed([self.ended])
         self.settled = True
 
-    async def prepare(self, id: str) -> None:
-        self.settle()
-        self.may_be_prepared, self.id = True, id
+    async def prepare(self) -> None:
+        self.may_be_prepared, start = True, time.monotonic()
         await self.detach()
-        self.prepared = True
+        self.prepared, self.prepare_seconds = True, time.monotonic() - start
+        self.distance.note(self.prepare_seconds)
 
     async def roll_back(self) -> Mixed | None:
         """Returns an error if some work may have committed.

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache, partial
-from typing import Any, Callable, NoReturn
+from inspect import iscoroutine
+from typing import Any, Awaitable, Callable, NoReturn
 from weakref import ref
 
 from . import rules
 
 COMMON = ("SELECT ", "INSERT ", "UPDATE ", "DELETE ", "SAVEPOINT ", "RELEASE ")
+SIMPLE = re.compile(r"\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b[^;]*(?:;\s*)?", re.I)
 MAY_END = re.compile(r"\b(?:COMMIT|END|ABORT|ROLLBACK|PREPARE)\b", re.I)
 ENDS = re.compile(r"(?:^|;)\s*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b))\b", re.I)
 FUNCTION_BODY = re.compile(r"\bBEGIN\s+ATOMIC\b.*?(?:;\s*END\b|\Z)", re.I | re.S)
@@ -48,6 +50,11 @@ def transaction_end_in(statements: str) -> str | None:
     return found[1].upper() if found else None
 
 
+def is_simple(query: object) -> bool:
+    """Whether the query is one ordinary statement, which can share a request with others."""
+    return type(query) is str and SIMPLE.fullmatch(query) is not None
+
+
 def text_of(query: Any, cursor: Any) -> str:
     text = query.as_string(cursor) if hasattr(query, "as_string") else query
     return text.decode(errors="replace") if isinstance(text, bytes) else str(text)
@@ -67,13 +74,20 @@ def screened(base: Any) -> type:
             if guard.before is not None:
                 parameters = arguments[1] if arguments[1:] else options.get("params", options.get("vars"))
                 guard.before(query if type(query) is str else text_of(query, self), parameters)
+            call = partial(getattr(base, name), self, **options)
+            around, guard.around_first = guard.around_first, None
             try:
-                result = getattr(base, name)(self, *arguments, **options)
+                if around and name == "execute" and arguments and is_simple(query) and not getattr(self, "name", None):
+                    result = around(lambda prefix: call(prefix + query, *arguments[1:]))
+                else:
+                    if around:
+                        around(lambda prefix: prefix and base(self.connection).execute(prefix))
+                    result = call(*arguments)
             finally:
                 guard.observe()
-            if not guard.saw_write and name == "execute" and (result is None or result is self):  # It has run.
-                guard.saw_write = bool(rules.CHANGED_ROWS.match(self.statusmessage or ""))
-            return result
+            if guard.saw_write or name not in ("execute", "executemany"):
+                return result
+            return guard.note_later(self, result) if iscoroutine(result) else guard.note(self, result)
 
         return method
 
@@ -106,6 +120,8 @@ def restore(attributes: dict[str, Any], new: dict[str, object], old: dict[str, o
 
 class Guard:
     before: Callable[[str, object], None] | None = None  # It gets each checked statement and its parameters.
+    # It runs the block's first statement, by calling its argument with the SQL that must precede it.
+    around_first: Callable[[Callable[[str], Any]], Any] | None = None
     saw_write = False  # If so, the server need not be asked whether the block has written.
 
     def __init__(self, database: str) -> None:
@@ -126,6 +142,13 @@ class Guard:
 
     def observe(self) -> None:
         """A screened cursor calls this after it has executed."""
+
+    def note(self, cursor: Any, result: object) -> object:
+        self.saw_write = self.saw_write or bool(rules.CHANGED_ROWS.match(cursor.statusmessage or ""))
+        return result
+
+    async def note_later(self, cursor: Any, result: Awaitable[object]) -> object:
+        return self.note(cursor, await result)
 
     def replace(self, connection: object, **new: object) -> bool:
         """Sets attributes until the block ends. Returns false if that is not possible, as in psycopg 2."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import time
 from collections import defaultdict, deque
@@ -9,6 +10,7 @@ from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
+from .distance import Distance
 from .errors import Aborted, Error, Refused
 from .transport import Transport
 from .values import Branch, Json
@@ -41,6 +43,7 @@ class Names:
     def __init__(self, transport: Transport) -> None:
         self.transport = transport
         self.last: dict[tuple[str, float | None], Name] = {}
+        self.distances: dict[str, Distance] = defaultdict(Distance)
         self.next_try: dict[str, float] = {}
         # The key begins with the process, because a forked child must not use its parent's names.
         self.spares: dict[tuple[int, str, float | None], deque[Spare]] = defaultdict(deque)
@@ -52,6 +55,7 @@ class Names:
 
     def receive(self, database: str, within: float | None, answer: Json) -> Spare:
         self.last[database, within] = Name(answer["branch"], time.monotonic())
+        self.distances[database].threshold = answer.get("overlap_ms", math.inf) / 1000
         branch = Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
         return Spare(branch, database, within, time.monotonic() + answer.get("keep_ms", 0) / 1000)
 

@@ -21,6 +21,13 @@ above_read_committed: set[str] = set()
 """The databases whose last block had such a level. It is only a guess about the next one."""
 
 
+def begin_statement(level: str | None, read_only: bool | None, deferrable: bool | None) -> str:
+    """None leaves a mode to the session's default."""
+    return ("BEGIN" + (f" ISOLATION LEVEL {level.replace('_', ' ')}" if level else "")
+            + {None: "", True: " READ ONLY", False: " READ WRITE"}[read_only]
+            + {None: "", True: " DEFERRABLE", False: " NOT DEFERRABLE"}[deferrable])
+
+
 def statement_failed(database: str) -> Aborted:
     why = "a statement failed, which aborts a PostgreSQL transaction even if you catch the error"
     return Aborted({"reason": "SQL_FAILED", "message": f"{database}: {why}"})
@@ -92,6 +99,7 @@ class PostgresqlBranch(OpenBranch):
 
     # Whether the driver sends ROLLBACK even after a prepare. The server logs a warning if no transaction is open then.
     tracks_transaction = False
+    pending_begin = ""  # The next request starts with this text.
 
     def __init__(self, database: str, connection: Connection, branch: Branch, bracketed: bool = True) -> None:
         super().__init__(database, connection, branch)
@@ -104,8 +112,8 @@ class PostgresqlBranch(OpenBranch):
         """Sends one message. If it ends with a query, returns the number of its rows."""
 
     @abstractmethod
-    async def ask(self, query: str) -> str:
-        """Returns the only value of a query, with any row factory."""
+    async def ask(self, *statements: str) -> str:
+        """Returns the only value of the last statement, with any row factory."""
 
     @abstractmethod
     def is_closed(self) -> bool:
@@ -116,8 +124,8 @@ class PostgresqlBranch(OpenBranch):
         """Raises RuntimeError unless a branch can begin on the connection."""
 
     @abstractmethod
-    async def enter(self) -> None:
-        """Makes the driver begin a transaction, at the latest with the next statement."""
+    async def enter(self, is_above: bool) -> None:
+        """Makes the next request begin a transaction, whose level is expected to be above READ COMMITTED or not."""
 
     @abstractmethod
     async def leave(self, commit: bool = False) -> None:
@@ -126,6 +134,10 @@ class PostgresqlBranch(OpenBranch):
     async def enter_once(self) -> bool:
         """Begins a transaction after whose end the driver begins no other. Returns false if that is not possible."""
         return False
+
+    def with_begin(self, statements: str) -> str:
+        begin, self.pending_begin = self.pending_begin, ""
+        return f"{begin}; {statements}" if begin else statements
 
     def status(self) -> int:
         """Returns libpq's transaction status. A driver without one relies on the bracket."""
@@ -140,24 +152,26 @@ class PostgresqlBranch(OpenBranch):
         if not self.bracketed and await self.enter_once():
             self.bracket.watching = self.status() != IDLE
         else:
-            await self.enter()
             await self.open_bracket()
             self.bracket.open = True
         self.watch()
 
     async def open_bracket(self) -> None:
         """Above READ COMMITTED, the cursor would take the snapshot, which must be left to the block's first query."""
-        if self.database in above_read_committed and not (await self.ask(SHOW_ISOLATION)).startswith("read "):
-            await self.open_without_cursor(has_snapshot=False)
-        elif await self.execute(f"{rules.FORBID_COMMIT}; {SAVEPOINT}; {rules.IS_ABOVE_READ_COMMITTED}"):
-            above_read_committed.add(self.database)
-            await self.open_without_cursor(has_snapshot=True)
+        with_cursor = f"{rules.FORBID_COMMIT}; {SAVEPOINT}"
+        await self.enter(was_above := self.database in above_read_committed)
+        if was_above:
+            is_above = not (await self.ask(SAVEPOINT, SHOW_ISOLATION)).startswith("read ")
         else:
-            above_read_committed.discard(self.database)
-            self.bracket.forbids_commit = True
+            is_above = bool(await self.execute(f"{with_cursor}; {rules.IS_ABOVE_READ_COMMITTED}"))
+        if is_above != was_above:
+            above_read_committed.add(self.database) if is_above else above_read_committed.discard(self.database)
+            await self.enter_again(is_above)
+            await self.execute(SAVEPOINT if is_above else with_cursor)
+        self.bracket.forbids_commit = not is_above
 
-    async def open_without_cursor(self, has_snapshot: bool) -> None:
-        await self.execute("ROLLBACK AND CHAIN; " * has_snapshot + SAVEPOINT)
+    async def enter_again(self, is_above: bool) -> None:
+        self.pending_begin = "ROLLBACK AND CHAIN"
 
     async def close_bracket(self, *then: str) -> int:
         with self.bracket.closing(*then) as statements:
@@ -189,7 +203,17 @@ class PostgresqlBranch(OpenBranch):
         self.branch = fresh
 
     async def detach(self) -> None:
-        await self.close_bracket(*self.branch.prepare, *["BEGIN"] * self.tracks_transaction)
+        try:
+            await self.close_bracket(*self.branch.prepare, *["BEGIN"] * self.tracks_transaction)
+        except Exception as error:
+            self.rejected = isinstance(error, Aborted) or bool(rules.REJECTED_PREPARE.match(sqlstate_of(error) or ""))
+            raise
+        await self.abandon()
+
+    def can_overlap(self) -> bool:
+        return self.status() != FAILED
+
+    async def abandon(self) -> None:
         await self.leave()
         self.has_left = True
 

@@ -2,20 +2,30 @@
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
-from typing import Any
+from contextlib import closing, contextmanager, nullcontext, suppress
+from typing import Any, Callable, Iterator, TypeVar
 
 from .drivers import Connection, already_in_transaction, driver_connection, is_psycopg, wrong_kind
-from .postgresql import IDLE, PostgresqlBranch
+from .postgresql import IDLE, IN_TRANSACTION, SAVEPOINT, PostgresqlBranch, begin_statement
 from .values import Branch
 
+T = TypeVar("T")
 
-def begin_statement(connection: Connection) -> str:
+
+def begin_of(connection: Connection) -> str:
     """Returns the statement with which psycopg 3 would begin a transaction."""
     level = connection.isolation_level
-    return ("BEGIN" + (f" ISOLATION LEVEL {level.name.replace('_', ' ')}" if level else "")
-            + {None: "", True: " READ ONLY", False: " READ WRITE"}[connection.read_only]
-            + {None: "", True: " DEFERRABLE", False: " NOT DEFERRABLE"}[connection.deferrable])
+    return begin_statement(level and level.name, connection.read_only, connection.deferrable)
+
+
+@contextmanager
+def without_own_begin(connection: Connection) -> Iterator[None]:
+    """Psycopg 3 gives its BEGIN a round trip, and its public setter cannot end autocommit inside a transaction."""
+    connection._autocommit = True
+    try:
+        yield
+    finally:
+        connection._autocommit = False
 
 
 def check_idle(database: str, connection: Connection) -> None:
@@ -42,14 +52,18 @@ class PsycopgBranch(PostgresqlBranch):
     async def end(self, commit: bool) -> None:
         self.connection.commit() if commit else self.connection.rollback()
 
-    async def execute(self, statements: str) -> int:
-        cursor = await self.query(statements)
+    async def last_result(self, statements: str) -> Any:
+        with without_own_begin(self.connection) if self.pending_begin else nullcontext():
+            cursor = await self.query(self.with_begin(statements))
         while cursor.nextset():
             pass
-        return int(cursor.rowcount)
+        return cursor
 
-    async def ask(self, query: str) -> str:
-        return str((await self.query(query)).pgresult.get_value(0, 0), "ascii")
+    async def execute(self, statements: str) -> int:
+        return int((await self.last_result(statements)).rowcount)
+
+    async def ask(self, *statements: str) -> str:
+        return str((await self.last_result("; ".join(statements))).pgresult.get_value(0, 0), "ascii")
 
     def status(self) -> int:
         return int(self.connection.info.transaction_status)
@@ -65,12 +79,13 @@ class PsycopgBranch(PostgresqlBranch):
         self.guard.forbid(self.connection, "commit", "rollback")
         self.guard.screen(self.connection)
 
-    async def enter(self) -> None:
+    async def enter(self, is_above: bool) -> None:
         await self.set_autocommit(False)
+        self.pending_begin = begin_of(self.connection)
 
     async def enter_once(self) -> bool:
         await self.set_autocommit(True)
-        await self.execute(begin_statement(self.connection))
+        await self.execute(begin_of(self.connection))
         return True
 
     async def leave(self, commit: bool = False) -> None:
@@ -94,9 +109,9 @@ class Psycopg2Branch(PsycopgBranch):
             cursor.execute(statements)
             return int(cursor.rowcount)
 
-    async def ask(self, query: str) -> str:
+    async def ask(self, *statements: str) -> str:
         with closing(self.connection.cursor()) as cursor:
-            cursor.execute(query)
+            cursor.execute("; ".join(statements))
             row = cursor.fetchone()
             return str(next(iter(row.values())) if isinstance(row, dict) else row[0])
 
@@ -111,18 +126,34 @@ class Psycopg2Branch(PsycopgBranch):
             raise
         self.two_phase = False
 
+    async def enter(self, is_above: bool) -> None:
+        """The driver must send BEGIN itself, in a request of its own, or it would ignore commit() and rollback()."""
+        self.connection.autocommit = False
+        if is_above and not hasattr(self.connection, "__dict__"):
+            await self.enter_once()
+
+    async def enter_again(self, is_above: bool) -> None:
+        await self.end(False)
+        await self.enter(is_above)
+
     async def enter_once(self) -> bool:
         self.connection.autocommit = False
         self.connection.tpc_begin("assent")
         self.two_phase = True
         return True
 
-    async def open_without_cursor(self, has_snapshot: bool) -> None:
-        if not hasattr(self.connection, "__dict__"):
-            self.connection.rollback()
-            await self.enter_once()
-            has_snapshot = False
-        await super().open_without_cursor(has_snapshot)
+    async def start(self) -> None:
+        """With `one_phase`, a bracket is optional, so it can wait for the first statement that the guard sees."""
+        if self.bracketed and self.name is None and self.distance.is_far:
+            self.bracketed, self.guard.around_first = False, self.with_savepoint
+        await super().start()
+
+    def with_savepoint(self, execute: Callable[[str], T]) -> T:
+        if self.status() != IN_TRANSACTION:
+            return execute("")
+        result = execute(f"{SAVEPOINT}; ")
+        self.bracket.open = True
+        return result
 
 
 def psycopg_branch_on(database: str, connection: Connection, branch: Branch, bracketed: bool = True) -> PsycopgBranch:

@@ -29,6 +29,9 @@ IS_PREPARED = (
 # After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
 INCONCLUSIVE_STATE = re.compile(r"^($|08|40003|57P|58|XX)", re.I)
 
+# A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare.
+REJECTED_PREPARE = re.compile(r"^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)", re.I)
+
 # It costs the server as much as a short transaction, but the alternatives need the PROCESS privilege.
 COUNT_WRITES = (
     "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')")
@@ -57,6 +60,11 @@ STOP_AT_PROBE = (
 # In a compound statement, detaching a branch causes a harmless warning, which some drivers would log.
 WITHOUT_WARNINGS = (
     "BEGIN DECLARE CONTINUE HANDLER FOR SQLWARNING BEGIN END; %s; END")
+
+# It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
+WHILE_LOCKED = (
+    "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO "
+    "GET_LOCK('%s', 0); %s; DO RELEASE_LOCK('%s'); END")
 
 # The transaction has written a non-transactional table.
 INCOMPLETE_ROLLBACK = [1196]

@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, TypeVar
 from weakref import WeakKeyDictionary, WeakSet, ref
 
@@ -25,8 +26,9 @@ from .blocking import Step, run
 from .client import Client
 from .drivers import OpenBranch
 from .errors import Unknown
-from .sqlalchemy_aio import adapted_branch_on, in_thread, run_uninterrupted, wait_for_step
+from .sqlalchemy_aio import GreenletBackground, adapted_branch_on, in_thread, run_uninterrupted, wait_for_step
 from .sqlalchemy_snapshot import AsyncSessionSnapshot, read_session, watch_reads
+from .xa import is_write
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
@@ -69,6 +71,8 @@ class SessionAtomic(Atomic):
 
     def _join(self, connection: Connection, branch: OpenBranch) -> None:
         self._is_async |= connection.dialect.is_async
+        if self._is_async:
+            self._background = GreenletBackground()
         self._branches.append(branch)
         self._connections.append(ref(connection))
 
@@ -235,6 +239,23 @@ class TwoPhase:
         except BaseException:
             member.txn._abandon(member.branch)
             raise
+        root = member.txn._root() if member.txn._root else None
+        if root is not None and root._connections[connection][3]:  # The session is about to close the connection.
+            connection.close = partial(close_committed, ref(connection))
+
+
+def close_committed(reference: Any) -> None:
+    """Saves the pool's ROLLBACK, a round trip in MySQL. SQLAlchemy omits it if close() ends a transaction."""
+    connection = reference()
+    if connection._transaction is None:
+        connection._transaction = SimpleNamespace(close=partial(setattr, connection, "_transaction", None))
+    Connection.close(connection)
+
+
+def note_write(connection: Connection, cursor: Any, statement: str, *_: object) -> None:
+    """The guard sees the statements of blocking drivers by itself."""
+    if (member := members.get(connection)) is not None and cursor.rowcount > 0 and is_write(statement):
+        member.branch.guard.saw_write = True
 
 
 def is_assents(xid: object) -> bool:
@@ -287,6 +308,8 @@ def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEng
     for database, engine in given.items():
         databases.setdefault(client, {})[database] = ref(engine)
         watch_reads(engine, database)
+        if engine.dialect.is_async and not event.contains(engine, "after_cursor_execute", note_write):
+            event.listen(engine, "after_cursor_execute", note_write)
         replacement = TwoPhase(client, database, within)
         for step in ("begin", "prepare", "rollback", "commit", "recover"):
             setattr(engine.dialect, f"do_{step}_twophase", getattr(replacement, f"do_{step}_twophase"))
@@ -307,7 +330,12 @@ def watch_transaction(session: Session, root: SessionTransaction) -> None:
         keeping_errors(SessionTransaction.prepare, reference())
 
     def commit(*arguments: Any, **named: Any) -> None:
-        keeping_errors(SessionTransaction.commit, reference(), *arguments, **named)
+        try:
+            keeping_errors(SessionTransaction.commit, root := reference(), *arguments, **named)
+        except BaseException:
+            if (txn := transactions.get(root)) is not None and txn._overlaps and txn._failure and not txn._sent:
+                root.rollback()  # SQLAlchemy does that after a failed prepare, but has taken this one for the commit.
+            raise
 
     def connection_for_bind(*arguments: Any, **named: Any) -> Any:
         token = in_session.set(True)

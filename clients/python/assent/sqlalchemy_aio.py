@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Awaitable, Callable, TypeVar, cast
+from typing import Awaitable, Callable, Collection, TypeVar, cast
 
 from sqlalchemy.util import concurrency
 
 from .aio_drivers import AsyncpgBranch, AsyncPsycopgBranch, uninterrupted
+from .background import AsyncBackground, Task
 from .blocking import Step, run
 from .client import Client
 from .drivers import Connection, OpenBranch, is_psycopg
 from .errors import Error
-from .postgresql import SHOW_ISOLATION
 from .values import Branch
 
 T = TypeVar("T")
@@ -29,15 +29,27 @@ def run_uninterrupted(step: Step[None]) -> None:
     wait_for(uninterrupted(concurrency.greenlet_spawn(run, step)))
 
 
+class GreenletBackground(AsyncBackground):
+    def start(self, task: Task, step: Step[None]) -> None:
+        super().start(task, concurrency.greenlet_spawn(run, step))
+
+    async def wait(self, tasks: Collection[Task], seconds: float | None = None) -> bool:
+        return wait_for(super().wait(tasks, seconds))
+
+
 class AdaptedAsyncpgBranch(AsyncpgBranch):
-    """Leaves BEGIN and COMMIT to SQLAlchemy's adapter, which knows the isolation level and tracks the transaction."""
+    """Shares its transaction with SQLAlchemy's adapter, which would otherwise begin another."""
 
     def __init__(self, database: str, adapter: Connection, branch: Branch) -> None:
         super().__init__(database, adapter.driver_connection, branch)
         self.adapter = adapter
 
-    async def enter(self) -> None:
-        await concurrency.greenlet_spawn(self.adapter.cursor().execute, SHOW_ISOLATION)
+    async def enter(self, is_above: bool) -> None:
+        adapter = self.adapter
+        self.begin_later(adapter.isolation_level, adapter.readonly, adapter.deferrable)
+        adapter._transaction = self.transaction
+        if hasattr(adapter, "_started"):  # SQLAlchemy 2.0 has it.
+            adapter._started = True
 
     async def leave(self, commit: bool = False) -> None:
         await concurrency.greenlet_spawn(self.adapter.commit if commit else self.adapter.rollback)

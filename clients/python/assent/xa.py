@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from binascii import unhexlify
 from contextlib import closing, suppress
@@ -47,6 +48,18 @@ def check_rejected(database: str, error: Exception) -> None:
         raise unknown_commit(database, error) from error
 
 
+def rows_of(connection: Connection, query: str) -> list[tuple[Any, ...]]:
+    with closing(connection.cursor()) as cursor:
+        cursor.execute(query)
+        rows = cursor.fetchall() if cursor.description else []
+        return [tuple(row.values() if isinstance(row, dict) else row) for row in rows]
+
+
+def start_counting(connection: Connection, name: str) -> list[tuple[Any, ...]]:
+    """Begins a branch, and returns the session's counts of writes. MySQL skips the comments, and returns none."""
+    return rows_of(connection, f"/*M! BEGIN NOT ATOMIC */ XA START '{name}' /*M! ; {rules.COUNT_WRITES}; END */")
+
+
 class XaBranch(OpenBranch):
     """MariaDB and MySQL themselves refuse to begin inside a transaction, and to commit inside a branch."""
 
@@ -67,7 +80,10 @@ class XaBranch(OpenBranch):
         if self.counts_writes and hasattr(self.connection, "affected_rows"):
             self.guard.replace(self.connection, query=partial(self.observe, self.connection.query))
         try:
-            self.execute(*self.branch.begin)
+            if self.counts_writes and (self.distance.is_far or not hasattr(self.connection, "affected_rows")):
+                self.writes_before = start_counting(self.connection, self.branch.name)
+            else:
+                self.execute(*self.branch.begin)
         except Exception as error:
             if error.args[:1] in (XAER_RMFAIL, XAER_OUTSIDE):
                 self.begun = False
@@ -104,13 +120,11 @@ class XaBranch(OpenBranch):
         self.guard.replace(self.connection, ping=lambda *_, **__: self.execute("DO 0"))  # It must not reconnect.
 
     def rows(self, query: str) -> list[tuple[Any, ...]]:
-        with closing(self.connection.cursor()) as cursor:
-            cursor.execute(query)
-            return [tuple(row.values() if isinstance(row, dict) else row) for row in cursor.fetchall()]
+        return rows_of(self.connection, query)
 
     def count_writes(self) -> None:
         """Unless this call precedes the block's statements, the branch counts as one that has written."""
-        if not self.guard.saw_write:
+        if not self.guard.saw_write and not self.writes_before:
             self.writes_before = self.rows(rules.COUNT_WRITES)
 
     async def verify(self) -> None:
@@ -148,7 +162,11 @@ class XaBranch(OpenBranch):
         statements = [each.replace("INTO ", "INTO " + survey.journal_prefix, 1)
                       if rules.UNQUALIFIED_JOURNAL.match(each) else each for each in self.branch.prepare_for(self.id)]
         if survey.is_mariadb:
-            self.probe_and_execute(statements)
+            try:
+                self.probe_and_execute(statements)
+            except Exception as error:
+                self.note_failure(error)
+                raise
         else:
             if survey.needs_probe:
                 self.execute("SAVEPOINT assent_probe")
@@ -156,13 +174,32 @@ class XaBranch(OpenBranch):
             self.execute(*statements)
             self.check_detached()
 
+    def note_failure(self, error: Exception) -> None:
+        self.rejected = is_among(error, rules.XA_REJECTIONS + rules.UNREADABLE)
+        if is_among(error, rules.UNREADABLE):
+            self.surveys.pop(self.branch.name[:-ID_DIGITS], None)
+        if self.overlaps and not self.rejected:
+            with suppress(Exception):  # A statement that is killed runs no handler.
+                self.execute(f"DO RELEASE_LOCK('{self.branch.name}')")
+
+    def can_overlap(self) -> bool:
+        """In MySQL, the prepare takes several requests, and a check follows it."""
+        with self.errors():
+            return self.survey().is_mariadb
+
+    async def abandon(self) -> None:
+        self.hold_socket()
+        self.disconnect()  # In mysqlclient, close() would make the application's own close() fail.
+
     def survey(self) -> Survey:
+        """Only the facts about MySQL's tables expire."""
         stem, now = self.branch.name[:-ID_DIGITS], time.monotonic()
-        if stem not in self.surveys or now >= self.surveys[stem].expiry:
+        if (survey := self.surveys.get(stem)) is None or now >= survey.expiry:
             is_mariadb = bool(self.rows(rules.IS_MARIADB))
             needs_probe = is_mariadb or bool(self.rows(rules.HAS_OTHER_ENGINES))
-            self.surveys[stem] = Survey(is_mariadb, needs_probe, self.find_journal(stem), now + SURVEY_SECONDS)
-        return self.surveys[stem]
+            expiry = math.inf if is_mariadb else now + SURVEY_SECONDS
+            survey = self.surveys[stem] = Survey(is_mariadb, needs_probe, self.find_journal(stem), expiry)
+        return survey
 
     def find_journal(self, stem: str) -> str:
         """The connection may have another default schema than the participant, and even another journal there."""
@@ -182,13 +219,16 @@ class XaBranch(OpenBranch):
     def probe_and_execute(self, statements: list[str]) -> None:
         *first, prepare = statements
         body = "; ".join([*first, rules.WITHOUT_WARNINGS % prepare])
+        if self.overlaps:
+            name = self.branch.name
+            body = rules.WHILE_LOCKED % (name, name, body, name)
         try:
             self.execute(rules.PROBE_AND_RUN % (rules.STOP_AT_PROBE, body))
         except Exception as error:
             if not is_among(error, rules.INCOMPLETE_ROLLBACK):
                 raise
             self.note_kept_writes()
-            self.execute(*statements)
+            self.execute(f"BEGIN NOT ATOMIC {body}; END")
 
     def note_kept_writes(self) -> None:
         self.ended = Mixed({"reason": "NOT_TRANSACTIONAL",

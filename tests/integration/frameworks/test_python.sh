@@ -70,7 +70,7 @@ python_tests test_wrong_server
 server_kill copy
 
 conforms python /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
-python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step
+python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step test_distant
 ASSENT_PROGRAM=$ASSENT python_tests test_one_phase test_django_settings test_tools
 python_tests test_django_libraries test_snapshots test_django_differential test_sqlalchemy_differential
 if [ "${STRIDE-}" = 1 ]; then

@@ -122,7 +122,7 @@ class PostgresqlAlias(Alias):
         else:
             enter(frame.block)
             frame.library_hooks = len(self.wrapper.run_on_commit)
-        self.guard.begin()
+        self.guard.begin(config().client._names.distances[self.database].is_far)
         if frame.group.frames:  # The block is inside one of another alias.
             settings = LocalSettings(self.guard, self.driver, self.wrapper, self.frames, self.accepts_work)
             self.guard.before = settings.before
@@ -186,10 +186,12 @@ class MysqlAlias(Alias):
             self.roll_back()
             raise
 
-    def start_xa(self) -> Name:
+    def start_xa(self, counts_writes: bool = False) -> Name:
         if self.name is None:
             name = config().client._names.derive(self.database, config().within)
-            self.send(f"XA START '{name.text}'".encode())
+            self.writes_before = xa.start_counting(self.driver, name.text) if counts_writes else []
+            if not counts_writes:
+                self.send(f"XA START '{name.text}'".encode())
             self.name = name
         return self.name
 
@@ -201,7 +203,6 @@ class MysqlAlias(Alias):
         """All cursors of both drivers send their statements through this method."""
         self.guard.saw_write = self.guard.saw_write or xa.is_write(statement)
         if self.unused and not sets_transaction(statement):
-            self.start_xa()
             self.note_use()
         return self.send(statement, *arguments, **options)
 
@@ -212,11 +213,17 @@ class MysqlAlias(Alias):
         return not self.unused
 
     def note_use(self) -> None:
-        """Counting the writes takes a round trip, which a transaction in a single database must not pay."""
+        """Counting the writes is slow, and a transaction in a single database must not pay for it."""
         group, self.unused = self.group, False
+        try:
+            has_company = group is not None and len(group.members) > 1 and len(group.used()) > 1
+            self.start_xa(has_company and config().client._one_phase and not self.guard.saw_write)
+        except BaseException:
+            self.unused = True
+            raise
         if self.branch is not None:
             self.branch.unused = False
-        if group is not None and len(group.members) > 1 and len(group.used()) > 1:
+        if group is not None and has_company:
             with suppress(Error, self.wrapper.Database.Error):  # Without the count, the branch is prepared.
                 group.coordinate()
                 if config().client._one_phase:
@@ -243,7 +250,7 @@ class MysqlAlias(Alias):
         branch = xa.XaBranch(self.database, self.given, self.start_xa(), config().client._surveys)
         branch.guard = self.guard
         branch.adopt()
-        branch.unused = self.unused
+        branch.unused, branch.writes_before = self.unused, self.writes_before
         return branch
 
 

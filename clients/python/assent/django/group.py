@@ -71,6 +71,7 @@ class Group:
                 with alias.wrapper.wrap_database_errors:
                     alias.branch = branch = alias.adopt()
                 branch.within, branch.errors = config().within, partial(django_errors, [alias.wrapper])
+                branch.distance = config().client._names.distances[alias.database]
                 self.txn._branches.append(branch)
         return self.txn
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
+from importlib import import_module
+from typing import Any, Callable
 
 from ..drivers import Connection, transaction_ended
 from ..errors import Mixed
 from ..guard import Guard, screen_cursors, transaction_end_in
 from ..postgresql import FAILED, IDLE
+from ..psycopg_branches import begin_of, without_own_begin
 
 COMMITS = ("COMMIT", "END", "commit()", "autocommit")
 
@@ -28,13 +30,23 @@ class LazyGuard(Guard):
                                            "rollback": partial(self.end, "rollback()")}
         if hasattr(driver, "transaction"):
             self.methods["transaction"] = self.subtransaction
+        self.has_pipelines = hasattr(driver, "pipeline") and import_module("psycopg").Pipeline.is_supported()
         screen_cursors(driver)
 
-    def begin(self) -> None:
+    def begin(self, is_far: bool) -> None:
+        self.around_first = self.with_begin if is_far and self.has_pipelines else None
         self.is_alone, self.has_begun, self.committed_early, self.violation = True, False, False, None
         self.before, self.saw_write = None, False
         self.replace_all(self.driver, self.methods)
         self.screen(self.driver)
+
+    def with_begin(self, execute: Callable[[str], object]) -> object:
+        """Sends BEGIN and the first statement in one pipeline. If BEGIN fails, the server skips the statement."""
+        if self.session.transaction_status != IDLE or self.session.pipeline_status or self.driver.autocommit:
+            return execute("")
+        with without_own_begin(self.driver), self.driver.pipeline():
+            import_module("psycopg").Cursor(self.driver).execute(begin_of(self.driver), prepare=False)
+            return execute("")
 
     def observe(self) -> None:
         has_begun = self.session.transaction_status != IDLE

@@ -8,7 +8,11 @@ import time
 DEADLINE = int(os.environ["DEADLINE"])
 PREPARE = re.compile(b"PREPARE TRANSACTION|XA PREPARE")
 # These drivers send the begin with the first statement in PostgreSQL.
-JOINED = set()
+JOINED = {"django-settings"}
+# These drivers need a request to parse a new statement in PostgreSQL, with or without Assent.
+PARSING = {"session+asyncpg+asyncmy"}
+# Without the one-phase setting, these need a request for the guard in PostgreSQL. docs/performance.md says why.
+GUARDING = {"psycopg2+MySQLdb"}
 
 
 class Rounds:
@@ -54,8 +58,10 @@ def excess_trips(relay, new_trial, modes, servers):
         second = "row shop" if "shop" in trial.databases else "put"
         faults = trial.run([*modes, "distant", "row ledger", second, "return committed"])
         relay.travel, relay.step = before
-        budget = 2 + 2 * len(servers) - (trial.driver in JOINED and "ledger" in servers)
-        if faults or 3 <= rounds.count <= budget and rounds.since(trial.id) == 2:
+        driver = trial.driver if "ledger" in servers else None
+        budget = 2 + 2 * len(servers) - (driver in JOINED) + (driver in PARSING) + (driver in GUARDING and not modes)
+        locked = rounds.since(trial.id) - (driver in PARSING and "shop" not in servers)
+        if faults or rounds.count <= budget and locked == 2:
             return faults
         if time.monotonic() > end:
             return [f"{rounds.count} round trips to {servers}: {[(n, text[:70]) for n, text in rounds.requests]}"]

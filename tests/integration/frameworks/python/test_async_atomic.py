@@ -159,7 +159,8 @@ class Cases:
                 self.assertEqual(self.places(), EVERYWHERE if sent else [], f"step {number}")
                 self.assertTrue(self.as_before(), f"step {number}")
                 commits.append(sent)
-            self.assertEqual(commits[:19], [False] * 19)
+            early = 10 if self.t._overlaps else 19  # The steps that precede the commit request.
+            self.assertEqual(commits[:early], [False] * early)
             self.assertTrue(commits[-1])
 
 

@@ -1,0 +1,121 @@
+"""What only the Python package does with distant databases. The conformance suite has the common rules."""
+
+import os
+import signal
+import threading
+import time
+from contextlib import closing, nullcontext, suppress
+from unittest import mock
+
+import assent
+import assent.sqlalchemy
+import psycopg
+import psycopg2
+import sqlalchemy.exc
+from assent.distance import MEMORY_SECONDS, Distance
+from assent.transport import Transport
+from assent.xa import XaBranch
+from bank import DEADLINE, DRIVERS, GATEWAY, Case, connect, db, engine, execute, insert, places, prepared
+from django.db import connections, transaction
+from harness import eventually
+from sqlalchemy.orm import Session
+
+DUPLICATE = "INSERT INTO trial_deferred VALUES (1), (1)"
+
+
+class Measuring(Case):
+    def test_a_database_is_distant_unless_a_recent_request_was_fast(self):
+        distance, seen = Distance(), []
+        distance.threshold = 0.005
+        for now, seconds in (0, 0.08), (1, 0.001), (2, 0.08), (MEMORY_SECONDS + 2, 0.08):
+            with mock.patch.object(time, "monotonic", return_value=now):
+                distance.note(seconds)
+            seen.append(distance.is_far)
+        self.assertEqual(seen, [True, False, False, True])
+
+
+class Distant(Case):
+    def setUp(self):
+        self.enterContext(mock.patch.object(Distance, "is_far", True))
+
+    def connections(self, drivers=DRIVERS[0]):
+        return {name: self.enterContext(closing(connect(name, drivers))) for name in ("ledger", "shop")}
+
+    def write(self, c):
+        self.fresh()
+        for connection in c.values():
+            execute(connection, insert(self.id_))
+
+    def test_a_rejected_prepare_frees_the_other_rows_before_the_gateway_answers(self):
+        c, release, waits = self.connections(), threading.Event(), []
+        self.addCleanup(release.set)
+        with mock.patch.object(Transport, "call_id", lambda *_: waits.append(release.wait(DEADLINE))):
+            with self.assertRaises(psycopg.DataError), db.atomic(c, within=600):
+                self.write(c)
+                execute(c["ledger"], "INSERT INTO trial_prepare VALUES ('SELECT pg_sleep(0.2)'), ('SELECT 1 / 0')")
+        self.assertEqual(waits, [])
+        self.nowhere()
+
+    def test_a_signal_interrupts_a_prepare_that_hangs(self):
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, signal.default_int_handler))
+        for drivers in DRIVERS:
+            c, holder, ended = self.connections(drivers), self.connections()["shop"], threading.Event()
+            execute(holder, "DO GET_LOCK('hang', 0)")
+
+            def hang(branch, _, ended=ended):
+                threading.Timer(0.2, signal.pthread_kill, [threading.main_thread().ident, signal.SIGUSR1]).start()
+                try:
+                    branch.execute("DO GET_LOCK('hang', 600)")
+                finally:
+                    ended.set()
+
+            with mock.patch.object(XaBranch, "probe_and_execute", hang):
+                with self.assertRaises(KeyboardInterrupt), db.atomic(c, within=600):
+                    self.write(c)
+            self.assertTrue(ended.wait(DEADLINE))
+            execute(holder, "DO RELEASE_LOCK('hang')")
+            eventually(lambda: not prepared())
+            self.nowhere()
+
+    def test_a_block_commits_if_no_thread_can_start(self):
+        c = self.connections()
+        with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError), db.atomic(c):
+            self.write(c)
+        self.assertEqual(places(self.id_), list(c))
+
+    def test_blocks_leave_no_descriptors_open(self):
+        c, counts = self.connections(), []
+        for id in None, None, self.fresh():
+            with db.atomic(c, id=id):
+                self.write(c)
+            counts.append(len(os.listdir("/proc/self/fd")))
+        self.assertLessEqual(max(counts), counts[0])
+
+    def test_a_session_is_usable_after_a_failed_prepare(self):
+        assent.sqlalchemy.enlist(db, ledger=(ledger := engine("ledger")))
+        self.addCleanup(ledger.dispose)
+        with Session(ledger, twophase=True) as session:
+            session.connection().exec_driver_sql(DUPLICATE)
+            self.assertRaises(sqlalchemy.exc.IntegrityError, session.commit)
+            session.connection().exec_driver_sql(insert(self.fresh()))
+            session.commit()
+        self.assertEqual(places(self.id_), ["ledger"])
+
+    def test_psycopg2_guards_the_block_from_its_first_statement(self):
+        c = self.connections(DRIVERS[1])
+        with self.assertRaises(assent.Mixed), assent.Client(GATEWAY, one_phase=True).atomic(c):
+            self.write(c)
+            with suppress(psycopg2.Error):
+                psycopg2.extensions.cursor(c["ledger"]).execute("COMMIT; BEGIN")
+
+    def test_the_writes_are_counted_in_the_request_that_begins_a_branch(self):
+        c, aliases = self.connections(), {name: connections[name] for name in ("ledger", "shop")}
+        aliases["shop"].ensure_connection()
+        client = assent.Client(GATEWAY, one_phase=True)
+        for driver, own, outer, inner in ((c["shop"], c, client.atomic(c), nullcontext()), (
+                aliases["shop"].connection, aliases, transaction.atomic("ledger"), transaction.atomic("shop"))):
+            with mock.patch.dict(vars(driver), query=(sent := mock.Mock(wraps=driver.query))), outer, inner:
+                execute(own["ledger"], insert(self.fresh()))
+                execute(own["shop"], "SELECT 1")
+                self.assertEqual(sent.call_count, 2)
+            self.assertIn("ONE PHASE", str(sent.call_args))
