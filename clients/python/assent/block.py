@@ -11,8 +11,8 @@ from .blocking import Step
 from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
 from .errors import Aborted, Error, Refused, Unknown
 from .names import Spare
-from .prepares import PARTICIPANT_WAIT_SECONDS, Prepares
 from .psycopg_branches import psycopg_branch_on
+from .requests import PARTICIPANT_WAIT_SECONDS, Requests
 from .transaction import Operations
 from .transport import Delivery
 from .values import Branch, Commit
@@ -40,7 +40,7 @@ class Block(Operations):
     _local = False  # Whether the transaction commits without Assent.
     _overlaps = False  # Whether _decide() prepares the branches, together with the commit request.
     _background = Background()
-    _prepares: Prepares
+    _prepares: Requests
 
     def __init__(self, client: Client, id: str | None = None) -> None:
         Operations.__init__(self, client._transport, client._id_prefix)
@@ -128,7 +128,31 @@ class Block(Operations):
         for database, connection in connections.items():
             open = await self._branch_on(database, connection, within, bracketed=many, counts_writes=many, make=make)
             self._branches.append(open)
-            await self._step(open, open.begin())
+        # A pool's wrapper may belong to this thread. If a connection is given twice, its second begin must fail.
+        distant = [open for open in self._branches if open.distance.is_far and open.given is open.connection]
+        if len(distant) < 2 or len({id(open.connection) for open in self._branches}) < len(self._branches):
+            distant = []
+        await self._run_together(OpenBranch.begin, self._branches, distant, Requests(self._background))
+
+    async def _run_together(self, step: Callable[[OpenBranch], Step[None]], branches: list[OpenBranch],
+                            distant: list[OpenBranch], requests: Requests) -> None:
+        """Runs the step of the distant branches in the background, and meanwhile that of the others."""
+        try:
+            for open in distant:
+                requests.start(open, self._step(open, step(open)))
+            for open in branches:
+                if open not in distant:
+                    with open.errors():
+                        await self._step(open, step(open))
+            if distant:
+                for open in (each for each in distant if not each.overlaps):
+                    await requests.wait_for(requests.tasks[open])
+                requests.raise_error()
+                if not self._overlaps:
+                    await requests.finish()
+        except BaseException as error:
+            await self._uninterrupted(requests.finish(is_urgent=not isinstance(error, Exception)))
+            raise
 
     def _writers(self) -> list[OpenBranch]:
         return [open for open in self._branches if open not in self._readers]
@@ -190,23 +214,8 @@ class Block(Operations):
         """Returns when only the prepares that overlap the commit request are still running."""
         writers = self._writers()
         distant = [open for open in writers if open.overlaps or open.distance.is_far and len(writers) > 1]
-        prepares = self._prepares = Prepares(self._background)
-        try:
-            for open in distant:
-                prepares.start(open, self._step(open, open.prepare()))
-            for open in writers:
-                if open not in distant:
-                    with open.errors():
-                        await self._step(open, open.prepare())
-            if distant:
-                for open in (each for each in distant if not each.overlaps):
-                    await prepares.wait_for(prepares.tasks[open])
-                prepares.raise_error()
-                if not self._overlaps:
-                    await prepares.finish()
-        except BaseException as error:
-            await self._uninterrupted(prepares.finish(is_urgent=not isinstance(error, Exception)))
-            raise
+        self._prepares = Requests(self._background)
+        await self._run_together(OpenBranch.prepare, writers, distant, self._prepares)
 
     async def _decide(self) -> None:
         """Commits after _prepare_all(). A second call gets the same outcome.

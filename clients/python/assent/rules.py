@@ -61,6 +61,11 @@ STOP_AT_PROBE = (
 WITHOUT_WARNINGS = (
     "BEGIN DECLARE CONTINUE HANDLER FOR SQLWARNING BEGIN END; %s; END")
 
+# After XA PREPARE, MariaDB's session keeps the branch's isolation level until a rollback. It never fails.
+END_DETACHED = (
+    "BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING BEGIN END; ROLLBACK AND NO CHAIN NO "
+    "RELEASE; END")
+
 # It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
 WHILE_LOCKED = (
     "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO "

@@ -218,7 +218,7 @@ class XaBranch(OpenBranch):
 
     def probe_and_execute(self, statements: list[str]) -> None:
         *first, prepare = statements
-        body = "; ".join([*first, rules.WITHOUT_WARNINGS % prepare])
+        body = "; ".join([*first, rules.WITHOUT_WARNINGS % prepare, rules.END_DETACHED])
         if self.overlaps:
             name = self.branch.name
             body = rules.WHILE_LOCKED % (name, name, body, name)

@@ -13,6 +13,7 @@ import psycopg
 import psycopg2
 import sqlalchemy.exc
 from assent.distance import MEMORY_SECONDS, Distance
+from assent.drivers import OpenBranch
 from assent.transport import Transport
 from assent.xa import XaBranch
 from bank import DEADLINE, DRIVERS, GATEWAY, Case, connect, db, engine, execute, insert, places, prepared
@@ -119,3 +120,29 @@ class Distant(Case):
                 execute(own["shop"], "SELECT 1")
                 self.assertEqual(sent.call_count, 2)
             self.assertIn("ONE PHASE", str(sent.call_args))
+
+    def test_distant_databases_begin_at_the_same_time(self):
+        c, both = self.connections(), threading.Barrier(2, timeout=DEADLINE)
+
+        async def begin(branch, original=OpenBranch.begin):
+            both.wait()
+            await original(branch)
+
+        with mock.patch.object(OpenBranch, "begin", begin), db.atomic(c):
+            self.write(c)
+        self.assertEqual(places(self.id_), list(c))
+
+    def test_a_failed_begin_leaves_the_other_connection_idle(self):
+        c = self.connections()
+        execute(c["shop"], "BEGIN")
+        with self.assertRaisesRegex(RuntimeError, "already in a transaction"), db.atomic(c):
+            self.fail("the block has run")
+        self.assertEqual(c["ledger"].info.transaction_status, psycopg.pq.TransactionStatus.IDLE)
+
+    def test_the_isolation_level_of_a_branch_does_not_outlast_it_in_mariadb(self):
+        c, other = self.connections(), self.connections()["shop"]
+        execute(c["shop"], "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
+        with db.atomic(c):
+            self.write(c)
+        execute(other, insert(self.fresh()))
+        self.assertEqual(execute(c["shop"], f"SELECT id FROM item WHERE id = '{self.id_}'"), [])

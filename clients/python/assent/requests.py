@@ -1,4 +1,4 @@
-"""The prepares of a block in distant databases. docs/internals/databases.md has the rules for overlapping them."""
+"""The begins or the prepares that a block sends to distant databases at the same time."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .drivers import OpenBranch
 PARTICIPANT_WAIT_SECONDS = 1  # A participant waits this long for a prepare that it cannot see.
 
 
-class Prepares:
+class Requests:
     def __init__(self, background: Background) -> None:
         self.background = background
         self.tasks: dict[OpenBranch, Task] = {}
@@ -25,7 +25,7 @@ class Prepares:
         return [task for task in self.tasks.values() if not task.done()]
 
     def failed(self) -> list[OpenBranch]:
-        """Returns the branches whose prepares have ended with an error, beginning with the rejected ones."""
+        """Returns the branches whose requests have ended with an error, beginning with the rejected ones."""
         return sorted((open for open, task in self.tasks.items() if task.done() and task.result() is not None),
                       key=lambda open: not open.rejected)
 
@@ -47,7 +47,7 @@ class Prepares:
             await self.background.wait([task])
 
     async def finish(self, is_urgent: bool = False) -> None:
-        """Takes the connections back. A prepare that outlasts its branch's timeout loses its connection."""
+        """Takes the connections back. A request that outlasts its branch's timeout loses its connection."""
         for open, task in self.tasks.items():
             seconds = open.name.within if open.name and not is_urgent else PARTICIPANT_WAIT_SECONDS
             try:
