@@ -267,7 +267,7 @@ func (c *sqlConn) prepareXA(ctx context.Context) error {
 }
 
 func (c *sqlConn) prepareInMariaDB(ctx context.Context, statements string) error {
-	statements += "; " + plainRollback // The session would otherwise keep the branch's isolation level.
+	statements += "; " + rules.EndDetached
 	if name := c.branch.Name; c.overlaps {
 		statements = fmt.Sprintf(rules.WhileLocked, name, name, statements, name)
 	}

@@ -202,7 +202,8 @@ export const mysql = {
     );
     if (survey.isMariadb) {
       const name = branch.branch;
-      const body = overlaps ? rules.WHILE_LOCKED(name, name, prepare.join("; "), name) : prepare.join("; ");
+      const all = [...prepare, rules.END_DETACHED].join("; ");
+      const body = overlaps ? rules.WHILE_LOCKED(name, name, all, name) : all;
       const probed = rules.PROBE_AND_RUN(rules.STOP_AT_PROBE, body);
       if (await runCompound(query, survey, probed).catch(ignoring(...rules.INCOMPLETE_ROLLBACK))) return;
       kept();

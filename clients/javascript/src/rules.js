@@ -55,6 +55,11 @@ export const PROBE_AND_RUN = template(
 export const STOP_AT_PROBE =
   "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196";
 
+// After XA PREPARE, MariaDB's session keeps the branch's isolation level until a rollback. It never fails.
+export const END_DETACHED =
+  "BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING BEGIN END; ROLLBACK AND NO CHAIN NO " +
+  "RELEASE; END";
+
 // It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
 export const WHILE_LOCKED = template(
   "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO " +

@@ -10,6 +10,7 @@ export const IS_MARIADB: "SELECT 1 FROM DUAL WHERE 0 /*M! + 1 */";
 export const HAS_OTHER_ENGINES: string;
 export function PROBE_AND_RUN(...values: string[]): string;
 export const STOP_AT_PROBE: "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196";
+export const END_DETACHED: string;
 export function WHILE_LOCKED(...values: string[]): string;
 export const INCOMPLETE_ROLLBACK: number[];
 export const UNQUALIFIED_JOURNAL: RegExp;

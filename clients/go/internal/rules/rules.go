@@ -50,6 +50,10 @@ const ProbeAndRun = "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 
 // It ends a compound statement with the error of an incomplete rollback.
 const StopAtProbe = "SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1196"
 
+// After XA PREPARE, MariaDB's session keeps the branch's isolation level until a rollback. It never fails.
+const EndDetached = "BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING BEGIN END; ROLLBACK AND NO CHAIN NO " +
+	"RELEASE; END"
+
 // It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held.
 const WhileLocked = "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO " +
 	"GET_LOCK('%s', 0); %s; DO RELEASE_LOCK('%s'); END"

@@ -6,7 +6,7 @@ import uuid
 
 # The most requests to the servers for a warm block that writes a row in PostgreSQL and one in MariaDB, without and with
 # the one-phase setting. They include the two writes.
-BUDGETS = {"psycopg+pymysql": (6, 6), "psycopg2+MySQLdb": (8, 9), "pools": (7, 6), "stdlib": (6, 6),
+BUDGETS = {"psycopg+pymysql": (6, 6), "psycopg2+MySQLdb": (8, 9), "pools": (6, 6), "stdlib": (6, 6),
            "pgxpool": (7, 7), "jta": (7, 6)}
 TRANSFER = ["row ledger", "row shop", "return committed"]
 
