@@ -17,9 +17,9 @@ enum { OPTION_AT = 256, OPTION_FROM, OPTION_TO, OPTION_LIMIT };
 struct scan_call {
     const char *at, *from, *to;
     struct command_level level;
-    int64_t limit;        /* 0: none */
-    bool held;            /* some part of the range is where --at says */
-    assent_ts standby_ts; /* The snapshot at which standbys are read, or 0 before the first one. */
+    int64_t limit;   /* 0: none */
+    bool held;       /* some part of the range is where --at says */
+    bool redirected; /* The notice about a standby has been printed. */
     enum command_output output;
     bool terminal; /* Standard output is one. */
     const char *prefix;
@@ -127,18 +127,6 @@ static bool is_at_standby(const struct scan_call *own, struct bytes key)
     return standby;
 }
 
-static assent_ts standby_snapshot(struct scan_call *own)
-{
-    if (own->standby_ts == 0) {
-        fprintf(stderr,
-                "assent: scan: %s is a standby for some of these keys, so they are read at level "
-                "snapshot\n",
-                own->at);
-        own->standby_ts = assent_now(own->db);
-    }
-    return own->standby_ts;
-}
-
 static assent_status read_some(void *arg, struct bytes key, struct bytes end, uint32_t limit,
                                assent_list **out)
 {
@@ -147,8 +135,13 @@ static assent_status read_some(void *arg, struct bytes key, struct bytes end, ui
     read.where = own->at;
     read.limit = limit;
     if (!own->level.given && is_at_standby(own, key)) {
-        read.level = ASSENT_SNAPSHOT;
-        read.snapshot = standby_snapshot(own);
+        read.where = NULL;
+        if (!own->redirected)
+            fprintf(stderr,
+                    "assent: scan: %s is a standby for some of these keys, so they are read at "
+                    "their primary\n",
+                    own->at);
+        own->redirected = true;
     }
     assent_status status =
         assent_scan_with(own->db, key.data, key.len, end.data, end.len, &read, out);
@@ -225,7 +218,7 @@ const struct command command_scan = {
         "Each line has a key, a tab and a value, with \\xNN for unprintable bytes and \\\\ for a "
         "backslash. A long scan, or one over several placements, consists of several reads; use "
         "--level snapshot to make them consistent with each other. By default, multi-master "
-        "prefixes are read at level eventual, and a standby that --at selects at level snapshot, "
+        "prefixes are read at level eventual, and a primary replaces a standby that --at selects, "
         "with a notice on standard error. 'assent load' can "
         "read the output of -o json and -o csv, which is complete if the exit status is 0.",
     .csv = true,
