@@ -8,6 +8,7 @@
 
 leases=1
 cluster_make merge
+receipts_unplace # A node later acts as one from before majority prefixes.
 cat >>"$cluster/cluster.yaml" <<'YAML'
   - prefix: 'views/'
     participants: [dc1-p, dc2-p, dc3-p]

@@ -137,6 +137,14 @@ each("MariaDB sets the isolation level and counts the writes as it begins", asyn
   assert.equal(commits, 1);
 }, { only: /pools|knex|prisma|drizzle|kysely/, modes: [true] });
 
+each("the isolation level of a branch does not outlast it in MariaDB", async ({ block, id }) => {
+  await block(transfer(id), { isolationLevel: "serializable" });
+  await block(async ({ shop }) => {
+    await sql(shop, "SELECT count(*) FROM account");
+    await assert.doesNotReject(sql(observers.shop, "SELECT * FROM account FOR UPDATE NOWAIT"));
+  });
+}, { only: /pools/, modes: [false] });
+
 each("a repeated survey of MariaDB takes one request", async ({ t, relays, block, id }) => {
   const now = performance.now.bind(performance);
   t.mock.method(performance, "now", () => now() + 61_000);
