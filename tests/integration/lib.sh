@@ -313,9 +313,12 @@ cluster_make() {
         finish
     }
     sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 200ms/' "$cluster/cluster.yaml"
-    [ -n "${leases-}" ] || sed -i '/^  lease: /d' "$cluster/cluster.yaml"
+    [ -n "${leases-}" ] || { receipts_unplace && sed -i '/^  lease: /d' "$cluster/cluster.yaml"; }
     cluster_nodes
 }
+
+# Removes the receipts' majority prefix from the file of a cluster that has not started yet.
+receipts_unplace() { sed -i '/^  - prefix: ._txn\/.$/,/writes: majority/d' "$cluster/cluster.yaml"; }
 
 # The nodes of the cluster file in $cluster, which commands use from then on.
 cluster_nodes() {
@@ -388,10 +391,16 @@ all_leased() {
     ! status_lines | grep -q '"unleased\.'
 }
 
+# A new cluster pauses the receipts' prefix briefly while it converts it to a majority prefix.
+receipts_converted() {
+    ! grep -qs "^  - prefix: '_txn/'$" "$cluster/cluster.yaml" ||
+        [[ $("$STATUS_PROGRAM" map --client app 2>/dev/null | grep "^'_txn/'") = *' standby'* ]]
+}
+
 start_all() {
     local node
     for node in "${nodes[@]}"; do start "$node"; done
-    connected && eventually all_leased
+    connected && eventually all_leased && eventually receipts_converted
 }
 
 coordinators() {
