@@ -3,12 +3,12 @@
 import os
 import re
 import threading
-import time
 
 DEADLINE = int(os.environ["DEADLINE"])
+ATTEMPTS = 30
 PREPARE = re.compile(b"PREPARE TRANSACTION|XA PREPARE")
 # These drivers send the begin with the first statement in PostgreSQL.
-JOINED = {"django-settings"}
+JOINED = {"django-settings", "jta", "spring"}
 # These drivers need a request to parse a new statement in PostgreSQL, with or without Assent.
 PARSING = {"session+asyncpg+asyncmy"}
 # Without the one-phase setting, these need a request for the guard in PostgreSQL. docs/performance.md says why.
@@ -50,9 +50,9 @@ class Rounds:
 
 def excess_trips(relay, new_trial, modes, servers):
     """Repeats a transfer until it is within its budget, with more patience each time. Returns the faults."""
-    before, end = (relay.travel, relay.step), time.monotonic() + DEADLINE / 3
-    seconds = 0
-    while True:
+    before = relay.travel, relay.step
+    for attempt in range(ATTEMPTS):
+        seconds = min(0.03 * attempt, 0.3)  # After a longer pause, a pool would ping.
         trial, rounds = new_trial(), Rounds(servers, seconds)
         relay.travel, relay.step = rounds.travel, rounds.step
         second = "row shop" if "shop" in trial.databases else "put"
@@ -63,9 +63,7 @@ def excess_trips(relay, new_trial, modes, servers):
         locked = rounds.since(trial.id) - (driver in PARSING and "shop" not in servers)
         if faults or rounds.count <= budget and locked == 2:
             return faults
-        if time.monotonic() > end:
-            return [f"{rounds.count} round trips to {servers}: {[(n, text[:70]) for n, text in rounds.requests]}"]
-        seconds = seconds % 0.3 + 0.03  # After a longer pause, a pool would ping.
+    return [f"{rounds.count} round trips to {servers}: {[(n, text[:70]) for n, text in rounds.requests]}"]
 
 
 class LatePrepare:

@@ -44,6 +44,18 @@ final class RoundTripChecks {
 
     void run() {
         check("a distant MariaDB takes the isolation level and counts its writes in the begin", this::compoundBegin);
+        check("the isolation level of a prepared branch does not outlast it in MariaDB", () -> {
+            try (Connection rival = Bank.POOLS.get("shop").getConnection()) {
+                String id = Bank.newId();
+                rival.setAutoCommit(false);
+                rival.createStatement().execute("INSERT INTO note VALUES ('" + id + "')");
+                manager.begin();
+                manager.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
+                bank.sql("shop", "INSERT INTO note VALUES ('" + Bank.newId() + "')");
+                manager.commit();
+                Checks.equal(Bank.query("shop", "SELECT id FROM note WHERE id = '" + id + "'"), List.of());
+            }
+        });
         check("PostgreSQL is not asked about a write in a batch or with RETURNING", () -> {
             expectSeen((statement, sql) -> statement.executeQuery(sql + " RETURNING id"));
             expectSeen((statement, sql) -> {

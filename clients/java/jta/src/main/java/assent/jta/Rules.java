@@ -38,6 +38,11 @@ final class Rules {
             "BEGIN NOT ATOMIC BEGIN DECLARE EXIT HANDLER FOR 1178, 1196 %s; BEGIN SAVEPOINT assent_probe; "
             + "ROLLBACK TO assent_probe; END; END; %s; END";
 
+    /** After XA PREPARE, MariaDB's session keeps the branch's isolation level until a rollback. It never fails. */
+    static final String END_DETACHED =
+            "BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING BEGIN END; ROLLBACK AND NO CHAIN NO "
+            + "RELEASE; END";
+
     /** It takes a name twice, the prepare, and the name again. The participant waits while the user lock is held. */
     static final String WHILE_LOCKED =
             "BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN DO RELEASE_LOCK('%s'); RESIGNAL; END; DO "

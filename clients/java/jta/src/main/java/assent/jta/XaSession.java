@@ -188,7 +188,8 @@ final class XaSession extends Session {
      * another session can safely commit it, so a participant waits while a user lock has the branch's name.
      */
     private void prepareInMariadb(String commands, boolean overlapped) throws SQLException {
-        String body = overlapped ? Rules.WHILE_LOCKED.formatted(name, name, commands, name) : commands;
+        String all = commands + "; " + Rules.END_DETACHED;
+        String body = overlapped ? Rules.WHILE_LOCKED.formatted(name, name, all, name) : all;
         holdsUserLock = overlapped;
         try {
             outlastsRollback = !execute(Rules.PROBE_AND_RUN.formatted("SELECT 1", body)).isEmpty();

@@ -3,6 +3,7 @@ package assent.spring;
 import assent.client.AssentClient;
 import assent.jta.AssentTransactionManager;
 import assent.jta.XaRecovery;
+import java.time.Duration;
 import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -60,7 +61,9 @@ public class AssentAutoConfiguration {
         manager.setOnePhase(properties.onePhase());
         manager.setCombine(properties.combine());
         manager.setWaitForDatabases(properties.waitForDatabases());
-        manager.setOverlapThreshold(properties.overlapThreshold());
+        if (!properties.overlapThreshold().equals(Duration.ofMillis(5))) {
+            manager.setOverlapThreshold(properties.overlapThreshold());
+        }
         return manager;
     }
 

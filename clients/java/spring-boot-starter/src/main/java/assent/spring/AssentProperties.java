@@ -21,7 +21,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param transactionTimeout the time after which a transaction without a timeout of its own is rolled back
  * @param branchTimeout the time after which Assent rolls back a prepared branch that got no commit request
  * @param waitForDatabases whether a commit waits until the databases have applied it
- * @param overlapThreshold the round-trip time from which a database is distant, or null for the gateway's value
+ * @param overlapThreshold the round-trip time from which a database is distant; the default follows the gateway
  * @param idPrefix the prefix of generated idempotency keys
  * @param dataSources the name of the Assent participant for each DataSource bean
  * @param excludedDataSources the DataSource beans that do not take part in transactions
@@ -39,7 +39,7 @@ public record AssentProperties(
         Duration transactionTimeout,
         @DefaultValue("10s") Duration branchTimeout,
         @DefaultValue("true") boolean waitForDatabases,
-        Duration overlapThreshold,
+        @DefaultValue("5ms") Duration overlapThreshold,
         @DefaultValue("") String idPrefix,
         @DefaultValue Map<String, String> dataSources,
         @DefaultValue Set<String> excludedDataSources,
