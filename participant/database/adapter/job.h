@@ -129,6 +129,8 @@ struct job {
     struct sql_evidence evidence; /* ADOPT */
     bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */
     bool journaled;      /* The pool sets it. A driver clears it if it cannot use the journal. */
+    bool overdue;        /* ADOPT also asks whether the application's prepare is running. */
+    bool preparing;      /* ADOPT has seen it running. */
     uint64_t connection; /* The pool numbers its connections from 1. */
     uint64_t recorded;   /* COMMIT: the newest connection when the branch was recorded, or 0. */
     bool detached;      /* COMMIT: the application has used statements that hand the branch over. */
@@ -153,8 +155,6 @@ struct job {
     char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
     bool prepared;                     /* RUN, ADOPT: it is, or may be, whatever the status */
     bool absent;                       /* ADOPT has failed because nothing has that name yet. */
-    bool overdue;                      /* ADOPT also asks whether the prepare is running. */
-    bool preparing;                    /* ADOPT has seen it running. */
     enum fate fate;                    /* COMMIT, ROLLBACK */
     struct writer found;               /* See job_found() and job_statement_done(). */
     uint32_t done;                     /* RUN: statements that have ended */

@@ -28,8 +28,8 @@ struct txn {
     struct txn *twin;       /* The other branch of the same transaction, or NULL. */
     uint64_t sent_us;       /* When its PREPARE was first sent. */
     uint64_t not_before_us; /* The service has asked this start for no earlier call. */
-    bool late;              /* Its program waits until a rollback of it has been lost. */
     uint64_t preparing_us;  /* When the participant last saw its prepare running, or 0. */
+    bool late;              /* Its program waits until a rollback of it has been lost. */
     bool commit_lost;       /* A commit has failed since the participant's start. */
     bool unconfirmed;       /* A commit or abort call to the service has failed. */
     uint32_t pin;           /* 0: not handed in yet */
