@@ -34,9 +34,23 @@ export class Overlap {
       await part.prepare(id, overlaps);
       if (overlaps && performance.now() - start > PARTICIPANT_WAIT_MS) this.#slow.push(part);
     } catch (error) {
+      if (part.isAbandoned) return;
       this.#errors.set(part, error);
       if (part.isRejected) this.#stopWaiting(error);
     }
+  }
+
+  /**
+   * Waits for prepares that can no longer change the outcome, but only for their branches' timeout.
+   * @param {Promise<void>[]} prepares
+   */
+  #finish(prepares) {
+    const wait = (/** @type {Part} */ part, /** @type {number} */ index) =>
+      new Promise((resolve) => {
+        const timer = setTimeout(() => resolve(part.abandon()), part.withinMs);
+        prepares[index].then(() => resolve(clearTimeout(timer)));
+      });
+    return Promise.all(this.#writers.map(wait));
   }
 
   #requireNoError() {
@@ -45,7 +59,7 @@ export class Overlap {
   }
 
   /**
-   * Prepares all writers and commits them. It settles only after every prepare has ended.
+   * Prepares all writers and commits them. It settles only after every prepare has ended or was abandoned.
    * @param {string} id @param {() => Promise<void>} request Makes the last checks, and sends the commit request.
    */
   async commit(id, request) {
@@ -61,11 +75,11 @@ export class Overlap {
         this.answered = request().then(resolve, reject);
       });
     } catch (error) {
-      await Promise.all(prepares);
+      await this.#finish(prepares);
       if (error instanceof Aborted) for (const { database } of this.#slow) database.noteRequest(0);
       if (this.isRejected || !(error instanceof Unknown || error instanceof Mixed)) this.#requireNoError();
       throw error;
     }
-    await Promise.all(prepares);
+    await this.#finish(prepares);
   }
 }

@@ -26,6 +26,7 @@ export class Part {
   #needsRollback = false;
   /** Whether the server has proved that the branch is not prepared, and never will be. */
   isRejected = false;
+  isAbandoned = false;
   /** @type {Promise<void> | undefined} */ #verified;
   /** @type {Error | undefined} */ #connectionError;
   /** @type {Error | undefined} */ #statementError;
@@ -215,10 +216,17 @@ export class Part {
     }
   }
 
+  /** Gives up the connection of a prepare that does not answer. The participant finishes the branch. */
+  abandon() {
+    this.isAbandoned = true;
+    this.#usable = false;
+    this.session.sever?.();
+  }
+
   /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
     this.#writes?.close();
-    if (this.#state === "idle") return;
+    if (this.#state === "idle" || this.isAbandoned) return;
     this.#needsRollback = false;
     try {
       if (this.#state === "begun") await this.#verify();
@@ -239,6 +247,7 @@ export class Part {
 
   /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */
   async withdraw() {
+    if (this.isAbandoned) return;
     if (this.#needsRollback) await this.rollBack();
     else await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
   }

@@ -5,7 +5,7 @@ export class Overlap {
     /** Whether the transaction can never commit, whatever the gateway answers. */
     get isRejected(): boolean;
     /**
-     * Prepares all writers and commits them. It settles only after every prepare has ended.
+     * Prepares all writers and commits them. It settles only after every prepare has ended or was abandoned.
      * @param {string} id @param {() => Promise<void>} request Makes the last checks, and sends the commit request.
      */
     commit(id: string, request: () => Promise<void>): Promise<void>;

@@ -9,6 +9,7 @@ export class Part {
     constructor(database: import("./databases.js").Database, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, withinMs: number);
     /** Whether the server has proved that the branch is not prepared, and never will be. */
     isRejected: boolean;
+    isAbandoned: boolean;
     /** @type {Branch} */ branch: Branch;
     /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed: Mixed | undefined;
     /** @type {unknown} The driver's error that kept this part from committing. */ nativeError: unknown;
@@ -32,6 +33,8 @@ export class Part {
     get canOverlap(): boolean;
     /** @param {string} id @param {boolean} [overlaps] */
     prepare(id: string, overlaps?: boolean | undefined): Promise<void>;
+    /** Gives up the connection of a prepare that does not answer. The participant finishes the branch. */
+    abandon(): void;
     /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
     rollBack(): Promise<void>;
     /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */

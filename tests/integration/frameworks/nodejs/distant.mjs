@@ -161,6 +161,31 @@ each("nothing overlaps if the gateway gives no threshold", async ({ relays: { le
   await committed;
 }, { only: /pools/, threshold: null });
 
+/** Returns a block's options. Only the package's wait is short, so that the branch cannot expire on a slow machine. */
+function withShortWait(t) {
+  const [withinMs, real] = [599_000, setTimeout];
+  t.mock.method(globalThis, "setTimeout", (call, ms, ...rest) => real(call, ms === withinMs ? 200 : ms, ...rest));
+  return { withinMs };
+}
+
+for (const name of ["ledger", "shop"]) {
+  each(`a block commits although ${name} never answers its prepare`, async ({ t, relays, block, id }) => {
+    relays[name].isHolding = () => relays[name].saw("PREPARE");
+    await block(transfer(id), withShortWait(t));
+    await assertStored(id, "ledger", "shop");
+    Object.assign(relays[name], { isHolding: () => false, held: [] });
+    await block(transfer(randomUUID()));
+  }, { modes: [false] });
+
+  each(`a block aborts if ${name} never receives its prepare`, async ({ t, relays, block, id }) => {
+    relays[name].alter = (text) => (relays[name].saw("PREPARE") ? "" : text);
+    await assert.rejects(block(transfer(id), withShortWait(t)), { name: "Aborted" });
+    await assertStored(id);
+    relays[name].alter = (text) => text;
+    await block(transfer(id));
+  }, { only: /pools|prisma/, modes: [false] });
+}
+
 each("the savepoint of a write costs no round trip, and still undoes a failure", async ({ relays, block, id }) => {
   const write = (handle, name) => handle.account.createMany({ data: [{ name, balance: 0 }] });
   await block(async (all) => {
