@@ -44,9 +44,17 @@ class LazyGuard(Guard):
         """Sends BEGIN and the first statement in one pipeline. If BEGIN fails, the server skips the statement."""
         if self.session.transaction_status != IDLE or self.session.pipeline_status or self.driver.autocommit:
             return execute("")
-        with without_own_begin(self.driver), self.driver.pipeline():
-            import_module("psycopg").Cursor(self.driver).execute(begin_of(self.driver), prepare=False)
-            return execute("")
+        try:
+            with without_own_begin(self.driver), self.driver.pipeline():
+                import_module("psycopg").Cursor(self.driver).execute(begin_of(self.driver), prepare=False)
+                return execute("")
+        except BaseException as error:
+            if self.driver.closed or not self.session.pipeline_status:
+                raise
+            # After a time limit, psycopg cannot leave the pipeline, and reports that instead of the limit's exception.
+            self.driver.close()
+            is_masked = isinstance(error, self.driver.OperationalError) and error.sqlstate is None
+            raise (is_masked and error.__context__ or error) from None
 
     def observe(self) -> None:
         has_begun = self.session.transaction_status != IDLE

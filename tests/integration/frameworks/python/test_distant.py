@@ -24,6 +24,10 @@ from sqlalchemy.orm import Session
 DUPLICATE = "INSERT INTO trial_deferred VALUES (1), (1)"
 
 
+class TimeLimit(Exception):
+    """A task queue raises such an exception from a signal handler."""
+
+
 class Measuring(Case):
     def test_a_database_is_distant_unless_a_recent_request_was_fast(self):
         distance, seen = Distance(), []
@@ -77,6 +81,22 @@ class Distant(Case):
             execute(holder, "DO RELEASE_LOCK('hang')")
             eventually(lambda: not prepared())
             self.nowhere()
+
+    def test_a_time_limit_keeps_its_exception_in_the_first_statement_of_django(self):
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, mock.Mock(side_effect=TimeLimit)))
+        holder = self.connections()["ledger"]
+        execute(holder, "SELECT pg_advisory_xact_lock(1)")
+
+        def interrupt():
+            eventually(lambda: execute(holder, "SELECT 1 FROM pg_locks WHERE NOT granted"))
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+
+        threading.Thread(target=interrupt).start()
+        with self.assertRaises(TimeLimit), transaction.atomic("ledger"):
+            execute(connections["ledger"], "SELECT pg_advisory_xact_lock(1)")
+        with transaction.atomic("ledger"):
+            execute(connections["ledger"], insert(self.fresh()))
+        self.assertEqual(places(self.id_), ["ledger"])
 
     def test_a_block_commits_if_no_thread_can_start(self):
         c = self.connections()
