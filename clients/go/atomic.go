@@ -165,6 +165,9 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		return nil, err
 	}
 	b.sealed = true
+	if !b.idKnown.Load() && databases.canDefer() {
+		b.renewID()
+	}
 	if refusal := c.entrance.check(&b.Ops, b.id); refusal != nil && len(b.ops) > 0 {
 		return nil, refusal
 	}
@@ -173,6 +176,16 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 		return b.commitDeferred(ctx, patient, names, o)
 	}
 	return b.commitPrepared(ctx, patient, names, o)
+}
+
+// renewID dates the id from the commit. For an old one, the gateway would first ask the coordinators about lost receipts.
+func (b *Block) renewID() {
+	b.id = b.client.newID()
+	for _, conn := range b.conns {
+		if own, ok := conn.(*sqlConn); ok {
+			own.branch.Prepare = own.branch.PrepareFor(b.id)
+		}
+	}
 }
 
 func (b *Block) setBranch(database string, branch Branch) {

@@ -410,6 +410,7 @@
     X(ID_BODY_NOT_COMPARED, "another transaction gets the outcome of the id") \
     X(ID_PARTS_NOT_ASKED, "a repeat does not ask the databases about their parts") \
     X(ID_LOSSES_NOT_FRESH, "a repeat relies on losses that were fetched earlier") \
+    X(ID_BLOCK_READS_FIRST, "the first request of a block waits for a read of its receipt") \
     X(ID_REPEAT_RUNS_FIRST, "a repeat runs before it has asked about losses") \
     X(ID_NO_HISTORY_NO_LOSS, "an id counts as unused although the losses are unknown") \
     X(ID_HISTORY_OF_ONE, "the history of one coordinator counts as complete") \

@@ -5,7 +5,7 @@ import { commitOf, encode, entryOf, hex, sqlParameter, strictJson } from "./valu
 /** @typedef {import("./values.js").Keys} Keys */
 
 /** The time comes first so that receipts are stored side by side. Node 18 has no global crypto. */
-function newId() {
+export function newId() {
   const random = new Uint8Array(12);
   const filled = globalThis.crypto?.getRandomValues(random) ?? random.map(() => Math.random() * 256);
   return Date.now().toString(16).padStart(12, "0") + hex(filled);

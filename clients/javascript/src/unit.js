@@ -7,7 +7,7 @@ import { Guard } from "./guard.js";
 import { isUndone } from "./inner.js";
 import { Overlap } from "./overlap.js";
 import { Part } from "./part.js";
-import { Transaction, contentOf } from "./transaction.js";
+import { Transaction, contentOf, newId } from "./transaction.js";
 
 /**
  * @typedef {object} Shared The state that all units of a client share.
@@ -179,6 +179,8 @@ export class Unit {
     const writers = this.#writers;
     if (this.needsAssent || writers.length > 1) {
       const { entrance } = this.shared.transport;
+      // For an old id, the gateway would first ask the coordinators about lost receipts.
+      if (!this.#idKnown) this.#id = this.#generatedId = this.shared.idPrefix + newId();
       await entrance.pass(this.txn.id, ...contentOf(this.txn), () => this.#commitInTwoPhases(writers, check));
     } else {
       this.#id = undefined;

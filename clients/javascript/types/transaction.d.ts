@@ -1,3 +1,7 @@
+/** @typedef {import("./values.js").Data} Data */
+/** @typedef {import("./values.js").Keys} Keys */
+/** The time comes first so that receipts are stored side by side. Node 18 has no global crypto. */
+export function newId(): string;
 /** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
 export let contentOf: (txn: Transaction) => [string[], string];
 /** Operations that happen as a whole or not at all. From Client.txn(). */

@@ -13,7 +13,7 @@ from .errors import Aborted, Error, Refused, Unknown
 from .names import Spare
 from .psycopg_branches import psycopg_branch_on
 from .requests import PARTICIPANT_WAIT_SECONDS, Requests
-from .transaction import Operations
+from .transaction import Operations, new_id
 from .transport import Delivery
 from .values import Branch, Commit
 from .xa import XaBranch
@@ -199,6 +199,8 @@ class Block(Operations):
         for open in self._writers():
             if open.within is not None and open.name is not None:
                 open.accept(open.name.branch)
+        if not self._id_known:  # For an old id, the gateway would first ask the coordinators about lost receipts.
+            self._id = self._unsent_id = new_id(self._client._id_prefix)
         for open in self._writers():
             with open.errors():
                 open.settle()

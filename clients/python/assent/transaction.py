@@ -26,6 +26,10 @@ def _op_text(op: Json) -> str:
     return f'{{"op": "call", "service": {_to_json(op.get("service"))}, "payload": {op["payload"]}}}'
 
 
+def new_id(prefix: str) -> str:
+    return f"{prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
+
+
 class Operations:
     """The methods that add an operation to a transaction. None of them waits for the gateway.
 
@@ -34,7 +38,7 @@ class Operations:
 
     def __init__(self, transport: Transport, id_prefix: str) -> None:
         # The time comes first so that receipts are stored side by side.
-        self.id = self._unsent_id = f"{id_prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
+        self.id = self._unsent_id = new_id(id_prefix)
         self.snapshot: int | None = None  # the timestamp at which get() and scan() read
         self._transport = transport
         self._ops: list[Json] = []

@@ -259,6 +259,11 @@ static void step(struct world *w, struct call *c, assent_status status)
                                  .losses = &g->losses,
                                  .outdated_branch = is_outdated(c)},
             &c->result);
+    const struct id_request *request = &c->machine.request;
+    require(w,
+            c->result.of != ID_NEW || c->machine.state != ID_READING || !request->has_branch ||
+                request->may_have_copies || w->ids->disasters > 0,
+            "a block keeps its rows locked while the gateway reads its receipt");
     if (sim_traces)
         printf("%9.3f s  id %d, call %u, verb %d: %s in state %d leads to state %d\n",
                (double)w->now_us / 1e6, c->payment->id, (unsigned)(request_of(w, c, 0) >> 32),

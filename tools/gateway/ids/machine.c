@@ -14,7 +14,7 @@
 #define TO_INQUIRY (TO_FINDING | SM_TO(ID_FETCHING) | SM_TO(ID_INQUIRING))
 
 static const struct sm_state states[] = {
-    [ID_NEW] = {"new", SM_TO(ID_COMMITTING) | SM_TO(ID_READING)},
+    [ID_NEW] = {"new", SM_TO(ID_COMMITTING) | SM_TO(ID_READING) | SM_TO(ID_FETCHING)},
     [ID_COMMITTING] = {"committing", TO_INQUIRY | SM_TO(ID_CONFIRMING)},
     [ID_ABORTING] = {"aborting", TO_INQUIRY & ~SM_TO(ID_COMMITTING)},
     [ID_READING] = {"reading", TO_INQUIRY | SM_TO(ID_CONFIRMING)},
@@ -242,7 +242,10 @@ static void weigh_losses(struct id_machine *m, const struct id_context *now)
     if (m->knows_losses || m->request.verb == ID_GET)
         inquiry_take_losses(&m->inquiry, &m->request, &now->losses->recorded, now->cluster,
                             now->wall_ms);
-    if (inquiry_needs_evidence(&m->inquiry, &m->request))
+    const bool needs_evidence = inquiry_needs_evidence(&m->inquiry, &m->request);
+    if (!m->has_read && m->failure == ASSENT_OK && (needs_evidence || !m->knows_losses))
+        move(m, ID_READING); /* on_new() has only assumed that there is no receipt. */
+    else if (needs_evidence)
         move(m, ID_INQUIRING);
     else
         conclude(m, now);
@@ -281,17 +284,25 @@ static bool is_new_block(const struct id_request *request)
     return request->has_branch && request->made_ms != UINT64_MAX && !request->may_be_repeat;
 }
 
-/* A repeat must not run its statements only to roll them back. */
+/* A repeat must not run its statements only to roll them back. Branches have none, and their rows
+ * would stay locked during the read, so their first request leaves that check to the commit. */
 static void on_new(struct id_machine *m, const struct id_context *now)
 {
     const struct id_request *request = &m->request;
     bool reads = request->may_be_repeat || (request->has_parts && !is_new_block(request));
     if (MUTANT(ID_REPEAT_RUNS_FIRST))
         reads = false;
+    bool skips_read = request->has_branch && !request->has_work && !request->may_have_copies;
+    if (MUTANT(ID_BLOCK_READS_FIRST))
+        skips_read = false;
     m->inquired_ms = MIN(request->seen_ms, now->wall_ms);
     m->abort = request->verb == ID_DELETE ? ID_ABORT_CANCELLED : ID_ABORT_NONE;
-    move(m,
-         request->verb != ID_PUT || reads || m->failure != ASSENT_OK ? ID_READING : ID_COMMITTING);
+    if (request->verb != ID_PUT || m->failure != ASSENT_OK)
+        move(m, ID_READING);
+    else if (reads && skips_read)
+        inquire(m, now);
+    else
+        move(m, reads ? ID_READING : ID_COMMITTING);
 }
 
 static void on_failed(struct id_machine *m, const struct id_context *now, const struct id_result *r)

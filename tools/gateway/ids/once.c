@@ -77,6 +77,7 @@ static void list_steps(const struct plan *plan, struct id_request *out)
     out->branch = xcalloc(plan->steps + 1, sizeof *out->branch);
     for (size_t i = 0; i < plan->steps; i++) {
         const struct step *s = &plan->step[i];
+        out->has_work |= s->kind == STEP_SQL || s->kind == STEP_CALL;
         if (s->kind == STEP_EVENT)
             out->write[out->writes++] = bytes_of_text(s->topic);
         else if (step_writes(s))
@@ -110,7 +111,9 @@ static void date(const struct request *r, struct id_request *out)
     for (size_t i = 0; i < out->branches; i++)
         out->seen_ms = MIN(out->seen_ms, txid_ms(&out->branch[i]));
     out->may_have_copies = age != NULL || is_forwarded(r);
-    out->may_be_repeat = age != NULL || out->seen_ms < now_ms - ID_REPEAT_MS;
+    /* No receipt is older than its id, however long ago the block has begun. */
+    const uint64_t oldest_ms = out->made_ms != UINT64_MAX ? out->made_ms : out->seen_ms;
+    out->may_be_repeat = age != NULL || oldest_ms < now_ms - ID_REPEAT_MS;
 }
 
 static void start(struct once *o, enum id_verb verb)

@@ -160,7 +160,7 @@ class Trial:
     def __init__(self, adapter, driver, traits):
         self.adapter, self.driver, self.traits = adapter, driver, traits
         self.databases = ["ledger"] if "only-postgresql" in traits else DATABASES
-        self.chosen, self.listens, self.late = None, False, None
+        self.chosen, self.listens, self.late, self.is_dated = None, False, None, False
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
 
@@ -235,6 +235,9 @@ class Trial:
         match verb:
             case _ if verb in ["needs", "open", "kill", "down", "snapshot", "distant", "in-prepare", *MODES]:
                 pass
+            case "dated":
+                self.is_dated = True
+                time.sleep(0.005)
             case "prepare":
                 self.late = LatePrepare(*rest)
                 relay.step = self.late.step
@@ -306,6 +309,7 @@ class Trial:
 
     def end(self, verb, wanted):
         usual, _, trait = wanted.partition(", or mixed without ")
+        self.ended_ms = time.time_ns() // 10**6
         answer = self.expect(usual.split(" or ") + ["mixed"] * (trait not in ["", *self.traits]), verb)
         if relay.hurried:
             return  # Kills.check() follows for all trials, after a single wait.
@@ -326,6 +330,8 @@ class Trial:
         (id, age), *retries = relay.commits
         if not re.fullmatch(self.chosen or GENERATED_ID, id) or answer == "unknown" and id not in self.answer:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
+        elif self.is_dated and int(id[:12], 16) < self.ended_ms:
+            self.faults.append("the id is older than the end of the block")
         if age is not None or not all(again == id and (age or "").isdigit() for again, age in retries):
             self.faults.append(f"the ids and ages of the requests were {relay.commits}")
         for name in {name for name, _ in self.written if committed} - {"ledger", "key"}:
