@@ -155,19 +155,20 @@ record Ways(int count, String ledgerUrl, String shopUrl) {
 
     /** Sends one statement after another, and keeps no log. */
     private void bare() throws Exception {
+        String name = UUID.randomUUID().toString(); // The other datacenters' instances use the same servers.
         try (Connection ledger = DriverManager.getConnection(ledgerUrl);
                 Connection shop = DriverManager.getConnection(shopUrl)) {
             measure("Bare two-phase commit", false, insert -> {
                 ledger.setAutoCommit(false);
                 update(ledger, insert);
-                update(shop, "XA START 'bare'");
+                update(shop, "XA START '" + name + "'");
                 update(shop, insert);
-                update(ledger, "PREPARE TRANSACTION 'bare'");
-                update(shop, "XA END 'bare'");
-                update(shop, "XA PREPARE 'bare'");
+                update(ledger, "PREPARE TRANSACTION '" + name + "'");
+                update(shop, "XA END '" + name + "'");
+                update(shop, "XA PREPARE '" + name + "'");
                 ledger.setAutoCommit(true);
-                update(ledger, "COMMIT PREPARED 'bare'");
-                update(shop, "XA COMMIT 'bare'");
+                update(ledger, "COMMIT PREPARED '" + name + "'");
+                update(shop, "XA COMMIT '" + name + "'");
             });
         }
     }
