@@ -9,7 +9,7 @@ struct participant_node;
 struct participant_node *participant_node_new(void);
 void participant_node_free(struct participant_node *n);
 
-/* Who stands between this node and a database (participant/database/adapter/liaison.h). */
+/* Who stands between this node and a database (participant/database/adapter/adapter.h). */
 struct participant_database {
     void *arg;
     /* Is shown each note and PREPARED record that a start finds. False: damaged. */

@@ -21,16 +21,19 @@ static bool perform(struct pool *p, struct job *job, const char *what, struct wr
         poll(&(struct pollfd){.fd = pool_fd(p), .events = POLLIN}, 1, -1);
     } while (!pool_poll(p));
     pool_done(p);
+    const size_t before = problems->len;
+    if (job->kind == JOB_SCAN)
+        writer_raw(problems, job_scan(job)->problems.data, job_scan(job)->problems.len);
     if (job->status != ASSENT_OK)
-        job_problem(job, "%s%s", what, job->detail);
-    writer_raw(problems, job->problems.data, job->problems.len);
-    return job->problems.len == 0;
+        writer_format(problems, "%s%s\n", what, job->detail);
+    return problems->len == before;
 }
 
 static void try_transaction(struct pool *p, struct job *run, struct writer *problems)
 {
-    run->statement = xcalloc(1, sizeof *run->statement);
-    run->statement[run->statements++] =
+    struct run_job *sql = job_run(run);
+    sql->statement = xcalloc(1, sizeof *sql->statement);
+    sql->statement[sql->statements++] =
         (struct sql_statement){.text = bytes_of_text("SELECT 1"), .expect_rows = 1};
     const bool good = perform(p, run, "a test transaction could not be prepared: ", problems);
     if (!run->prepared)
@@ -38,7 +41,7 @@ static void try_transaction(struct pool *p, struct job *run, struct writer *prob
     struct job *finish = job_new(good ? JOB_COMMIT : JOB_ROLLBACK, run->name);
     finish->proof = run->proof;
     if (perform(p, finish, "a test transaction could not be finished: ", problems) && good &&
-        finish->fate != FATE_COMMITTED)
+        job_finish(finish)->fate != FATE_COMMITTED)
         writer_format(problems, "the server lost a test transaction after preparing it\n");
     job_free(finish);
 }
@@ -54,13 +57,14 @@ void check_database(const struct server *server, const struct setup *setup, stru
                     struct proof entry, struct writer *problems)
 {
     struct pool *p = pool_new(server, setup, 1);
-    struct job *survey = job_new(JOB_SURVEY, setup->participant), *run = job_new(JOB_RUN, name);
+    struct job *survey = job_new(JOB_SCAN, setup->participant), *run = job_new(JOB_RUN, name);
     run->proof = entry;
     if (perform(p, survey, "", problems))
         try_transaction(p, run, problems);
     pool_free(p);
-    foreign_describe(survey, setup->cluster, server->dialect, clock_wall_ms(), &survey->notices);
-    print_warnings(&survey->notices);
+    foreign_describe(survey, setup->cluster, server->dialect, clock_wall_ms(),
+                     &job_scan(survey)->notices);
+    print_warnings(&job_scan(survey)->notices);
     job_free(survey);
     job_free(run);
 }

@@ -31,8 +31,9 @@ static void greet(struct errand *e, struct job *job)
 
 static void survey(struct errand *e, struct job *job)
 {
-    if (job->sessions.node != 0) {
-        const struct sql_name peer = sql_name_of(e->setup->cluster, job->sessions.node, NULL);
+    if (job_scan(job)->sessions.node != 0) {
+        const struct sql_name peer =
+            sql_name_of(e->setup->cluster, job_scan(job)->sessions.node, NULL);
         e->server->visit_sessions(e->connection, &peer, job);
     }
     const bool current = mark_check(e->server, e->connection, job);
@@ -72,7 +73,7 @@ static void perform(struct errand *e)
             e->server->settle(c, c->finish);
         break;
     case ERRAND_SURVEY:
-        if (c->job->samples)
+        if (c->job->kind == JOB_SAMPLE)
             e->server->lock_waits(c, c->job);
         else
             survey(e, c->job);

@@ -27,8 +27,8 @@ static int find_wanted(const struct kept *k)
 
 bool kept_knows(struct kept *k, const struct job *job)
 {
-    for (uint32_t i = 0; i < job->statements; i++)
-        if (make_key(k, &job->statement[i]) && find_wanted(k) == KEPT_NONE &&
+    for (uint32_t i = 0; i < job_run(job)->statements; i++)
+        if (make_key(k, &job_run(job)->statement[i]) && find_wanted(k) == KEPT_NONE &&
             (k->used < KEPT_SLOTS || ++k->turned_away >= TURNED_AWAY_MAX))
             return false;
     return true;
@@ -36,14 +36,15 @@ bool kept_knows(struct kept *k, const struct job *job)
 
 void kept_learn(struct kept *k, struct connection *c, const struct job *job)
 {
+    const struct run_job *sql = job_run(job);
     if (k->turned_away >= TURNED_AWAY_MAX)
         kept_forget(k);
-    for (uint32_t i = 0; i < job->statements; i++) {
-        if (!make_key(k, &job->statement[i]) || find_wanted(k) != KEPT_NONE)
+    for (uint32_t i = 0; i < sql->statements; i++) {
+        if (!make_key(k, &sql->statement[i]) || find_wanted(k) != KEPT_NONE)
             continue;
         if (k->used == KEPT_SLOTS)
             return;
-        if (!k->parse(c, k->used, &job->statement[i]))
+        if (!k->parse(c, k->used, &sql->statement[i]))
             return;
         writer_raw(&k->key[k->used++], k->wanted.data, k->wanted.len);
     }

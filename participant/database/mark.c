@@ -7,12 +7,12 @@
 static void discard_prepared(const struct server *server, struct connection *c,
                              const struct sql_name *owner, struct job *job)
 {
-    struct job list = {.kind = JOB_SURVEY};
+    struct job list = {.kind = JOB_SCAN, .as.scan = {.listed = 0}};
     const size_t len = strlen(owner->text);
     server->survey(c, &list);
     if (list.status != ASSENT_OK)
         job_fail_like(job, 0, &list);
-    for (struct reader r = reader_of(writer_view(&list.found));
+    for (struct reader r = reader_of(writer_view(&job_scan(&list)->names));
          r.rest.len > 0 && job->status == ASSENT_OK;) {
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
         if (reader_u8(&r) == 0 || !bytes_has_prefix(name, bytes_of(owner->text, len)))
@@ -22,7 +22,7 @@ static void discard_prepared(const struct server *server, struct connection *c,
         if (len + strspn(job->name.text + len, "0123456789abcdef") == name.len)
             server->discard(c, job);
     }
-    writer_free(&list.found);
+    writer_free(&job_scan(&list)->names);
 }
 
 static void take_step(const struct server *server, struct connection *c, struct mark_work *work,
@@ -67,8 +67,8 @@ static void read_marks(const struct server *server, struct connection *c, struct
 
 bool mark_check(const struct server *server, struct connection *c, struct job *job)
 {
-    struct mark_work *work = job->mark;
-    struct job step = {.kind = JOB_ROLLBACK};
+    struct mark_work *work = job_scan(job)->mark;
+    struct job step = {.kind = JOB_ROLLBACK, .as.finish = {.fate = FATE_UNKNOWN}};
     if (work == NULL || job->status != ASSENT_OK)
         return job->status == ASSENT_OK;
     if ((work->known != 0 || (work->others.n > 0 && job->journaled)) &&

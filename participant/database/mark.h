@@ -4,7 +4,7 @@
 
 #include "participant/database/server.h"
 
-/* Carries out job->mark, which may be NULL, and blocks. Returns false if the job has failed or the
+/* Carries out job_scan(job)->mark, which may be NULL, and blocks. Returns false if the job has failed or the
  * server is behind; the caller must then not write to it. */
 bool mark_check(const struct server *server, struct connection *c, struct job *job);
 

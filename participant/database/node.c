@@ -1,5 +1,5 @@
-/* Joins a participant, the liaison and the connections to the daemon: the participant's role, with
- * the liaison in the way of its steps. */
+/* Joins a participant, the adapter and the connections to the daemon: the participant's role, with
+ * the adapter in the way of its steps. */
 #include "participant/database/node.h"
 
 #include "lib/daemon/crashpoint.h"
@@ -12,7 +12,7 @@ static struct {
     const struct backend *backend;
     struct node_role participant;
     uint32_t branch_timeout_ms; /* as in force at the start */
-    struct liaison *liaison;
+    struct adapter *adapter;
     struct recorder *recorder;
     uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
 } node;
@@ -28,9 +28,9 @@ const char *backend_url(const struct cluster_node *self)
     return (active != NULL ? active : self)->database.url;
 }
 
-const struct liaison *backend_liaison(void)
+const struct adapter *backend_adapter(void)
 {
-    return node.liaison;
+    return node.adapter;
 }
 
 /* ---- waits ---- */
@@ -42,7 +42,7 @@ struct recorder *backend_recorder(void)
 
 const struct txid *backend_txid_of(const struct sql_name *name)
 {
-    return liaison_txid_of(node.liaison, name);
+    return adapter_txid_of(node.adapter, name);
 }
 
 static void report_to(void *arg, struct recorder *recorder)
@@ -81,17 +81,17 @@ static void report_submitted(struct job *job)
 {
     if (job->kind == JOB_RUN)
         report_job(job, STAGE_CONNECTION);
-    else if (job->kind == JOB_ADOPT && job->branch)
+    else if (job->kind == JOB_LOOKUP && job->branch)
         report_job(job, STAGE_WORK);
     else if (job->kind == JOB_COMMIT)
         report_job(job, STAGE_COMMIT);
     if (node.backend->connections.dialect == SQL_SERVICE)
-        job->parent = recorder_traceparent(node.recorder, &job->txid);
+        job->call.parent = recorder_traceparent(node.recorder, &job->call.txid);
     if (job->kind == JOB_RUN && node.sample_us == 0 && node.backend->sample != NULL)
         node.sample_us = node.now_us + BACKEND_SAMPLE_US;
 }
 
-/* ---- the liaison's host ---- */
+/* ---- the adapter's host ---- */
 
 static void submit(void *arg, struct job *job)
 {
@@ -135,13 +135,13 @@ static void warn(void *arg, const char *event, const char *sentence)
 
 static bool restore(void *arg, const struct record *record)
 {
-    return liaison_restore(arg, record);
+    return adapter_restore(arg, record);
 }
 
 static assent_status node_open(void *arg, const struct node_start *start, uint32_t *in_doubt,
                                char *why, size_t why_size)
 {
-    const struct liaison_host host = {arg,
+    const struct adapter_host host = {arg,
                                       node.participant.step,
                                       submit,
                                       done,
@@ -154,37 +154,37 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       label,
                                       node.backend->drain,
                                       node.backend->move};
-    struct liaison_config config = {.self = start->self->id,
+    struct adapter_config config = {.self = start->self->id,
                                     .dialect = node.backend->connections.dialect,
                                     .floor = start->recovered.watermark,
                                     .txid_skew_ms = start->cluster->txid_skew_ms,
                                     .connections = start->self->database.connections,
                                     .standby = cluster_is_standby(start->self)};
     memcpy(config.cluster, start->cluster->id, sizeof config.cluster);
-    node.liaison = liaison_new(&config, &host);
+    node.adapter = adapter_new(&config, &host);
     node.branch_timeout_ms = start->self->database.branch_timeout_ms;
-    participant_node_with_database(arg, (struct participant_database){node.liaison, restore});
+    participant_node_with_database(arg, (struct participant_database){node.adapter, restore});
     return node.participant.open(arg, start, in_doubt, why, why_size);
 }
 
 static void start(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *effects)
 {
     node.participant.start(arg, now_us, wall_ms, effects);
-    liaison_start(node.liaison, node.branch_timeout_ms, now_us, wall_ms, effects);
+    adapter_start(node.adapter, node.branch_timeout_ms, now_us, wall_ms, effects);
 }
 
 static void step(void *arg, const struct event *event, struct effects *effects)
 {
     (void)arg;
     node.now_us = event->now_us;
-    liaison_step(node.liaison, event, effects);
+    adapter_step(node.adapter, event, effects);
     if (node.sample_us != 0 && node.now_us >= node.sample_us)
         node.sample_us = node.backend->sample() ? node.now_us + BACKEND_SAMPLE_US : 0;
 }
 
 static uint64_t deadline(void *arg)
 {
-    uint64_t core = node.participant.deadline(arg), own = liaison_deadline(node.liaison);
+    uint64_t core = node.participant.deadline(arg), own = adapter_deadline(node.adapter);
     if (node.sample_us != 0 && node.sample_us < own)
         own = node.sample_us;
     return own < core ? own : core;
@@ -193,18 +193,18 @@ static uint64_t deadline(void *arg)
 static void stop(void *arg)
 {
     node.participant.stop(arg);
-    liaison_stop(node.liaison);
+    adapter_stop(node.adapter);
 }
 
 static bool idle(void *arg)
 {
-    return node.participant.idle(arg) && liaison_has_handed_over(node.liaison);
+    return node.participant.idle(arg) && adapter_has_handed_over(node.adapter);
 }
 
 static void status(void *arg, uint64_t now_us, struct writer *text)
 {
     node.participant.status(arg, now_us, text);
-    liaison_status(node.liaison, text);
+    adapter_status(node.adapter, text);
 }
 
 int backend_main(const struct backend *backend, int argc, char **argv)
@@ -224,7 +224,7 @@ int backend_main(const struct backend *backend, int argc, char **argv)
     role.idle = idle;
     role.status = status;
     int exit_status = daemon_main(&role, argc, argv);
-    liaison_free(node.liaison);
+    adapter_free(node.adapter);
     participant_node_free(participant);
     return exit_status;
 }

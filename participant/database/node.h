@@ -4,7 +4,7 @@
 
 #include "lib/daemon/recorder/recorder.h"
 #include "lib/daemon/role.h"
-#include "participant/database/adapter/liaison.h"
+#include "participant/database/adapter/adapter.h"
 
 #define BACKEND_SAMPLE_US 50000u
 
@@ -12,14 +12,14 @@
 struct backend {
     const char *program, *summary;
     struct node_database connections;
-    /* As in struct liaison_host. */
+    /* As in struct adapter_host. */
     void (*submit)(struct job *job);
     struct job *(*done)(void);
     void (*cut)(struct job *job);
     bool (*is_payload)(struct bytes payload);
     /* After a RUN, it is called every BACKEND_SAMPLE_US until it returns false. It may be NULL. */
     bool (*sample)(void);
-    /* As in struct liaison_host. */
+    /* As in struct adapter_host. */
     struct drain_order (*drain)(void *arg);
     void (*move)(void *arg);
 };
@@ -31,9 +31,9 @@ int backend_main(const struct backend *backend, int argc, char **argv);
 const struct cluster *backend_cluster(void);
 /* Returns the URL that the active file has for the participant. It stays valid. */
 const char *backend_url(const struct cluster_node *self);
-const struct liaison *backend_liaison(void);
+const struct adapter *backend_adapter(void);
 struct recorder *backend_recorder(void);
-/* As liaison_txid_of(). */
+/* As adapter_txid_of(). */
 const struct txid *backend_txid_of(const struct sql_name *name);
 /* Reports that a RUN has got a connection. */
 void backend_run_begins(const struct job *run);

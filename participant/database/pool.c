@@ -54,20 +54,20 @@ static bool has_fired(int fd)
 
 static struct jobs *queue_of(struct pool *p, const struct job *job)
 {
-    if (job->records)
+    if (job_records(job))
         return &p->adoptions;
     if (job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK)
-        return job->cleans_up ? &p->cleanups : &p->finishes;
+        return job_finish(job)->cleans_up ? &p->cleanups : &p->finishes;
     if (job->kind == JOB_RUN)
         return &p->statements;
-    return job->kind == JOB_SURVEY ? &p->surveys : &p->adoptions;
+    return job->kind == JOB_LOOKUP ? &p->adoptions : &p->surveys;
 }
 
 static uint32_t *count_of(struct pool *p, const struct job *job)
 {
     if (queue_of(p, job) == &p->adoptions)
         return &p->waiting_adoptions;
-    if (job->cleans_up)
+    if (queue_of(p, job) == &p->cleanups)
         return &p->waiting_cleanups;
     return job->kind == JOB_RUN ? &p->waiting_statements : &p->waiting_others;
 }
@@ -84,11 +84,11 @@ static struct job *take(struct pool *p, struct job *job)
 
 void pool_submit(struct pool *p, struct job *job)
 {
-    job->records =
-        job->kind == JOB_COMMIT && job->branch && p->server->records && !p->facts.without_journal;
-    if (job->mark != NULL) {
-        p->mark = job->mark->known;
-        p->mark_rows = job->mark->others;
+    if (job->kind == JOB_COMMIT)
+        job_finish(job)->records = job->branch && p->server->records && !p->facts.without_journal;
+    if (job->kind == JOB_SCAN && job_scan(job)->mark != NULL) {
+        p->mark = job_scan(job)->mark->known;
+        p->mark_rows = job_scan(job)->mark->others;
     }
     TAILQ_INSERT_TAIL(queue_of(p, job), job, link);
     ++*count_of(p, job);
@@ -161,12 +161,13 @@ void pool_cut(struct pool *p, struct job *job)
 
 static bool tables_are_safe(const struct pool *p, struct job *job)
 {
-    if (job->group && p->facts.refuses_groups)
+    struct run_job *sql = job_run(job);
+    if (sql->group && p->facts.refuses_groups)
         return job_uncombinable(job, 1);
     for (struct reader r = reader_of(writer_view(&p->facts.unsafe)); r.rest.len > 0 && !r.bad;) {
         struct bytes table = reader_bytes(&r, KEY_BYTES_MAX);
-        for (uint32_t i = 0; i < job->statements; i++)
-            if (sql_text_names(p->server->dialect, job->statement[i].text, table))
+        for (uint32_t i = 0; i < sql->statements; i++)
+            if (sql_text_names(p->server->dialect, sql->statement[i].text, table))
                 job_fail_at(job, i + 1, ASSENT_SQL_FAILED,
                             "table %.*s has an engine without transactions: make it InnoDB",
                             (int)table.len, (const char *)table.data);
@@ -180,7 +181,8 @@ static uint32_t room_for_statements(const struct pool *p)
     const struct job *first = TAILQ_FIRST(&p->statements);
     const uint32_t room =
         MIN(p->waiting_statements, p->connections - MIN(p->running, p->connections));
-    return first != NULL && first->group ? MIN(room, GROUPS_MAX - p->running_groups) : room;
+    return first != NULL && job_run(first)->group ? MIN(room, GROUPS_MAX - p->running_groups)
+                                                  : room;
 }
 
 static struct job *next_statements(struct pool *p)
@@ -206,7 +208,7 @@ static bool adoptions_may_begin(const struct pool *p)
 static void hand_out_adoptions(struct pool *p, struct slot *s)
 {
     struct adoptions *all = &s->errand.connection->adoptions;
-    if (p->waiting_adoptions == 1 && TAILQ_FIRST(&p->adoptions)->records) {
+    if (p->waiting_adoptions == 1 && job_records(TAILQ_FIRST(&p->adoptions))) {
         slot_begin(s, take(p, TAILQ_FIRST(&p->adoptions)), NULL);
         return;
     }
@@ -255,8 +257,9 @@ static void hand_out(struct pool *p)
         }
         struct job *finish = job == NULL ? next_finish(p) : NULL;
         /* A newer connection may follow a crash of the server, which can have lost the record. */
-        if (finish != NULL && finish->recorded != 0 && finish->recorded < s->number) {
-            finish->recorded = 0;
+        if (finish != NULL && job_finish(finish)->recorded != 0 &&
+            job_finish(finish)->recorded < s->number) {
+            job_finish(finish)->recorded = 0;
             pool_submit(p, finish);
             continue;
         }

@@ -30,7 +30,7 @@ void pool_flush(struct pool *p);
 /* Reads what the server has sent. Returns whether any job is done. */
 bool pool_poll(struct pool *p);
 
-/* As in struct liaison_host. */
+/* As in struct adapter_host. */
 void pool_submit(struct pool *p, struct job *job);
 struct job *pool_done(struct pool *p);
 void pool_cut(struct pool *p, struct job *job);

@@ -25,7 +25,7 @@ void sampler_found(struct job *job, const char *waiter, const char *holder, cons
                              .holder = strtoull(holder, NULL, 10)};
     snprintf(wait.prepared.text, sizeof wait.prepared.text, "%s", prepared);
     snprintf(wait.description, sizeof wait.description, "%s", description);
-    writer_raw(&job->found, &wait, sizeof wait);
+    writer_raw(&job_sample(job)->waits, &wait, sizeof wait);
 }
 
 /* Returns the slot's connection if it has been running the same statements since that time. */
@@ -42,8 +42,7 @@ bool sampler_tick(struct sampler *s, struct pool *pool)
     for (uint32_t i = 0; i < pool->slots && s->job == NULL && now_us >= s->next_us; i++) {
         if (running_since(&pool->slot[i], now_us - RUNNING_US_MIN) == NULL)
             continue;
-        s->job = job_new(JOB_SURVEY, pool->setup.participant);
-        s->job->samples = true;
+        s->job = job_new(JOB_SAMPLE, pool->setup.participant);
         s->asked_us = now_us;
         pool_submit(pool, s->job);
     }
@@ -52,8 +51,8 @@ bool sampler_tick(struct sampler *s, struct pool *pool)
 
 static const struct lock_wait *wait_of(const struct job *job, uint64_t session)
 {
-    const struct lock_wait *wait = (const struct lock_wait *)job->found.data;
-    for (size_t i = 0; i < job->found.len / sizeof *wait; i++)
+    const struct lock_wait *wait = (const struct lock_wait *)job_sample(job)->waits.data;
+    for (size_t i = 0; i < job_sample(job)->waits.len / sizeof *wait; i++)
         if (wait[i].waiter == session)
             return &wait[i];
     return NULL;

@@ -65,12 +65,13 @@ struct identity {
 
 static inline bool asks_for_branch(const struct job *job)
 {
-    return job->kind == JOB_ADOPT && job->branch;
+    return job->kind == JOB_LOOKUP && job->branch;
 }
 
 static inline bool asks_for_id(const struct job *job)
 {
-    return *job->id.hash != '\0' && job->journaled && job->status == ASSENT_OK && !job->recalled;
+    return job->kind == JOB_LOOKUP && *job_lookup(job)->id.hash != '\0' && job->journaled &&
+           job->status == ASSENT_OK && !job_lookup(job)->recalled;
 }
 
 enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
@@ -102,7 +103,7 @@ struct server {
     /* Ends the session that had this slot before, or with `all` any slot, and waits until they are
      * gone: they may still run, or hold something. */
     void (*end_sessions)(struct connection *c, uint32_t slot, bool all, struct job *job);
-    /* Does job->sessions for the participant with this prefix. It does not wait for their end,
+    /* Does job_scan(job)->sessions for the participant with this prefix. It does not wait for their end,
      * because that participant may open new ones. */
     void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
     /* Gives the session its settings, and marks it as that of this slot. */

@@ -46,7 +46,7 @@ static void check(const struct cluster_node *self, const char *data_dir, struct 
     setup.checking = true;
     warn_of_private_tmp(setup.url);
     check_database(driver, &setup, sql_name_of(backend_cluster()->id, self->id, &id),
-                   liaison_journal_key(backend_liaison(), ts), problems);
+                   adapter_journal_key(backend_adapter(), ts), problems);
 }
 
 static uint32_t descriptors(const struct cluster_node *self)

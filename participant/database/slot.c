@@ -80,26 +80,28 @@ static void rest(struct slot *s)
 
 static void take_facts(struct slot *s, struct job *job)
 {
+    struct scan_job *scan = job_scan(job);
     struct pool *p = s->pool;
     if (!s->errand.inspects || job->status != ASSENT_OK) {
-        job->notices.len = 0;
-        writer_raw(&job->notices, p->notices.data, p->notices.len);
+        scan->notices.len = 0;
+        writer_raw(&scan->notices, p->notices.data, p->notices.len);
         return;
     }
     p->notices.len = 0;
-    writer_raw(&p->notices, job->notices.data, job->notices.len);
+    writer_raw(&p->notices, scan->notices.data, scan->notices.len);
     writer_free(&p->facts.unsafe);
     p->facts = s->errand.facts;
     s->errand.facts = (struct facts){0};
-    p->inspect_in = job->problems.len == 0 ? INSPECT_EVERY : 0;
+    p->inspect_in = scan->problems.len == 0 ? INSPECT_EVERY : 0;
 }
 
 static void take_mark(struct pool *p, const struct job *survey)
 {
-    if (survey->mark == NULL || survey->status != ASSENT_OK)
+    const struct scan_job *scan = job_scan(survey);
+    if (scan->mark == NULL || survey->status != ASSENT_OK)
         return;
-    p->behind = survey->mark->behind;
-    p->mark = survey->mark->known;
+    p->behind = scan->mark->behind;
+    p->mark = scan->mark->known;
 }
 
 /* An eighth of the server's connections stays free. Other participants may be growing too, so the
@@ -126,10 +128,10 @@ static void take_room(struct pool *p, struct server_room *room)
 void slot_open(struct slot *s)
 {
     move(s, SLOT_OPENING);
-    s->errand.opening = job_new(JOB_SURVEY, s->pool->setup.participant);
-    s->errand.opening->mark = xcalloc(1, sizeof(struct mark_work));
-    s->errand.opening->mark->known = s->pool->mark;
-    s->errand.opening->mark->others = s->pool->mark_rows;
+    s->errand.opening = job_new(JOB_SCAN, s->pool->setup.participant);
+    job_scan(s->errand.opening)->mark = xcalloc(1, sizeof(struct mark_work));
+    job_scan(s->errand.opening)->mark->known = s->pool->mark;
+    job_scan(s->errand.opening)->mark->others = s->pool->mark_rows;
     send_away(s, ERRAND_CONNECT, false);
 }
 
@@ -163,7 +165,7 @@ static void greeted(struct slot *s)
         return;
     }
     take_facts(s, s->errand.opening);
-    s->pool->behind |= s->errand.opening->mark->behind;
+    s->pool->behind |= job_scan(s->errand.opening)->mark->behind;
     job_free(s->errand.opening);
     s->errand.opening = NULL;
     if (s->pool->in_state[SLOT_IDLE] + s->pool->in_state[SLOT_BUSY] == 0)
@@ -200,8 +202,8 @@ static void give_back_adoptions(struct slot *s)
     for (uint32_t i = 0; i < all->n; i++) {
         struct job *job = all->job[i];
         job->again = s->cut && job->status == ASSENT_UNREACHABLE && (s->overdue >> i & 1) == 0;
-        if (job->records && job->status == ASSENT_OK) { /* Now it can be committed. */
-            job->records = false;
+        if (job_records(job) && job->status == ASSENT_OK) { /* Now it can be committed. */
+            job_finish(job)->records = false;
             job->again = (s->overdue >> i & 1) == 0 || job_too_slow(job);
         }
         if (job->again)
@@ -254,9 +256,9 @@ static void assign(const struct slot *s, struct job *job)
     if (job == NULL)
         return;
     job->connection = s->number;
-    if (job->records)
-        job->recorded = s->pool->opened;
-    if (job->records || job->kind != JOB_COMMIT || !job->branch || !s->pool->server->records)
+    if (job_records(job))
+        job_finish(job)->recorded = s->pool->opened;
+    if (job_records(job) || job->kind != JOB_COMMIT || !job->branch || !s->pool->server->records)
         job->journaled = !s->pool->facts.without_journal;
 }
 
@@ -280,12 +282,15 @@ void slot_begin(struct slot *s, struct job *finish, struct job *job)
     p->running += s->runs;
     if (s->runs && p->setup.run_begins != NULL)
         p->setup.run_begins(job);
-    s->runs_group = s->runs && job->group;
+    s->runs_group = s->runs && job_run(job)->group;
     p->running_groups += s->runs_group;
-    if (job != NULL && p->facts.without_journal)
-        job->proof = (struct proof){""};
+    if (s->runs && p->facts.without_journal)
+        job->proof = (struct proof){.kind = PROOF_NONE};
+    if (job != NULL && job->kind == JOB_SCAN && p->facts.without_journal)
+        job_scan(job)->prune_before = (struct journal_key){""};
     if (job != NULL && !s->runs)
-        send_away(s, ERRAND_SURVEY, !job->samples && (p->inspect_in == 0 || --p->inspect_in == 0));
+        send_away(s, ERRAND_SURVEY,
+                  job->kind == JOB_SCAN && (p->inspect_in == 0 || --p->inspect_in == 0));
     else if (job != NULL && !can_send(p, c))
         send_away(s, ERRAND_LEARN, false);
     else
@@ -340,9 +345,11 @@ void slot_errand_done(struct slot *s)
         learned(s);
         break;
     case ERRAND_SURVEY:
-        take_facts(s, s->errand.connection->job);
-        take_mark(s->pool, s->errand.connection->job);
-        take_room(s->pool, &s->errand.connection->job->room);
+        if (s->errand.connection->job->kind == JOB_SCAN) {
+            take_facts(s, s->errand.connection->job);
+            take_mark(s->pool, s->errand.connection->job);
+            take_room(s->pool, &job_scan(s->errand.connection->job)->room);
+        }
         jobs_end(s);
         break;
     case ERRAND_SETTLE:

@@ -22,14 +22,15 @@ static bool is_listed(const struct targets *all, const struct sql_target *name)
 bool targets_read(struct targets *all, enum sql_dialect dialect, const struct job *run,
                   uint64_t now_us)
 {
+    const struct run_job *sql = job_run(run);
     bool known = true;
     all->n = 0;
     all->too_many = false;
     all->now_us = now_us;
-    for (uint32_t i = 0; run->group && i < run->statements && !all->too_many; i++) {
-        if (i > 0 && bytes_equal(run->statement[i].text, run->statement[i - 1].text))
+    for (uint32_t i = 0; sql->group && i < sql->statements && !all->too_many; i++) {
+        if (i > 0 && bytes_equal(sql->statement[i].text, sql->statement[i - 1].text))
             continue;
-        const struct sql_target name = sql_target_of(dialect, run->statement[i].text);
+        const struct sql_target name = sql_target_of(dialect, sql->statement[i].text);
         if (is_listed(all, &name))
             continue;
         all->too_many = all->n == TARGETS_MAX;

@@ -114,7 +114,7 @@ int calls_fd(const struct calls *c)
 
 static struct jobs *queue_of(struct calls *c, const struct job *job)
 {
-    return job->kind == JOB_RUN ? &c->prepares : job->retried ? &c->repeats : &c->finishes;
+    return job->kind == JOB_RUN ? &c->prepares : job->call.retried ? &c->repeats : &c->finishes;
 }
 
 void calls_submit(struct calls *c, struct job *job)
@@ -161,9 +161,9 @@ static void begin(struct calls *c, struct job *job)
     char txid[TXID_TEXT_BYTES];
     struct service_call call = {.step = verdict_step(job),
                                 .service = self->name,
-                                .created_s = txid_ms(&job->txid) / 1000,
-                                .payload = blob_bytes(job->payload)};
-    snprintf(call.id, sizeof call.id, "%s-%u", txid_text(&job->txid, txid), self->id);
+                                .created_s = txid_ms(&job->call.txid) / 1000,
+                                .payload = blob_bytes(job->call.payload)};
+    snprintf(call.id, sizeof call.id, "%s-%u", txid_text(&job->call.txid, txid), self->id);
     if (c->request[c->busy] == NULL)
         c->request[c->busy] = service_request_new(
             self->database.url, *c->config->ca_file == '\0' ? NULL : c->config->ca_file,
@@ -171,12 +171,12 @@ static void begin(struct calls *c, struct job *job)
     struct service_request *r = c->request[c->busy++];
     TAILQ_REMOVE(queue_of(c, job), job, link);
     r->owner = job;
-    traceparent_text(&job->parent, r->traceparent);
+    traceparent_text(&job->call.parent, r->traceparent);
     if (job->kind == JOB_RUN && c->config->run_begins != NULL)
         c->config->run_begins(job);
     if (c->corrected_url != NULL)
         curl_easy_setopt(r->curl, CURLOPT_URL, c->corrected_url);
-    c->repeating += job->retried;
+    c->repeating += job->call.retried;
     reload_secrets(c);
     service_request_begin(r, &call, &c->secrets, clock_wall_ms() / 1000);
     if (curl_multi_add_handle(c->multi, r->curl) != CURLM_OK)
@@ -191,8 +191,8 @@ static void end(struct calls *c, uint32_t index, CURLcode result)
     service_request_end(r, result);
     verdict_give(r, job);
     c->has_succeeded |= job->status == ASSENT_OK;
-    c->repeating -= job->retried;
-    if (job->retried && job->status != ASSENT_OK)
+    c->repeating -= job->call.retried;
+    if (job->call.retried && job->status != ASSENT_OK)
         c->repeat_us = MAX(c->repeat_us, clock_now_us()) + REPEAT_GAP_US;
     TAILQ_INSERT_TAIL(&c->done, job, link);
     c->request[index] = c->request[--c->busy];

@@ -36,7 +36,7 @@ void calls_flush(struct calls *c);
 /* Call it when calls_fd() is readable. Returns whether any job is done. */
 bool calls_poll(struct calls *c);
 
-/* As in struct liaison_host. */
+/* As in struct adapter_host. */
 void calls_submit(struct calls *c, struct job *job);
 struct job *calls_done(struct calls *c);
 void calls_cut(struct calls *c, struct job *job);

@@ -62,9 +62,9 @@ void verdict_give(const struct service_request *r, struct job *job)
     if (!r->sent) {
         job_fail(job, ASSENT_UNREACHABLE, "the service cannot be reached: %s", r->error);
     } else if (answer == SERVICE_YES && !prepares) {
-        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
     } else if (answer == SERVICE_YES && *r->error == '\0') {
-        writer_raw(&job->found, r->response.data, r->response.len);
+        writer_raw(&job_run(job)->results, r->response.data, r->response.len);
     } else if (answer == SERVICE_NO && prepares) {
         struct writer reason = {0};
         reason_of(r, &reason);
@@ -77,7 +77,7 @@ void verdict_give(const struct service_request *r, struct job *job)
                  r->status_code, advice_for(r->status_code));
     }
     if (job->status != ASSENT_OK && job->status != ASSENT_SERVICE_REFUSED) {
-        job->retry = retry_of(r);
-        job->retry_after_us = r->retry_after_s * UINT64_C(1000000);
+        job->call.retry = retry_of(r);
+        job->call.retry_after_us = r->retry_after_s * UINT64_C(1000000);
     }
 }

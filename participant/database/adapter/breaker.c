@@ -15,7 +15,7 @@
 #define ASKED_US_MAX     60000000u /* Retry-After can extend a rest up to this. */
 #define SILENCE_US       5000000u
 
-bool breaker_is_open(const struct liaison *l)
+bool breaker_is_open(const struct adapter *l)
 {
     const struct breaker *b = &l->breaker;
     return b->failures >= FAILURES_TO_OPEN ||
@@ -23,7 +23,7 @@ bool breaker_is_open(const struct liaison *l)
 }
 
 /* If the server has recovered, a burst of transactions must not fail because one is the trial. */
-bool breaker_defers(struct liaison *l, struct effect *prepare)
+bool breaker_defers(struct adapter *l, struct effect *prepare)
 {
     if (!l->breaker.timer.set || !breaker_is_open(l))
         return false;
@@ -31,7 +31,7 @@ bool breaker_defers(struct liaison *l, struct effect *prepare)
     return true;
 }
 
-void breaker_release(struct liaison *l)
+void breaker_release(struct adapter *l)
 {
     timer_clear(&l->timers, &l->breaker.timer);
     if (MUTANT(SERVICE_TRIAL_NOT_RELEASED))
@@ -39,7 +39,7 @@ void breaker_release(struct liaison *l)
     TAILQ_CONCAT(&l->asked, &l->breaker.deferred, link);
 }
 
-bool breaker_admits(struct liaison *l, struct part *p)
+bool breaker_admits(struct adapter *l, struct part *p)
 {
     struct breaker *b = &l->breaker;
     if (!breaker_is_open(l))
@@ -54,7 +54,7 @@ bool breaker_admits(struct liaison *l, struct part *p)
 }
 
 /* A failure that the payload, a short deadline or another participant has caused does not count. */
-void breaker_count(struct liaison *l, const struct part *p, bool slow)
+void breaker_count(struct adapter *l, const struct part *p, bool slow)
 {
     struct breaker *b = &l->breaker;
     const struct job *job = p->job;
@@ -63,7 +63,7 @@ void breaker_count(struct liaison *l, const struct part *p, bool slow)
             l->host.warn(l->host.arg, "service.resumed", "the service answers prepare calls again");
         b->failures = 0;
     } else if (!p->aborted &&
-               (l->now_us >= p->held->deadline_us ? slow : job->retry != JOB_RETRY_NEVER)) {
+               (l->now_us >= p->held->deadline_us ? slow : job->call.retry != JOB_RETRY_NEVER)) {
         b->status = job->status == ASSENT_UNREACHABLE ? job->status : ASSENT_SERVICE_FAILED;
         snprintf(b->why, sizeof b->why, "%s", job->detail);
         if (++b->failures == FAILURES_TO_OPEN)
@@ -71,7 +71,7 @@ void breaker_count(struct liaison *l, const struct part *p, bool slow)
     }
 }
 
-void breaker_votes(struct liaison *l, const struct part *p)
+void breaker_votes(struct adapter *l, const struct part *p)
 {
     struct breaker *b = &l->breaker;
     const uint64_t took_us = l->now_us - p->queued_us;
@@ -80,11 +80,11 @@ void breaker_votes(struct liaison *l, const struct part *p)
         l->kind->votes(l, p, slow);
     if (breaker_is_open(l))
         b->rest_until_us = l->now_us + MAX(slow ? MIN(took_us, REST_US_MAX) : 0,
-                                           MIN(p->job->retry_after_us, ASKED_US_MAX));
+                                           MIN(p->job->call.retry_after_us, ASKED_US_MAX));
     breaker_forgets(l, p);
 }
 
-void breaker_forgets(struct liaison *l, const struct part *p)
+void breaker_forgets(struct adapter *l, const struct part *p)
 {
     if (l->breaker.trial != p)
         return;
@@ -92,7 +92,7 @@ void breaker_forgets(struct liaison *l, const struct part *p)
     breaker_release(l);
 }
 
-void breaker_surveys(struct liaison *l)
+void breaker_surveys(struct adapter *l)
 {
     l->breaker.survey_us = l->now_us;
     if (l->breaker.unanswered_us == 0)
@@ -100,11 +100,11 @@ void breaker_surveys(struct liaison *l)
 }
 
 /* A server that refuses connections needs no breaker, because its transactions fail at once. */
-void breaker_hears(struct liaison *l, const struct job *job)
+void breaker_hears(struct adapter *l, const struct job *job)
 {
     struct breaker *b = &l->breaker;
     const bool answered = job->status != ASSENT_UNREACHABLE && job->status != ASSENT_TIMED_OUT;
-    if (job->kind == JOB_SURVEY && (answered || l->now_us - b->survey_us < SLOW_US))
+    if (job->kind == JOB_SCAN && (answered || l->now_us - b->survey_us < SLOW_US))
         b->unanswered_us = 0;
     else if (answered)
         b->unanswered_us = l->survey != NULL ? l->now_us : 0;

@@ -3,43 +3,44 @@
 #include "lib/protocol/sql/sql_text.h"
 #include "participant/database/adapter/part.h"
 
-static void start(struct liaison *l)
+static void start(struct adapter *l)
 {
     successor_start(l);
     survey_timer(l);
 }
 
-static void read_ops(const struct liaison *l, struct part *p)
+static void read_ops(const struct adapter *l, struct part *p)
 {
     if (!p->job->branch)
-        p->piece[0].proof = p->job->proof = liaison_journal_key(l, p->prepare_ts);
+        p->piece[0].proof = p->job->proof = adapter_journal_key(l, p->prepare_ts);
 }
 
-static void read_statements(const struct liaison *l, struct job *job)
+static void read_statements(const struct adapter *l, struct job *job)
 {
-    job->statement = xcalloc((size_t)job->ops.n + 1, sizeof *job->statement);
-    for (uint32_t i = 0; i < job->ops.n && job->status == ASSENT_OK; i++) {
-        const struct op *op = &job->ops.op[i];
+    job_run(job)->statement =
+        xcalloc((size_t)job_run(job)->ops.n + 1, sizeof *job_run(job)->statement);
+    for (uint32_t i = 0; i < job_run(job)->ops.n && job->status == ASSENT_OK; i++) {
+        const struct op *op = &job_run(job)->ops.op[i];
         if (op->kind == OP_GUARD)
             continue;
-        struct sql_statement *s = &job->statement[job->statements++];
+        struct sql_statement *s = &job_run(job)->statement[job_run(job)->statements++];
         const char *why =
             op->kind == OP_SQL && sql_statement_read(op->value, s)
                 ? sql_text_refusal(l->config.dialect, s->text, s->parameter, s->parameters)
                 : "it is malformed";
         const char *isolation = why == NULL ? sql_text_isolation(l->config.dialect, s->text) : NULL;
-        if (job->statements == 1)
-            job->isolation = isolation;
+        if (job_run(job)->statements == 1)
+            job_run(job)->isolation = isolation;
         else if (isolation != NULL)
             why = SQL_ISOLATION_LATE;
         if (why != NULL)
-            job_fail_at(job, job->statements, ASSENT_MALFORMED, "%s", why);
+            job_fail_at(job, job_run(job)->statements, ASSENT_MALFORMED, "%s", why);
     }
-    if (job->statements == 0)
+    if (job_run(job)->statements == 0)
         job_fail(job, ASSENT_MALFORMED, "there is no statement for the database");
 }
 
-static void admit_branch(const struct liaison *l, struct part *p, const struct piece *piece)
+static void admit_branch(const struct adapter *l, struct part *p, const struct piece *piece)
 {
     if (!txid_valid(&piece->id) || !sql_is_branch(&piece->id))
         job_fail(p->job, ASSENT_MALFORMED, "%s is not a branch name", piece->name.text);
@@ -51,7 +52,7 @@ static void admit_branch(const struct liaison *l, struct part *p, const struct p
             job_fail(p->job, ASSENT_MALFORMED, "%s is included twice", piece->name.text);
 }
 
-static void admit(struct liaison *l, struct part *p)
+static void admit(struct adapter *l, struct part *p)
 {
     if (!p->job->branch)
         read_statements(l, p->job);
@@ -59,13 +60,13 @@ static void admit(struct liaison *l, struct part *p)
         admit_branch(l, p, &p->piece[i]);
 }
 
-static bool refuse(const struct liaison *l, struct job *job)
+static bool refuse(const struct adapter *l, struct job *job)
 {
     (void)l;
     return job_fail(job, ASSENT_UNREACHABLE, BREAKER_SILENT);
 }
 
-static void begin(struct liaison *l, struct part *p)
+static void begin(struct adapter *l, struct part *p)
 {
     if (p->job->branch) {
         part_awaits_disk(l, p);
@@ -75,7 +76,7 @@ static void begin(struct liaison *l, struct part *p)
     }
 }
 
-static void status(const struct liaison *l, struct writer *text)
+static void status(const struct adapter *l, struct writer *text)
 {
     int warnings = 0;
     writer_format(text, "database_slots %u\ndatabase_slots_taken %u\n", l->places.places,

@@ -10,7 +10,7 @@ struct sentence {
     char text[2 * DETAIL_BYTES_MAX];
 };
 
-static struct sentence sentence_of(const struct liaison *l, const struct diverged *d)
+static struct sentence sentence_of(const struct adapter *l, const struct diverged *d)
 {
     static const char *const fates[] = {
         [FATE_UNKNOWN] = "no longer has its part, and cannot tell how it ended",
@@ -23,8 +23,8 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     for (int i = 0; i < d->participants.n; i++) {
         const char *name = l->host.node_name(l->host.arg, d->participants.id[i]);
         const char *joint = others.len == 0 ? " for " : ", ";
-        if (name == NULL || map_owner(liaison_map(l), d->participants.id[i]) ==
-                                map_owner(liaison_map(l), l->config.self))
+        if (name == NULL || map_owner(adapter_map(l), d->participants.id[i]) ==
+                                map_owner(adapter_map(l), l->config.self))
             continue;
         writer_raw(&others, joint, strlen(joint));
         writer_raw(&others, name, strlen(name));
@@ -43,7 +43,7 @@ static struct sentence sentence_of(const struct liaison *l, const struct diverge
     return s;
 }
 
-void diverged_write(const struct liaison *l, struct writer *w)
+void diverged_write(const struct adapter *l, struct writer *w)
 {
     writer_u32(w, l->divergences);
     for (uint32_t i = 0; i < l->divergences; i++) {
@@ -67,7 +67,7 @@ static bool read_one(struct reader *r, struct diverged *d)
     return !r->bad;
 }
 
-static struct effect *note(struct liaison *l)
+static struct effect *note(struct adapter *l)
 {
     const struct txid id = record_id(NOTE_DIVERGED);
     struct writer w = {0};
@@ -75,13 +75,13 @@ static struct effect *note(struct liaison *l)
     return effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
 }
 
-static void drop(struct liaison *l, struct diverged *d)
+static void drop(struct adapter *l, struct diverged *d)
 {
     l->divergences--;
     memmove(d, d + 1, (l->divergences - (size_t)(d - l->diverged)) * sizeof *d);
 }
 
-static void keep(struct liaison *l, const struct diverged *d)
+static void keep(struct adapter *l, const struct diverged *d)
 {
     if (l->divergences == SQL_DIVERGED_MAX)
         drop(l, l->diverged);
@@ -89,7 +89,7 @@ static void keep(struct liaison *l, const struct diverged *d)
     l->diverged[l->divergences++] = *d;
 }
 
-bool diverged_restore(struct liaison *l, struct bytes body)
+bool diverged_restore(struct adapter *l, struct bytes body)
 {
     struct reader r = reader_of(body);
     struct diverged d;
@@ -99,7 +99,7 @@ bool diverged_restore(struct liaison *l, struct bytes body)
 }
 
 /* Only the log of its first finder shows which members of a group are unharmed. */
-void diverged_merge(struct liaison *l, struct reader *r)
+void diverged_merge(struct adapter *l, struct reader *r)
 {
     struct diverged d;
     bool changed = false;
@@ -117,7 +117,7 @@ void diverged_merge(struct liaison *l, struct reader *r)
         note(l);
 }
 
-struct diverged *diverged_find(struct liaison *l, const struct txid *txid)
+struct diverged *diverged_find(struct adapter *l, const struct txid *txid)
 {
     for (uint32_t i = 0; i < l->divergences; i++)
         if (txid_equal(&l->diverged[i].txid, txid))
@@ -125,7 +125,7 @@ struct diverged *diverged_find(struct liaison *l, const struct txid *txid)
     return NULL;
 }
 
-void diverged_add(struct liaison *l, const struct piece *piece, enum fate fate)
+void diverged_add(struct adapter *l, const struct piece *piece, enum fate fate)
 {
     const struct part *p = piece->part;
     const struct diverged d = {p->head.txid, p->outcome.kind, fate, part_releases(p),
@@ -142,7 +142,7 @@ void diverged_add(struct liaison *l, const struct piece *piece, enum fate fate)
     l->host.warn(l->host.arg, l->kind->diverged_event, sentence_of(l, &d).text);
 }
 
-assent_status diverged_answer(const struct liaison *l, const struct diverged *d,
+assent_status diverged_answer(const struct adapter *l, const struct diverged *d,
                               const struct asker *asker)
 {
     return d->fate == FATE_UNKNOWN && *asker->id.hash != '\0' && l->kind->has_journal
@@ -150,13 +150,13 @@ assent_status diverged_answer(const struct liaison *l, const struct diverged *d,
                : ASSENT_SQL_FAILED;
 }
 
-void diverged_forget(struct liaison *l)
+void diverged_forget(struct adapter *l)
 {
     l->divergences = 0;
     note(l);
 }
 
-void diverged_confirm(struct liaison *l, struct asker asker)
+void diverged_confirm(struct adapter *l, struct asker asker)
 {
     struct msg *m = msg_new(MSG_READ_RESULT, NULL);
     m->read_result.request = asker.request;
@@ -164,17 +164,17 @@ void diverged_confirm(struct liaison *l, struct asker asker)
     effect_then_send(note(l), asker.from, m);
 }
 
-void diverged_mended(struct liaison *l, const struct txid *txid, struct asker asker)
+void diverged_mended(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     struct diverged *d = diverged_find(l, txid);
     if (fence_mended(l, txid, asker))
         return;
     if (l->witnesses.storing && txid_equal(txid, &l->witnesses.lost)) { /* The client retries. */
-        liaison_answer(l, asker, ASSENT_OVERLOADED, "the warning is still being saved");
+        adapter_answer(l, asker, ASSENT_OVERLOADED, "the warning is still being saved");
         return;
     }
     if (!witnesses_mended(l, txid) && d == NULL) {
-        liaison_answer(l, asker, ASSENT_NOT_FOUND, "there is no warning about this transaction");
+        adapter_answer(l, asker, ASSENT_NOT_FOUND, "there is no warning about this transaction");
         return;
     }
     if (d != NULL)
@@ -182,8 +182,8 @@ void diverged_mended(struct liaison *l, const struct txid *txid, struct asker as
     diverged_confirm(l, asker);
 }
 
-void diverged_status(const struct liaison *l, struct writer *text, int *warnings)
+void diverged_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     for (uint32_t i = 0; i < l->divergences; i++)
-        liaison_warning(text, warnings, "%s", sentence_of(l, &l->diverged[i]).text);
+        adapter_warning(text, warnings, "%s", sentence_of(l, &l->diverged[i]).text);
 }

@@ -11,29 +11,29 @@
 #define QUIET_US 2000000u
 #define LOST_US  5000000u
 
-static struct drain_order order_of(const struct liaison *l)
+static struct drain_order order_of(const struct adapter *l)
 {
     return l->host.drain == NULL ? (struct drain_order){0} : l->host.drain(l->host.arg);
 }
 
-static uint32_t file_of(const struct liaison *l)
+static uint32_t file_of(const struct adapter *l)
 {
-    const struct map *map = liaison_map(l);
+    const struct map *map = adapter_map(l);
     return map == NULL ? 0 : map->described;
 }
 
-bool drain_is_active(const struct liaison *l)
+bool drain_is_active(const struct adapter *l)
 {
     const struct drain_order order = order_of(l);
     return order.drained || order.moves;
 }
 
-bool drain_awaits_move(const struct liaison *l)
+bool drain_awaits_move(const struct adapter *l)
 {
     return order_of(l).moves;
 }
 
-bool drain_refuses(struct liaison *l, struct part *p)
+bool drain_refuses(struct adapter *l, struct part *p)
 {
     if (MUTANT(DRAIN_ADMITS_BRANCHES) && p->job->branch)
         return false;
@@ -48,7 +48,7 @@ bool drain_refuses(struct liaison *l, struct part *p)
 
 /* Another participant can share the server. A move waits only for orphans that will go away, and
  * not for those that applications have just prepared. */
-static uint32_t count_unfinished(struct liaison *l, bool for_move)
+static uint32_t count_unfinished(struct adapter *l, bool for_move)
 {
     uint32_t n = 0;
     for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
@@ -62,7 +62,7 @@ static uint32_t count_unfinished(struct liaison *l, bool for_move)
 }
 
 /* A server that has not answered since this start gets no time. */
-static bool may_move(struct liaison *l, bool answers)
+static bool may_move(struct adapter *l, bool answers)
 {
     if (MUTANT(DRAIN_MOVES_AT_ONCE))
         return true;
@@ -71,7 +71,7 @@ static bool may_move(struct liaison *l, bool answers)
     return l->drain.answered_us == 0 || l->now_us - l->drain.answered_us >= LOST_US;
 }
 
-void drain_surveyed(struct liaison *l)
+void drain_surveyed(struct adapter *l)
 {
     struct drain *d = &l->drain;
     const struct drain_order order = order_of(l);
@@ -92,24 +92,24 @@ void drain_surveyed(struct liaison *l)
     survey_hasten(l);
 }
 
-bool liaison_is_drained(const struct liaison *l)
+bool adapter_is_drained(const struct adapter *l)
 {
     return order_of(l).drained && l->drain.quiet_us != 0 && l->drain.file == file_of(l) &&
            l->drain.answered_us - l->drain.quiet_us >= QUIET_US;
 }
 
-void drain_status(const struct liaison *l, struct writer *text, int *warnings)
+void drain_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     const struct drain_order order = order_of(l);
     writer_format(text, "database_draining %d\ndatabase_drained %d\n", drain_is_active(l),
-                  liaison_is_drained(l));
+                  adapter_is_drained(l));
     if (order.moves)
-        liaison_warning(text, warnings,
+        adapter_warning(text, warnings,
                         "the database has a new URL, and refuses transactions until those at the "
                         "old one have ended");
     if (order.drained && is_owner(l))
-        liaison_warning(text, warnings,
+        adapter_warning(text, warnings,
                         "the database is drained%s, and refuses transactions until you run 'assent "
                         "database resume'",
-                        liaison_is_drained(l) ? "" : " but may still have prepared transactions");
+                        adapter_is_drained(l) ? "" : " but may still have prepared transactions");
 }

@@ -19,7 +19,7 @@ static struct txid id_of_warning(const struct fence *f)
     return txid_make(hlc_to_ms(f->mark), 0, f->mark);
 }
 
-static struct sentence sentence_of(const struct liaison *l)
+static struct sentence sentence_of(const struct adapter *l)
 {
     const char *self = l->host.node_name(l->host.arg, l->config.self);
     const struct txid id = id_of_warning(&l->fence);
@@ -35,7 +35,7 @@ static struct sentence sentence_of(const struct liaison *l)
     return s;
 }
 
-static struct effect *note(struct liaison *l)
+static struct effect *note(struct adapter *l)
 {
     const struct txid id = record_id(NOTE_FENCE);
     struct writer w = {0};
@@ -46,7 +46,7 @@ static struct effect *note(struct liaison *l)
     return effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
 }
 
-bool fence_restore(struct liaison *l, struct bytes body)
+bool fence_restore(struct adapter *l, struct bytes body)
 {
     struct reader r = reader_of(body);
     l->fence.mark = reader_u64(&r);
@@ -56,25 +56,25 @@ bool fence_restore(struct liaison *l, struct bytes body)
 }
 
 /* If the database has a new URL, the restored server is the one at that URL. */
-static bool is_ready(const struct liaison *l)
+static bool is_ready(const struct adapter *l)
 {
     return l->fence.storing == 0 &&
            !(l->fence.request.step == POINT_INSPECT && drain_awaits_move(l));
 }
 
-static void proceed(struct liaison *l)
+static void proceed(struct adapter *l)
 {
     if (l->fence.request.step != 0 && is_ready(l))
         survey_hasten(l);
 }
 
-void fence_noted(struct liaison *l)
+void fence_noted(struct adapter *l)
 {
     l->fence.storing--;
     proceed(l);
 }
 
-bool fence_discarded(const struct liaison *l, hlc_ts ts)
+bool fence_discarded(const struct adapter *l, hlc_ts ts)
 {
     return ts > l->fence.discarded_from && ts < l->fence.discarded_to;
 }
@@ -82,7 +82,7 @@ bool fence_discarded(const struct liaison *l, hlc_ts ts)
 /* ---- requests ---- */
 
 /* This is durable before the server changes, so that an interrupted RESUME can be repeated. */
-void fence_discard(struct liaison *l, hlc_ts from, hlc_ts to)
+void fence_discard(struct adapter *l, hlc_ts from, hlc_ts to)
 {
     l->fence.discarded_from = from;
     l->fence.discarded_to = to;
@@ -93,16 +93,16 @@ void fence_discard(struct liaison *l, hlc_ts from, hlc_ts to)
     note(l);
 }
 
-void fence_asked(struct liaison *l, const struct point_request *request, struct asker asker)
+void fence_asked(struct adapter *l, const struct point_request *request, struct asker asker)
 {
     struct fence *f = &l->fence;
     if (f->request.step != 0 || (f->marker != request->token && hold_is_active(l, f->marker))) {
-        liaison_answer(l, asker, ASSENT_NO_POINT, "another command is working on a restore point");
+        adapter_answer(l, asker, ASSENT_NO_POINT, "another command is working on a restore point");
         return;
     }
     if (request->step == POINT_RESUME &&
         (f->inspected == 0 || f->inspected != request->mark || (!f->up && l->witnesses.n > 0))) {
-        liaison_answer(l, asker, ASSENT_NO_POINT,
+        adapter_answer(l, asker, ASSENT_NO_POINT,
                        "the participant has restarted or committed since the database was checked");
         return;
     }
@@ -117,7 +117,7 @@ void fence_asked(struct liaison *l, const struct point_request *request, struct 
     proceed(l);
 }
 
-bool fence_mended(struct liaison *l, const struct txid *txid, struct asker asker)
+bool fence_mended(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     const struct txid id = id_of_warning(&l->fence);
     if (!l->fence.up || !is_owner(l) || !txid_equal(txid, &id))
@@ -129,31 +129,31 @@ bool fence_mended(struct liaison *l, const struct txid *txid, struct asker asker
 
 /* ---- surveys ---- */
 
-void fence_ask(struct liaison *l, struct job *survey)
+void fence_ask(struct adapter *l, struct job *survey)
 {
     const struct fence *f = &l->fence;
     if (f->mark == 0 && f->request.step == 0 && l->ownership.peers == 0)
         return;
-    survey->mark = xmalloc(sizeof *survey->mark);
-    *survey->mark =
+    job_scan(survey)->mark = xmalloc(sizeof *job_scan(survey)->mark);
+    *job_scan(survey)->mark =
         (struct mark_work){.known = f->mark,
                            .step = is_ready(l) ? f->request.step : 0,
                            .overrides = f->request.token == 0,
                            .next = MAX(MAX(f->mark, f->request.mark) + 1, hlc_from_ms(l->wall_ms)),
                            .owner = sql_name_of(f->request.cluster, f->request.node, NULL),
                            .wanted = f->request.mark};
-    struct mark_rows *others = &survey->mark->others;
+    struct mark_rows *others = &job_scan(survey)->mark->others;
     EACH_PEER (peer, l)
         others->node[others->n++] = peer->report.node;
     if (l->ownership.marker != 0 && ownership_peer(l, l->ownership.marker) == NULL)
         others->node[others->n++] = l->ownership.marker;
     if (f->request.step == POINT_INSPECT)
-        writer_raw(&survey->mark->position, f->gtids.data, f->gtids.len);
+        writer_raw(&job_scan(survey)->mark->position, f->gtids.data, f->gtids.len);
 }
 
 /* Returns why the database is not at the point of the request, or NULL. Without a fence, it is
  * there only if the participant is new or has just resumed, and has committed nothing since. */
-static const char *mismatch(const struct liaison *l, const struct mark_work *work)
+static const char *mismatch(const struct adapter *l, const struct mark_work *work)
 {
     const struct fence *f = &l->fence;
     if (f->up ? work->found == work->wanted
@@ -167,10 +167,10 @@ static const char *mismatch(const struct liaison *l, const struct mark_work *wor
                  "position";
 }
 
-static void answer(struct liaison *l, const struct job *survey)
+static void answer(struct adapter *l, const struct job *survey)
 {
     struct fence *f = &l->fence;
-    const struct mark_work *work = survey->mark;
+    const struct mark_work *work = job_scan(survey)->mark;
     const char *why = *work->refusal != '\0'        ? work->refusal
                       : work->step == POINT_INSPECT ? mismatch(l, work)
                                                     : NULL;
@@ -178,9 +178,9 @@ static void answer(struct liaison *l, const struct job *survey)
         .mark = work->next, .server_ms = work->server_ms, .position = writer_view(&work->position)};
     f->request.step = 0;
     if (survey->status != ASSENT_OK) {
-        liaison_answer(l, f->asker, ASSENT_NO_POINT, survey->detail);
+        adapter_answer(l, f->asker, ASSENT_NO_POINT, survey->detail);
     } else if (why != NULL) {
-        liaison_answer(l, f->asker, work->overrides ? ASSENT_NO_POINT : ASSENT_SQL_FAILED, why);
+        adapter_answer(l, f->asker, work->overrides ? ASSENT_NO_POINT : ASSENT_SQL_FAILED, why);
     } else if (work->step == POINT_INSPECT || work->step == POINT_POSITION) {
         f->inspected = work->wanted;
         effect_send(l->effects, f->asker.from, hold_reply(f->asker, &report));
@@ -194,7 +194,7 @@ static void answer(struct liaison *l, const struct job *survey)
     }
 }
 
-void fence_raise(struct liaison *l, uint64_t mark, node_id marker)
+void fence_raise(struct adapter *l, uint64_t mark, node_id marker)
 {
     if (marker == 0 || mark <= l->fence.mark)
         return;
@@ -204,9 +204,9 @@ void fence_raise(struct liaison *l, uint64_t mark, node_id marker)
     note(l);
 }
 
-void fence_surveyed(struct liaison *l, const struct job *survey)
+void fence_surveyed(struct adapter *l, const struct job *survey)
 {
-    const struct mark_work *work = survey->mark;
+    const struct mark_work *work = job_scan(survey)->mark;
     if (work != NULL && survey->status == ASSENT_OK) {
         if (work->behind && !l->fence.up && is_owner(l))
             l->host.warn(l->host.arg, "database.restored", sentence_of(l).text);
@@ -219,8 +219,8 @@ void fence_surveyed(struct liaison *l, const struct job *survey)
     proceed(l);
 }
 
-void fence_status(const struct liaison *l, struct writer *text, int *warnings)
+void fence_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     if (l->fence.up && is_owner(l))
-        liaison_warning(text, warnings, "%s", sentence_of(l).text);
+        adapter_warning(text, warnings, "%s", sentence_of(l).text);
 }

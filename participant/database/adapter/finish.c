@@ -13,14 +13,14 @@
 #define FAILURES_TO_WARN 6u     /* The pause has then reached a second. */
 #define PAUSE_US_MAX     30000000u
 
-static void note_first(struct liaison *l, struct part *p)
+static void note_first(struct adapter *l, struct part *p)
 {
     timer_clear(&l->timers, &p->timer);
     part_move(p, PART_DECIDED);
     p->noted = l->unnoted = true;
 }
 
-void finish_decided(struct liaison *l, struct part *p, struct effect *record)
+void finish_decided(struct adapter *l, struct part *p, struct effect *record)
 {
     p->held = record;
     if (l->kind->decided != NULL)
@@ -47,7 +47,7 @@ void finish_decided(struct liaison *l, struct part *p, struct effect *record)
                        blob_ref(record->record.body));
 }
 
-void finish_note(struct liaison *l)
+void finish_note(struct adapter *l)
 {
     const struct txid id = record_id(NOTE_DECISIONS);
     struct part *p;
@@ -69,7 +69,7 @@ void finish_note(struct liaison *l)
         finish_noted(l);
 }
 
-void finish_noted(struct liaison *l)
+void finish_noted(struct adapter *l)
 {
     struct part *p;
     l->noting = false;
@@ -78,7 +78,7 @@ void finish_noted(struct liaison *l)
             finish_tell(l, p);
 }
 
-void finish_restored(struct liaison *l)
+void finish_restored(struct adapter *l)
 {
     for (struct reader r = reader_of(blob_bytes(l->noted)); r.rest.len > 0 && !r.bad;) {
         struct txid txid;
@@ -93,33 +93,33 @@ void finish_restored(struct liaison *l)
             continue;
         struct msg *m = msg_new(MSG_DECIDE, &p->head);
         m->decide = (struct msg_decide){outcome, p->participants};
-        liaison_tell_core(
+        adapter_tell_core(
             l,
             (struct event){.kind = EVENT_MESSAGE, .from = addr_node(p->head.home.node), .msg = m});
         msg_unref(m);
     }
 }
 
-static void submit(struct liaison *l, struct piece *piece, enum job_kind kind)
+static void submit(struct adapter *l, struct piece *piece, enum job_kind kind)
 {
     const struct part *p = piece->part;
     struct job *job = piece->job = job_new(kind, piece->name);
     job->branch = sql_is_branch(&piece->id);
     job->proof = piece->proof;
     if (p->outcome.kind == OUTCOME_COMMITTED && piece->claim != NULL && !piece->has_id_row)
-        job->row = sql_id_row(&piece->claim->id, l->config.self, &p->head.txid);
-    job->detached = piece->has_id_row;
+        job_finish(job)->row = sql_id_row(&piece->claim->id, l->config.self, &p->head.txid);
+    job_finish(job)->detached = piece->has_id_row;
     if (MUTANT(SQL_BRANCH_WITHOUT_ID_ROW))
-        *job->row.entry = '\0';
-    job->txid = p->head.txid;
-    job->payload = blob_ref(p->payload);
-    job->retried = p->failures > 0 || p->restored;
+        *job_finish(job)->row.entry = '\0';
+    job->call.txid = p->head.txid;
+    job->call.payload = blob_ref(p->payload);
+    job->call.retried = p->failures > 0 || p->restored;
     piece_submit(l, piece);
 }
 
-static void finished(struct liaison *l, struct part *p);
+static void finished(struct adapter *l, struct part *p);
 
-void finish_tell(struct liaison *l, struct part *p)
+void finish_tell(struct adapter *l, struct part *p)
 {
     part_move(p, PART_FINISHING);
     if (MUTANT(POINT_HOLDS_COMMITS) && l->holds.n > 0)
@@ -142,7 +142,7 @@ void finish_tell(struct liaison *l, struct part *p)
         finished(l, p);
 }
 
-void finish_unvoted(struct liaison *l, struct part *p)
+void finish_unvoted(struct adapter *l, struct part *p)
 {
     ids_release(l, p);
     if (part_releases(p))
@@ -151,7 +151,7 @@ void finish_unvoted(struct liaison *l, struct part *p)
         finish_tell(l, p);
 }
 
-static void tell_later(struct liaison *l, struct part *p, const struct piece *failed)
+static void tell_later(struct adapter *l, struct part *p, const struct piece *failed)
 {
     const char *why = failed->job->detail;
     char sentence[2 * DETAIL_BYTES_MAX];
@@ -171,7 +171,7 @@ static void tell_later(struct liaison *l, struct part *p, const struct piece *fa
         note_first(l, p);
 }
 
-void finish_remember(struct liaison *l, const struct part *p, const struct txid *id)
+void finish_remember(struct adapter *l, const struct part *p, const struct txid *id)
 {
     struct blob *nothing = ops_encode(NULL, 0);
     struct prepared_record r = {
@@ -183,7 +183,7 @@ void finish_remember(struct liaison *l, const struct part *p, const struct txid 
 
 /* A branch's id is no txid, so the log would not know of its commit (D5). It gets an outcome of its
  * own: that of a transaction without operations, kept and forgotten as all others. */
-static void remember_branch(struct liaison *l, const struct part *p)
+static void remember_branch(struct adapter *l, const struct part *p)
 {
     if (MUTANT(SQL_BRANCH_NOT_REMEMBERED))
         return;
@@ -193,13 +193,13 @@ static void remember_branch(struct liaison *l, const struct part *p)
     }
 }
 
-void finish_release(struct liaison *l)
+void finish_release(struct adapter *l)
 {
     timer_clear(&l->timers, &l->lingering_timer);
     TAILQ_CONCAT(l->effects, &l->lingering, link);
 }
 
-void finish_linger(struct liaison *l)
+void finish_linger(struct adapter *l)
 {
     if (!l->lingering_timer.set)
         timer_set(&l->timers, &l->lingering_timer, l->now_us + LINGER_US);
@@ -207,7 +207,7 @@ void finish_linger(struct liaison *l)
 
 /* Nobody waits for the record of a part without guards, and a sync of its own would delay the next
  * transaction's. */
-static void linger(struct liaison *l, struct part *p)
+static void linger(struct adapter *l, struct part *p)
 {
     finish_linger(l);
     TAILQ_INSERT_TAIL(&l->lingering, p->held, link);
@@ -215,7 +215,7 @@ static void linger(struct liaison *l, struct part *p)
 }
 
 /* D4 */
-static bool agrees(const struct liaison *l, const struct piece *piece, enum fate fate)
+static bool agrees(const struct adapter *l, const struct piece *piece, enum fate fate)
 {
     const struct part *p = piece->part;
     const bool committed = p->outcome.kind == OUTCOME_COMMITTED;
@@ -231,10 +231,11 @@ static bool agrees(const struct liaison *l, const struct piece *piece, enum fate
            (!committed || p->restored || p->failures > 0 || ownership_has_passed(l, p));
 }
 
-void finish_piece(struct liaison *l, struct piece *piece)
+void finish_piece(struct adapter *l, struct piece *piece)
 {
     const struct job *job = piece->job;
-    const enum fate fate = job == NULL || job->status != ASSENT_OK ? FATE_UNKNOWN : job->fate;
+    const enum fate fate =
+        job == NULL || job->status != ASSENT_OK ? FATE_UNKNOWN : job_finish(job)->fate;
     const bool committed = fate == FATE_COMMITTED && job->kind != JOB_ROLLBACK;
     const bool undone = !agrees(l, piece, fate) && !part_is_discarded(l, piece->part);
     piece->prepared = false;
@@ -249,11 +250,11 @@ void finish_piece(struct liaison *l, struct piece *piece)
             continue;
         claim->undone |= undone;
         claim->has_row |=
-            committed && (job->branch ? job->journaled : proof_is_in_journal(&job->proof));
+            committed && (job->branch ? job->journaled : job->proof.kind == PROOF_JOURNAL_ROW);
     }
 }
 
-static void finished(struct liaison *l, struct part *p)
+static void finished(struct adapter *l, struct part *p)
 {
     fair_queue_leave(&l->places, &p->pass, l->now_us);
     intent_erase(l, p);
@@ -280,13 +281,13 @@ static void finished(struct liaison *l, struct part *p)
         finish_asked(l, &p->head.txid, p->asker[i]);
 }
 
-void finish_abandon(struct liaison *l, struct part *p)
+void finish_abandon(struct adapter *l, struct part *p)
 {
     finish_piece(l, p->piece);
     finished(l, p);
 }
 
-void finish_told(struct liaison *l, struct part *p)
+void finish_told(struct adapter *l, struct part *p)
 {
     const struct piece *failed = NULL;
     if (MUTANT(SERVICE_NOT_REPEATED))
@@ -319,7 +320,7 @@ static void await_commit(struct part *p, const struct asker *asker)
     p->asker[p->askers++ % PART_ASKERS_MAX] = *asker;
 }
 
-static bool may_be_lost(const struct liaison *l, const struct txid *txid)
+static bool may_be_lost(const struct adapter *l, const struct txid *txid)
 {
     const struct fence *f = &l->fence;
     return witnesses_may_have_lost(l, txid) || txid_ms(txid) <= l->rollback.to_ms || f->up ||
@@ -328,28 +329,28 @@ static bool may_be_lost(const struct liaison *l, const struct txid *txid)
 }
 
 /* Another owner may have voted for it, and only the journal can show that its part is there. */
-static void confirm_inherited(struct liaison *l, const struct txid *txid, struct asker asker)
+static void confirm_inherited(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     if (l->successor.waits || survey_doubt(l) != NULL || *asker.id.hash == '\0' ||
         l->surveyed == NULL || !l->surveyed->journaled)
-        liaison_answer(l, asker, ASSENT_PENDING, "another participant had this transaction");
+        adapter_answer(l, asker, ASSENT_PENDING, "another participant had this transaction");
     else
         ids_asked(l, txid, asker);
 }
 
 /* A participant has a predecessor only if a map has changed the cluster file, or the owner. */
-static bool may_be_inherited(const struct liaison *l, const struct txid *txid)
+static bool may_be_inherited(const struct adapter *l, const struct txid *txid)
 {
     const bool took_over = l->ownership.term > FIRST_TERM;
     if (!ownership_covers(l, 0) || (l->successor.waits && (took_over || l->has_new_log)))
         return true;
     return txid_ms(txid) <= l->ownership.inherited_ms &&
-           (took_over || liaison_map(l)->described != 0);
+           (took_over || adapter_map(l)->described != 0);
 }
 
 /* Clients ask only about transactions that have committed here, so one that is no part has
  * ended. */
-void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker)
+void finish_asked(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     const struct diverged *diverged = diverged_find(l, txid);
     const bool has_id = *asker.id.hash != '\0';
@@ -360,24 +361,24 @@ void finish_asked(struct liaison *l, const struct txid *txid, struct asker asker
         await_commit(p, &asker);
     else if (diverged != NULL &&
              !(diverged->partial && has_id && (p == NULL || is_unharmed(p, &asker.id))))
-        liaison_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);
+        adapter_answer(l, asker, diverged_answer(l, diverged, &asker), NULL);
     else if (p == NULL && may_be_inherited(l, txid) && !may_be_lost(l, txid))
         confirm_inherited(l, txid, asker);
     else if (p != NULL ? !part_is_discarded(l, p) : diverged == NULL && !may_be_lost(l, txid))
-        liaison_answer(l, asker, ASSENT_OK, NULL);
+        adapter_answer(l, asker, ASSENT_OK, NULL);
     else if (has_id)
         ids_asked(l, txid, asker);
     else
-        liaison_answer(l, asker, ASSENT_UNKNOWN, NULL);
+        adapter_answer(l, asker, ASSENT_UNKNOWN, NULL);
 }
 
-void finish_status(const struct liaison *l, struct writer *text, int *warnings)
+void finish_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     const struct part *p;
     uint32_t stuck = 0;
     TAILQ_FOREACH (p, &l->decided, decided_link)
         stuck += p->failures > 0;
     if (stuck > 0)
-        liaison_warning(text, warnings, "%u decided transaction%s for the database: %s", stuck,
+        adapter_warning(text, warnings, "%u decided transaction%s for the database: %s", stuck,
                         stuck == 1 ? " waits" : "s wait", l->unfinished_why);
 }

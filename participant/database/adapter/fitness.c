@@ -13,7 +13,7 @@
 #define HAND_OVER_US    2000000u
 #define NO_ANSWER       "it gets no answer from the database"
 
-static bool reports(const struct liaison *l, const struct peer_candidate *peer,
+static bool reports(const struct adapter *l, const struct peer_candidate *peer,
                     enum fitness fitness)
 {
     return peer->report.incarnation != 0 && peer->report.fitness == fitness &&
@@ -21,10 +21,10 @@ static bool reports(const struct liaison *l, const struct peer_candidate *peer,
 }
 
 /* Returns NULL unless a peer is the owner. */
-static const struct peer_candidate *owner_of(const struct liaison *l)
+static const struct peer_candidate *owner_of(const struct adapter *l)
 {
     EACH_PEER (peer, l)
-        if (peer->report.node == map_owner(liaison_map(l), l->config.self))
+        if (peer->report.node == map_owner(adapter_map(l), l->config.self))
             return peer;
     return NULL;
 }
@@ -32,19 +32,19 @@ static const struct peer_candidate *owner_of(const struct liaison *l)
 static uint32_t problems_of(const struct job *survey)
 {
     uint32_t lines = 0;
-    for (size_t i = 0; survey != NULL && i < survey->problems.len; i++)
-        lines += survey->problems.data[i] == '\n';
+    for (size_t i = 0; survey != NULL && i < job_scan(survey)->problems.len; i++)
+        lines += job_scan(survey)->problems.data[i] == '\n';
     return lines;
 }
 
 /* A dead owner has no sessions either, so a miss counts only if the owner has outlived it. */
-static bool misses_working_owner(const struct liaison *l, const struct peer_candidate *owner)
+static bool misses_working_owner(const struct adapter *l, const struct peer_candidate *owner)
 {
     return l->ownership.unseen > 0 && reports(l, owner, CANDIDATE_FIT) &&
            owner->heard_us > l->ownership.unseen_us;
 }
 
-static const char *standby_obstacle(const struct liaison *l)
+static const char *standby_obstacle(const struct adapter *l)
 {
     const struct peer_candidate *owner = owner_of(l);
     if (owner == NULL)
@@ -65,7 +65,7 @@ static const char *standby_obstacle(const struct liaison *l)
 }
 
 /* Returns why the participant cannot do an owner's work, or NULL. */
-static const char *obstacle(const struct liaison *l)
+static const char *obstacle(const struct adapter *l)
 {
     const struct participant *core = l->host.core(l->host.arg);
     const char *distrust = participant_distrusts(core, NULL, false);
@@ -83,7 +83,7 @@ static const char *obstacle(const struct liaison *l)
 /* ---- reports ---- */
 
 /* A standby relies on the owner's knowing, even after a restart, that it needs a lease (O6). */
-void fitness_report(struct liaison *l)
+void fitness_report(struct adapter *l)
 {
     struct ownership *o = &l->ownership;
     const struct participant *core = l->host.core(l->host.arg);
@@ -110,7 +110,7 @@ void fitness_report(struct liaison *l)
     writer_free(&notes);
 }
 
-static bool is_newer(const struct liaison *l, const struct candidate_report *report,
+static bool is_newer(const struct adapter *l, const struct candidate_report *report,
                      const struct peer_candidate *peer)
 {
     if (report->incarnation == peer->report.incarnation)
@@ -119,7 +119,7 @@ static bool is_newer(const struct liaison *l, const struct candidate_report *rep
            l->now_us - peer->heard_us >= CANDIDATE_SILENT_US; /* Its disk may have been restored. */
 }
 
-static void set_verified(struct liaison *l, bool verified)
+static void set_verified(struct adapter *l, bool verified)
 {
     if (verified == l->ownership.verified)
         return;
@@ -127,7 +127,7 @@ static void set_verified(struct liaison *l, bool verified)
     ownership_note(l);
 }
 
-void fitness_hears(struct liaison *l, const struct msg *m)
+void fitness_hears(struct adapter *l, const struct msg *m)
 {
     struct candidate_report report;
     struct peer_candidate *peer = candidate_report_decode(blob_bytes(m->members.body), &report)
@@ -154,27 +154,28 @@ void fitness_hears(struct liaison *l, const struct msg *m)
 /* ---- surveys ---- */
 
 /* A former owner that works finishes its own parts, and needs its sessions for that. */
-static bool has_failed(const struct liaison *l, const struct peer_candidate *peer)
+static bool has_failed(const struct adapter *l, const struct peer_candidate *peer)
 {
     return l->now_us - peer->heard_us >= CANDIDATE_SILENT_US || reports(l, peer, CANDIDATE_UNFIT);
 }
 
-void fitness_ask(struct liaison *l, struct job *survey)
+void fitness_ask(struct adapter *l, struct job *survey)
 {
     const struct peer_candidate *owner = owner_of(l);
     if (owner != NULL && reports(l, owner, CANDIDATE_FIT))
-        survey->sessions = (struct session_work){.node = owner->report.node};
+        job_scan(survey)->sessions = (struct session_work){.node = owner->report.node};
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, l)
         if (peer->may_hold_locks && has_failed(l, peer) && ownership_covers(l, 0))
-            survey->sessions = (struct session_work){.node = peer->report.node, .ends = true};
+            job_scan(survey)->sessions =
+                (struct session_work){.node = peer->report.node, .ends = true};
 }
 
-void fitness_surveyed(struct liaison *l, const struct job *survey)
+void fitness_surveyed(struct adapter *l, const struct job *survey)
 {
     struct ownership *o = &l->ownership;
-    const struct session_work *work = &survey->sessions;
+    const struct session_work *work = &job_scan(survey)->sessions;
     struct peer_candidate *peer = ownership_peer(l, work->node);
     bool verified = o->verified || ownership_covers(l, 0);
     if (survey->status != ASSENT_OK || !o->is_candidate)
@@ -194,7 +195,7 @@ void fitness_surveyed(struct liaison *l, const struct job *survey)
 
 /* ---- a planned stop ---- */
 
-static bool has_fit_standby(const struct liaison *l)
+static bool has_fit_standby(const struct adapter *l)
 {
     EACH_PEER (peer, l)
         if (reports(l, peer, CANDIDATE_FIT))
@@ -202,19 +203,19 @@ static bool has_fit_standby(const struct liaison *l)
     return false;
 }
 
-void liaison_stop(struct liaison *l)
+void adapter_stop(struct adapter *l)
 {
     l->ownership.leaving_us = l->now_us;
     timer_set(&l->timers, &l->ownership.timer, l->now_us);
 }
 
-bool liaison_has_handed_over(const struct liaison *l)
+bool adapter_has_handed_over(const struct adapter *l)
 {
     return !has_fit_standby(l) || (!is_owner(l) && l->parts == NULL) ||
            l->now_us - l->ownership.leaving_us >= HAND_OVER_US;
 }
 
-void fitness_status(const struct liaison *l, struct writer *text)
+void fitness_status(const struct adapter *l, struct writer *text)
 {
     writer_format(text, "database_owner %d\n", is_owner(l));
     if (is_owner(l))

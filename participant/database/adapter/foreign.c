@@ -19,7 +19,8 @@ void foreign_describe(const struct job *survey, const uint8_t *cluster, enum sql
                       uint64_t wall_ms, struct writer *lines)
 {
     const bool xa = dialect == SQL_MARIADB;
-    for (struct reader r = reader_of(writer_view(&survey->found)); r.rest.len > 0 && !r.bad;) {
+    for (struct reader r = reader_of(writer_view(&job_scan(survey)->names));
+         r.rest.len > 0 && !r.bad;) {
         struct txid id;
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
         if (reader_u8(&r) == 0 || !read_foreign(name, cluster, &id))

@@ -15,7 +15,7 @@
 #define REST_FACTOR 4u
 #define SOON_US     2000u
 
-static struct participant *core_of(const struct liaison *l)
+static struct participant *core_of(const struct adapter *l)
 {
     return l->host.core(l->host.arg);
 }
@@ -41,14 +41,14 @@ static struct hold *find(struct hold *all, uint32_t n, uint64_t token)
     return NULL;
 }
 
-bool hold_is_active(struct liaison *l, uint64_t token)
+bool hold_is_active(struct adapter *l, uint64_t token)
 {
     return find(l->holds.active, l->holds.n, token) != NULL;
 }
 
 /* ---- votes ---- */
 
-bool hold_delays(struct liaison *l, struct part *p)
+bool hold_delays(struct adapter *l, struct part *p)
 {
     struct holds *h = &l->holds;
     bool holds = h->n > 0;
@@ -64,11 +64,11 @@ bool hold_delays(struct liaison *l, struct part *p)
         return false;
     p->held->record.ts = point_restamp(core_of(l), &p->head.txid, &l->asked);
     if (!MUTANT(POINT_LOSES_JOURNAL_KEY))
-        p->job->restamped = true;
+        p->restamped = true;
     return false;
 }
 
-static void set_timer(struct liaison *l)
+static void set_timer(struct adapter *l)
 {
     struct holds *h = &l->holds;
     uint64_t first_us = UINT64_MAX;
@@ -82,7 +82,7 @@ static void set_timer(struct liaison *l)
         timer_set(&l->timers, &h->timer, first_us);
 }
 
-static void end_hold(struct liaison *l, struct hold *hold)
+static void end_hold(struct adapter *l, struct hold *hold)
 {
     struct holds *h = &l->holds;
     *hold = h->active[--h->n];
@@ -102,7 +102,7 @@ static void end_hold(struct liaison *l, struct hold *hold)
             part_store(l, p);
 }
 
-void hold_expire(struct liaison *l, uint64_t until_us)
+void hold_expire(struct adapter *l, uint64_t until_us)
 {
     for (uint32_t i = l->holds.n; i-- > 0;) {
         if (l->holds.active[i].until_us > until_us)
@@ -125,7 +125,7 @@ static bool may_commit(const struct part *p)
     return undecided || (p->outcome.kind == OUTCOME_COMMITTED && p->state != PART_FINISHED);
 }
 
-static void report(struct liaison *l, uint64_t token, struct asker asker)
+static void report(struct adapter *l, uint64_t token, struct asker asker)
 {
     struct writer voted = {0}, unvoted = {0}, preparing = {0};
     for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
@@ -150,7 +150,7 @@ static void report(struct liaison *l, uint64_t token, struct asker asker)
 }
 
 /* Returns why the database may not agree with the others, or NULL. */
-static const char *defect(const struct liaison *l)
+static const char *defect(const struct adapter *l)
 {
     if (l->fence.up)
         return JOB_FENCED;
@@ -169,7 +169,7 @@ static const char *defect(const struct liaison *l)
 }
 
 /* A hold that is going to fail must not pause anything. */
-static bool refuses(struct liaison *l, uint32_t limit_ms, struct asker asker)
+static bool refuses(struct adapter *l, uint32_t limit_ms, struct asker asker)
 {
     char text[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     const char *why = defect(l);
@@ -184,11 +184,11 @@ static bool refuses(struct liaison *l, uint32_t limit_ms, struct asker asker)
         why = text;
     }
     if (why != NULL)
-        liaison_answer(l, asker, ASSENT_NO_POINT, why);
+        adapter_answer(l, asker, ASSENT_NO_POINT, why);
     return why != NULL;
 }
 
-static uint32_t wait_us(struct liaison *l)
+static uint32_t wait_us(struct adapter *l)
 {
     const struct holds *h = &l->holds;
     if (l->surveyed == NULL || successor_is_blind(l) || witnesses_are_due(l)) {
@@ -200,7 +200,7 @@ static uint32_t wait_us(struct liaison *l)
     return h->rest_until_us > l->now_us ? (uint32_t)(h->rest_until_us - l->now_us) : 0;
 }
 
-static uint64_t begin_hold(struct liaison *l, uint32_t limit_ms)
+static uint64_t begin_hold(struct adapter *l, uint32_t limit_ms)
 {
     struct holds *h = &l->holds;
     if (h->last_token == 0) /* A restored disk can repeat an incarnation, but not the time. */
@@ -213,7 +213,7 @@ static uint64_t begin_hold(struct liaison *l, uint32_t limit_ms)
     return h->last_token;
 }
 
-static void admit(struct liaison *l, const struct point_request *request, struct asker asker)
+static void admit(struct adapter *l, const struct point_request *request, struct asker asker)
 {
     if (refuses(l, request->limit_ms, asker))
         return;
@@ -224,7 +224,7 @@ static void admit(struct liaison *l, const struct point_request *request, struct
         effect_send(l->effects, asker.from, hold_reply(asker, &later));
 }
 
-static bool confirm(struct liaison *l, hlc_ts ts, struct asker asker)
+static bool confirm(struct adapter *l, hlc_ts ts, struct asker asker)
 {
     const char *why = defect(l);
     if (why == NULL && !ownership_covers(l, ts))
@@ -233,11 +233,11 @@ static bool confirm(struct liaison *l, hlc_ts ts, struct asker asker)
                                       hold_reply(asker, &(struct point_report){0}), &l->asked))
         why = "the timestamp of the point is too far ahead of this participant's clock";
     if (why != NULL)
-        liaison_answer(l, asker, ASSENT_NO_POINT, why);
+        adapter_answer(l, asker, ASSENT_NO_POINT, why);
     return why == NULL;
 }
 
-static void release(struct liaison *l, struct hold *hold, hlc_ts ts, struct asker asker)
+static void release(struct adapter *l, struct hold *hold, hlc_ts ts, struct asker asker)
 {
     struct holds *h = &l->holds;
     if (confirm(l, ts, asker) && ts != 0) {
@@ -249,20 +249,20 @@ static void release(struct liaison *l, struct hold *hold, hlc_ts ts, struct aske
     end_hold(l, hold);
 }
 
-void hold_asked(struct liaison *l, struct bytes value, struct asker asker)
+void hold_asked(struct adapter *l, struct bytes value, struct asker asker)
 {
     struct point_request request;
     const bool good = point_request_read(value, &request);
     struct hold *hold = find(l->holds.active, l->holds.n, request.token);
     const struct hold *released = find(l->holds.released, HOLDS_MAX, request.token);
     if (!good)
-        liaison_answer(l, asker, ASSENT_MALFORMED, "the request for a point is malformed");
+        adapter_answer(l, asker, ASSENT_MALFORMED, "the request for a point is malformed");
     else if (request.step <= POINT_HOLD)
         admit(l, &request, asker);
     else if (request.step == POINT_RELEASE && released != NULL && released->ts == request.ts)
         confirm(l, request.ts, asker);
     else if (hold == NULL && request.step < POINT_INSPECT)
-        liaison_answer(l, asker, ASSENT_NO_POINT,
+        adapter_answer(l, asker, ASSENT_NO_POINT,
                        "the hold reached its time limit or was interrupted");
     else if (request.step >= POINT_MARK)
         fence_asked(l, &request, asker);
@@ -272,7 +272,7 @@ void hold_asked(struct liaison *l, struct bytes value, struct asker asker)
         release(l, hold, request.ts, asker);
 }
 
-void hold_status(const struct liaison *l, struct writer *text)
+void hold_status(const struct adapter *l, struct writer *text)
 {
     writer_format(text,
                   "database_points %" PRIu64 "\ndatabase_failed_holds %" PRIu64

@@ -31,14 +31,14 @@ struct recall {
     uint32_t awaited; /* It has a bit for each key that is being read from the log. */
 };
 
-static struct claim *holder_of(struct liaison *l, const struct sql_id *id)
+static struct claim *holder_of(struct adapter *l, const struct sql_id *id)
 {
     struct claim *claim;
     HASH_FIND(hh, l->ids.holders, id->hash, SQL_ID_HASH_DIGITS, claim);
     return claim;
 }
 
-void ids_refuse_rival(struct liaison *l, struct part *p)
+void ids_refuse_rival(struct adapter *l, struct part *p)
 {
     if (MUTANT(SQL_ID_NOT_HELD))
         return;
@@ -48,7 +48,7 @@ void ids_refuse_rival(struct liaison *l, struct part *p)
                       "another transaction with this id is in progress");
 }
 
-void ids_hold(struct liaison *l, struct part *p)
+void ids_hold(struct adapter *l, struct part *p)
 {
     EACH_CLAIM (claim, p) {
         claim->held = true;
@@ -56,7 +56,7 @@ void ids_hold(struct liaison *l, struct part *p)
     }
 }
 
-void ids_release(struct liaison *l, struct part *p)
+void ids_release(struct adapter *l, struct part *p)
 {
     EACH_CLAIM (claim, p) {
         if (claim->held && l->ids.holders != NULL)
@@ -66,14 +66,14 @@ void ids_release(struct liaison *l, struct part *p)
 }
 
 /* A clock that is ahead must not expire any evidence. */
-static uint64_t now_ms(const struct liaison *l)
+static uint64_t now_ms(const struct adapter *l)
 {
     return l->ids.epoch_ms == 0 ? l->wall_ms : MIN(l->wall_ms, l->ids.epoch_ms + l->now_us / 1000);
 }
 
 /* ---- commits without evidence ---- */
 
-static void note(struct liaison *l)
+static void note(struct adapter *l)
 {
     const struct txid id = record_id(NOTE_BLIND);
     struct writer w = {0};
@@ -82,7 +82,7 @@ static void note(struct liaison *l)
     effect_persist(l->effects, RECORD_DATABASE, &id, 0, writer_blob(&w));
 }
 
-void ids_blind(struct liaison *l, uint64_t ms)
+void ids_blind(struct adapter *l, uint64_t ms)
 {
     l->ids.blind_ms = MAX(l->ids.blind_ms, ms);
     if (ms <= l->ids.blind_noted_ms)
@@ -91,7 +91,7 @@ void ids_blind(struct liaison *l, uint64_t ms)
     note(l);
 }
 
-void ids_start(struct liaison *l)
+void ids_start(struct adapter *l)
 {
     const uint64_t noted_ms = l->ids.blind_noted_ms;
     ids_blind(l, noted_ms == 0 ? l->wall_ms : MIN(noted_ms, l->wall_ms));
@@ -104,7 +104,7 @@ void ids_start(struct liaison *l)
     l->ids.page.limit = PAGE_ROWS_MIN;
 }
 
-static uint64_t blind_ms(const struct liaison *l)
+static uint64_t blind_ms(const struct adapter *l)
 {
     uint64_t ms = l->ids.blind_ms;
     for (const struct part *p = l->parts; p != NULL; p = p->hh.next)
@@ -129,14 +129,14 @@ static struct txid log_key(const struct sql_id *id, uint64_t ms, uint32_t which)
                          fact[which % LOG_FACTS]);
 }
 
-static bool log_may_have_evidence(const struct liaison *l)
+static bool log_may_have_evidence(const struct adapter *l)
 {
     if (MUTANT(SQL_LOGGED_ID_IGNORED))
         return false;
     return now_ms(l) <= l->ids.logged_ms;
 }
 
-static void log_evidence(struct liaison *l, const struct claim *claim, bool undone)
+static void log_evidence(struct adapter *l, const struct claim *claim, bool undone)
 {
     const uint64_t ms = txid_ms(&claim->part->head.txid);
     if (ms + claim->id.keep_ms > l->ids.logged_ms) {
@@ -149,7 +149,7 @@ static void log_evidence(struct liaison *l, const struct claim *claim, bool undo
     }
 }
 
-void ids_committed(struct liaison *l, const struct part *p)
+void ids_committed(struct adapter *l, const struct part *p)
 {
     const struct diverged *diverged = diverged_find(l, &p->head.txid);
     if (p->claims == 0)
@@ -171,34 +171,34 @@ void ids_take_finding(struct part *p, uint32_t op, const struct job *found)
         return;
     if (found->status != ASSENT_OK)
         job_fail_like(p->job, p->group ? op + 1 : 0, found);
-    else if (found->evidence.state == SQL_ID_COMMITTED)
+    else if (job_lookup(found)->evidence.state == SQL_ID_COMMITTED)
         part_fail(p, op, SQL_ID_USED, "an earlier transaction with this id has committed");
 }
 
-static void answer_evidence(struct liaison *l, struct asker asker, struct sql_evidence evidence)
+static void answer_evidence(struct adapter *l, struct asker asker, struct sql_evidence evidence)
 {
     struct writer w = {0};
     sql_evidence_write(&w, &evidence);
     const struct result result = {
         .found = true, .key = bytes_of_text("-"), .value = writer_view(&w)};
-    liaison_answer_results(l, asker, results_encode(&result, 1));
+    adapter_answer_results(l, asker, results_encode(&result, 1));
     writer_free(&w);
 }
 
-static void answer(struct liaison *l, const struct recall *r)
+static void answer(struct adapter *l, const struct recall *r)
 {
-    struct sql_evidence evidence = r->job->evidence;
+    struct sql_evidence evidence = job_lookup(r->job)->evidence;
     const bool absent = evidence.state == SQL_ID_ABSENT;
     const struct diverged *diverged = diverged_find(l, &r->txid);
     evidence.undone &= l->divergences > 0;
     evidence.since_ms = blind_ms(l);
     if (r->job->status != ASSENT_OK)
-        liaison_answer(l, r->asker, txid_valid(&r->txid) ? ASSENT_UNKNOWN : ASSENT_PENDING,
+        adapter_answer(l, r->asker, txid_valid(&r->txid) ? ASSENT_UNKNOWN : ASSENT_PENDING,
                        r->job->detail);
     else if (diverged != NULL && evidence.undone)
-        liaison_answer(l, r->asker, diverged_answer(l, diverged, &r->asker), NULL);
+        adapter_answer(l, r->asker, diverged_answer(l, diverged, &r->asker), NULL);
     else if (txid_valid(&r->txid))
-        liaison_answer(l, r->asker, r->job->journaled && !absent ? ASSENT_OK : ASSENT_UNKNOWN,
+        adapter_answer(l, r->asker, r->job->journaled && !absent ? ASSENT_OK : ASSENT_UNKNOWN,
                        NULL);
     else if (absent && (r->incomplete || !ownership_covers(l, 0) ||
                         (r->job->journaled && witnesses_are_due(l))))
@@ -207,7 +207,7 @@ static void answer(struct liaison *l, const struct recall *r)
         answer_evidence(l, r->asker, evidence);
 }
 
-static void recall_free(struct liaison *l, struct recall *r)
+static void recall_free(struct adapter *l, struct recall *r)
 {
     TAILQ_REMOVE(&l->ids.recalls, r, link);
     timer_clear(&l->timers, &r->timer);
@@ -215,7 +215,7 @@ static void recall_free(struct liaison *l, struct recall *r)
     free(r);
 }
 
-static void recall_ends(struct liaison *l, struct recall *r)
+static void recall_ends(struct adapter *l, struct recall *r)
 {
     if (r->part != NULL)
         ids_take_finding(r->part, r->op, r->job);
@@ -226,7 +226,7 @@ static void recall_ends(struct liaison *l, struct recall *r)
     recall_free(l, r);
 }
 
-static void read_log(struct liaison *l, struct recall *r)
+static void read_log(struct adapter *l, struct recall *r)
 {
     for (uint32_t i = 0; i < LOG_KEYS; i += r->part != NULL ? LOG_FACTS : 1) {
         const struct txid key = log_key(&r->id, r->now_ms, i);
@@ -235,16 +235,16 @@ static void read_log(struct liaison *l, struct recall *r)
     }
 }
 
-static void recall_begin(struct liaison *l, struct recall how, bool journaled, uint64_t deadline_us)
+static void recall_begin(struct adapter *l, struct recall how, bool journaled, uint64_t deadline_us)
 {
     struct recall *r = xmalloc(sizeof *r);
     *r = how;
     r->incomplete = r->part == NULL && l->ownership.term > FIRST_TERM &&
                     (l->successor.waits || survey_doubt(l) != NULL);
     r->timer = (struct timer){.kind = TIMER_RECALL, .owner = r};
-    r->job = job_new(JOB_ADOPT, (struct sql_name){""});
-    r->job->id = r->id;
-    r->job->now_ms = r->now_ms;
+    r->job = job_new(JOB_LOOKUP, (struct sql_name){""});
+    job_lookup(r->job)->id = r->id;
+    job_lookup(r->job)->now_ms = r->now_ms;
     TAILQ_INSERT_TAIL(&l->ids.recalls, r, link);
     if (!journaled) {
         read_log(l, r);
@@ -254,12 +254,12 @@ static void recall_begin(struct liaison *l, struct recall how, bool journaled, u
     l->host.submit(l->host.arg, r->job);
 }
 
-void ids_timer(struct liaison *l, struct recall *r)
+void ids_timer(struct adapter *l, struct recall *r)
 {
     l->host.cut(l->host.arg, r->job);
 }
 
-void ids_job_done(struct liaison *l, const struct job *job)
+void ids_job_done(struct adapter *l, const struct job *job)
 {
     struct recall *r = TAILQ_FIRST(&l->ids.recalls);
     while (r->job != job)
@@ -272,7 +272,7 @@ void ids_job_done(struct liaison *l, const struct job *job)
         recall_ends(l, r);
 }
 
-static bool take_loaded(const struct liaison *l, struct recall *r,
+static bool take_loaded(const struct adapter *l, struct recall *r,
                         const struct event_loaded *loaded)
 {
     for (uint32_t i = 0; i < LOG_KEYS; i++) {
@@ -283,18 +283,18 @@ static bool take_loaded(const struct liaison *l, struct recall *r,
         const uint64_t ms = loaded->record == NULL ? 0 : hlc_to_ms(loaded->record->ts);
         if (loaded->record != NULL && ms + r->id.keep_ms >= r->now_ms &&
             !fence_discarded(l, loaded->record->ts)) {
-            if (r->job->evidence.state != SQL_ID_COMMITTED)
-                r->job->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
-            r->job->evidence.state = SQL_ID_COMMITTED;
-            r->job->evidence.same_body |= i % LOG_FACTS == LOG_BODY;
-            r->job->evidence.undone |= i % LOG_FACTS == LOG_UNDONE;
+            if (job_lookup(r->job)->evidence.state != SQL_ID_COMMITTED)
+                job_lookup(r->job)->evidence.writer = txid_make(ms, LOG_ROUTE, 0);
+            job_lookup(r->job)->evidence.state = SQL_ID_COMMITTED;
+            job_lookup(r->job)->evidence.same_body |= i % LOG_FACTS == LOG_BODY;
+            job_lookup(r->job)->evidence.undone |= i % LOG_FACTS == LOG_UNDONE;
         }
         return true;
     }
     return false;
 }
 
-bool ids_loaded(struct liaison *l, const struct event_loaded *loaded)
+bool ids_loaded(struct adapter *l, const struct event_loaded *loaded)
 {
     struct recall *r = txid_route(&loaded->txid) == LOG_ROUTE ? TAILQ_FIRST(&l->ids.recalls) : NULL;
     while (r != NULL && !take_loaded(l, r, loaded))
@@ -307,7 +307,7 @@ bool ids_loaded(struct liaison *l, const struct event_loaded *loaded)
 }
 
 /* The adoption of a branch has already searched the journal. */
-void ids_check(struct liaison *l, struct part *p)
+void ids_check(struct adapter *l, struct part *p)
 {
     if (p->claims == 0 || p->job->status != ASSENT_OK ||
         (p->job->branch && !log_may_have_evidence(l))) {
@@ -322,7 +322,7 @@ void ids_check(struct liaison *l, struct part *p)
             p->job->journaled && !p->job->branch, p->held->deadline_us);
 }
 
-void ids_asked(struct liaison *l, const struct txid *txid, struct asker asker)
+void ids_asked(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     const struct claim *held = txid_valid(txid) ? NULL : holder_of(l, &asker.id);
     if (MUTANT(SQL_UNDECIDED_ID_IS_ABSENT))
@@ -339,7 +339,7 @@ void ids_asked(struct liaison *l, const struct txid *txid, struct asker asker)
                 held->part->head.txid, strcmp(held->id.body, asker.id.body) == 0, 0, false});
 }
 
-void ids_free(struct liaison *l)
+void ids_free(struct adapter *l)
 {
     struct recall *r, *next;
     TAILQ_FOREACH_SAFE (r, &l->ids.recalls, link, next)
@@ -348,7 +348,7 @@ void ids_free(struct liaison *l)
 
 /* ---- deleting expired rows ---- */
 
-struct id_page ids_next_page(const struct liaison *l)
+struct id_page ids_next_page(const struct adapter *l)
 {
     struct id_page page = {.after = l->ids.page.after, .limit = l->ids.page.limit};
     uint64_t ms = l->ids.epoch_ms == 0 ? 0 : now_ms(l);
@@ -360,9 +360,9 @@ struct id_page ids_next_page(const struct liaison *l)
 
 /* The keys are random, so a page is a sample. The pages grow while an eighth of the rows have
  * expired, which bounds that share without an index. */
-void ids_swept(struct liaison *l, const struct id_page *page)
+void ids_swept(struct adapter *l, const struct id_page *page)
 {
-    l->ids.page.after = page->seen < page->limit ? (struct proof){SQL_ID_ROWS} : page->after;
+    l->ids.page.after = page->seen < page->limit ? (struct journal_key){SQL_ID_ROWS} : page->after;
     l->ids.page.limit = page->expired > page->seen / 8 ? MIN(2 * page->limit, PAGE_ROWS_MAX)
                                                        : MAX(page->limit / 2, PAGE_ROWS_MIN);
 }

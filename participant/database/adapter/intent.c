@@ -4,7 +4,7 @@
 
 #include "participant/database/adapter/part.h"
 
-static struct effect *persist(struct liaison *l, struct effects *effects, struct intent *intent,
+static struct effect *persist(struct adapter *l, struct effects *effects, struct intent *intent,
                               struct blob *body)
 {
     const struct txid id = record_id(NOTE_INTENTS + (uint32_t)(intent - l->intent));
@@ -20,7 +20,7 @@ static bool is_free(const struct intent *intent)
     return intent->part == NULL && !intent->storing;
 }
 
-void intent_write(struct liaison *l, struct part *p)
+void intent_write(struct adapter *l, struct part *p)
 {
     while (l->free_intent < SQL_PARTS_MAX && !is_free(&l->intent[l->free_intent]))
         l->free_intent++;
@@ -38,7 +38,7 @@ void intent_write(struct liaison *l, struct part *p)
         part_move(p, PART_INTENDING);
 }
 
-void intent_stored(struct liaison *l, uint32_t id, assent_status status)
+void intent_stored(struct adapter *l, uint32_t id, assent_status status)
 {
     struct intent *intent = &l->intent[id - NOTE_INTENTS];
     struct part *p = intent->part;
@@ -57,7 +57,7 @@ void intent_stored(struct liaison *l, uint32_t id, assent_status status)
     part_give_up(l, p, status, "the participant cannot write its log");
 }
 
-void intent_erase(struct liaison *l, struct part *p)
+void intent_erase(struct adapter *l, struct part *p)
 {
     if (p->intent == NULL)
         return;
@@ -68,7 +68,7 @@ void intent_erase(struct liaison *l, struct part *p)
     p->intent = NULL;
 }
 
-bool intent_restore(struct liaison *l, const struct record *record)
+bool intent_restore(struct adapter *l, const struct record *record)
 {
     const uint32_t index = record_id_number(&record->txid) - NOTE_INTENTS;
     if (blob_bytes(record->body).len == 0)
@@ -81,7 +81,7 @@ bool intent_restore(struct liaison *l, const struct record *record)
     return true;
 }
 
-void intent_start(struct liaison *l)
+void intent_start(struct adapter *l)
 {
     struct part *p, *next;
     HASH_ITER (hh, l->parts, p, next) {

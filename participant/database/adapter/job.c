@@ -19,25 +19,40 @@ struct job *job_new(enum job_kind kind, struct sql_name name)
     return job;
 }
 
+static void free_run(struct run_job *run)
+{
+    for (uint32_t i = 0; i < run->statements; i++)
+        free(run->statement[i].parameter);
+    free(run->statement);
+    free(run->id_row);
+    ops_free(&run->ops);
+    writer_free(&run->results);
+    writer_free(&run->values);
+    writer_free(&run->types);
+}
+
+static void free_scan(struct scan_job *scan)
+{
+    free(scan->witness);
+    if (scan->mark != NULL)
+        writer_free(&scan->mark->position);
+    free(scan->mark);
+    writer_free(&scan->names);
+    writer_free(&scan->problems);
+    writer_free(&scan->notices);
+}
+
 void job_free(struct job *job)
 {
     if (job == NULL)
         return;
-    for (uint32_t i = 0; i < job->statements; i++)
-        free(job->statement[i].parameter);
-    free(job->statement);
-    free(job->witness);
-    if (job->mark != NULL)
-        writer_free(&job->mark->position);
-    free(job->mark);
-    free(job->id_row);
-    ops_free(&job->ops);
-    blob_unref(job->payload);
-    writer_free(&job->found);
-    writer_free(&job->values);
-    writer_free(&job->types);
-    writer_free(&job->problems);
-    writer_free(&job->notices);
+    if (job->kind == JOB_RUN)
+        free_run(job_run(job));
+    else if (job->kind == JOB_SCAN)
+        free_scan(job_scan(job));
+    else if (job->kind == JOB_SAMPLE)
+        writer_free(&job_sample(job)->waits);
+    blob_unref(job->call.payload);
     free(job);
 }
 
@@ -46,17 +61,22 @@ void job_rewind(struct job *job)
     job->status = ASSENT_OK;
     job->cause = (struct abort_cause){0};
     *job->detail = '\0';
-    job->done = job->columns = 0;
-    job->found.len = job->values.len = job->types.len = 0;
-    job->answered = job->unsettled = job->again = job->prepared = job->absent = false;
-    job->recalled = job->preparing = false;
-    job->retry = JOB_RETRY_NEVER;
-    job->retry_after_us = 0;
+    job->answered = job->unsettled = job->again = job->prepared = false;
+    job->call.retry = JOB_RETRY_NEVER;
+    job->call.retry_after_us = 0;
+    if (job->kind == JOB_RUN) {
+        struct run_job *run = job_run(job);
+        run->done = run->columns = 0;
+        run->results.len = run->values.len = run->types.len = 0;
+    } else if (job->kind == JOB_LOOKUP) {
+        struct lookup_job *lookup = job_lookup(job);
+        lookup->absent = lookup->recalled = lookup->preparing = false;
+    }
 }
 
 const char *job_name(enum job_kind kind)
 {
-    static const char *const names[] = {"RUN", "ADOPT", "COMMIT", "ROLLBACK", "SURVEY"};
+    static const char *const names[] = {"RUN", "ADOPT", "COMMIT", "ROLLBACK", "SURVEY", "SAMPLE"};
     return names[kind];
 }
 
@@ -144,9 +164,9 @@ bool job_server_error(struct job *job, assent_status status, const char *state,
     if (job->status != ASSENT_OK)
         return false;
     if (in_statement)
-        snprintf(where, sizeof where, " in " RELEASED_STATEMENT "%u", job->done + 1);
+        snprintf(where, sizeof where, " in " RELEASED_STATEMENT "%u", job_run(job)->done + 1);
     job_fail(job, status, RELEASED_SQLSTATE "%.5s%s: %s", state, where, sentence);
-    job->cause.op = in_statement ? job->done + 1 : 0;
+    job->cause.op = in_statement ? job_run(job)->done + 1 : 0;
     snprintf(job->cause.sqlstate, sizeof job->cause.sqlstate, "%.5s", state);
     return false;
 }
@@ -155,86 +175,98 @@ void job_problem(struct job *job, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    one_line(&job->problems, format, args);
+    one_line(&job_scan(job)->problems, format, args);
     va_end(args);
-    writer_u8(&job->problems, '\n');
+    writer_u8(&job_scan(job)->problems, '\n');
 }
 
 void job_notice(struct job *job, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    one_line(&job->notices, format, args);
+    one_line(&job_scan(job)->notices, format, args);
     va_end(args);
-    writer_u8(&job->notices, '\n');
+    writer_u8(&job_scan(job)->notices, '\n');
 }
 
 bool job_value(struct job *job, assent_type type, struct bytes data)
 {
+    struct run_job *run = job_run(job);
     if (type == ASSENT_NUMBER && !sql_is_number(data)) /* NaN; zeros that fill it up */
         type = ASSENT_TEXT;
     if (data.len <= ROWS_BYTES_MAX)
-        sql_value_write(&job->values, type, data);
+        sql_value_write(&run->values, type, data);
     return (data.len <= ROWS_BYTES_MAX &&
-            job->found.len + job->values.len + job->types.len <= ROWS_BYTES_MAX) ||
-           job_fail_at(job, job->done + 1, ASSENT_TOO_LARGE,
+            run->results.len + run->values.len + run->types.len <= ROWS_BYTES_MAX) ||
+           job_fail_at(job, run->done + 1, ASSENT_TOO_LARGE,
                        "one database may return at most 1 MiB of rows per transaction: "
                        "select less data");
 }
 
 bool job_column(struct job *job, const char *name, enum sql_column type)
 {
-    job->columns++;
-    if (type != COLUMN_PLAIN && job->columns < KEY_BYTES_MAX) {
-        while (job->types.len < job->columns)
-            writer_u8(&job->types, job->types.len == 0 ? '-' : COLUMN_PLAIN);
-        writer_u8(&job->types, (uint8_t)type);
+    struct run_job *run = job_run(job);
+    run->columns++;
+    if (type != COLUMN_PLAIN && run->columns < KEY_BYTES_MAX) {
+        while (run->types.len < run->columns)
+            writer_u8(&run->types, run->types.len == 0 ? '-' : COLUMN_PLAIN);
+        writer_u8(&run->types, (uint8_t)type);
     }
     return job_value(job, ASSENT_TEXT, bytes_of_text(name));
 }
 
 void job_statement_done(struct job *job, uint64_t count)
 {
+    struct run_job *run = job_run(job);
     struct writer rows = {0};
-    int64_t expected = job->statement[job->done++].expect_rows;
+    int64_t expected = run->statement[run->done++].expect_rows;
     if (expected != ASSENT_ANY_ROWS && (uint64_t)expected != count)
-        job_fail_at(job, job->done, ASSENT_CHECK_FAILED,
+        job_fail_at(job, run->done, ASSENT_CHECK_FAILED,
                     "expected %" PRId64 " row%s, found %" PRIu64, expected,
                     expected == 1 ? "" : "s", count);
-    sql_rows_write(&rows, count, job->columns, writer_view(&job->values));
-    writer_bytes(&job->found, writer_view(&rows));
-    writer_bytes(&job->found, job->types.len > 0 ? writer_view(&job->types) : bytes_of_text("-"));
+    sql_rows_write(&rows, count, run->columns, writer_view(&run->values));
+    writer_bytes(&run->results, writer_view(&rows));
+    writer_bytes(&run->results, run->types.len > 0 ? writer_view(&run->types) : bytes_of_text("-"));
     writer_free(&rows);
-    job->columns = 0;
-    job->values.len = job->types.len = 0;
+    run->columns = 0;
+    run->values.len = run->types.len = 0;
 }
 
 void job_found(struct job *job, struct bytes name, bool here)
 {
-    job->listed++;
-    writer_bytes(&job->found, name);
-    writer_u8(&job->found, here);
+    struct scan_job *scan = job_scan(job);
+    scan->listed++;
+    writer_bytes(&scan->names, name);
+    writer_u8(&scan->names, here);
 }
 
-struct blob *job_results(const struct job *job)
+bool job_next_found(struct reader *names, struct bytes *name, bool *here)
 {
-    if (job->payload != NULL)
+    *name = reader_bytes(names, VALUE_BYTES_MAX);
+    *here = reader_u8(names) != 0;
+    return !names->bad;
+}
+
+struct blob *job_results(const struct job *job, bool restamped)
+{
+    const struct run_job *run = job_run(job);
+    if (job->call.payload != NULL)
         return results_encode(&(struct result){.found = true,
                                                .key = bytes_of_text("-"),
-                                               .value = writer_view(&job->found)},
+                                               .value = writer_view(&run->results)},
                               1);
-    struct reader rows = reader_of(writer_view(&job->found));
-    struct result *result = xcalloc((size_t)job->ops.n + 1, sizeof *result);
+    struct reader rows = reader_of(writer_view(&run->results));
+    struct result *result = xcalloc((size_t)run->ops.n + 1, sizeof *result);
     uint32_t n = 0;
-    for (uint32_t i = 0; i < job->ops.n; i++) {
-        if (job->ops.op[i].kind == OP_GUARD)
+    for (uint32_t i = 0; i < run->ops.n; i++) {
+        if (run->ops.op[i].kind == OP_GUARD)
             continue;
         result[n] = (struct result){.op = i, .found = true};
         result[n].value = reader_bytes(&rows, VALUE_BYTES_MAX);
         result[n++].key = reader_bytes(&rows, KEY_BYTES_MAX);
     }
-    if (!proof_is_in_journal(&job->proof) || job->restamped)
-        result[n++] = (struct result){.op = job->ops.n - 1,
+    if (job->proof.kind != PROOF_JOURNAL_ROW || restamped)
+        result[n++] = (struct result){.op = run->ops.n - 1,
                                       .found = true,
                                       .key = bytes_of_text(JOB_PROOF_KEY),
                                       .value = bytes_of_text(job->proof.text)};

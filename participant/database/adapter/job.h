@@ -1,95 +1,148 @@
-/* One thing that the liaison has a database do, and what came of it. A job belongs to one thread at
- * a time: the loop's, or that of an errand (participant/database/errand.h). */
+/* One request of the adapter to a database or a service, with its result. A job belongs to one
+ * thread at a time: the event loop's, or a worker's. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_JOB_H
 #define PARTICIPANT_DATABASE_ADAPTER_JOB_H
 
+#include <assert.h>
 #include <bsd/sys/queue.h>
 
 #include "lib/protocol/activity/context.h"
 #include "lib/protocol/ops.h"
 #include "lib/protocol/sql/point.h"
 #include "lib/wire/sql_id.h"
+#include "participant/database/adapter/proof.h"
 
-enum job_kind {
-    JOB_RUN, /* the statements and a row of the journal, prepared under `name` */
-    /* Whether a program has prepared `name`, if it is a branch, and whether `id` has committed. */
-    JOB_ADOPT,
-    JOB_COMMIT,
-    JOB_ROLLBACK,
-    JOB_SURVEY, /* what is prepared there, and what the server lacks */
+enum job_kind { JOB_RUN, JOB_LOOKUP, JOB_COMMIT, JOB_ROLLBACK, JOB_SCAN, JOB_SAMPLE };
+
+/* JOB_RUN runs statements, writes the journal, and prepares the transaction. */
+struct run_job {
+    struct ops ops; /* The statements point into these. */
+    struct sql_statement *statement;
+    struct sql_id_row *id_row; /* The transaction also writes these rows of the journal. */
+    uint32_t statements, id_rows;
+    const char *isolation; /* This is sql_text_isolation() of the first statement. */
+    bool group;            /* The statements are those of several transactions. */
+
+    uint32_t done;         /* The number of statements that have ended. */
+    struct writer results; /* Their rows, or the body of a service's response. */
+    uint32_t columns;      /* These three describe the statement that is running. */
+    struct writer values, types;
 };
 
-/* What became of a prepared transaction. Numbers are part of the disk format. */
-enum fate { FATE_UNKNOWN = 0, FATE_COMMITTED = 1, FATE_ROLLED_BACK = 2 };
+/* JOB_LOOKUP asks whether an application has prepared a branch, and whether an id has committed. */
+struct lookup_job {
+    struct sql_id id;      /* With an empty hash, no id is looked up. */
+    uint64_t now_ms;       /* Rows of the id that have expired by this Unix time do not count. */
+    struct sql_id_row row; /* The job empties it if the branch has written this row. */
+    bool overdue;          /* The job also asks whether the application's prepare is running. */
 
-/* By which a server can tell the fate of what is not prepared any more: the key of a row of the
- * journal, or PostgreSQL's own number for it. "": nothing. */
-struct proof {
-    char text[64];
+    bool absent;    /* The job has failed because nothing has that name yet. */
+    bool preparing; /* The application's prepare is running. */
+    bool recalled;  /* The query for the branch has already shown that the id is new. */
+    struct sql_evidence evidence;
 };
 
-static inline bool proof_is_in_journal(const struct proof *proof)
-{
-    return proof->text[0] == 'a'; /* Keys of the journal begin with "assent-". */
-}
+/* JOB_COMMIT and JOB_ROLLBACK finish a prepared transaction, or find out how it has ended. */
+struct finish_job {
+    struct sql_id_row row; /* A commit writes this row, unless it is empty. */
+    bool detached;         /* The application has used statements that hand the branch over. */
+    bool cleans_up;        /* No transaction waits for this rollback. */
+    bool records;          /* The pool has yet to record the branch in the journal. */
+    uint64_t recorded;     /* The pool's newest connection when it did so, or 0. */
+    enum fate fate;
+};
 
 /* A commit that the server has confirmed, and that it must therefore still have. */
 struct witness {
     struct proof proof;
     struct txid txid;
-    uint64_t key_ms;          /* The time by which its row sorts in the journal. */
-    uint64_t connection;      /* It is 0 if the commit dates from before this start. */
-    uint64_t sent, confirmed; /* These count the confirmations, and so order the commits. */
-    enum fate fate;           /* SURVEY sets it. FATE_UNKNOWN means that there is no journal. */
-    struct proof survivor;    /* SURVEY: the last key of the journal up to `proof`, or "". */
+    enum fate fate;              /* A scan sets it. FATE_UNKNOWN means that there is no journal. */
+    uint64_t key_ms;             /* The time by which its row sorts in the journal. */
+    uint64_t connection;         /* It is 0 if the commit dates from before this start. */
+    uint64_t sent, confirmed;    /* These count the confirmations, and so order the commits. */
+    struct journal_key survivor; /* The last key up to the proof that the scan has found. */
 };
 
 /* Takes the last key of the journal up to the witness's own, or "" if there is none. */
 void witness_found(struct witness *w, const char *key);
 
-/* One page of the rows of ids, from which a SURVEY deletes those that have expired. */
+/* One page of the rows of ids, from which a scan deletes those that have expired. */
 struct id_page {
-    struct proof after; /* The SURVEY advances it to the page's last key. */
-    char now[17];       /* A row has expired if its name sorts before this. */
-    uint32_t limit;     /* With 0, nothing is deleted. */
+    struct journal_key after; /* The scan advances it to the page's last key. */
+    char now[17];             /* A row has expired if its name sorts before this. */
+    uint32_t limit;           /* With 0, nothing is deleted. */
     uint32_t seen, expired;
 };
 
-/* What a SURVEY does with the sessions of another candidate (fitness.c). */
+/* A scan's work on the sessions of another participant of the same database. */
 struct session_work {
     node_id node; /* With 0, it does nothing. */
     bool ends;    /* It ends them. Otherwise it looks for one. */
     bool found;   /* One is connected to the same database, as the same user. */
 };
 
-/* The limits that a SURVEY has found. Each is 0 if it is not known, or if there is none. */
+/* The limits that a scan has found. Each is 0 if it is not known, or if there is none. */
 struct server_room {
     bool wanted;
     uint32_t slots;                          /* For prepared transactions. */
     uint32_t connections, connections_taken; /* Those of all ordinary users. */
-    uint32_t statements;                     /* The pool can run so many at a time. */
+    uint32_t statements;                     /* The pool can run this many at a time. */
 };
 
-/* The other participants whose rows of the journal can have the mark. */
+/* The other participants whose rows of the journal can have the restore mark. */
 struct mark_rows {
     uint32_t n;
     node_id node[SQL_STANDBYS_MAX + 1];
 };
 
-/* What a SURVEY does with the mark in the journal (fence.c). */
+/* A scan's work on the restore mark in the journal. */
 struct mark_work {
     uint64_t known; /* The server has confirmed this mark, or it is 0. */
     struct mark_rows others;
-    node_id raised_by;     /* The row of this one has raised `known`, or it is 0. */
+    node_id raised_by;     /* The row of this participant has raised `known`, or it is 0. */
     enum point_step step;  /* It is 0, or one of those from POINT_MARK on. */
     bool overrides;        /* The step may run although the server is behind. */
     uint64_t next;         /* MARK, PASS and RESUME write it. */
     struct sql_name owner; /* INSPECT and RESUME look for `wanted` under this prefix. */
     uint64_t wanted, found;
     uint64_t server_ms; /* POSITION reads this Unix time after the position. */
-    bool behind;        /* The server has a lower mark than `known`, so it has not been surveyed. */
+    bool behind;        /* The server has a lower mark than `known`, so it has not been scanned. */
     struct writer position;             /* For INSPECT, it has the GTIDs of the request instead. */
     char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
+};
+
+/* JOB_SCAN, the recovery scan, lists the prepared transactions. Its other tasks have to see the same
+ * server, so they share its connection. Each is skipped if its member is zero. */
+struct scan_job {
+    struct journal_key prune_before; /* The participant's earlier rows are deleted. */
+    struct id_page page;
+    struct session_work sessions;
+    struct server_room room;
+    struct mark_work *mark;
+    struct witness *witness;
+    uint32_t witnesses;
+
+    uint32_t listed;                 /* The number of prepared transactions in the server. */
+    struct writer names;             /* See job_found(). */
+    struct writer problems, notices; /* See job_problem() and job_notice(). */
+};
+
+/* JOB_SAMPLE lists the sessions that wait for locks (participant/database/sampler.h). */
+struct sample_job {
+    struct writer waits;
+};
+
+/* Whether a prepare call that has failed is worth repeating. */
+enum job_retry { JOB_RETRY_NEVER, JOB_RETRY_BRIEFLY, JOB_RETRY_UNTIL_DEADLINE };
+
+/* The HTTP call by which a service carries out a RUN, COMMIT or ROLLBACK. */
+struct job_call {
+    struct txid txid;
+    struct blob *payload;
+    struct traceparent parent;
+    bool retried; /* This commit or abort has failed before, or dates from before a restart. */
+    enum job_retry retry;
+    uint64_t retry_after_us; /* The pause that the service has asked for, or 0. */
 };
 
 #define JOB_FENCED "the database has been restored to an earlier state: see 'assent status'"
@@ -97,80 +150,62 @@ struct mark_work {
 /* Each connection may have kept a statement that is out of date. */
 #define JOB_REPEATS_MAX (SQL_CONNECTIONS_MAX + 8)
 
-/* Whether a prepare call that has failed is worth repeating. */
-enum job_retry { JOB_RETRY_NEVER, JOB_RETRY_BRIEFLY, JOB_RETRY_UNTIL_DEADLINE };
-
 struct job {
     TAILQ_ENTRY(job) link;
     enum job_kind kind;
-    struct sql_name name; /* SURVEY: how this participant's names, and rows of the journal, begin */
-    bool branch;          /* a program has prepared it */
-    bool cleans_up;       /* ROLLBACK: no transaction waits for its result. */
-    struct proof proof;   /* ADOPT sets it. SURVEY: rows of the journal before it may go */
-    struct ops ops;       /* RUN: the statements point into these */
-    uint32_t statements;
-    struct sql_statement *statement;
-    const char *isolation; /* RUN: sql_text_isolation() of the first statement. */
-    /* A job for a service has these. Its RUN puts the body of the response into `found`. */
-    struct txid txid;
-    struct blob *payload;
-    struct traceparent parent;
-    bool retried; /* This commit or abort has failed before, or dates from before a restart. */
-    enum job_retry retry;
-    uint64_t retry_after_us; /* The pause that the service has asked for, or 0. */
 
-    struct sql_id id; /* ADOPT looks it up, unless its hash is empty. */
-    uint64_t now_ms;  /* ADOPT ignores rows of the id that have expired by this Unix time. */
-    bool group;       /* RUN: the statements are those of several transactions. */
-    uint32_t id_rows; /* RUN writes these. */
-    struct sql_id_row *id_row;
-    /* COMMIT writes this row, if any. ADOPT empties it if the branch has it. */
-    struct sql_id_row row;
-    struct sql_evidence evidence; /* ADOPT */
-    bool recalled;       /* ADOPT: the query for the branch has shown that the id is new. */
-    bool journaled;      /* The pool sets it. A driver clears it if it cannot use the journal. */
-    bool overdue;        /* ADOPT also asks whether the application's prepare is running. */
-    bool preparing;      /* ADOPT has seen it running. */
+    /* These four describe the prepared transaction. The job's result may update the last two. */
+    struct sql_name name; /* A scan has the prefix of this participant's names and keys instead. */
+    bool branch;          /* An application has prepared it. */
+    bool prepared;        /* After a RUN or LOOKUP, it is or may be, whatever the status. */
+    struct proof proof;
+
+    union { /* Use job_run() and its siblings. */
+        struct run_job run;
+        struct lookup_job lookup;
+        struct finish_job finish;
+        struct scan_job scan;
+        struct sample_job sample;
+    } as;
+    struct job_call call;
+
+    /* The pool and the server's driver set these. */
     uint64_t connection; /* The pool numbers its connections from 1. */
-    uint64_t recorded;   /* COMMIT: the newest connection when the branch was recorded, or 0. */
-    bool detached;      /* COMMIT: the application has used statements that hand the branch over. */
-    bool records;       /* COMMIT: the branch has yet to be recorded. */
-    uint32_t witnesses; /* SURVEY */
-    struct witness *witness;
-    struct id_page page;
-    struct session_work sessions;
-    struct server_room room;
-    struct mark_work *mark; /* SURVEY; it is NULL before the first restore point. */
-    bool restamped;         /* RUN: its proof no longer follows from the timestamp of its record. */
-    bool samples; /* SURVEY: it only lists lock waits, for participant/database/sampler.h. */
+    bool journaled;      /* The journal can be used. */
+    bool answered;       /* The server has sent all its answers for this job. */
+    bool unsettled;      /* The job ends only after the driver's settle(). */
+    bool again;          /* The job has left nothing behind, and goes back into the queue. */
+    uint32_t repeats;    /* How often a driver has asked for that. */
 
-    /* These four pass between the pool and a server's driver. */
-    bool answered;    /* The server has sent all its answers for this job. */
-    bool unsettled;   /* The job ends only after the driver's settle(). */
-    bool again;       /* The job has left nothing behind, and goes back into the queue. */
-    uint32_t repeats; /* How often a driver has asked for that. */
-
-    assent_status status;
+    assent_status status; /* These three describe the first failure. */
     struct abort_cause cause;
-    char detail[DETAIL_BYTES_MAX + 1]; /* of the first failure */
-    bool prepared;                     /* RUN, ADOPT: it is, or may be, whatever the status */
-    bool absent;                       /* ADOPT has failed because nothing has that name yet. */
-    enum fate fate;                    /* COMMIT, ROLLBACK */
-    struct writer found;               /* See job_found() and job_statement_done(). */
-    uint32_t done;                     /* RUN: statements that have ended */
-    uint32_t columns;                  /* of the one that has not */
-    struct writer values, types;
-    struct writer problems; /* SURVEY: lines */
-    struct writer notices;  /* SURVEY: the lines of the last inspection. */
-    uint32_t listed;        /* SURVEY: the number of prepared transactions in the server. */
+    char detail[DETAIL_BYTES_MAX + 1];
 };
 
+static inline bool job_finishes(const struct job *job)
+{
+    return job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK;
+}
+
+/* These return the members of one kind, and stop the process if the job is of another. */
+#define job_run(job)    (assert((job)->kind == JOB_RUN), &(job)->as.run)
+#define job_lookup(job) (assert((job)->kind == JOB_LOOKUP), &(job)->as.lookup)
+#define job_finish(job) (assert(job_finishes(job)), &(job)->as.finish)
+#define job_scan(job)   (assert((job)->kind == JOB_SCAN), &(job)->as.scan)
+#define job_sample(job) (assert((job)->kind == JOB_SAMPLE), &(job)->as.sample)
+
+/* Returns whether this is a commit whose branch has yet to be recorded in the journal. */
+static inline bool job_records(const struct job *job)
+{
+    return job->kind == JOB_COMMIT && job->as.finish.records;
+}
+
 struct job *job_new(enum job_kind kind, struct sql_name name);
-/* NULL is fine. */
+/* Frees the job and all that it points to. The job may be NULL. */
 void job_free(struct job *job);
-/* A job that has failed, and left nothing, is as it was before. */
+/* Clears the result of a job that has failed without an effect, so that it can run again. */
 void job_rewind(struct job *job);
-/* "RUN", ... */
+/* Returns the name that crash points use. For a decision, that is also its SQL keyword. */
 const char *job_name(enum job_kind kind);
 
 /* Only the first failure counts. The sentence becomes one line. Returns false. */
@@ -184,27 +219,29 @@ bool job_fail_like(struct job *job, uint32_t op, const struct job *failed);
 /* These two fail with the causes ABORT_TOO_SLOW and ABORT_UNCOMBINABLE. */
 bool job_too_slow(struct job *job);
 bool job_uncombinable(struct job *job, uint32_t op);
-/* The same for an error of the server. `in_statement`: in the program's statement that runs. */
+/* The same for an error of the server. `in_statement` blames the statement that runs. */
 bool job_server_error(struct job *job, assent_status status, const char *state,
                       const char *sentence, bool in_statement);
-/* Something that the server lacks, with what mends it. */
+/* Adds a line to a scan that says what the server lacks, and how to correct that. */
 __attribute__((format(printf, 2, 3))) void job_problem(struct job *job, const char *format, ...);
-/* A risk that does not keep the participant from working. */
+/* The same for a risk that does not keep the participant from working. */
 __attribute__((format(printf, 2, 3))) void job_notice(struct job *job, const char *format, ...);
 
-/* What a statement gives: its columns' names, its values, its end. False: it is too much, the job
- * has failed, and the rest need not be read. */
+/* These take a statement's columns, its values and its end. If the result is too large, the job
+ * fails and they return false. */
 bool job_column(struct job *job, const char *name, enum sql_column type);
 bool job_value(struct job *job, assent_type type, struct bytes data);
 void job_statement_done(struct job *job, uint64_t count);
 
-/* SURVEY: notes a prepared transaction. `here` is false if it is known to be in another database of
- * the same server. */
+/* Adds a prepared transaction to a scan. `here` is false if it is known to be in another database
+ * of the same server. */
 void job_found(struct job *job, struct bytes name, bool here);
+/* Reads the next one from the scan's `names`. Returns false at their end. */
+bool job_next_found(struct reader *names, struct bytes *name, bool *here);
 
-/* The results for the vote of a RUN that has not failed; the caller's reference. Unless the proof
- * is the journal key of its timestamp, it follows as one more result, with this key. */
+/* Returns the results for the vote of a successful RUN, with the caller's reference. Unless the
+ * proof is the journal key of the vote's timestamp, it follows as one more result, with this key. */
 #define JOB_PROOF_KEY "id"
-struct blob *job_results(const struct job *job);
+struct blob *job_results(const struct job *job, bool restamped);
 
 #endif

@@ -13,7 +13,7 @@
 /* The owner's witnesses change with each commit, which must not cost a standby a sync. */
 #define WITNESSES_STORED_US 10000000u
 
-void ownership_note(struct liaison *l)
+void ownership_note(struct adapter *l)
 {
     const struct ownership *o = &l->ownership;
     const struct txid id = record_id(NOTE_OWNERSHIP);
@@ -32,7 +32,7 @@ static void keep_notes(struct ownership *o, struct bytes notes)
     o->notes = notes.len == 0 ? NULL : blob_new(notes);
 }
 
-bool ownership_restore(struct liaison *l, struct bytes body)
+bool ownership_restore(struct adapter *l, struct bytes body)
 {
     struct ownership *o = &l->ownership;
     struct reader r = reader_of(body);
@@ -46,7 +46,7 @@ bool ownership_restore(struct liaison *l, struct bytes body)
 
 /* ---- notes: what only the owner's disk would have otherwise ---- */
 
-void ownership_write_notes(const struct liaison *l, struct writer *w)
+void ownership_write_notes(const struct adapter *l, struct writer *w)
 {
     writer_u64(w, l->fence.discarded_from);
     writer_u64(w, l->fence.discarded_to);
@@ -57,7 +57,7 @@ void ownership_write_notes(const struct liaison *l, struct writer *w)
 }
 
 /* On a standby, it returns the part of the notes that precedes the witnesses. */
-static struct bytes merge_notes(struct liaison *l, struct bytes notes)
+static struct bytes merge_notes(struct adapter *l, struct bytes notes)
 {
     struct reader r = reader_of(notes);
     const hlc_ts from = reader_u64(&r), to = reader_u64(&r);
@@ -74,10 +74,10 @@ static struct bytes merge_notes(struct liaison *l, struct bytes notes)
     return bytes_of(notes.data, notes.len - r.rest.len);
 }
 
-void ownership_take_notes(struct liaison *l, const struct candidate_report *report)
+void ownership_take_notes(struct adapter *l, const struct candidate_report *report)
 {
     struct ownership *o = &l->ownership;
-    const struct map_candidate *sender = map_candidate(liaison_map(l), report->node);
+    const struct map_candidate *sender = map_candidate(adapter_map(l), report->node);
     if (report->term != sender->term || is_owner(l) == (report->term != 0))
         return;
     const struct bytes warnings = merge_notes(l, report->notes);
@@ -96,7 +96,7 @@ void ownership_take_notes(struct liaison *l, const struct candidate_report *repo
 
 /* ---- terms ---- */
 
-struct peer_candidate *ownership_peer(struct liaison *l, node_id node)
+struct peer_candidate *ownership_peer(struct adapter *l, node_id node)
 {
     EACH_PEER (peer, l)
         if (peer->report.node == node)
@@ -104,11 +104,11 @@ struct peer_candidate *ownership_peer(struct liaison *l, node_id node)
     return NULL;
 }
 
-static void list_peers(struct liaison *l, const struct map_candidate *self, bool new_term)
+static void list_peers(struct adapter *l, const struct map_candidate *self, bool new_term)
 {
     struct peer_candidate all[SQL_STANDBYS_MAX];
     uint32_t n = 0;
-    EACH_CANDIDATE (each, liaison_map(l)) {
+    EACH_CANDIDATE (each, adapter_map(l)) {
         const struct peer_candidate *known = ownership_peer(l, each->node);
         if (self == NULL || each == self || each->database != self->database)
             continue;
@@ -122,7 +122,7 @@ static void list_peers(struct liaison *l, const struct map_candidate *self, bool
     l->ownership.peers = n;
 }
 
-static void take_over(struct liaison *l)
+static void take_over(struct adapter *l)
 {
     struct ownership *o = &l->ownership;
     o->inherited_ms = l->wall_ms;
@@ -137,7 +137,7 @@ static void take_over(struct liaison *l)
     l->host.warn(l->host.arg, "database.taken_over", "this participant now owns the database");
 }
 
-static void stand_by(struct liaison *l)
+static void stand_by(struct adapter *l)
 {
     struct writer notes = {0};
     ownership_write_notes(l, &notes); /* It may own the database again before it hears others. */
@@ -148,10 +148,10 @@ static void stand_by(struct liaison *l)
     l->host.warn(l->host.arg, "database.standing_by", NOT_THE_OWNER);
 }
 
-void ownership_follow(struct liaison *l)
+void ownership_follow(struct adapter *l)
 {
     struct ownership *o = &l->ownership;
-    const struct map_candidate *self = map_candidate(liaison_map(l), l->config.self);
+    const struct map_candidate *self = map_candidate(adapter_map(l), l->config.self);
     const uint32_t term = self != NULL ? self->term : l->config.standby ? 0 : FIRST_TERM;
     o->is_candidate = self != NULL;
     list_peers(l, self, term != o->term);
@@ -169,26 +169,26 @@ void ownership_follow(struct liaison *l)
     ownership_note(l);
 }
 
-bool ownership_admits(const struct liaison *l, struct part *p)
+bool ownership_admits(const struct adapter *l, struct part *p)
 {
     const struct ownership *o = &l->ownership;
     if (MUTANT(STANDBY_VOTES))
         return true;
     if (!is_owner(l))
         return job_fail(p->job, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
-    if (o->is_candidate && p->head.epoch > liaison_map(l)->number)
+    if (o->is_candidate && p->head.epoch > adapter_map(l)->number)
         return job_fail(p->job, ASSENT_MAP_CHANGED, "the participant lacks the transaction's map");
     if (MUTANT(OWNER_VOTES_ON_FENCED))
         return true;
     EACH_PIECE (piece, p)
-        if (map_fences_name(liaison_map(l), l->config.self, &piece->id))
+        if (map_fences_name(adapter_map(l), l->config.self, &piece->id))
             return job_fail(p->job, ASSENT_MAP_CHANGED,
                             "%s dates from before a takeover: repeat the work with a new name",
                             piece->name.text);
     return true;
 }
 
-bool ownership_has_passed(const struct liaison *l, const struct part *p)
+bool ownership_has_passed(const struct adapter *l, const struct part *p)
 {
     if (MUTANT(STANDBY_REPORTS_MIXED))
         return false;
@@ -196,7 +196,7 @@ bool ownership_has_passed(const struct liaison *l, const struct part *p)
            (p->head.epoch < l->ownership.term || !ownership_covers(l, 0));
 }
 
-bool ownership_covers(const struct liaison *l, hlc_ts ts)
+bool ownership_covers(const struct adapter *l, hlc_ts ts)
 {
     const struct participant *core = l->host.core(l->host.arg);
     if (!is_owner(l) || !l->ownership.is_candidate)

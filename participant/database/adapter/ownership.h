@@ -5,7 +5,7 @@
 
 #include "lib/base/timers.h"
 #include "lib/protocol/sql/candidate.h"
-#include "participant/database/adapter/liaison.h"
+#include "participant/database/adapter/adapter.h"
 
 struct part;
 
@@ -45,30 +45,30 @@ struct ownership {
 #define NOT_THE_OWNER "this participant is a standby, and another one owns the database"
 
 /* ownership.c */
-bool ownership_restore(struct liaison *l, struct bytes body);
-void ownership_note(struct liaison *l);
+bool ownership_restore(struct adapter *l, struct bytes body);
+void ownership_note(struct adapter *l);
 /* Takes the role that the core's map gives this participant. Call it at the start, and right
  * after the record of each map has been emitted. */
-void ownership_follow(struct liaison *l);
+void ownership_follow(struct adapter *l);
 /* Returns NULL unless the node is another candidate for this database. */
-struct peer_candidate *ownership_peer(struct liaison *l, node_id node);
+struct peer_candidate *ownership_peer(struct adapter *l, node_id node);
 /* Returns false after failing the job of a new part. */
-bool ownership_admits(const struct liaison *l, struct part *p);
+bool ownership_admits(const struct adapter *l, struct part *p);
 /* Returns whether a successor may have finished the part. */
-bool ownership_has_passed(const struct liaison *l, const struct part *p);
+bool ownership_has_passed(const struct adapter *l, const struct part *p);
 /* Returns whether no other candidate has committed yet, or ever will at a timestamp up to `ts`. */
-bool ownership_covers(const struct liaison *l, hlc_ts ts);
+bool ownership_covers(const struct adapter *l, hlc_ts ts);
 /* Keeps the notes of a peer's report, or takes them over if this participant is the owner. */
-void ownership_take_notes(struct liaison *l, const struct candidate_report *report);
-void ownership_write_notes(const struct liaison *l, struct writer *w);
+void ownership_take_notes(struct adapter *l, const struct candidate_report *report);
+void ownership_write_notes(const struct adapter *l, struct writer *w);
 
 /* fitness.c */
 /* Sends CANDIDATE to the coordinators, and sets the timer for the next one. */
-void fitness_report(struct liaison *l);
-void fitness_hears(struct liaison *l, const struct msg *m);
+void fitness_report(struct adapter *l);
+void fitness_hears(struct adapter *l, const struct msg *m);
 /* These are called when a survey begins, and when it ends. */
-void fitness_ask(struct liaison *l, struct job *survey);
-void fitness_surveyed(struct liaison *l, const struct job *survey);
-void fitness_status(const struct liaison *l, struct writer *text);
+void fitness_ask(struct adapter *l, struct job *survey);
+void fitness_surveyed(struct adapter *l, const struct job *survey);
+void fitness_status(const struct adapter *l, struct writer *text);
 
 #endif

@@ -40,21 +40,21 @@ void part_move(struct part *p, enum part_state to)
     sm_move(&part_table, &p->state, (int)to, &p->head.txid);
 }
 
-struct part *part_find(struct liaison *l, const struct txid *txid)
+struct part *part_find(struct adapter *l, const struct txid *txid)
 {
     struct part *p;
     HASH_FIND(hh, l->parts, txid, sizeof *txid, p);
     return p;
 }
 
-struct piece *piece_named(struct liaison *l, const struct sql_name *name)
+struct piece *piece_named(struct adapter *l, const struct sql_name *name)
 {
     struct piece *piece;
     HASH_FIND(hh, l->pieces, name->text, (unsigned)strlen(name->text), piece);
     return piece;
 }
 
-static void part_add(struct liaison *l, struct part *p)
+static void part_add(struct adapter *l, struct part *p)
 {
     HASH_ADD(hh, l->parts, head.txid, sizeof p->head.txid, p);
     for (struct piece *piece = p->piece; piece < p->piece + p->pieces; piece++) {
@@ -85,7 +85,7 @@ static void part_free(struct part *p)
     free(p);
 }
 
-void part_remove(struct liaison *l, struct part *p)
+void part_remove(struct adapter *l, struct part *p)
 {
     breaker_forgets(l, p);
     turns_leave(l, p);
@@ -100,13 +100,13 @@ void part_remove(struct liaison *l, struct part *p)
     part_free(p);
 }
 
-void part_release(struct liaison *l, struct part *p)
+void part_release(struct adapter *l, struct part *p)
 {
     TAILQ_INSERT_TAIL(l->effects, p->held, link);
     p->held = NULL;
 }
 
-void piece_submit(struct liaison *l, struct piece *piece)
+void piece_submit(struct adapter *l, struct piece *piece)
 {
     piece->busy = true;
     piece->part->awaited++;
@@ -119,7 +119,7 @@ void piece_drop_job(struct piece *piece)
     piece->job = NULL;
 }
 
-bool part_cut(struct liaison *l, struct part *p)
+bool part_cut(struct adapter *l, struct part *p)
 {
     const bool runs = p->job != NULL && !p->job->branch;
     if (runs)
@@ -135,15 +135,15 @@ bool part_fail(struct part *p, uint32_t op, assent_status status, const char *wh
     return job_fail_at(p->job, p->group ? op + 1 : 0, status, "%s", why);
 }
 
-struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts)
+struct proof adapter_journal_key(const struct adapter *l, hlc_ts prepare_ts)
 {
-    struct proof key;
+    struct proof key = {.kind = PROOF_JOURNAL_ROW};
     snprintf(key.text, sizeof key.text, "%.40s%016" PRIx64,
              sql_name_of(l->config.cluster, l->config.self, NULL).text, prepare_ts);
     return key;
 }
 
-const struct txid *liaison_txid_of(struct liaison *l, const struct sql_name *name)
+const struct txid *adapter_txid_of(struct adapter *l, const struct sql_name *name)
 {
     const struct piece *piece = piece_named(l, name);
     return piece == NULL ? NULL : &piece->part->head.txid;
@@ -161,14 +161,14 @@ static uint32_t branches_among(const struct ops *ops)
 }
 
 /* The first operation of each member has that member's id. */
-static void read_keys(const struct liaison *l, struct part *p)
+static void read_keys(const struct adapter *l, struct part *p)
 {
     struct job *job = p->job;
-    const struct op *op = job->ops.op;
-    const bool marked = job->ops.n > 0 && op->kind != OP_GUARD;
-    p->group = job->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
-    p->claim = xcalloc(p->group ? job->ops.n : 1, sizeof *p->claim);
-    for (uint32_t i = 0; i < job->ops.n; i++) {
+    const struct op *op = job_run(job)->ops.op;
+    const bool marked = job_run(job)->ops.n > 0 && op->kind != OP_GUARD;
+    p->group = job_run(job)->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
+    p->claim = xcalloc(p->group ? job_run(job)->ops.n : 1, sizeof *p->claim);
+    for (uint32_t i = 0; i < job_run(job)->ops.n; i++) {
         const struct sql_id id = sql_id_of(op[i].key);
         p->guarded |= op[i].kind == OP_GUARD;
         if (op[i].kind != OP_GUARD && *id.hash != '\0' && (p->claims == 0 || p->group))
@@ -180,21 +180,23 @@ static void read_keys(const struct liaison *l, struct part *p)
     }
     if (job->branch || p->claims == 0)
         return;
-    job->id_row = xcalloc(p->claims, sizeof *job->id_row);
+    job_run(job)->id_row = xcalloc(p->claims, sizeof *job_run(job)->id_row);
     EACH_CLAIM (claim, p)
-        job->id_row[job->id_rows++] = sql_id_row(&claim->id, l->config.self, &p->head.txid);
+        job_run(job)->id_row[job_run(job)->id_rows++] =
+            sql_id_row(&claim->id, l->config.self, &p->head.txid);
 }
 
 /* With the job that would run its statements, which has failed if the operations cannot be read. */
-static struct part *part_new(struct liaison *l, const struct prepared_record *r, hlc_ts prepare_ts)
+static struct part *part_new(struct adapter *l, const struct prepared_record *r, hlc_ts prepare_ts)
 {
     char why[DETAIL_BYTES_MAX];
     struct job *job = job_new(JOB_RUN, (struct sql_name){""});
     struct blob *ops = blob_new(r->ops);
-    if (ops_decode(ops, &job->ops, why, sizeof why) != ASSENT_OK)
+    if (ops_decode(ops, &job_run(job)->ops, why, sizeof why) != ASSENT_OK)
         job_fail(job, ASSENT_MALFORMED, "%s", why);
     blob_unref(ops);
-    const uint32_t branches = branches_among(&job->ops), pieces = branches > 0 ? branches : 1;
+    const uint32_t branches = branches_among(&job_run(job)->ops),
+                   pieces = branches > 0 ? branches : 1;
     struct part *p = xcalloc(1, sizeof *p + pieces * sizeof p->piece[0]);
     p->job = job;
     p->head = r->head;
@@ -209,7 +211,8 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     for (uint32_t i = 0; i < pieces; i++) {
         struct piece *piece = &p->piece[i];
         piece->part = p;
-        memcpy(piece->id.b, branches > 0 ? job->ops.op[i].value.data : r->head.txid.b, TXID_BYTES);
+        memcpy(piece->id.b, branches > 0 ? job_run(job)->ops.op[i].value.data : r->head.txid.b,
+               TXID_BYTES);
         piece->name = sql_name_of(l->config.cluster, l->config.self, &piece->id);
     }
     job->name = p->piece[0].name;
@@ -217,7 +220,7 @@ static struct part *part_new(struct liaison *l, const struct prepared_record *r,
     return p;
 }
 
-static bool admit(struct liaison *l, struct part *p)
+static bool admit(struct adapter *l, struct part *p)
 {
     struct job *job = p->job;
     if (txid_route(&p->head.txid) != 0 || p->held->record.kind != RECORD_PREPARED)
@@ -253,15 +256,14 @@ static bool admit(struct liaison *l, struct part *p)
 
 static void restore_proof(struct piece *piece, const struct result *result)
 {
-    snprintf(piece->proof.text, sizeof piece->proof.text, "%.*s", (int)result->value.len,
-             result->value.len == 0 ? "" : (const char *)result->value.data);
+    piece->proof = proof_decode(result->value);
     /* After a point, the record has a later timestamp than the row that has to be kept (D6). */
     const char *digits = strrchr(piece->proof.text, '-');
-    if (!sql_is_branch(&piece->id) && proof_is_in_journal(&piece->proof) && digits != NULL)
+    if (!sql_is_branch(&piece->id) && piece->proof.kind == PROOF_JOURNAL_ROW && digits != NULL)
         piece->part->prepare_ts = strtoull(digits + 1, NULL, 16);
 }
 
-bool part_restore(struct liaison *l, const struct record *prepared)
+bool part_restore(struct adapter *l, const struct record *prepared)
 {
     struct prepared_record r;
     struct results results = {0};
@@ -296,7 +298,7 @@ bool part_restore(struct liaison *l, const struct record *prepared)
     return good;
 }
 
-struct part *part_intended(struct liaison *l, struct bytes body)
+struct part *part_intended(struct adapter *l, struct bytes body)
 {
     struct prepared_record r;
     if (!prepared_record_decode(body, &r) || part_find(l, &r.head.txid) != NULL)
@@ -315,7 +317,7 @@ struct part *part_intended(struct liaison *l, struct bytes body)
 
 /* ---- to the vote ---- */
 
-bool part_overloaded(struct liaison *l, struct part *p, struct overload overload,
+bool part_overloaded(struct adapter *l, struct part *p, struct overload overload,
                      uint32_t statement)
 {
     if (p->job->status != ASSENT_OK)
@@ -326,10 +328,10 @@ bool part_overloaded(struct liaison *l, struct part *p, struct overload overload
     return false;
 }
 
-void part_refuse(struct liaison *l, struct part *p)
+void part_refuse(struct adapter *l, struct part *p)
 {
     struct blob *detail = blob_new(bytes_of_text(p->job->detail));
-    liaison_tell_core(l, (struct event){.kind = EVENT_STORED,
+    adapter_tell_core(l, (struct event){.kind = EVENT_STORED,
                                         .stored = {.kind = p->held->record.kind,
                                                    .txid = p->head.txid,
                                                    .status = p->job->status,
@@ -342,20 +344,20 @@ void part_refuse(struct liaison *l, struct part *p)
     p->job = NULL;
 }
 
-void part_give_up(struct liaison *l, struct part *p, assent_status status, const char *why)
+void part_give_up(struct adapter *l, struct part *p, assent_status status, const char *why)
 {
     job_fail(p->job, status, "%s", why);
     part_refuse(l, p);
     part_remove(l, p);
 }
 
-static bool waits_for_connection(const struct liaison *l, const struct part *p)
+static bool waits_for_connection(const struct adapter *l, const struct part *p)
 {
     return p->state == PART_RUNNING && l->kind->has_pool && !p->job->branch &&
            p->job->connection == 0;
 }
 
-bool part_has_time(struct liaison *l, struct part *p)
+bool part_has_time(struct adapter *l, struct part *p)
 {
     uint64_t until_us = waits_for_connection(l, p) ? p->begin_by_us : p->held->deadline_us;
     if (p->job->connection == 0)
@@ -370,7 +372,7 @@ bool part_has_time(struct liaison *l, struct part *p)
 
 /* The server can be slow to accept the connection. Statements that began just before their deadline
  * would only be cut off, and lose it again. */
-void part_submit(struct liaison *l, struct part *p)
+void part_submit(struct adapter *l, struct part *p)
 {
     p->begin_by_us = l->now_us + (MAX(p->held->deadline_us, l->now_us) - l->now_us) / 4 * 3;
     part_move(p, PART_RUNNING);
@@ -380,7 +382,7 @@ void part_submit(struct liaison *l, struct part *p)
 }
 
 /* D9. Returns the group that still has one of the new part's branches, or NULL. */
-static struct part *predecessor_of(struct liaison *l, struct part *p)
+static struct part *predecessor_of(struct adapter *l, struct part *p)
 {
     if (MUTANT(SQL_RELEASE_NOT_AWAITED))
         return NULL;
@@ -392,13 +394,13 @@ static struct part *predecessor_of(struct liaison *l, struct part *p)
     return NULL;
 }
 
-void part_awaits_disk(const struct liaison *l, const struct part *p)
+void part_awaits_disk(const struct adapter *l, const struct part *p)
 {
     if (l->host.waits != NULL)
         l->host.waits(&p->head.txid, STAGE_DISK, NULL);
 }
 
-void part_prepare(struct liaison *l, struct effect *prepare)
+void part_prepare(struct adapter *l, struct effect *prepare)
 {
     struct prepared_record r;
     if (successor_defers(l, prepare) || breaker_defers(l, prepare))
@@ -427,7 +429,7 @@ void part_prepare(struct liaison *l, struct effect *prepare)
 }
 
 /* The members of a group come back at once, so their ids have to be free. */
-void part_not_needed(struct liaison *l, struct part *p)
+void part_not_needed(struct adapter *l, struct part *p)
 {
     const bool delays_others =
         waits_for_connection(l, p) && HASH_COUNT(l->parts) > l->config.connections;
@@ -461,7 +463,7 @@ static struct blob *results_of_branches(const struct part *p)
     return results_encode(result, p->pieces);
 }
 
-void part_ran(struct liaison *l, struct part *p)
+void part_ran(struct adapter *l, struct part *p)
 {
     timer_clear(&l->timers, &p->timer);
     fair_queue_ran(&l->places, &p->pass, l->now_us);
@@ -478,7 +480,7 @@ void part_ran(struct liaison *l, struct part *p)
     ids_check(l, p);
 }
 
-void part_vote(struct liaison *l, struct part *p)
+void part_vote(struct adapter *l, struct part *p)
 {
     breaker_votes(l, p);
     if (p->group && p->aborted) /* Its ids are no longer held. */
@@ -493,14 +495,14 @@ void part_vote(struct liaison *l, struct part *p)
     part_store(l, p);
 }
 
-void part_store(struct liaison *l, struct part *p)
+void part_store(struct adapter *l, struct part *p)
 {
     if (hold_delays(l, p)) {
         part_move(p, PART_HELD);
         return;
     }
     p->ran_us = l->now_us;
-    p->results = p->job->branch ? results_of_branches(p) : job_results(p->job);
+    p->results = p->job->branch ? results_of_branches(p) : job_results(p->job, p->restamped);
     job_free(p->job);
     p->job = NULL;
     prepared_record_add_results(&p->held->record, p->results);
@@ -509,13 +511,13 @@ void part_store(struct liaison *l, struct part *p)
     part_release(l, p);
 }
 
-void part_stored(struct liaison *l, struct part *p, const struct event *e)
+void part_stored(struct adapter *l, struct part *p, const struct event *e)
 {
     struct event stored = *e;
     recent_add(&l->votes.server, l->now_us, p->ran_us - p->queued_us);
     recent_add(&l->votes.sync, l->now_us, l->now_us - p->ran_us);
     stored.stored.results = p->results;
-    liaison_tell_core(l, stored);
+    adapter_tell_core(l, stored);
     blob_unref(p->results);
     p->results = NULL;
     if (e->stored.status == ASSENT_OK)

@@ -13,7 +13,7 @@
 #define EXTRA_EVERY_US 10000u
 #define EXTRA_AFTER_US 100000u /* By then, all older parts have arrived. */
 
-void places_start(struct liaison *l)
+void places_start(struct adapter *l)
 {
     l->extra.timer.kind = TIMER_EXTRA_SLOT;
     l->places = (struct fair_queue){
@@ -26,13 +26,13 @@ void places_start(struct liaison *l)
 
 /* An eighth of the slots stays free. Other participants of the same server adapt at the same time,
  * so the limit rises by only half of what has become free. */
-void places_surveyed(struct liaison *l, const struct job *survey, uint32_t foreign)
+void places_surveyed(struct adapter *l, const struct job *survey, uint32_t foreign)
 {
-    const uint32_t slots = survey->room.slots, spare = slots / 8;
+    const uint32_t slots = job_scan(survey)->room.slots, spare = slots / 8;
     if (MUTANT(LOAD_FOREIGN_SLOTS))
         foreign = 0;
-    if (survey->room.statements != 0)
-        l->places.running_max = survey->room.statements;
+    if (job_scan(survey)->room.statements != 0)
+        l->places.running_max = job_scan(survey)->room.statements;
     if (MUTANT(LOAD_ALL_SLOTS))
         return;
     const uint32_t usable = MAX(slots - MIN(slots, spare + foreign + 1), MAX(spare, 1));
@@ -40,13 +40,13 @@ void places_surveyed(struct liaison *l, const struct job *survey, uint32_t forei
         l->places.places = MIN(usable, (usable + l->places.places + 1) / 2);
 }
 
-static uint64_t flow_of(const struct liaison *l, const struct part *p)
+static uint64_t flow_of(const struct adapter *l, const struct part *p)
 {
     const struct job *job = p->job;
     const char *label = l->host.label == NULL ? "" : l->host.label(&p->head.txid);
     uint64_t key = flow_key(0, p->client.text, strlen(p->client.text));
-    for (uint32_t i = 0; i < job->statements && !p->group; i++)
-        key += row_key_shape(l->config.dialect, job->statement[i].text);
+    for (uint32_t i = 0; i < job_run(job)->statements && !p->group; i++)
+        key += row_key_shape(l->config.dialect, job_run(job)->statement[i].text);
     key = flow_key(key, p->participants.id, p->participants.n * sizeof(node_id));
     return flow_key(key, label, strlen(label));
 }
@@ -58,7 +58,7 @@ static uint64_t rank_at(uint64_t ms, const struct part *p)
 
 /* One leader's parts keep the order of their arrival, which is also that of the rows' queues.
  * Within a millisecond, the leaders alternate. */
-uint64_t places_rank(struct liaison *l, const struct part *p)
+uint64_t places_rank(struct adapter *l, const struct part *p)
 {
     uint64_t *rank = &l->rank[p->head.home.node];
     const uint64_t own = rank_at(MIN(txid_ms(&p->head.txid), l->wall_ms), p);
@@ -75,13 +75,13 @@ static bool is_older(const struct part *a, const struct part *b)
     return a_ms != b_ms ? a_ms < b_ms : a->pass.rank < b->pass.rank;
 }
 
-void places_hold(struct liaison *l, struct part *p)
+void places_hold(struct adapter *l, struct part *p)
 {
     fair_queue_hold(&l->places, &p->pass, 1, p->pieces);
 }
 
 /* A service may have a reservation from an earlier call, and it has an intent. */
-static void give_up(struct liaison *l, struct part *p)
+static void give_up(struct adapter *l, struct part *p)
 {
     timer_clear(&l->timers, &p->timer);
     fair_queue_leave(&l->places, &p->pass, l->now_us);
@@ -89,7 +89,7 @@ static void give_up(struct liaison *l, struct part *p)
     finish_unvoted(l, p);
 }
 
-static void proceed(struct liaison *l, struct part *p)
+static void proceed(struct adapter *l, struct part *p)
 {
     if (p->pass.state == PASS_RUNNING) {
         part_submit(l, p);
@@ -100,7 +100,7 @@ static void proceed(struct liaison *l, struct part *p)
 }
 
 /* The caller may be walking over other parts, so a refusal waits for the timer. */
-void places_join(struct liaison *l, struct part *p)
+void places_join(struct adapter *l, struct part *p)
 {
     fair_queue_leave(&l->places, &p->pass, l->now_us); /* A call is being repeated. */
     part_move(p, PART_WAITING);
@@ -118,7 +118,7 @@ void places_join(struct liaison *l, struct part *p)
         l->host.waits(&p->head.txid, STAGE_CONNECTION, NULL);
 }
 
-bool places_advance(struct liaison *l)
+bool places_advance(struct adapter *l)
 {
     const struct pass *next = fair_queue_next(&l->places, l->now_us);
     if (next != NULL)
@@ -126,7 +126,7 @@ bool places_advance(struct liaison *l)
     return next != NULL;
 }
 
-void places_lend_extra(struct liaison *l)
+void places_lend_extra(struct adapter *l)
 {
     const struct part *holder = part_find(l, &l->extra.holder);
     struct part *oldest = NULL;
@@ -150,13 +150,13 @@ void places_lend_extra(struct liaison *l)
 
 /* If all slots are held by prepared transactions, and none ends, those may be waiting elsewhere for
  * a lock that this part's transaction holds. A point stops them too, but only briefly. */
-static bool may_be_deadlocked(const struct liaison *l, const struct part *p)
+static bool may_be_deadlocked(const struct adapter *l, const struct part *p)
 {
     return pass_awaits_holders(&l->places, &p->pass) && p->participants.n > 1 && l->holds.n == 0 &&
            l->now_us - MAX(pass_moved_us(&p->pass), l->holds.ended_us) >= STANDSTILL_US;
 }
 
-void places_timer(struct liaison *l, struct part *p)
+void places_timer(struct adapter *l, struct part *p)
 {
     const bool expired = l->now_us >= p->held->deadline_us;
     if (p->pass.state == PASS_NONE) {

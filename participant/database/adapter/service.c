@@ -15,30 +15,30 @@
 #define RETRY_DOUBLINGS    5u
 #define BRIEF_RETRIES      2u
 
-static void read_call(const struct liaison *l, struct part *p)
+static void read_call(const struct adapter *l, struct part *p)
 {
     struct job *job = p->job;
     (void)l;
-    if (job->ops.n != 1 || job->ops.op->kind != OP_CALL) {
+    if (job_run(job)->ops.n != 1 || job_run(job)->ops.op->kind != OP_CALL) {
         job_fail(job, ASSENT_MALFORMED, "a service takes exactly one call in each transaction");
         return;
     }
-    p->payload = blob_new(job->ops.op->value);
-    job->payload = blob_ref(p->payload);
-    job->txid = p->head.txid;
+    p->payload = blob_new(job_run(job)->ops.op->value);
+    job->call.payload = blob_ref(p->payload);
+    job->call.txid = p->head.txid;
 }
 
-static void admit_call(struct liaison *l, struct part *p)
+static void admit_call(struct adapter *l, struct part *p)
 {
     struct job *job = p->job;
-    if (blob_bytes(job->payload).len > SERVICE_PAYLOAD_BYTES_MAX)
+    if (blob_bytes(job->call.payload).len > SERVICE_PAYLOAD_BYTES_MAX)
         job_fail(job, ASSENT_TOO_LARGE, "a payload may have at most %u bytes",
                  SERVICE_PAYLOAD_BYTES_MAX);
-    else if (!l->host.is_payload(blob_bytes(job->payload)))
+    else if (!l->host.is_payload(blob_bytes(job->call.payload)))
         job_fail(job, ASSENT_MALFORMED, "the payload is not valid JSON in UTF-8");
 }
 
-static bool refuse(const struct liaison *l, struct job *job)
+static bool refuse(const struct adapter *l, struct job *job)
 {
     const struct breaker *b = &l->breaker;
     return job_fail(job, b->status,
@@ -46,7 +46,7 @@ static bool refuse(const struct liaison *l, struct job *job)
                     b->failures, b->why);
 }
 
-static void begin(struct liaison *l, struct part *p)
+static void begin(struct adapter *l, struct part *p)
 {
     part_awaits_disk(l, p);
     intent_write(l, p);
@@ -55,7 +55,7 @@ static void begin(struct liaison *l, struct part *p)
 /* The answer to `assent force` would wait for the service to confirm, and the command would not
  * reach the other participants. It leaves with the FORCED record instead, which the core has just
  * emitted, and from which a restart finishes the transaction. */
-static void answer_force_early(struct liaison *l, struct effect *record)
+static void answer_force_early(struct adapter *l, struct effect *record)
 {
     struct effect *forced = TAILQ_LAST(l->effects, effects), *send, *next;
     if (forced == NULL || forced->kind != EFFECT_PERSIST || forced->record.kind != RECORD_FORCED)
@@ -68,11 +68,11 @@ static void answer_force_early(struct liaison *l, struct effect *record)
     }
 }
 
-static void service_called(struct liaison *l, const struct job *job)
+static void service_called(struct adapter *l, const struct job *job)
 {
     struct service_calls *calls = &l->calls;
-    struct part *p = part_find(l, &job->txid);
-    p->not_before_us = l->now_us + job->retry_after_us;
+    struct part *p = part_find(l, &job->call.txid);
+    p->not_before_us = l->now_us + job->call.retry_after_us;
     if (MUTANT(SERVICE_RETRY_AFTER_IGNORED))
         p->not_before_us = 0;
     calls->total++;
@@ -89,14 +89,14 @@ static void service_called(struct liaison *l, const struct job *job)
 
 /* If no call has been sent, the client retries instead, and holds no locks between its attempts.
  * The random bits of the txid spread the retries of transactions that have failed together. */
-static bool service_retries(struct liaison *l, struct part *p)
+static bool service_retries(struct adapter *l, struct part *p)
 {
     const struct job *job = p->job;
     const uint64_t pause_us = (uint64_t)RETRY_PAUSE_US << MIN(p->retries, RETRY_DOUBLINGS);
     const uint64_t at_us = MAX(l->now_us + pause_us, p->not_before_us) +
                            pause_us * p->head.txid.b[TXID_BYTES - 1] / 512;
-    const bool temporary = job->retry == JOB_RETRY_UNTIL_DEADLINE ||
-                           (job->retry == JOB_RETRY_BRIEFLY && p->retries < BRIEF_RETRIES);
+    const bool temporary = job->call.retry == JOB_RETRY_UNTIL_DEADLINE ||
+                           (job->call.retry == JOB_RETRY_BRIEFLY && p->retries < BRIEF_RETRIES);
     if (!temporary || !p->piece[0].prepared || p->aborted || breaker_is_open(l) ||
         at_us + RETRY_PAUSE_US >= p->held->deadline_us)
         return false;
@@ -105,7 +105,7 @@ static bool service_retries(struct liaison *l, struct part *p)
     return true;
 }
 
-static void service_retry(struct liaison *l, struct part *p)
+static void service_retry(struct adapter *l, struct part *p)
 {
     if (p->aborted) {
         part_move(p, PART_RUNNING);
@@ -122,14 +122,14 @@ static bool is_unconfirmed(const struct part *p)
     return p->failures > 0 && p->state != PART_FINISHED;
 }
 
-void service_abandon(struct liaison *l, const struct txid *txid, struct asker asker)
+void service_abandon(struct adapter *l, const struct txid *txid, struct asker asker)
 {
     struct part *p = part_find(l, txid);
     bool allowed = p != NULL && is_unconfirmed(p);
     if (MUTANT(SERVICE_ABANDONS_ANYTHING))
         allowed = p != NULL && p->state == PART_PREPARED;
     if (!allowed) {
-        liaison_answer(l, asker, ASSENT_NOT_FOUND,
+        adapter_answer(l, asker, ASSENT_NOT_FOUND,
                        "no call is being repeated for this transaction: see 'assent indoubt'");
         return;
     }
@@ -144,7 +144,7 @@ void service_abandon(struct liaison *l, const struct txid *txid, struct asker as
 
 /* The key of each result is a txid. Its value is the step, the number of failed attempts and the
  * last error, separated by spaces. */
-void service_list(struct liaison *l, struct asker asker)
+void service_list(struct adapter *l, struct asker asker)
 {
     struct result *result = xcalloc(HASH_COUNT(l->parts) + 1u, sizeof *result);
     struct writer *text = xcalloc(HASH_COUNT(l->parts) + 1u, sizeof *text);
@@ -163,14 +163,14 @@ void service_list(struct liaison *l, struct asker asker)
                                     .value = writer_view(&text[n])};
         n++;
     }
-    liaison_answer_results(l, asker, results_encode(result, n));
+    adapter_answer_results(l, asker, results_encode(result, n));
     while (n > 0)
         writer_free(&text[--n]);
     free(text);
     free(result);
 }
 
-static void service_status(const struct liaison *l, struct writer *text)
+static void service_status(const struct adapter *l, struct writer *text)
 {
     const struct service_calls *calls = &l->calls;
     uint32_t unconfirmed = 0;
@@ -185,17 +185,17 @@ static void service_status(const struct liaison *l, struct writer *text)
                   calls->total, calls->failed, HASH_COUNT(l->parts), unconfirmed, l->divergences);
     writer_format(text, "service_failing %d\n", failing || breaker_is_open(l));
     if (breaker_is_open(l))
-        liaison_warning(text, &warnings,
+        adapter_warning(text, &warnings,
                         "the last %u calls to the service have failed, so its transactions are "
                         "refused, except for one at a time, until one of those succeeds: %s",
                         l->breaker.failures, l->breaker.why);
     if (unconfirmed > 0)
-        liaison_warning(text, &warnings,
+        adapter_warning(text, &warnings,
                         "the service has not confirmed the outcome of %u transaction%s (see "
                         "'assent indoubt'): %s",
                         unconfirmed, unconfirmed == 1 ? "" : "s", l->unfinished_why);
     else if (failing && !breaker_is_open(l))
-        liaison_warning(text, &warnings, "the last %u calls to the service have failed: %s",
+        adapter_warning(text, &warnings, "the last %u calls to the service have failed: %s",
                         calls->failed_in_a_row, calls->why);
     diverged_status(l, text, &warnings);
 }

@@ -17,7 +17,7 @@
 /* ---- the manifest of a vote ---- */
 
 /* The detail of a branch is its proof, a slash and its id, as far as a successor needs them. */
-static struct blob *manifest_of(const struct liaison *l, struct part *p)
+static struct blob *manifest_of(const struct adapter *l, struct part *p)
 {
     struct writer w = {0};
     EACH_PIECE (piece, p) {
@@ -26,7 +26,8 @@ static struct blob *manifest_of(const struct liaison *l, struct part *p)
             piece->claim == NULL || piece->has_id_row ? NULL : &piece->claim->id;
         if (sql_is_branch(&piece->id))
             snprintf(detail, sizeof detail, "%.*s-%s",
-                     proof_is_in_journal(&piece->proof) ? 0 : (int)strcspn(piece->proof.text, "/"),
+                     piece->proof.kind == PROOF_JOURNAL_ROW ? 0
+                                                            : (int)strcspn(piece->proof.text, "/"),
                      piece->proof.text, sql_id_attach((struct sql_key){"/"}, id).text);
         manifest_write(&w, &(struct manifest_entry){p->head.txid, l->config.self, piece->id,
                                                     bytes_of_text(detail)});
@@ -34,7 +35,7 @@ static struct blob *manifest_of(const struct liaison *l, struct part *p)
     return writer_blob(&w);
 }
 
-void successor_inform(struct liaison *l, struct msg *vote)
+void successor_inform(struct adapter *l, struct msg *vote)
 {
     struct part *p = part_find(l, &vote->head.txid);
     if (p == NULL || vote->vote.vote.kind != VOTE_PREPARED)
@@ -45,7 +46,7 @@ void successor_inform(struct liaison *l, struct msg *vote)
 }
 
 /* The log has every committed name above its watermark, unless the disk was restored. */
-void successor_bound(struct liaison *l, const struct event *e)
+void successor_bound(struct adapter *l, const struct event *e)
 {
     uint64_t past_ms = participant_past_ms(l->host.core(l->host.arg));
     if (!l->confirmed)
@@ -61,13 +62,13 @@ void successor_bound(struct liaison *l, const struct event *e)
 
 /* ---- new transactions ---- */
 
-static void release(struct liaison *l)
+static void release(struct adapter *l)
 {
     timer_clear(&l->timers, &l->successor.timer);
     TAILQ_CONCAT(&l->asked, &l->successor.deferred, link);
 }
 
-static void inherit_until(struct liaison *l, uint64_t ms)
+static void inherit_until(struct adapter *l, uint64_t ms)
 {
     l->ownership.inherited_ms = ms;
     ownership_note(l);
@@ -75,7 +76,7 @@ static void inherit_until(struct liaison *l, uint64_t ms)
 
 /* With a new log, it may replace a participant that is still voting. A first owner that has a
  * witness has committed before, and so has been through the wait. */
-void successor_start(struct liaison *l)
+void successor_start(struct adapter *l)
 {
     if (!MUTANT(ID_SUCCESSOR_CONFIRMS) && l->has_new_log)
         inherit_until(l, UINT64_MAX);
@@ -84,7 +85,7 @@ void successor_start(struct liaison *l)
         l->successor.waits = false;
 }
 
-void successor_begin(struct liaison *l)
+void successor_begin(struct adapter *l)
 {
     l->successor.waits = true;
     l->successor.late = l->successor.sent_late = false;
@@ -92,14 +93,14 @@ void successor_begin(struct liaison *l)
 }
 
 /* The coordinators confirm a new participant only when they no longer hear the old one. */
-bool successor_is_blind(const struct liaison *l)
+bool successor_is_blind(const struct adapter *l)
 {
     if (MUTANT(SUCCESSOR_SURVEYS_EARLY))
         return false;
     return l->successor.waits && !l->successor.late;
 }
 
-void successor_confirmed(struct liaison *l)
+void successor_confirmed(struct adapter *l)
 {
     if (l->ownership.inherited_ms == UINT64_MAX)
         inherit_until(l, l->wall_ms);
@@ -113,7 +114,7 @@ static bool may_be_owed(const struct stray *s)
            (s->state == STRAY_WAITING || s->verdict != JOB_ROLLBACK);
 }
 
-void successor_review(struct liaison *l)
+void successor_review(struct adapter *l)
 {
     const struct job *survey = l->surveyed;
     bool waits = survey == NULL || survey->status != ASSENT_OK || l->fence.up;
@@ -126,7 +127,7 @@ void successor_review(struct liaison *l)
     release(l);
 }
 
-bool successor_defers(struct liaison *l, struct effect *prepare)
+bool successor_defers(struct adapter *l, struct effect *prepare)
 {
     struct successor *s = &l->successor;
     const bool failed = l->surveyed != NULL && l->surveyed->status != ASSENT_OK;
@@ -141,7 +142,7 @@ bool successor_defers(struct liaison *l, struct effect *prepare)
     return true;
 }
 
-bool successor_admits(const struct liaison *l, struct job *job)
+bool successor_admits(const struct adapter *l, struct job *job)
 {
     if (!l->successor.waits)
         return true;
@@ -157,7 +158,7 @@ bool successor_admits(const struct liaison *l, struct job *job)
 
 /* ---- what the predecessor has left ---- */
 
-static void list(struct liaison *l, struct stray *s)
+static void list(struct adapter *l, struct stray *s)
 {
     char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     const bool is_peer = ownership_peer(l, s->node) != NULL;
@@ -178,7 +179,7 @@ static void list(struct liaison *l, struct stray *s)
 }
 
 /* A released coordinator gets no question, and counts as having answered. */
-static bool quorum_has_answered(const struct liaison *l, const struct stray *s)
+static bool quorum_has_answered(const struct adapter *l, const struct stray *s)
 {
     const struct participant_config *config = participant_config_of(l->host.core(l->host.arg));
     int n = 0;
@@ -188,7 +189,7 @@ static bool quorum_has_answered(const struct liaison *l, const struct stray *s)
     return n > config->coordinators / 2;
 }
 
-void successor_ask(struct liaison *l, const struct stray *s)
+void successor_ask(struct adapter *l, const struct stray *s)
 {
     const struct participant_config *config = participant_config_of(l->host.core(l->host.arg));
     for (int i = 0; i < config->coordinators; i++) {
@@ -198,7 +199,7 @@ void successor_ask(struct liaison *l, const struct stray *s)
     }
 }
 
-void successor_seen(struct liaison *l, struct stray *s)
+void successor_seen(struct adapter *l, struct stray *s)
 {
     if (!s->inherited) { /* It may have been listed while its participant was down. */
         free(s->why);
@@ -218,7 +219,7 @@ void successor_seen(struct liaison *l, struct stray *s)
     successor_ask(l, s);
 }
 
-static void judge(struct liaison *l, struct stray *s, enum job_kind verdict)
+static void judge(struct adapter *l, struct stray *s, enum job_kind verdict)
 {
     s->state = STRAY_JUDGED;
     s->verdict = verdict;
@@ -226,7 +227,7 @@ static void judge(struct liaison *l, struct stray *s, enum job_kind verdict)
     successor_review(l);
 }
 
-static void take_commit(struct liaison *l, struct stray *s, const struct manifest_entry *entry)
+static void take_commit(struct adapter *l, struct stray *s, const struct manifest_entry *entry)
 {
     const uint8_t *dash = memchr(entry->detail.data, '-', entry->detail.len);
     const struct sql_id id = sql_id_of(entry->detail);
@@ -238,11 +239,11 @@ static void take_commit(struct liaison *l, struct stray *s, const struct manifes
         s->row = sql_id_row(&id, s->node, &entry->txid);
     if (MUTANT(SUCCESSOR_WITHOUT_ID_ROW))
         *s->row.entry = '\0';
-    judge(l, s, sql_is_branch(&s->id) ? JOB_ADOPT : JOB_COMMIT);
+    judge(l, s, sql_is_branch(&s->id) ? JOB_LOOKUP : JOB_COMMIT);
 }
 
 /* Without a lease, the name may be that of a later owner, which would miss its part. */
-void successor_hears(struct liaison *l, const struct event *e)
+void successor_hears(struct adapter *l, const struct event *e)
 {
     struct name_answer a;
     if (e->msg->doubts.status != ASSENT_OK || !ownership_covers(l, 0) ||
@@ -267,7 +268,7 @@ void successor_hears(struct liaison *l, const struct event *e)
 
 /* PostgreSQL's number of the transaction shows whether this is still the one that had the vote. In
  * MariaDB and MySQL, the journal's key keeps a name from being used twice. */
-void successor_adopted(struct liaison *l, struct stray *s, const struct proof *found)
+void successor_adopted(struct adapter *l, struct stray *s, const struct proof *found)
 {
     char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     if (MUTANT(SUCCESSOR_COMMITS_REUSED))

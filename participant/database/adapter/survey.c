@@ -25,14 +25,14 @@
 #define TAKEOVER_SURVEY_US 100000u
 #define JOURNAL_MS         60000u /* rows that nobody needs stay so long, for people who look */
 
-struct stray *stray_find(struct liaison *l, const struct sql_name *name)
+struct stray *stray_find(struct adapter *l, const struct sql_name *name)
 {
     struct stray *s;
     HASH_FIND(hh, l->strays, name->text, (unsigned)strlen(name->text), s);
     return s;
 }
 
-static void stray_remove(struct liaison *l, struct stray *s)
+static void stray_remove(struct adapter *l, struct stray *s)
 {
     timer_clear(&l->timers, &s->timer);
     HASH_DELETE(hh, l->strays, s);
@@ -41,7 +41,7 @@ static void stray_remove(struct liaison *l, struct stray *s)
     free(s);
 }
 
-void stray_stays(struct liaison *l, struct stray *s, const char *why)
+void stray_stays(struct adapter *l, struct stray *s, const char *why)
 {
     char sentence[2 * DETAIL_BYTES_MAX];
     if (s->why != NULL)
@@ -52,7 +52,7 @@ void stray_stays(struct liaison *l, struct stray *s, const char *why)
     l->host.warn(l->host.arg, "database.left_prepared", sentence);
 }
 
-void stray_list(struct liaison *l, struct stray *s, const char *why)
+void stray_list(struct adapter *l, struct stray *s, const char *why)
 {
     char more[DETAIL_BYTES_MAX + 64];
     snprintf(more, sizeof more, "%s; commit it or roll it back by hand", why);
@@ -60,7 +60,7 @@ void stray_list(struct liaison *l, struct stray *s, const char *why)
     stray_stays(l, s, more);
 }
 
-bool stray_yield(struct liaison *l, const struct sql_name *name)
+bool stray_yield(struct adapter *l, const struct sql_name *name)
 {
     struct stray *s = stray_find(l, name);
     if (s == NULL)
@@ -73,27 +73,28 @@ bool stray_yield(struct liaison *l, const struct sql_name *name)
     return yields;
 }
 
-void stray_tell(struct liaison *l, struct stray *s)
+void stray_tell(struct adapter *l, struct stray *s)
 {
     if (s->verdict == JOB_COMMIT)
         hold_expire(l, UINT64_MAX);
     s->job = job_new(s->verdict, s->name);
-    s->job->cleans_up = s->inherited && s->verdict == JOB_ROLLBACK;
+    if (s->verdict == JOB_ROLLBACK)
+        job_finish(s->job)->cleans_up = s->inherited;
     s->job->branch = s->inherited && s->verdict != JOB_ROLLBACK && sql_is_branch(&s->id);
     if (s->verdict == JOB_COMMIT) {
         s->job->proof = s->proof;
-        s->job->row = s->row;
+        job_finish(s->job)->row = s->row;
     }
     timer_set(&l->timers, &s->timer, l->now_us + JOB_PATIENCE_US);
     l->host.submit(l->host.arg, s->job);
 }
 
-void stray_timer(struct liaison *l, struct stray *s)
+void stray_timer(struct adapter *l, struct stray *s)
 {
     l->host.cut(l->host.arg, s->job);
 }
 
-bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct record *outcome)
+bool stray_loaded(struct adapter *l, const struct sql_name *name, const struct record *outcome)
 {
     struct stray *s = stray_find(l, name);
     if (s == NULL || s->state != STRAY_LOOKING)
@@ -123,7 +124,7 @@ bool stray_loaded(struct liaison *l, const struct sql_name *name, const struct r
     return true;
 }
 
-static void report_finished(struct liaison *l, const struct stray *s)
+static void report_finished(struct adapter *l, const struct stray *s)
 {
     char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
     snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", s->name.text,
@@ -134,7 +135,7 @@ static void report_finished(struct liaison *l, const struct stray *s)
     l->host.warn(l->host.arg, "database.stray_finished", sentence);
 }
 
-void stray_told(struct liaison *l, const struct job *job)
+void stray_told(struct adapter *l, const struct job *job)
 {
     struct stray *s = stray_find(l, &job->name);
     if (s == NULL)
@@ -143,21 +144,21 @@ void stray_told(struct liaison *l, const struct job *job)
     timer_clear(&l->timers, &s->timer);
     s->job = NULL;
     s->answered =
-        job->status == ASSENT_SQL_FAILED || (job->status == ASSENT_OK && job->kind != JOB_ADOPT);
-    if (job->status != ASSENT_OK && !job->absent)
+        job->status == ASSENT_SQL_FAILED || (job->status == ASSENT_OK && job->kind != JOB_LOOKUP);
+    if (job->status != ASSENT_OK && (job_finishes(job) || !job_lookup(job)->absent))
         stray_stays(l, s, job->detail);
-    else if (job->fate != FATE_UNKNOWN)
+    else if (job_finishes(job) && job_finish(job)->fate != FATE_UNKNOWN)
         report_finished(l, s);
     if (job->kind == JOB_COMMIT &&
         job->branch) /* Whatever has this name next may be another one. */
-        s->verdict = JOB_ADOPT;
-    else if (job->kind == JOB_ADOPT && job->status == ASSENT_OK)
+        s->verdict = JOB_LOOKUP;
+    else if (job->kind == JOB_LOOKUP && job->status == ASSENT_OK)
         successor_adopted(l, s, &job->proof);
     job_free(ended);
     successor_review(l);
 }
 
-static void list_misplaced(struct liaison *l, struct stray *s, const char *owner)
+static void list_misplaced(struct adapter *l, struct stray *s, const char *owner)
 {
     char why[DETAIL_BYTES_MAX];
     snprintf(why, sizeof why,
@@ -169,7 +170,7 @@ static void list_misplaced(struct liaison *l, struct stray *s, const char *owner
 }
 
 /* Not at first sight: a survey may be older than the end of a part. */
-static void seen(struct liaison *l, node_id node, const struct txid *id, bool here)
+static void seen(struct adapter *l, node_id node, const struct txid *id, bool here)
 {
     const struct sql_name name = sql_name_of(l->config.cluster, node, id);
     const bool own = node == l->config.self;
@@ -182,7 +183,7 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
         return;
     const uint64_t wait_us =
         sql_is_branch(id) &&
-                !(own && (map_fences_name(liaison_map(l), node, id) || drain_is_active(l)))
+                !(own && (map_fences_name(adapter_map(l), node, id) || drain_is_active(l)))
             ? sql_branch_timeout_ms(id, l->branch_timeout_ms) * UINT64_C(1000)
             : 0;
     struct stray *s = stray_find(l, &name);
@@ -212,7 +213,7 @@ static void seen(struct liaison *l, node_id node, const struct txid *id, bool he
 /* ---- surveys ---- */
 
 /* D6. Parts that are still to come have later timestamps. */
-static hlc_ts journal_needed_from(const struct liaison *l)
+static hlc_ts journal_needed_from(const struct adapter *l)
 {
     hlc_ts from = l->newest > hlc_from_ms(JOURNAL_MS) ? l->newest - hlc_from_ms(JOURNAL_MS) : 0;
     if (MUTANT(SQL_JOURNAL_SWEPT_EARLY))
@@ -228,25 +229,26 @@ static hlc_ts journal_needed_from(const struct liaison *l)
 }
 
 /* Transactions wait for the first surveys of a term. */
-static bool is_taking_over(const struct liaison *l)
+static bool is_taking_over(const struct adapter *l)
 {
     return l->ownership.began_us != 0 && l->now_us - l->ownership.began_us < TAKEOVER_US;
 }
 
-void survey_timer(struct liaison *l)
+void survey_timer(struct adapter *l)
 {
     if (l->survey != NULL) {
         l->host.cut(l->host.arg, l->survey);
         return;
     }
-    l->survey = job_new(JOB_SURVEY, sql_name_of(l->config.cluster, l->config.self, NULL));
+    l->survey = job_new(JOB_SCAN, sql_name_of(l->config.cluster, l->config.self, NULL));
     hlc_ts from = journal_needed_from(l);
     const bool sweeps = is_owner(l) && !is_taking_over(l);
     if (from > l->swept && sweeps)
-        l->survey->proof = liaison_journal_key(l, l->swept = from);
+        memcpy(job_scan(l->survey)->prune_before.text, adapter_journal_key(l, l->swept = from).text,
+               PROOF_TEXT_BYTES);
     if (sweeps)
-        l->survey->page = ids_next_page(l);
-    l->survey->room.wanted = !is_taking_over(l);
+        job_scan(l->survey)->page = ids_next_page(l);
+    job_scan(l->survey)->room.wanted = !is_taking_over(l);
     fitness_ask(l, l->survey);
     witnesses_ask(l, l->survey);
     fence_ask(l, l->survey);
@@ -256,7 +258,7 @@ void survey_timer(struct liaison *l)
     l->host.submit(l->host.arg, l->survey);
 }
 
-void survey_hasten(struct liaison *l)
+void survey_hasten(struct adapter *l)
 {
     if (l->survey == NULL)
         timer_set(&l->timers, &l->survey_timer, l->now_us);
@@ -273,19 +275,19 @@ static bool next_problem(struct bytes *rest, char out[DETAIL_BYTES_MAX + 1])
     return true;
 }
 
-static void say_news(struct liaison *l, const struct job *before, const struct job *job)
+static void say_news(struct adapter *l, const struct job *before, const struct job *job)
 {
     char problem[DETAIL_BYTES_MAX + 1];
-    struct bytes problems = writer_view(&job->problems);
+    struct bytes problems = writer_view(&job_scan(job)->problems);
     if (strcmp(before == NULL ? "" : before->detail, job->detail) != 0)
         l->host.warn(l->host.arg, job->status == ASSENT_OK ? "database.back" : "database.away",
                      job->status == ASSENT_OK ? "the database answers again" : job->detail);
-    if (before == NULL || !bytes_equal(writer_view(&before->problems), problems))
+    if (before == NULL || !bytes_equal(writer_view(&job_scan(before)->problems), problems))
         while (next_problem(&problems, problem))
             l->host.warn(l->host.arg, "database.lacks", problem);
 }
 
-static void take_survey(struct liaison *l)
+static void take_survey(struct adapter *l)
 {
     struct stray *s, *next;
     uint32_t foreign = 0;
@@ -306,12 +308,13 @@ static void take_survey(struct liaison *l)
     if (l->surveyed->status != ASSENT_OK || l->fence.up)
         return;
     l->surveys++;
-    if (l->surveyed->page.limit > 0)
-        ids_swept(l, &l->surveyed->page);
+    if (job_scan(l->surveyed)->page.limit > 0)
+        ids_swept(l, &job_scan(l->surveyed)->page);
     for (struct piece *piece = l->pieces; piece != NULL; piece = piece->hh.next)
         piece->missed +=
             piece->part->state == PART_PREPARED && !ownership_has_passed(l, piece->part);
-    for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {
+    for (struct reader r = reader_of(writer_view(&job_scan(l->surveyed)->names));
+         r.rest.len > 0 && !r.bad;) {
         node_id node;
         struct txid id;
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
@@ -329,14 +332,14 @@ static void take_survey(struct liaison *l)
             stray_remove(l, s);
 }
 
-void survey_done(struct liaison *l)
+void survey_done(struct adapter *l)
 {
     take_survey(l);
     drain_surveyed(l);
     successor_review(l);
 }
 
-const char *survey_doubt(const struct liaison *l)
+const char *survey_doubt(const struct adapter *l)
 {
     for (const struct stray *s = l->strays; s != NULL; s = s->hh.next) {
         const bool may_commit =
@@ -348,23 +351,24 @@ const char *survey_doubt(const struct liaison *l)
     return NULL;
 }
 
-static void report_others(const struct liaison *l, struct writer *text, int *warnings)
+static void report_others(const struct adapter *l, struct writer *text, int *warnings)
 {
     char line[DETAIL_BYTES_MAX + 1];
     struct writer foreign = {0};
     int notices = 0;
     foreign_describe(l->surveyed, l->config.cluster, l->config.dialect, l->wall_ms, &foreign);
     for (struct bytes rest = writer_view(&foreign); next_problem(&rest, line);)
-        liaison_warning(text, warnings, "%s", line);
+        adapter_warning(text, warnings, "%s", line);
     writer_free(&foreign);
-    for (struct bytes rest = writer_view(&l->surveyed->notices); next_problem(&rest, line);)
+    for (struct bytes rest = writer_view(&job_scan(l->surveyed)->notices);
+         next_problem(&rest, line);)
         if (text->len + strlen(line) < STATUS_BYTES)
             writer_format(text, "database_notice.%d %s\n", notices++, line);
-    writer_format(text, "database_prepared %u\n", l->surveyed->listed);
+    writer_format(text, "database_prepared %u\n", job_scan(l->surveyed)->listed);
 }
 
 /* Other databases of the cluster may share the server. The owner inherits from a removed node. */
-static bool is_of_database(const struct liaison *l, node_id node)
+static bool is_of_database(const struct adapter *l, node_id node)
 {
     for (uint32_t i = 0; i < l->ownership.peers; i++)
         if (l->ownership.peer[i].report.node == node)
@@ -372,12 +376,13 @@ static bool is_of_database(const struct liaison *l, node_id node)
     return node == l->config.self || l->host.node_name(l->host.arg, node) == NULL;
 }
 
-static void report_prepared(const struct liaison *l, struct writer *text)
+static void report_prepared(const struct adapter *l, struct writer *text)
 {
     const uint64_t surveyed_ms = l->wall_ms - (l->now_us - l->surveyed_us) / 1000;
     uint64_t oldest_ms = surveyed_ms;
     unsigned prepared = 0;
-    for (struct reader r = reader_of(writer_view(&l->surveyed->found)); r.rest.len > 0 && !r.bad;) {
+    for (struct reader r = reader_of(writer_view(&job_scan(l->surveyed)->names));
+         r.rest.len > 0 && !r.bad;) {
         node_id node;
         struct txid id;
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
@@ -391,25 +396,26 @@ static void report_prepared(const struct liaison *l, struct writer *text)
                   (unsigned long long)(surveyed_ms - oldest_ms));
 }
 
-void survey_status(const struct liaison *l, struct writer *text, int *warnings)
+void survey_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     char problem[DETAIL_BYTES_MAX + 1], txid[TXID_TEXT_BYTES];
     if (breaker_is_open(l) && is_owner(l)) /* A standby reports this as its obstacle. */
-        liaison_warning(text, warnings, BREAKER_SILENT);
+        adapter_warning(text, warnings, BREAKER_SILENT);
     if (l->surveyed == NULL)
         return;
     if (l->surveyed->status != ASSENT_OK)
-        liaison_warning(text, warnings, "%s", l->surveyed->detail);
+        adapter_warning(text, warnings, "%s", l->surveyed->detail);
     else if (is_owner(l) && !breaker_is_open(l))
         report_prepared(l, text);
-    for (struct bytes rest = writer_view(&l->surveyed->problems); next_problem(&rest, problem);)
-        liaison_warning(text, warnings, "%s", problem);
+    for (struct bytes rest = writer_view(&job_scan(l->surveyed)->problems);
+         next_problem(&rest, problem);)
+        adapter_warning(text, warnings, "%s", problem);
     for (const struct stray *s = l->strays; s != NULL; s = s->hh.next)
         if (s->why != NULL)
-            liaison_warning(text, warnings, "%s", s->why);
+            adapter_warning(text, warnings, "%s", s->why);
     for (const struct piece *piece = l->pieces; piece != NULL; piece = piece->hh.next)
         if (piece->part->state == PART_PREPARED && piece->missed > 1) /* One survey may be older. */
-            liaison_warning(text, warnings,
+            adapter_warning(text, warnings,
                             "transaction %s is in doubt, and '%s' is not prepared any more: if it "
                             "was finished by hand, force only that outcome",
                             txid_text(&piece->part->head.txid, txid), piece->name.text);
@@ -417,7 +423,7 @@ void survey_status(const struct liaison *l, struct writer *text, int *warnings)
         report_others(l, text, warnings);
 }
 
-void survey_free(struct liaison *l)
+void survey_free(struct adapter *l)
 {
     while (l->strays != NULL)
         stray_remove(l, l->strays);

@@ -14,7 +14,7 @@ struct sentence {
     char text[DETAIL_BYTES_MAX];
 };
 
-static struct sentence sentence_of(const struct liaison *l)
+static struct sentence sentence_of(const struct adapter *l)
 {
     const struct witnesses *all = &l->witnesses;
     const char *self = l->host.node_name(l->host.arg, l->config.self);
@@ -45,7 +45,7 @@ static uint64_t oldest_ms(const struct witnesses *all)
     return ms;
 }
 
-uint64_t witnesses_needed_ms(const struct liaison *l)
+uint64_t witnesses_needed_ms(const struct adapter *l)
 {
     const struct witnesses *all = &l->witnesses;
     if (MUTANT(SQL_WITNESS_SWEPT))
@@ -53,7 +53,7 @@ uint64_t witnesses_needed_ms(const struct liaison *l)
     return MIN(oldest_ms(all), MIN(all->stored_ms, all->storing_ms));
 }
 
-void witnesses_add(struct liaison *l, const struct piece *piece)
+void witnesses_add(struct adapter *l, const struct piece *piece)
 {
     struct witnesses *all = &l->witnesses;
     const struct part *p = piece->part;
@@ -108,7 +108,7 @@ static void write_from(const struct witnesses *all, uint64_t first, struct write
     }
 }
 
-bool witnesses_note(struct liaison *l)
+bool witnesses_note(struct adapter *l)
 {
     struct witnesses *all = &l->witnesses;
     const struct txid id = record_id(NOTE_WITNESSES);
@@ -123,7 +123,7 @@ bool witnesses_note(struct liaison *l)
     return true;
 }
 
-void witnesses_noted(struct liaison *l)
+void witnesses_noted(struct adapter *l)
 {
     l->witnesses.storing = false;
     l->witnesses.stored_ms = l->witnesses.storing_ms;
@@ -141,6 +141,7 @@ static void read_witnesses(struct reader *r, struct witnesses *all)
     while (r->rest.len > 0 && !r->bad) {
         struct witness w = {.confirmed = ++all->confirmations};
         reader_raw(r, w.proof.text, sizeof w.proof.text - 1);
+        w.proof = proof_decode(bytes_of_text(w.proof.text));
         w.txid = read_txid(r);
         w.key_ms = reader_u64(r);
         r->bad |= strpbrk(w.proof.text, "'\\") != NULL; /* It becomes part of a statement. */
@@ -151,7 +152,7 @@ static void read_witnesses(struct reader *r, struct witnesses *all)
     }
 }
 
-bool witnesses_restore(struct liaison *l, struct bytes body)
+bool witnesses_restore(struct adapter *l, struct bytes body)
 {
     struct witnesses *all = &l->witnesses;
     struct reader r = reader_of(body);
@@ -163,7 +164,7 @@ bool witnesses_restore(struct liaison *l, struct bytes body)
 
 /* ---- other candidates ---- */
 
-void witnesses_write_latest(const struct liaison *l, struct writer *w)
+void witnesses_write_latest(const struct adapter *l, struct writer *w)
 {
     const struct witnesses *all = &l->witnesses;
     write_from(all, all->n <= REPORTED ? 0 : all->confirmations + 1 - REPORTED, w);
@@ -183,7 +184,7 @@ static void widen_loss(struct witnesses *all, uint64_t from_ms, uint64_t to_ms, 
     all->changed = true;
 }
 
-void witnesses_merge(struct liaison *l, struct reader *r)
+void witnesses_merge(struct adapter *l, struct reader *r)
 {
     struct witnesses *all = &l->witnesses, theirs = {0};
     read_loss(r, &theirs);
@@ -201,7 +202,7 @@ void witnesses_merge(struct liaison *l, struct reader *r)
     read_witnesses(r, all);
 }
 
-void witnesses_pass_on(struct liaison *l)
+void witnesses_pass_on(struct adapter *l)
 {
     l->witnesses.n = 0;
     l->witnesses.changed = true;
@@ -209,24 +210,24 @@ void witnesses_pass_on(struct liaison *l)
 
 /* ---- checks ---- */
 
-bool witnesses_are_due(const struct liaison *l)
+bool witnesses_are_due(const struct adapter *l)
 {
     const struct witnesses *all = &l->witnesses;
     return all->n > 0 && (all->checked == 0 || all->checked < all->connection);
 }
 
-void witnesses_ask(struct liaison *l, struct job *survey)
+void witnesses_ask(struct adapter *l, struct job *survey)
 {
     struct witnesses *all = &l->witnesses;
     all->checking = all->connection;
     if (all->n == 0 || !(witnesses_are_due(l) || (all->n > 1 && l->surveys % CHECK_EVERY == 0)))
         return;
-    survey->witnesses = all->n;
-    survey->witness = xcalloc(all->n, sizeof *all->witness);
-    memcpy(survey->witness, all->witness, all->n * sizeof *all->witness);
+    job_scan(survey)->witnesses = all->n;
+    job_scan(survey)->witness = xcalloc(all->n, sizeof *all->witness);
+    memcpy(job_scan(survey)->witness, all->witness, all->n * sizeof *all->witness);
 }
 
-static void add_loss(struct liaison *l, const struct witness *w, size_t prefix_len)
+static void add_loss(struct adapter *l, const struct witness *w, size_t prefix_len)
 {
     struct witnesses *all = &l->witnesses;
     char digits[13] = "";
@@ -240,21 +241,21 @@ static void add_loss(struct liaison *l, const struct witness *w, size_t prefix_l
 /* A predecessor may have deleted the row since its last report, but then also all earlier ones. */
 static bool may_be_swept(const struct witness *w, const struct sql_name *own)
 {
-    return proof_is_in_journal(&w->proof) && *w->survivor.text == '\0' &&
+    return w->proof.kind == PROOF_JOURNAL_ROW && *w->survivor.text == '\0' &&
            strncmp(w->proof.text, own->text, strlen(own->text)) != 0;
 }
 
-void witnesses_checked(struct liaison *l, const struct job *survey)
+void witnesses_checked(struct adapter *l, const struct job *survey)
 {
     struct witnesses *all = &l->witnesses;
     uint64_t implied = 0; /* The commits that were confirmed up to this count have a later one. */
     bool lost = false;
     all->checked = all->checking;
-    for (uint32_t i = 0; i < survey->witnesses; i++)
-        if (survey->witness[i].fate == FATE_COMMITTED)
-            implied = MAX(implied, survey->witness[i].sent);
-    for (uint32_t i = 0; i < survey->witnesses; i++) {
-        const struct witness *w = &survey->witness[i];
+    for (uint32_t i = 0; i < job_scan(survey)->witnesses; i++)
+        if (job_scan(survey)->witness[i].fate == FATE_COMMITTED)
+            implied = MAX(implied, job_scan(survey)->witness[i].sent);
+    for (uint32_t i = 0; i < job_scan(survey)->witnesses; i++) {
+        const struct witness *w = &job_scan(survey)->witness[i];
         if (w->fate == FATE_ROLLED_BACK && !may_be_swept(w, &survey->name)) {
             add_loss(l, w, strlen(survey->name.text));
             lost = true;
@@ -270,13 +271,13 @@ void witnesses_checked(struct liaison *l, const struct job *survey)
         l->host.warn(l->host.arg, "database.lost_commits", sentence_of(l).text);
 }
 
-bool witnesses_may_have_lost(const struct liaison *l, const struct txid *txid)
+bool witnesses_may_have_lost(const struct adapter *l, const struct txid *txid)
 {
     return txid_ms(txid) <= l->witnesses.lost_to_ms &&
            txid_ms(txid) + PREPARE_MS_MAX >= l->witnesses.lost_from_ms;
 }
 
-void witnesses_forget(struct liaison *l)
+void witnesses_forget(struct adapter *l)
 {
     l->witnesses.n = 0;
     l->witnesses.lost_to_ms = 0;
@@ -284,7 +285,7 @@ void witnesses_forget(struct liaison *l)
     witnesses_note(l);
 }
 
-bool witnesses_mended(struct liaison *l, const struct txid *txid)
+bool witnesses_mended(struct adapter *l, const struct txid *txid)
 {
     if (l->witnesses.lost_to_ms == 0 || !txid_equal(txid, &l->witnesses.lost))
         return false;
@@ -294,8 +295,8 @@ bool witnesses_mended(struct liaison *l, const struct txid *txid)
     return true;
 }
 
-void witnesses_status(const struct liaison *l, struct writer *text, int *warnings)
+void witnesses_status(const struct adapter *l, struct writer *text, int *warnings)
 {
     if (l->witnesses.lost_to_ms != 0)
-        liaison_warning(text, warnings, "%s", sentence_of(l).text);
+        adapter_warning(text, warnings, "%s", sentence_of(l).text);
 }

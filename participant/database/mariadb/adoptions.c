@@ -17,7 +17,7 @@ static bool ask(struct mariadb *m, enum step rows)
     m->call = CALL_NONE;
     for (uint32_t i = 0; branches && i < m->c.adoptions.n; i++) {
         const struct job *job = m->c.adoptions.job[i];
-        if (!job->overdue)
+        if (!job_lookup(job)->overdue)
             continue;
         writer_u8(&m->steps, STEP_PREPARING);
         writer_format(&m->message, "SELECT '%s' FROM DUAL WHERE IS_USED_LOCK('%s') LIMIT 1;",
@@ -39,8 +39,9 @@ static bool ask(struct mariadb *m, enum step rows)
         m->call = CALL_QUERY;
         if (branches)
             writer_format(&m->message, " OR entry = '%s'", job->name.text);
-        if (*job->id.hash != '\0')
-            writer_format(&m->message, " OR entry LIKE '" SQL_ID_ROWS "%s%%'", job->id.hash);
+        if (*job_lookup(job)->id.hash != '\0')
+            writer_format(&m->message, " OR entry LIKE '" SQL_ID_ROWS "%s%%'",
+                          job_lookup(job)->id.hash);
     }
     writer_format(&m->message, ALL_ROWS);
     return m->call == CALL_QUERY;
@@ -58,7 +59,7 @@ enum exchange maria_adopt(struct connection *c)
 static void fail_absent(struct job *job)
 {
     job->prepared = false;
-    job->absent = true;
+    job_lookup(job)->absent = true;
     job_fail(job, ASSENT_SQL_FAILED,
              "nothing is prepared as '%s': XA PREPARE was not run on this server with only that "
              "name, or the branch was aborted or timed out",
@@ -72,16 +73,17 @@ static void fail_absent(struct job *job)
  * not wait for XA PREPARE therefore holds that lock until the statement has ended. */
 static void take_branch_row(struct job *job, MYSQL_ROW row)
 {
-    if (strcmp(row[0], job->row.entry) == 0)
-        *job->row.entry = '\0';
-    else if (strstr(row[0], job->id.hash) != NULL) /* This other attempt may be uncommitted. */
-        job->recalled = false;
+    if (strcmp(row[0], job_lookup(job)->row.entry) == 0)
+        *job_lookup(job)->row.entry = '\0';
+    else if (strstr(row[0], job_lookup(job)->id.hash) !=
+             NULL) /* This other attempt may be uncommitted. */
+        job_lookup(job)->recalled = false;
     if (strcmp(row[0], job->name.text) != 0)
         return;
     if (row[1] != NULL && *row[1] == '0')
         fail_absent(job);
     else
-        snprintf(job->proof.text, sizeof job->proof.text, "%s", job->name.text);
+        job->proof = proof_by_row(job->name.text);
 }
 
 static void take_rows(struct mariadb *m, enum step step, struct job *job)
@@ -90,19 +92,20 @@ static void take_rows(struct mariadb *m, enum step step, struct job *job)
     mysql_data_seek(m->rows, 0);
     if (step == STEP_PREPARING) {
         row = mysql_fetch_row(m->rows);
-        job->preparing |= row != NULL && strcmp(row[0], job->name.text) == 0;
+        job_lookup(job)->preparing |= row != NULL && strcmp(row[0], job->name.text) == 0;
     } else if (step == STEP_LIST && asks_for_branch(job)) {
         job->prepared = maria_is_listed(m, m->rows, &job->name);
         if (!job->prepared)
             fail_absent(job);
     } else if (step == STEP_BRANCH_ROWS && job->prepared) {
-        job->recalled = true;
+        job_lookup(job)->recalled = true;
         while ((row = mysql_fetch_row(m->rows)) != NULL)
             take_branch_row(job, row);
     } else if (step == STEP_ID_ROWS && asks_for_id(job)) {
         while ((row = mysql_fetch_row(m->rows)) != NULL)
             if (row[1] != NULL)
-                sql_id_row_read(&job->id, row[0], row[1], job->now_ms, &job->evidence);
+                sql_id_row_read(&job_lookup(job)->id, row[0], row[1], job_lookup(job)->now_ms,
+                                &job_lookup(job)->evidence);
     }
 }
 
@@ -112,7 +115,7 @@ void maria_take_lookup(struct mariadb *m, bool good)
     const enum step step = m->steps.data[m->answered];
     if (!good) {
         for (uint32_t i = 0; i < all->n; i++)
-            if (!all->job[i]->recalled)
+            if (!job_lookup(all->job[i])->recalled)
                 maria_fail(m, all->job[i], false);
         m->c.broken |= step > STEP_LIST; /* The isolation level may still be pending. */
         m->call = CALL_NONE;

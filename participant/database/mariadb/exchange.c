@@ -41,12 +41,13 @@ static struct writer *begin_step(struct mariadb *m, enum step step)
  * over by disconnecting. */
 static void append_finish(struct mariadb *m, const struct job *job)
 {
-    if (*job->row.entry != '\0') /* The application has not written it. */
+    if (*job_finish(job)->row.entry != '\0') /* The application has not written it. */
         writer_format(begin_step(m, STEP_ID_ROW), "INSERT IGNORE INTO %s VALUES ('%s','%s')",
-                      m->c.setup->journal.text, job->row.entry, job->row.name);
+                      m->c.setup->journal.text, job_finish(job)->row.entry,
+                      job_finish(job)->row.name);
     writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(job->kind), job->name.text);
-    if (job->kind == JOB_COMMIT && job->branch && !job->detached &&
-        proof_is_in_journal(&job->proof))
+    if (job->kind == JOB_COMMIT && job->branch && !job_finish(job)->detached &&
+        job->proof.kind == PROOF_JOURNAL_ROW)
         writer_format(begin_step(m, STEP_PROOF),
                       "SELECT 1 INTO @assent FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                       m->c.setup->journal.text, job->proof.text);
@@ -55,7 +56,8 @@ static void append_finish(struct mariadb *m, const struct job *job)
 /* The session still has the id that another transaction has inserted. */
 static bool may_read_insert_id(const struct job *run)
 {
-    for (const struct sql_statement *s = run->statement; s < run->statement + run->statements; s++)
+    const struct run_job *sql = job_run(run);
+    for (const struct sql_statement *s = sql->statement; s < sql->statement + sql->statements; s++)
         if (sql_text_begins(SQL_MARIADB, s->text, "call") ||
             sql_text_names(SQL_MARIADB, s->text, bytes_of_text("last_insert_id")))
             return true;
@@ -65,14 +67,15 @@ static bool may_read_insert_id(const struct job *run)
 /* If the job fails here, the message stays as it was. */
 static void append_run(struct mariadb *m, struct job *run)
 {
+    struct run_job *sql = job_run(run);
     const size_t len = m->message.len, steps = m->steps.len;
     const char *name = run->name.text;
-    if (run->isolation != NULL) /* These servers take it only before the transaction begins. */
-        writer_format(begin_step(m, STEP_ISOLATION), "%s", run->isolation);
+    if (sql->isolation != NULL) /* These servers take it only before the transaction begins. */
+        writer_format(begin_step(m, STEP_ISOLATION), "%s", sql->isolation);
     writer_format(begin_step(m, STEP_OWN), "XA START '%s'", name);
     if (may_read_insert_id(run))
         writer_format(begin_step(m, STEP_OWN), "DO LAST_INSERT_ID(0)");
-    for (uint32_t i = run->isolation != NULL; i < run->statements; i++) {
+    for (uint32_t i = sql->isolation != NULL; i < sql->statements; i++) {
         begin_step(m, STEP_STATEMENT);
         maria_append_statement(m, run, i);
     }
@@ -81,8 +84,8 @@ static void append_run(struct mariadb *m, struct job *run)
                       m->c.targets.target[i].place);
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
-    for (uint32_t i = 0; i < run->id_rows; i++)
-        writer_format(&m->message, ",('%s','%s')", run->id_row[i].entry, run->id_row[i].name);
+    for (uint32_t i = 0; i < sql->id_rows; i++)
+        writer_format(&m->message, ",('%s','%s')", sql->id_row[i].entry, sql->id_row[i].name);
     writer_format(begin_step(m, STEP_OWN), "XA END '%s'", name);
     writer_format(begin_step(m, STEP_PREPARE), "XA PREPARE '%s'", name);
     if (m->message.len + 1 >= m->message_max) /* The server would hang up. */
@@ -162,9 +165,10 @@ static void take_finish(struct mariadb *m, struct job *job, bool good)
     const unsigned error = mysql_errno(m->conn);
     job->answered = true;
     if (good || error == ER_XA_RBROLLBACK) {
-        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
-        job->unsettled = job->kind == JOB_COMMIT && ((job->branch && !job->detached) || !good) &&
-                         proof_is_in_journal(&job->proof);
+        job_finish(job)->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job->unsettled = job->kind == JOB_COMMIT &&
+                         ((job->branch && !job_finish(job)->detached) || !good) &&
+                         job->proof.kind == PROOF_JOURNAL_ROW;
     } else if (error == ER_XAER_NOTA) {
         job->unsettled = true;
     } else {
@@ -209,8 +213,8 @@ static void begin_rows(struct mariadb *m, struct job *run)
     bool fits = m->rows != NULL;
     if (!fits)
         maria_fail(m, run, true);
-    else if (run->columns > 0)
-        fits = job_fail_at(run, run->done + 1, ASSENT_SQL_FAILED,
+    else if (job_run(run)->columns > 0)
+        fits = job_fail_at(run, job_run(run)->done + 1, ASSENT_SQL_FAILED,
                            "it returns several result sets, but only one is supported");
     for (unsigned i = 0; fits && i < mysql_num_fields(m->rows); i++) {
         const MYSQL_FIELD *column = mysql_fetch_field_direct(m->rows, i);
@@ -238,7 +242,8 @@ static void rows_end(struct mariadb *m, struct job *run)
 {
     if (mysql_errno(m->conn) != 0) {
         run_fails(m, run, STEP_STATEMENT);
-    } else if (sql_text_begins(SQL_MARIADB, run->statement[run->done].text, "call")) {
+    } else if (sql_text_begins(SQL_MARIADB, job_run(run)->statement[job_run(run)->done].text,
+                               "call")) {
         m->call = CALL_NEXT_RESULT; /* A procedure's rows are followed by an answer of its own. */
     } else {
         job_statement_done(run, m->row_count);
@@ -274,7 +279,8 @@ static void take_answer(struct mariadb *m, bool good)
         return;
     }
     if (step == STEP_STATEMENT || step == STEP_ISOLATION)
-        job_statement_done(run, run->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
+        job_statement_done(run,
+                           job_run(run)->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
     /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
     run->prepared = step == STEP_PREPARE;
     if (run->prepared && m->is_mysql) /* MariaDB's probe can miss a trigger; see observers.c. */

@@ -34,7 +34,7 @@ static void sweep_commits(struct mariadb *m, const struct job *job)
     char range[QUERY_BYTES];
     struct job aside = {0};
     snprintf(range, sizeof range, "FROM %s WHERE entry > '%s' AND entry < '%s'",
-             m->c.setup->journal.text, job->name.text, job->proof.text);
+             m->c.setup->journal.text, job->name.text, job_scan(job)->prune_before.text);
     const unsigned long long rows =
         maria_number(maria_query(m, &aside, "SELECT count(*) %s", range));
     if (rows > 0)
@@ -82,8 +82,9 @@ static void sweep_ids(struct mariadb *m, struct id_page *page)
 
 void maria_sweep(struct mariadb *m, struct job *survey)
 {
-    if (*survey->proof.text != '\0')
+    struct scan_job *scan = job_scan(survey);
+    if (*scan->prune_before.text != '\0')
         sweep_commits(m, survey);
-    if (survey->page.limit > 0)
-        sweep_ids(m, &survey->page);
+    if (scan->page.limit > 0)
+        sweep_ids(m, &scan->page);
 }

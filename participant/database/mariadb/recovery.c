@@ -15,11 +15,12 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
     return false;
 }
 
-/* Lists the prepared transactions in job->found. Returns whether the job's own is among them. */
+/* A scan gets the prepared transactions. Returns whether the job's own is among them. */
 static bool list_prepared(struct mariadb *m, struct job *job)
 {
     MYSQL_RES *rows = maria_query(m, job, "XA RECOVER");
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
+    for (MYSQL_ROW row;
+         job->kind == JOB_SCAN && rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         job_found(job, bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]), true);
     const bool listed = rows != NULL && maria_is_listed(m, rows, &job->name);
     mysql_free_result(rows);
@@ -29,16 +30,16 @@ static bool list_prepared(struct mariadb *m, struct job *job)
 /* "No such thing" is also the answer while another session has it in hand. */
 void maria_find_fate(struct mariadb *m, struct job *job)
 {
-    if (job->fate == FATE_UNKNOWN && maria_is_primary(m, job) && list_prepared(m, job))
+    if (job_finish(job)->fate == FATE_UNKNOWN && maria_is_primary(m, job) && list_prepared(m, job))
         job_fail(job, ASSENT_UNREACHABLE, "another session on the server still owns it%s",
                  job->branch ? ": prepare branches as 'assent help branch' shows" : "");
-    if (job->status != ASSENT_OK || *job->proof.text == '\0')
+    if (job->status != ASSENT_OK || job->proof.kind == PROOF_NONE)
         return;
     /* A locking read does not answer while anybody has the row in hand. */
     const bool has_row =
         maria_number(maria_query(m, job, "SELECT 1 FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                                  m->c.setup->journal.text, job->proof.text)) != 0;
-    job->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
+    job_finish(job)->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
 static void find_room(struct mariadb *m, struct job *job)
@@ -46,8 +47,8 @@ static void find_room(struct mariadb *m, struct job *job)
     MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     if (row != NULL && row[1] != NULL) {
-        job->room.connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
-        job->room.connections =
+        job_scan(job)->room.connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
+        job_scan(job)->room.connections =
             (uint32_t)maria_number(maria_query(m, job, "SELECT @@max_connections"));
     }
     mysql_free_result(rows);
@@ -55,11 +56,12 @@ static void find_room(struct mariadb *m, struct job *job)
 
 void maria_survey(struct connection *c, struct job *job)
 {
+    struct scan_job *scan = job_scan(job);
     if (maria_is_primary(maria_of(c), job))
         list_prepared(maria_of(c), job);
-    for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
-        maria_check_witness(maria_of(c), job, &job->witness[i]);
-    if (job->room.wanted && job->status == ASSENT_OK)
+    for (uint32_t i = 0; i < scan->witnesses && job->status == ASSENT_OK; i++)
+        maria_check_witness(maria_of(c), job, &scan->witness[i]);
+    if (scan->room.wanted && job->status == ASSENT_OK)
         find_room(maria_of(c), job);
     if (job->status == ASSENT_OK)
         maria_sweep(maria_of(c), job);

@@ -116,7 +116,7 @@ bool maria_cascades_observe(struct mariadb *m, struct job *job);
 bool maria_is_independent(struct connection *c, const struct target *target);
 
 /* recovery.c */
-/* Finds out what became of a transaction that was not found, or confirms job->fate. */
+/* Finds out what became of a transaction that was not found, or confirms job_finish(job)->fate. */
 void maria_find_fate(struct mariadb *m, struct job *job);
 /* Returns whether the rows of XA RECOVER have the name, as a whole id of the default format. */
 bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name);

@@ -203,8 +203,8 @@ void maria_visit_sessions(struct connection *c, const struct sql_name *peer, str
     MYSQL_RES *rows = maria_query(m, job, "SELECT CONCAT_WS(',', %s0)", (const char *)locks.data);
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     char *ids = row == NULL ? NULL : row[0];
-    if (ids != NULL && !job->sessions.ends)
-        job->sessions.found =
+    if (ids != NULL && !job_scan(job)->sessions.ends)
+        job_scan(job)->sessions.found =
             maria_number(
                 maria_query(m, job,
                             "SELECT count(*) FROM information_schema.PROCESSLIST WHERE ID IN (%s, "

@@ -120,9 +120,9 @@ void maria_append_statement(struct mariadb *m, struct job *job, uint32_t index)
 {
     const char *why = NULL;
     if (m->is_mysql)
-        why = append_literally(m, &job->statement[index]);
+        why = append_literally(m, &job_run(job)->statement[index]);
     else
-        append_execute(m, &job->statement[index]);
+        append_execute(m, &job_run(job)->statement[index]);
     if (why != NULL)
         job_fail_at(job, index + 1, ASSENT_SQL_FAILED, "%s", why);
 }

@@ -14,9 +14,9 @@ enum { GID, NUMBER, OLDEST, TIMELINE, HAS_ROLE, OWNER, DATABASE, OWN_ROLE, OWN_D
 static bool needs(const struct job *job, enum query query)
 {
     return query == QUERY_BRANCHES    ? asks_for_branch(job)
-           : query == QUERY_PREPARING ? job->overdue
+           : query == QUERY_PREPARING ? asks_for_branch(job) && job_lookup(job)->overdue
            : query == QUERY_IDS       ? asks_for_id(job)
-                                      : job->records && job->journaled;
+                                      : job_records(job) && job->journaled;
 }
 
 /* ---- the message ---- */
@@ -85,7 +85,7 @@ static void append_query(struct postgresql *pg, enum query query, struct writer 
         if (query == QUERY_BRANCHES || query == QUERY_PREPARING)
             writer_format(text, "%s", job->name.text);
         else if (query == QUERY_IDS)
-            writer_format(text, SQL_ID_ROWS "%s", job->id.hash);
+            writer_format(text, SQL_ID_ROWS "%s", job_lookup(job)->id.hash);
         else
             pg_append_rows(job, text);
     }
@@ -100,8 +100,8 @@ static void take_branch(struct job *job, const PGresult *found)
     int row = 0;
     while (row < PQntuples(found) && strcmp(PQgetvalue(found, row, GID), job->name.text) != 0)
         row++;
-    job->absent = row == PQntuples(found);
-    if (job->absent) {
+    job_lookup(job)->absent = row == PQntuples(found);
+    if (job_lookup(job)->absent) {
         job_fail(job, ASSENT_SQL_FAILED,
                  "nothing is prepared as '%s': PREPARE TRANSACTION was not run in this database, "
                  "or it rolled back after an earlier error, or the branch was aborted or timed out",
@@ -118,6 +118,7 @@ static void take_branch(struct job *job, const PGresult *found)
     } else { /* The list has 32 bits of the number. The oldest running transaction has the rest. */
         const unsigned long long number = strtoull(PQgetvalue(found, row, NUMBER), NULL, 10),
                                  oldest = strtoull(PQgetvalue(found, row, OLDEST), NULL, 10);
+        job->proof.kind = PROOF_TRANSACTION_ID;
         snprintf(job->proof.text, sizeof job->proof.text, "%llu/%s",
                  oldest + (uint32_t)(number - oldest), PQgetvalue(found, row, TIMELINE));
     }
@@ -132,11 +133,13 @@ static void take_result(struct postgresql *pg, unsigned step, const PGresult *fo
         struct job *job = pg->c.adoptions.job[i];
         if (step == QUERY_BRANCHES && asks_for_branch(job))
             take_branch(job, found);
-        for (int row = 0; step == QUERY_PREPARING && row < PQntuples(found); row++)
-            job->preparing |= strcmp(PQgetvalue(found, row, GID), job->name.text) == 0;
+        for (int row = 0; step == QUERY_PREPARING && asks_for_branch(job) && row < PQntuples(found);
+             row++)
+            job_lookup(job)->preparing |= strcmp(PQgetvalue(found, row, GID), job->name.text) == 0;
         for (int row = 0; step == QUERY_IDS && asks_for_id(job) && row < PQntuples(found); row++)
-            sql_id_row_read(&job->id, PQgetvalue(found, row, 0), PQgetvalue(found, row, 1),
-                            job->now_ms, &job->evidence);
+            sql_id_row_read(&job_lookup(job)->id, PQgetvalue(found, row, 0),
+                            PQgetvalue(found, row, 1), job_lookup(job)->now_ms,
+                            &job_lookup(job)->evidence);
     }
 }
 

@@ -45,16 +45,17 @@ static const char *const own_names[STEP_OWN] = {"begin", "journal", "number",  "
 
 static uint32_t own_needed(const struct job *run)
 {
-    const enum step unused = proof_is_in_journal(&run->proof) ? STEP_NUMBER : STEP_JOURNAL;
+    const enum step unused = run->proof.kind == PROOF_JOURNAL_ROW ? STEP_NUMBER : STEP_JOURNAL;
     return ((1U << STEP_OWN) - 1) & ~(1U << unused);
 }
 
 /* A kept statement is parsed outside of the transaction, so it would miss a local search_path. */
 static bool may_use_kept(const struct job *run)
 {
-    for (uint32_t i = run->isolation != NULL; i + 1 < run->statements; i++)
-        if (sql_text_begins(SQL_POSTGRESQL, run->statement[i].text, "set") ||
-            sql_text_names(SQL_POSTGRESQL, run->statement[i].text, bytes_of_text("set_config")))
+    const struct run_job *sql = job_run(run);
+    for (uint32_t i = sql->isolation != NULL; i + 1 < sql->statements; i++)
+        if (sql_text_begins(SQL_POSTGRESQL, sql->statement[i].text, "set") ||
+            sql_text_names(SQL_POSTGRESQL, sql->statement[i].text, bytes_of_text("set_config")))
             return false;
     return true;
 }
@@ -98,7 +99,7 @@ void pg_learn(struct connection *c, struct job *run)
 
 static void plan_finish(struct postgresql *pg, const struct job *job)
 {
-    for (enum step step = job->records && job->journaled ? STEP_RECORD_BEGIN : STEP_FINISH;
+    for (enum step step = job_records(job) && job->journaled ? STEP_RECORD_BEGIN : STEP_FINISH;
          step <= STEP_FINISH_SYNC; step++)
         if (step != STEP_RECORD_DEFINE || !pg->query_parsed[QUERY_RECORD])
             writer_u8(&pg->steps, (uint8_t)step);
@@ -106,18 +107,19 @@ static void plan_finish(struct postgresql *pg, const struct job *job)
 
 static void plan_run(struct writer *steps, const struct job *run, uint32_t targets)
 {
+    const struct run_job *sql = job_run(run);
     bool calls = false;
     writer_u8(steps, STEP_BEGIN);
-    if (run->isolation != NULL) /* It has to come before any other statement. */
+    if (sql->isolation != NULL) /* It has to come before any other statement. */
         writer_u8(steps, STEP_STATEMENT);
-    writer_u8(steps, proof_is_in_journal(&run->proof) ? STEP_JOURNAL : STEP_NUMBER);
-    if (run->group) /* No member may satisfy the deferred constraint of another. */
+    writer_u8(steps, run->proof.kind == PROOF_JOURNAL_ROW ? STEP_JOURNAL : STEP_NUMBER);
+    if (sql->group) /* No member may satisfy the deferred constraint of another. */
         writer_u8(steps, STEP_TRIGGERS);
-    for (uint32_t i = 0; i < run->id_rows && proof_is_in_journal(&run->proof); i++)
+    for (uint32_t i = 0; i < sql->id_rows && run->proof.kind == PROOF_JOURNAL_ROW; i++)
         writer_u8(steps, STEP_ID_ROW);
-    for (uint32_t i = run->isolation != NULL; i < run->statements; i++) {
+    for (uint32_t i = sql->isolation != NULL; i < sql->statements; i++) {
         writer_u8(steps, STEP_STATEMENT);
-        calls = calls || sql_text_may_call(SQL_POSTGRESQL, run->statement[i].text);
+        calls = calls || sql_text_may_call(SQL_POSTGRESQL, sql->statement[i].text);
     }
     writer_raw(steps, (const uint8_t[]){STEP_TRIGGERS, STEP_ROLE, STEP_PREPARE}, 3);
     for (uint32_t i = 0; i < targets; i++)
@@ -163,7 +165,7 @@ static bool send_step(struct postgresql *pg, enum step step)
     if (step == STEP_FINISH)
         return send_named(pg, job_name(pg->c.finish->kind), "PREPARED", pg->c.finish);
     if (step == STEP_ID_ROW) {
-        const struct sql_id_row *row = &run->id_row[pg->id_rows_sent++];
+        const struct sql_id_row *row = &job_run(run)->id_row[pg->id_rows_sent++];
         return PQsendQueryPrepared(pg->conn, own_names[STEP_JOURNAL], 2,
                                    (const char *[]){row->entry, row->name}, NULL, NULL, 0) != 0;
     }
@@ -174,7 +176,7 @@ static bool send_step(struct postgresql *pg, enum step step)
     if (step == STEP_TARGET)
         return pg_send_observers(pg, &pg->c.targets.target[pg->targets_sent++]);
     if (step == STEP_STATEMENT)
-        return pg_send_statement(pg, &run->statement[pg->statements_sent++]);
+        return pg_send_statement(pg, &job_run(run)->statement[pg->statements_sent++]);
     const char *const value[] = {step == STEP_SETTINGS ? pg->name : run->proof.text,
                                  run->name.text};
     const int values = step == STEP_JOURNAL ? 2 : step == STEP_SETTINGS;
@@ -195,7 +197,7 @@ static bool send_some(struct postgresql *pg)
     for (size_t ahead = 0; pg->sent < pg->steps.len; pg->sent++) {
         const enum step step = pg->steps.data[pg->sent];
         if (step == STEP_STATEMENT) {
-            const size_t size = size_of(&pg->c.job->statement[pg->statements_sent]);
+            const size_t size = size_of(&job_run(pg->c.job)->statement[pg->statements_sent]);
             if (ahead > 0 && ahead + size > AHEAD_BYTES)
                 return PQsendFlushRequest(pg->conn) != 0;
             ahead += size;
@@ -224,12 +226,12 @@ static void take_finish(struct postgresql *pg, struct job *job, const PGresult *
     pg->other_owner = strcmp(state, "42501") == 0;
     pg->unrecorded = PQresultStatus(result) == PGRES_PIPELINE_ABORTED;
     if (pg_is_good(result))
-        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
     else if (pg->unrecorded || pg->other_owner || strcmp(state, "42704") == 0)
         job->unsettled = true; /* With 42704, it does not exist. */
     else
         pg_fail(pg, job, result, false);
-    if (job->fate == FATE_COMMITTED)
+    if (job_finish(job)->fate == FATE_COMMITTED)
         pg_recorded(job);
 }
 
@@ -255,7 +257,7 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
             targets_changed(&pg->c, pg->targets_received);
         pg->targets_received++;
     } else if (step == STEP_NUMBER) {
-        snprintf(run->proof.text, sizeof run->proof.text, "%s", PQgetvalue(result, 0, 0));
+        run->proof = proof_by_transaction_id(PQgetvalue(result, 0, 0));
     } else if (step == STEP_PREPARE) {
         /* In a failed transaction it would succeed too, with the tag ROLLBACK. */
         run->prepared = strcmp(PQcmdStatus(result), "PREPARE TRANSACTION") == 0;
@@ -384,7 +386,7 @@ void pg_settle(struct connection *c, struct job *job)
     if (job->kind != JOB_RUN && pg->unrecorded) {
         c->broken |= pg_rows(pg, job, "ROLLBACK", NULL) < 0;
         job_fail(job, ASSENT_UNREACHABLE, "it was not sent");
-        job->records = job->journaled = false;
+        job_finish(job)->records = job->journaled = false;
         job->again = !c->broken;
         return;
     }
@@ -392,8 +394,9 @@ void pg_settle(struct connection *c, struct job *job)
         if (pg->other_owner)
             pg_finish_as_owner(pg, job);
         else
-            job->fate = pg_find_fate(pg, job);
-        if (job->kind == JOB_COMMIT && job->fate == FATE_COMMITTED && job->branch && job->journaled)
+            job_finish(job)->fate = pg_find_fate(pg, job);
+        if (job->kind == JOB_COMMIT && job_finish(job)->fate == FATE_COMMITTED && job->branch &&
+            job->journaled)
             pg_record_late(pg, job);
         return;
     }
@@ -403,7 +406,7 @@ void pg_settle(struct connection *c, struct job *job)
     }
     if (pg->stale)
         kept_forget(&pg->kept);
-    job->again =
-        (pg->stale && pg->uses_kept) || (pg->mistyped && !job->group && pg_untype_booleans(job));
+    job->again = (pg->stale && pg->uses_kept) ||
+                 (pg->mistyped && !job_run(job)->group && pg_untype_booleans(job));
     job->again = job->again && ++job->repeats <= JOB_REPEATS_MAX;
 }

@@ -23,8 +23,9 @@ void pg_append_rows(const struct job *commit, struct writer *out)
 {
     const char *name = commit->name.text;
     writer_format(out, "%s/%s/%s", name, name, name);
-    if (*commit->row.entry != '\0')
-        writer_format(out, ",%s/%s/%s", name, commit->row.entry, commit->row.name);
+    if (*job_finish(commit)->row.entry != '\0')
+        writer_format(out, ",%s/%s/%s", name, job_finish(commit)->row.entry,
+                      job_finish(commit)->row.name);
 }
 
 const char *pg_rows_of(const struct job *commit, struct writer *out)
@@ -38,7 +39,7 @@ const char *pg_rows_of(const struct job *commit, struct writer *out)
 void pg_recorded(struct job *commit)
 {
     if (commit->kind != JOB_ROLLBACK && commit->branch && commit->journaled)
-        snprintf(commit->proof.text, sizeof commit->proof.text, "%s", commit->name.text);
+        commit->proof = proof_by_row(commit->name.text);
 }
 
 void pg_record_late(struct postgresql *pg, struct job *commit)
@@ -78,7 +79,7 @@ void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness 
              "SELECT max(entry) FROM %s WHERE entry > '%.*s' AND entry <= $1",
              pg->c.setup->journal.text, (int)strlen(survey->name.text), w->proof.text);
     PGresult *found = pg_query_journal(
-        pg, survey, proof_is_in_journal(&w->proof) ? by_journal : by_number, w->proof.text);
+        pg, survey, w->proof.kind == PROOF_JOURNAL_ROW ? by_journal : by_number, w->proof.text);
     if (found != NULL)
         witness_found(w, PQgetvalue(found, 0, 0));
     PQclear(found);
@@ -108,11 +109,12 @@ static void sweep_ids(struct postgresql *pg, struct id_page *page)
 /* What fails is left to a later survey. It waits for no standby. */
 void pg_sweep(struct postgresql *pg, struct job *survey)
 {
+    struct scan_job *scan = job_scan(survey);
     char text[QUERY_BYTES];
-    const char *const range[] = {survey->name.text, survey->proof.text};
-    if (survey->journaled && survey->page.limit > 0)
-        sweep_ids(pg, &survey->page);
-    if (*survey->proof.text == '\0')
+    const char *const range[] = {survey->name.text, scan->prune_before.text};
+    if (survey->journaled && scan->page.limit > 0)
+        sweep_ids(pg, &scan->page);
+    if (*scan->prune_before.text == '\0')
         return;
     snprintf(text, sizeof text,
              "WITH gone AS (DELETE FROM %s WHERE entry > $1 AND entry < $2) "

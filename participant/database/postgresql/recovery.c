@@ -11,7 +11,7 @@ void pg_finish_as_owner(struct postgresql *pg, struct job *job)
                 job->name.text) < 0)
         return;
     if (pg_rows(pg, job, finish, NULL) >= 0)
-        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
     if (pg_rows(pg, job, "RESET ROLE", NULL) < 0)
         pg->c.broken = true;
 }
@@ -23,9 +23,9 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
         "SELECT CASE WHEN split_part($1, '/', 2) = " PG_TIMELINE " AND x < pg_current_xact_id() "
         "THEN pg_xact_status(x) END FROM CAST(split_part($1, '/', 1) AS xid8) x";
     char by_journal[QUERY_BYTES];
-    const bool in_journal = proof_is_in_journal(&job->proof);
+    const bool in_journal = job->proof.kind == PROOF_JOURNAL_ROW;
     const char *journal = pg->c.setup->journal.text;
-    if (*job->proof.text == '\0' || (in_journal && *journal == '\0'))
+    if (job->proof.kind == PROOF_NONE || (in_journal && *journal == '\0'))
         return FATE_UNKNOWN;
     snprintf(by_journal, sizeof by_journal,
              "SELECT coalesce(min('committed'), 'aborted') FROM %s WHERE entry = $1", journal);
@@ -51,6 +51,7 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
 /* The setting reserved_connections exists from PostgreSQL 16 on. */
 static void find_room(struct postgresql *pg, struct job *job)
 {
+    struct scan_job *scan = job_scan(job);
     PGresult *found = pg_query(pg, job,
                                "SELECT current_setting('max_prepared_transactions'), "
                                "current_setting('max_connections')::int - "
@@ -60,22 +61,23 @@ static void find_room(struct postgresql *pg, struct job *job)
                                NULL);
     if (found == NULL)
         return;
-    job->room.slots = (uint32_t)strtoul(PQgetvalue(found, 0, 0), NULL, 10);
-    job->room.connections = (uint32_t)strtoul(PQgetvalue(found, 0, 1), NULL, 10);
-    job->room.connections_taken = (uint32_t)strtoul(PQgetvalue(found, 0, 2), NULL, 10);
+    scan->room.slots = (uint32_t)strtoul(PQgetvalue(found, 0, 0), NULL, 10);
+    scan->room.connections = (uint32_t)strtoul(PQgetvalue(found, 0, 1), NULL, 10);
+    scan->room.connections_taken = (uint32_t)strtoul(PQgetvalue(found, 0, 2), NULL, 10);
     PQclear(found);
 }
 
 void pg_survey(struct connection *c, struct job *job)
 {
+    struct scan_job *scan = job_scan(job);
     PGresult *found = pg_query(
         pg_of(c), job, "SELECT gid, database = current_database() FROM pg_prepared_xacts", NULL);
     for (int i = 0; i < PQntuples(found); i++)
         job_found(job, bytes_of_text(PQgetvalue(found, i, 0)), *PQgetvalue(found, i, 1) == 't');
     PQclear(found);
-    for (uint32_t i = 0; i < job->witnesses && job->status == ASSENT_OK; i++)
-        pg_check_witness(pg_of(c), job, &job->witness[i]);
-    if (job->room.wanted && job->status == ASSENT_OK)
+    for (uint32_t i = 0; i < scan->witnesses && job->status == ASSENT_OK; i++)
+        pg_check_witness(pg_of(c), job, &scan->witness[i]);
+    if (scan->room.wanted && job->status == ASSENT_OK)
         find_room(pg_of(c), job);
     pg_sweep(pg_of(c), job);
 }

@@ -214,10 +214,10 @@ void pg_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *
 void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
     struct job aside = {0}; /* A server that forbids the function must not stop the survey. */
-    if (job->sessions.ends)
+    if (job_scan(job)->sessions.ends)
         pg_rows(pg_of(c), &aside, END_SESSIONS, peer->text);
     else
-        job->sessions.found =
+        job_scan(job)->sessions.found =
             pg_rows(pg_of(c), job, "SELECT " SESSIONS " AND datname = current_database()",
                     peer->text) > 0;
 }

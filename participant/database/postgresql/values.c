@@ -137,7 +137,7 @@ static bool take_value(struct job *job, const PGresult *result, int row, int col
 bool pg_take_rows(struct job *job, const PGresult *result)
 {
     bool fits = true;
-    for (int i = (int)job->columns; i < PQnfields(result) && fits; i++)
+    for (int i = (int)job_run(job)->columns; i < PQnfields(result) && fits; i++)
         fits = job_column(job, PQfname(result, i), column_of(PQftype(result, i)));
     for (int i = 0; i < PQntuples(result) * PQnfields(result) && fits; i++)
         fits = take_value(job, result, i / PQnfields(result), i % PQnfields(result));
@@ -146,8 +146,9 @@ bool pg_take_rows(struct job *job, const PGresult *result)
 
 bool pg_untype_booleans(struct job *job)
 {
+    struct run_job *sql = job_run(job);
     bool any = false;
-    for (struct sql_statement *s = job->statement; s < job->statement + job->statements; s++)
+    for (struct sql_statement *s = sql->statement; s < sql->statement + sql->statements; s++)
         for (assent_value *value = s->parameter; value < s->parameter + s->parameters; value++)
             if (value->type == ASSENT_BOOLEAN) {
                 *value = (assent_value){ASSENT_TEXT, value->len == strlen("true") ? "1" : "0", 1};

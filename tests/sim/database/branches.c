@@ -41,7 +41,8 @@ void branches_check_vote(struct world *w, struct bytes detail)
 void branches_check_rollback(struct world *w, const struct job *job, struct txn *t)
 {
     require(w,
-            !t->grouped || !job->branch || job->retried || t->state != PREPARED || t->unconfirmed,
+            !t->grouped || !job->branch || job->call.retried || t->state != PREPARED ||
+                t->unconfirmed,
             "an aborted group rolls back a member that could still commit");
 }
 

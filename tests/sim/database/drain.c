@@ -35,17 +35,18 @@ void drain_step(struct world *w, bool faults)
 
 void drain_hears(struct world *w, const struct job *job)
 {
-    if (!w->drains || job->kind != JOB_SURVEY)
+    if (!w->drains || job->kind != JOB_SCAN)
         return;
     w->survey_works = job->status == ASSENT_OK;
     for (struct txn *t = w->txn; t < w->txn + w->txns; t++)
-        t->surveyed = job->found.len > 0 && memmem(job->found.data, job->found.len, t->name.text,
-                                                   strlen(t->name.text)) != NULL;
+        t->surveyed = job_scan(job)->names.len > 0 &&
+                      memmem(job_scan(job)->names.data, job_scan(job)->names.len, t->name.text,
+                             strlen(t->name.text)) != NULL;
 }
 
-void drain_check(struct world *w, const struct liaison *l)
+void drain_check(struct world *w, const struct adapter *l)
 {
-    if (!liaison_is_drained(l))
+    if (!adapter_is_drained(l))
         return;
     for (const struct txn *t = w->txn; t < w->txn + w->txns; t++)
         require(w, !awaits_outcome(t) && !t->surveyed,

@@ -58,7 +58,8 @@ void ids_recall(const struct world *w, struct job *job)
 {
     for (const struct txn *t = w->txn; t < w->txn + w->txns; t++)
         if (t->state == COMMITTED || sql_is_branch(&t->id))
-            sql_id_row_read(&job->id, t->id_row.entry, t->id_row.name, job->now_ms, &job->evidence);
+            sql_id_row_read(&job_lookup(job)->id, t->id_row.entry, t->id_row.name,
+                            job_lookup(job)->now_ms, &job_lookup(job)->evidence);
 }
 
 /* The server records a branch as PostgreSQL's driver does. */
@@ -70,23 +71,23 @@ void ids_commit(struct world *w, const struct work *work, struct job *job)
     if (*work->row.entry != '\0')
         t->id_row = work->row;
     if (sql_is_branch(&t->id))
-        snprintf(job->proof.text, sizeof job->proof.text, "%s", t->name.text);
+        job->proof = proof_by_row(t->name.text);
     t->witness_row = sql_is_branch(&t->id) ? job->proof : t->row;
 }
 
 void ids_survey(struct world *w, const struct work *work, struct job *job)
 {
-    for (uint32_t i = 0; i < job->witnesses; i++)
-        witness_found(&job->witness[i], "");
+    for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+        witness_found(&job_scan(job)->witness[i], "");
     for (struct txn *t = w->txn; t < w->txn + w->txns; t++) {
         if (t->state != COMMITTED)
             continue;
-        for (uint32_t i = 0; i < job->witnesses; i++)
-            if (strcmp(job->witness[i].proof.text, t->witness_row.text) == 0)
-                witness_found(&job->witness[i], t->witness_row.text);
+        for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+            if (strcmp(job_scan(job)->witness[i].proof.text, t->witness_row.text) == 0)
+                witness_found(&job_scan(job)->witness[i], t->witness_row.text);
         if (strcmp(t->witness_row.text, work->proof.text) < 0)
-            t->witness_row = (struct proof){""};
-        if (strcmp(t->id_row.name, job->page.now) < 0)
+            t->witness_row = (struct proof){.kind = PROOF_NONE};
+        if (strcmp(t->id_row.name, job_scan(job)->page.now) < 0)
             t->id_row = (struct sql_id_row){0};
     }
 }

@@ -23,11 +23,16 @@ void server_submit(void *world, struct job *job)
     struct work work = {.job = job,
                         .kind = job->kind,
                         .begin_by_us = w->now_us + 7500000,
-                        .proof = job->proof,
-                        .row = job->id_rows > 0 ? *job->id_row : job->row};
+                        .proof = job->kind == JOB_SCAN
+                                     ? proof_by_row(job_scan(job)->prune_before.text)
+                                     : job->proof};
+    if (job->kind == JOB_RUN && job_run(job)->id_rows > 0)
+        work.row = *job_run(job)->id_row;
+    if (job_finishes(job))
+        work.row = job_finish(job)->row;
     job->journaled = !w->service;
-    if (job->kind == JOB_SURVEY && strcmp(job->proof.text, w->swept.text) > 0)
-        w->swept = job->proof;
+    if (job->kind == JOB_SCAN && strcmp(work.proof.text, w->swept.text) > 0)
+        w->swept = work.proof;
     for (int i = 0; i < w->txns; i++)
         if (strcmp(w->txn[i].name.text, job->name.text) == 0)
             work.txn = &w->txn[i];
@@ -58,7 +63,8 @@ struct job *server_done(void *world)
     }
     for (struct txn *t = w->txn; job != NULL && t < w->txn + w->txns; t++)
         t->witnessed |= job->kind == JOB_COMMIT && job->status == ASSENT_OK &&
-                        job->fate == FATE_COMMITTED && strcmp(t->name.text, job->name.text) == 0 &&
+                        job_finish(job)->fate == FATE_COMMITTED &&
+                        strcmp(t->name.text, job->name.text) == 0 &&
                         strcmp(job->proof.text, w->swept.text) >= 0;
     return job;
 }
@@ -72,7 +78,7 @@ static void give_back(struct world *w, struct work *work)
 
 static bool is_release(const struct work *work)
 {
-    return work->kind == JOB_ADOPT && work->txn != NULL && work->txn->grouped &&
+    return work->kind == JOB_LOOKUP && work->txn != NULL && work->txn->grouped &&
            first_of(work->txn)->outcome.kind == OUTCOME_ABORTED;
 }
 
@@ -127,9 +133,9 @@ static void finish(struct world *w, const struct work *work, struct job *job)
     struct txn *t = work->txn;
     if (t->state != PREPARED) {
         bool proved = t->state == COMMITTED && strcmp(t->row.text, work->proof.text) == 0;
-        job->fate = *work->proof.text == '\0' ? FATE_UNKNOWN
-                    : proved                  ? FATE_COMMITTED
-                                              : FATE_ROLLED_BACK;
+        job_finish(job)->fate = *work->proof.text == '\0' ? FATE_UNKNOWN
+                                : proved                  ? FATE_COMMITTED
+                                                          : FATE_ROLLED_BACK;
         return;
     }
     require(w,
@@ -137,7 +143,7 @@ static void finish(struct world *w, const struct work *work, struct job *job)
                 first_of(t)->outcome.kind == OUTCOME_ABORTED,
             "what may commit, or has, is rolled back");
     t->state = work->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
-    job->fate = work->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+    job_finish(job)->fate = work->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
 static void survey(struct world *w, const struct work *work, struct job *job)
@@ -148,7 +154,7 @@ static void survey(struct world *w, const struct work *work, struct job *job)
             job_found(job, bytes_of_text(t->name.text), true);
         if (t->state == COMMITTED && !sql_is_branch(&t->id) &&
             strcmp(t->row.text, work->proof.text) < 0)
-            t->row = (struct proof){""};
+            t->row = (struct proof){.kind = PROOF_NONE};
     }
 }
 
@@ -159,24 +165,25 @@ static void do_work(struct world *w, struct work *work)
     job->connection = 1 + 2 * w->failovers + prng_below(&w->prng, 2);
     if (w->service) {
         service_work(w, work, job);
-    } else if (work->kind == JOB_SURVEY) {
+    } else if (work->kind == JOB_SCAN) {
         ids_survey(w, work, job);
         survey(w, work, job);
     } else if (work->kind == JOB_RUN) {
         run(w, work, job);
     } else if (work->txn == NULL) {
         ids_recall(w, job);
-    } else if (work->kind == JOB_ADOPT) {
+    } else if (work->kind == JOB_LOOKUP) {
         ids_recall(w, job);
         job->prepared = work->txn->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
-        job->absent = !job->prepared;
-        job->preparing = job->overdue && work->txn->state == ABSENT && work->txn->late;
-        work->txn->preparing_us = job->preparing ? w->now_us : 0;
-        job->proof = work->txn->row = (struct proof){"its number"};
+        job_lookup(job)->absent = !job->prepared;
+        job_lookup(job)->preparing =
+            job_lookup(job)->overdue && work->txn->state == ABSENT && work->txn->late;
+        work->txn->preparing_us = job_lookup(job)->preparing ? w->now_us : 0;
+        job->proof = work->txn->row = proof_by_transaction_id("its number");
         work->txn->released |= is_release(work);
     } else {
         finish(w, work, job);
-        if (work->kind == JOB_COMMIT && job->fate == FATE_COMMITTED)
+        if (work->kind == JOB_COMMIT && job_finish(job)->fate == FATE_COMMITTED)
             ids_commit(w, work, job);
     }
     if (work->job == NULL)

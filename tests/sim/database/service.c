@@ -16,8 +16,8 @@ void service_submitted(struct world *w, const struct work *work)
 {
     const struct txn *t = work->txn;
     require(w,
-            txid_equal(&work->job->txid, &t->head.txid) &&
-                bytes_equal(blob_bytes(work->job->payload), bytes_of(&t->guard, 1)),
+            txid_equal(&work->job->call.txid, &t->head.txid) &&
+                bytes_equal(blob_bytes(work->job->call.payload), bytes_of(&t->guard, 1)),
             "a call does not carry its transaction's id and payload");
     require(w, w->now_us >= t->not_before_us || t->by_hand, "a call ignores Retry-After");
     if (work->kind == JOB_RUN)
@@ -40,23 +40,23 @@ void service_work(struct world *w, const struct work *work, struct job *job)
         require(w, t->state == PREPARED || t->state == COMMITTED,
                 "a service is told to commit what it has not reserved");
         t->state = COMMITTED;
-        job->fate = FATE_COMMITTED;
+        job_finish(job)->fate = FATE_COMMITTED;
     } else {
         require(w, t->state != COMMITTED, "a service is told to abort after a commit");
         t->state = ROLLED_BACK;
-        job->fate = FATE_ROLLED_BACK;
+        job_finish(job)->fate = FATE_ROLLED_BACK;
     }
 }
 
 void service_fails(struct world *w, struct work *work)
 {
-    work->job->retry = (enum job_retry)prng_below(&w->prng, JOB_RETRY_UNTIL_DEADLINE + 1);
+    work->job->call.retry = (enum job_retry)prng_below(&w->prng, JOB_RETRY_UNTIL_DEADLINE + 1);
     if (!work->done && (w->sick || one_in(w, 3))) { /* The call was never sent. */
         work->done = true;
         work->job->prepared = false;
     } else if (one_in(w, 4)) {
-        work->job->retry_after_us = prng_below(&w->prng, 3000000);
-        work->txn->not_before_us = w->now_us + work->job->retry_after_us;
+        work->job->call.retry_after_us = prng_below(&w->prng, 3000000);
+        work->txn->not_before_us = w->now_us + work->job->call.retry_after_us;
     }
 }
 

@@ -20,14 +20,14 @@ static const struct participants both = {2, {SELF, SELF + 1}};
 static const uint8_t cluster[SQL_CLUSTER_BYTES];
 
 struct run {
-    struct world w; /* first: the liaison's host gets one pointer */
+    struct world w; /* first: the adapter's host gets one pointer */
     uint32_t incarnation;
     hlc_ts ceiling, floor;
     hlc_ts floor_emitted; /* The participant refuses older branches before it is durable. */
     struct effects storage;
     struct kv_resource *resource;
     struct participant *core;
-    struct liaison *liaison;
+    struct adapter *adapter;
 };
 
 static uint64_t wall_ms(const struct run *r)
@@ -128,8 +128,8 @@ static void step(struct run *r, struct event e)
     e.now_us = r->w.now_us;
     e.wall_ms = wall_ms(r);
     if (r->w.violation == NULL)
-        liaison_step(r->liaison, &e, &effects);
-    drain_check(&r->w, r->liaison);
+        adapter_step(r->adapter, &e, &effects);
+    drain_check(&r->w, r->adapter);
     carry_out(r, &effects);
 }
 
@@ -199,27 +199,27 @@ static void start(struct run *r)
         &(struct kv_policy){.arg = r, .self = SELF, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(r->resource);
     r->core = participant_new(&config, &resource);
-    r->liaison = liaison_new(
-        &(struct liaison_config){.self = SELF,
+    r->adapter = adapter_new(
+        &(struct adapter_config){.self = SELF,
                                  .dialect = r->w.service ? SQL_SERVICE : SQL_POSTGRESQL,
                                  .floor = r->floor,
                                  .connections = r->w.service && r->incarnation % 3 == 2},
-        &(struct liaison_host){r, core_step, server_submit, server_done, server_cut, node_name,
+        &(struct adapter_host){r, core_step, server_submit, server_done, server_cut, node_name,
                                warn, is_payload, core_of, NULL, NULL, drain_order_of, drain_move});
     participant_restored(r->core, r->ceiling, r->floor, wall_ms(r));
     bool good = true;
     for (int id = 0; id < NOTES; id++)
-        good = good && liaison_restore(r->liaison, &r->w.note[id]);
+        good = good && adapter_restore(r->adapter, &r->w.note[id]);
     for (const struct txn *t = r->w.txn; t < r->w.txn + r->w.txns; t++)
         if (t->prepared.kind != 0)
-            good = good && liaison_restore(r->liaison, &t->prepared) &&
+            good = good && adapter_restore(r->adapter, &t->prepared) &&
                    participant_restore(r->core, &t->prepared);
     require(&r->w, good, "a record cannot be read");
     effects_init(&effects);
     effects_init(&r->storage);
     TAILQ_INIT(&r->w.back);
     participant_start(r->core, r->w.now_us, wall_ms(r), &effects);
-    liaison_start(r->liaison, BRANCH_MS, r->w.now_us, wall_ms(r), &effects);
+    adapter_start(r->adapter, BRANCH_MS, r->w.now_us, wall_ms(r), &effects);
     carry_out(r, &effects);
     step(r, (struct event){.kind = EVENT_PEER_UP, .peer = {HOME, 1}});
     step(r, (struct event){.kind = EVENT_PEER_CLOCK, .peer = {HOME, 1, 0, 100}});
@@ -238,7 +238,7 @@ static void die(struct run *r)
         r->w.txn[i].witnessed &= r->w.txn[i].noted;
     }
     effects_free(&r->storage);
-    liaison_free(r->liaison);
+    adapter_free(r->adapter);
     participant_free(r->core);
     kv_resource_free(r->resource);
 }

@@ -1,11 +1,11 @@
-/* A simulated participant with a database: the real core, locks and liaison, between models of the
+/* A simulated participant with a database: the real core, locks and adapter, between models of the
  * log, of a server and of the coordinators. One seed is one run. The server can also be an HTTP
  * service. */
 #ifndef TESTS_SIM_DATABASE_WORLD_H
 #define TESTS_SIM_DATABASE_WORLD_H
 
 #include "lib/base/prng.h"
-#include "participant/database/adapter/liaison.h"
+#include "participant/database/adapter/adapter.h"
 
 #define SELF      2
 #define TXNS      12
@@ -113,7 +113,7 @@ static inline bool one_in(struct world *w, uint64_t n)
     return prng_below(&w->prng, n) == 0;
 }
 
-/* server.c: as in struct liaison_host; then a step of any work, and what people do. */
+/* server.c: as in struct adapter_host; then a step of any work, and what people do. */
 void server_submit(void *world, struct job *job);
 struct job *server_done(void *world);
 void server_cut(void *world, struct job *job);
@@ -141,7 +141,7 @@ struct drain_order drain_order_of(void *world);
 void drain_move(void *world);
 void drain_step(struct world *w, bool faults);
 void drain_hears(struct world *w, const struct job *job);
-void drain_check(struct world *w, const struct liaison *l);
+void drain_check(struct world *w, const struct adapter *l);
 
 /* combiner.c: a run of the client's combiner, which uses only the world's time and randomness. */
 void combiner_simulate(struct world *w);

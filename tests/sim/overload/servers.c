@@ -8,10 +8,10 @@
 
 static void survey(struct peak *peak, int server, struct job *job)
 {
-    job->sessions.found = true;
-    job->room.slots = job->room.wanted ? peak->limits.slots : 0;
-    for (uint32_t i = 0; i < job->witnesses; i++)
-        witness_found(&job->witness[i], job->witness[i].proof.text);
+    job_scan(job)->sessions.found = true;
+    job_scan(job)->room.slots = job_scan(job)->room.wanted ? peak->limits.slots : 0;
+    for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+        witness_found(&job_scan(job)->witness[i], job_scan(job)->witness[i].proof.text);
     for (uint32_t i = 0; i < peak->limits.foreign; i++)
         job_found(job, bytes_of_text("foreign"), true);
     for (const struct attempt *a = peak->attempts; a != NULL; a = a->hh.next)
@@ -87,7 +87,7 @@ static void finish(struct world *w, struct attempt *a, int server, struct job *j
         w->peak->prepared[server]--;
         unlock(w->peak, part);
     }
-    job->fate = part->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
+    job_finish(job)->fate = part->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
 static void work(struct world *w, const struct action *a)
@@ -97,7 +97,7 @@ static void work(struct world *w, const struct action *a)
     struct job *job = a->job;
     struct txid id;
     node_id named;
-    if (job->kind == JOB_SURVEY) {
+    if (job->kind == JOB_SCAN) {
         survey(w->peak, server, job);
     } else if (!sql_name_read(cluster, bytes_of_text(job->name.text), &named, &id)) {
         abort();

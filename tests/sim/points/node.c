@@ -83,18 +83,18 @@ void node_step(struct database *db, struct event e)
 {
     struct world *w = db->w;
     struct effects effects;
-    const uint32_t holds = db->liaison->holds.n;
+    const uint32_t holds = db->adapter->holds.n;
     effects_init(&effects);
     e.now_us = w->now_us;
     e.wall_ms = wall_ms(w) + db->ahead_ms;
-    liaison_step(db->liaison, &e, &effects);
+    adapter_step(db->adapter, &e, &effects);
     carry_out(db, &effects);
-    if (db->liaison->holds.n > holds)
+    if (db->adapter->holds.n > holds)
         db->held_until_us = w->now_us + LIMIT_MS * UINT64_C(1000);
-    for (const struct part *p = db->liaison->parts; p != NULL; p = p->hh.next)
+    for (const struct part *p = db->adapter->parts; p != NULL; p = p->hh.next)
         require(w, p->state != PART_HELD || w->now_us <= db->held_until_us,
                 "a vote is held beyond the limit");
-    if (fault(w, db->liaison->holds.n < holds ? 8 : 700))
+    if (fault(w, db->adapter->holds.n < holds ? 8 : 700))
         sim_after(w, below(w, 500), (struct action){.run = crash, .db = db});
 }
 
@@ -109,7 +109,7 @@ void node_receive(struct world *w, const struct action *a)
 
 uint64_t node_deadline_us(const struct database *db)
 {
-    return MIN(liaison_deadline(db->liaison), participant_deadline(db->core));
+    return MIN(adapter_deadline(db->adapter), participant_deadline(db->core));
 }
 
 static struct participant *core_of(void *arg)
@@ -159,7 +159,7 @@ void node_start(struct database *db)
                                               .clock_ahead_ms = 5000,
                                               .txid_skew_ms = 30000,
                                               .changes_max = 16};
-    const struct liaison_host host = {.arg = db,
+    const struct adapter_host host = {.arg = db,
                                       .step = core_step,
                                       .submit = server_submit,
                                       .done = server_done,
@@ -172,19 +172,19 @@ void node_start(struct database *db)
         &(struct kv_policy){.arg = db, .self = self, .database_key = "db", .allows = allows});
     const struct resource resource = kv_resource_ops(db->resource);
     db->core = participant_new(&config, &resource);
-    db->liaison = liaison_new(
-        &(struct liaison_config){.self = self, .dialect = SQL_POSTGRESQL, .floor = db->floor},
+    db->adapter = adapter_new(
+        &(struct adapter_config){.self = self, .dialect = SQL_POSTGRESQL, .floor = db->floor},
         &host);
     participant_restored(db->core, MAX(db->ceiling, db->newest), db->floor, now_ms);
     for (const struct record *r = db->log; r < db->log + RECORDS; r++)
         require(w,
-                liaison_restore(db->liaison, r) &&
+                adapter_restore(db->adapter, r) &&
                     (r->kind != RECORD_PREPARED || participant_restore(db->core, r)),
                 "a record cannot be read");
     effects_init(&effects);
     effects_init(&db->storage);
     participant_start(db->core, w->now_us, now_ms, &effects);
-    liaison_start(db->liaison, BRANCH_MS, w->now_us, now_ms, &effects);
+    adapter_start(db->adapter, BRANCH_MS, w->now_us, now_ms, &effects);
     carry_out(db, &effects);
     node_step(db, (struct event){.kind = EVENT_PEER_UP, .peer = {.node = HOME, .incarnation = 1}});
     node_step(db, (struct event){.kind = EVENT_PEER_CLOCK,
@@ -194,7 +194,7 @@ void node_start(struct database *db)
 void node_stop(struct database *db)
 {
     effects_free(&db->storage);
-    liaison_free(db->liaison);
+    adapter_free(db->adapter);
     participant_free(db->core);
     kv_resource_free(db->resource);
 }

@@ -31,19 +31,20 @@ static bool waits_for_row(const struct database *db, const struct job *job)
 
 static void survey(const struct database *db, struct job *job)
 {
-    for (uint32_t i = 0; i < job->witnesses; i++)
-        witness_found(&job->witness[i], "");
+    for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+        witness_found(&job_scan(job)->witness[i], "");
     for (const struct txn *t = db->w->txn; t < db->w->txn + TXNS; t++) {
         const struct share *s = &t->share[db->index];
         if (s->state == PREPARED)
             job_found(job, bytes_of_text(s->name.text), true);
-        for (uint32_t i = 0; i < job->witnesses; i++)
-            if (s->state == COMMITTED && strcmp(s->row.text, job->witness[i].proof.text) == 0)
-                witness_found(&job->witness[i], s->row.text);
+        for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+            if (s->state == COMMITTED &&
+                strcmp(s->row.text, job_scan(job)->witness[i].proof.text) == 0)
+                witness_found(&job_scan(job)->witness[i], s->row.text);
     }
     /* A position stands for the commits that a restore to it would contain. */
-    if (job->mark != NULL && job->mark->step == POINT_POSITION)
-        writer_u64(&job->mark->position, server_snapshot(db));
+    if (job_scan(job)->mark != NULL && job_scan(job)->mark->step == POINT_POSITION)
+        writer_u64(&job_scan(job)->mark->position, server_snapshot(db));
 }
 
 static void execute(struct share *s, struct job *job)
@@ -52,16 +53,16 @@ static void execute(struct share *s, struct job *job)
         s->state = PREPARED;
         s->row = job->proof;
         job_statement_done(job, 1);
-    } else if (job->kind == JOB_ADOPT) {
-        job->proof = s->row = (struct proof){"its number"};
+    } else if (job->kind == JOB_LOOKUP) {
+        job->proof = s->row = proof_by_transaction_id("its number");
         if (s->state != PREPARED)
             job_fail(job, ASSENT_SQL_FAILED, "the branch is not prepared");
     } else if (s->state != PREPARED) {
         const bool proved = s->state == COMMITTED && strcmp(s->row.text, job->proof.text) == 0;
-        job->fate = proved ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = proved ? FATE_COMMITTED : FATE_ROLLED_BACK;
     } else if (job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK) {
         s->state = job->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
-        job->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = job->kind == JOB_COMMIT ? FATE_COMMITTED : FATE_ROLLED_BACK;
     }
     job->prepared = s->state == PREPARED;
 }
@@ -90,7 +91,7 @@ static void work(struct world *w, const struct action *a)
     }
     if (job->status != ASSENT_OK || fault(w, 80))
         server_cut(a->db, job);
-    else if (job->kind == JOB_SURVEY)
+    else if (job->kind == JOB_SCAN)
         survey(a->db, job);
     else
         execute(share_of(a->db, job), job);

@@ -5,7 +5,7 @@
 #define TESTS_SIM_POINTS_WORLD_H
 
 #include "clients/c/point/requester.h"
-#include "participant/database/adapter/liaison.h"
+#include "participant/database/adapter/adapter.h"
 
 #define HOME       1
 #define FIRST_NODE 2
@@ -52,7 +52,7 @@ struct database {
     uint64_t held_until_us; /* The limits of all granted holds have passed after this time. */
     struct kv_resource *resource;
     struct participant *core;
-    struct liaison *liaison;
+    struct adapter *adapter;
     struct effects storage;
     hlc_ts ceiling, newest, floor;
     struct record log[RECORDS]; /* It has the latest record for each id. */
@@ -136,7 +136,7 @@ void node_step(struct database *db, struct event e);
 void node_receive(struct world *w, const struct action *a);
 uint64_t node_deadline_us(const struct database *db);
 
-/* server.c. The first three are those of struct liaison_host. */
+/* server.c. The first three are those of struct adapter_host. */
 void server_submit(void *database, struct job *job);
 struct job *server_done(void *database);
 void server_cut(void *database, struct job *job);

@@ -82,7 +82,7 @@ void node_step(struct node *n, struct event e)
     if (is_coordinator(n->id))
         coordinator_step(n->coordinator, &e, &effects);
     else
-        liaison_step(n->liaison, &e, &effects);
+        adapter_step(n->adapter, &e, &effects);
     carry_out(n, &effects);
     if (is_coordinator(n->id) && n->w->ids != NULL)
         keys_observe(n);
@@ -93,7 +93,7 @@ uint64_t node_deadline_us(const struct node *n)
     if (!n->running || n->paused || n->misses_timers)
         return UINT64_MAX;
     return is_coordinator(n->id) ? coordinator_deadline(n->coordinator)
-                                 : MIN(liaison_deadline(n->liaison), participant_deadline(n->core));
+                                 : MIN(adapter_deadline(n->adapter), participant_deadline(n->core));
 }
 
 void node_start(struct node *n)
@@ -127,7 +127,7 @@ void node_stop(struct node *n)
         coordinator_free(n->coordinator);
         return;
     }
-    liaison_free(n->liaison);
+    adapter_free(n->adapter);
     participant_free(n->core);
     kv_resource_free(n->resource);
 }

@@ -72,7 +72,7 @@ static void restore(struct node *n, const struct record *r)
                       node_record(n, RECORD_ABORTED, &r->txid) == NULL;
     bool good = true;
     if (open || (r->kind == RECORD_DATABASE && node_record(n, r->kind, &r->txid) == r))
-        good = liaison_restore(n->liaison, r);
+        good = adapter_restore(n->adapter, r);
     if (open || r->kind == RECORD_LEASED || r->kind == RECORD_MAP_CHOSEN)
         good = good && participant_restore(n->core, r);
     require(n->w, good, "a record cannot be read");
@@ -109,14 +109,14 @@ void participant_open(struct node *n, struct effects *effects)
                                                      .seed = prng_u64(&w->prng)},
                         &resource);
     map_free(first);
-    n->liaison = liaison_new(
-        &(struct liaison_config){.self = n->id,
+    n->adapter = adapter_new(
+        &(struct adapter_config){.self = n->id,
                                  .dialect = SQL_POSTGRESQL,
                                  .floor = floor,
                                  .txid_skew_ms = SKEW_MS,
                                  .connections = n->id == SHOP ? 0 : w->connections,
                                  .standby = n->id != SHOP && n->id != n->first_file.seat[0]},
-        &(struct liaison_host){.arg = n,
+        &(struct adapter_host){.arg = n,
                                .step = core_step,
                                .submit = w->peak != NULL ? peak_submit : server_submit,
                                .done = server_done,
@@ -129,7 +129,7 @@ void participant_open(struct node *n, struct effects *effects)
     for (size_t i = 0; i < n->records; i++)
         restore(n, &n->log[i]);
     participant_start(n->core, w->now_us, wall_ms(w), effects);
-    liaison_start(n->liaison, BRANCH_MS, w->now_us, wall_ms(w), effects);
+    adapter_start(n->adapter, BRANCH_MS, w->now_us, wall_ms(w), effects);
 }
 
 struct record participant_look_up(const struct node *n, const struct txid *txid)

@@ -64,14 +64,15 @@ static bool is_lost(const struct world *w, const struct proof *proof)
 
 static void survey(const struct node *n, struct job *job)
 {
-    struct node *peer = &n->w->node[job->sessions.node];
+    struct node *peer = &n->w->node[job_scan(job)->sessions.node];
     if (n->id == n->w->astray)
         return;
-    job->sessions.found = peer->has_sessions && peer->id != n->w->astray;
-    peer->has_sessions &= !job->sessions.ends;
-    for (uint32_t i = 0; i < job->witnesses; i++)
-        witness_found(&job->witness[i],
-                      is_lost(n->w, &job->witness[i].proof) ? "" : job->witness[i].proof.text);
+    job_scan(job)->sessions.found = peer->has_sessions && peer->id != n->w->astray;
+    peer->has_sessions &= !job_scan(job)->sessions.ends;
+    for (uint32_t i = 0; i < job_scan(job)->witnesses; i++)
+        witness_found(&job_scan(job)->witness[i], is_lost(n->w, &job_scan(job)->witness[i].proof)
+                                                      ? ""
+                                                      : job_scan(job)->witness[i].proof.text);
     for (struct transfer *t = n->w->transfer; t < n->w->transfer + n->w->transfers; t++)
         for (int i = 0; i <= t->attempts; i++)
             if (uses(n, t, share_at(t, i)) && share_at(t, i)->state == PREPARED)
@@ -84,8 +85,8 @@ static void recall(const struct node *n, struct job *job)
         for (int i = 0; i <= t->attempts && n->id != n->w->astray; i++) {
             const struct share *s = share_at(t, i);
             if (uses(n, t, s) && (s->has_id_row || s->state == COMMITTED))
-                sql_id_row_read(&job->id, s->id_row.entry, s->id_row.name, job->now_ms,
-                                &job->evidence);
+                sql_id_row_read(&job_lookup(job)->id, s->id_row.entry, s->id_row.name,
+                                job_lookup(job)->now_ms, &job_lookup(job)->evidence);
         }
     }
 }
@@ -97,8 +98,8 @@ static void run(struct node *n, struct transfer *t, struct share *s, struct job 
     t->early |= s == &t->ledger && t->guarded && server_owes(n, true);
     job->prepared = keys == ASSENT_OK || job_fail(job, keys, "the keys refuse it");
     s->state = job->prepared ? PREPARED : s->state;
-    if (job->id_rows > 0)
-        s->id_row = *job->id_row;
+    if (job_run(job)->id_rows > 0)
+        s->id_row = *job_run(job)->id_row;
 }
 
 static void finish(struct world *w, const struct transfer *t, struct share *s, struct job *job)
@@ -116,15 +117,15 @@ static void finish(struct world *w, const struct transfer *t, struct share *s, s
     const bool provable = s->state == PREPARED || (s->state != ABSENT && !s->proofless);
     if (s->state == PREPARED)
         s->state = job->kind == JOB_COMMIT ? COMMITTED : ROLLED_BACK;
-    if (s->state == COMMITTED && *job->row.entry != '\0') {
+    if (s->state == COMMITTED && *job_finish(job)->row.entry != '\0') {
         s->has_id_row = true;
-        s->id_row = job->row;
+        s->id_row = job_finish(job)->row;
     }
     if (t->payment != NULL)
         keys_finish(w, t, s);
     w->lacks_proof |= !provable && job->kind == JOB_COMMIT;
     if (provable)
-        job->fate = s->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
+        job_finish(job)->fate = s->state == COMMITTED ? FATE_COMMITTED : FATE_ROLLED_BACK;
 }
 
 static void execute(struct node *n, struct job *job)
@@ -135,11 +136,11 @@ static void execute(struct node *n, struct job *job)
         return;
     }
     n->has_sessions = true;
-    if (job->kind == JOB_SURVEY) {
+    if (job->kind == JOB_SCAN) {
         survey(n, job);
         return;
     }
-    if (job->kind == JOB_ADOPT)
+    if (job->kind == JOB_LOOKUP)
         recall(n, job);
     if (*job->name.text == '\0')
         return;
@@ -147,11 +148,12 @@ static void execute(struct node *n, struct job *job)
     require(n->w, n->id != n->w->astray, "a transaction goes to a copy of the ledger");
     if (job->kind == JOB_RUN) {
         run(n, t, s, job);
-    } else if (job->kind == JOB_ADOPT) {
+    } else if (job->kind == JOB_LOOKUP) {
+        job->proof.kind = s->proofless ? PROOF_NONE : PROOF_TRANSACTION_ID;
         if (!s->proofless)
             snprintf(job->proof.text, sizeof job->proof.text, "%d/1", s->number);
         job->prepared = s->state == PREPARED || job_fail(job, ASSENT_SQL_FAILED, "none");
-        job->absent = !job->prepared;
+        job_lookup(job)->absent = !job->prepared;
     } else {
         finish(n->w, t, s, job);
     }
@@ -162,7 +164,8 @@ void server_cut(void *node, struct job *job)
     (void)node;
     job_fail(job, ASSENT_UNREACHABLE, "the connection was lost");
     job->prepared = job->kind == JOB_RUN;
-    job->absent = false;
+    if (job->kind == JOB_LOOKUP)
+        job_lookup(job)->absent = false;
 }
 
 static void answer(struct world *w, const struct action *a)
@@ -191,7 +194,8 @@ void server_submit(void *node, struct job *job)
 {
     struct node *n = node;
     struct job *copy = job_new(job->kind, job->name);
-    copy->row = job->row;
+    if (job_finishes(job))
+        job_finish(copy)->row = job_finish(job)->row;
     job->journaled = true;
     job->connection = 1 + n->w->server_losses;
     struct transfer *t;

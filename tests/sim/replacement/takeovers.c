@@ -10,7 +10,7 @@ static bool says(const struct node *n, const char *line)
     struct writer text = {0};
     if (!n->running)
         return false;
-    liaison_status(n->liaison, &text);
+    adapter_status(n->adapter, &text);
     const bool found = memmem(text.data, text.len, line, strlen(line)) != NULL;
     writer_free(&text);
     return found;
@@ -42,7 +42,7 @@ static void upgrade(struct world *w, const struct action *a)
 
 static void await_handover(struct world *w, const struct action *a)
 {
-    if (liaison_has_handed_over(a->node->liaison))
+    if (adapter_has_handed_over(a->node->adapter))
         operator_restart(w, a->node, below(w, 2 * SECOND_US));
     else
         sim_after(w, STOP_CHECK_US, *a);
@@ -51,7 +51,7 @@ static void await_handover(struct world *w, const struct action *a)
 static void stop(struct world *w, struct node *n)
 {
     participant_stop(n->core);
-    liaison_stop(n->liaison);
+    adapter_stop(n->adapter);
     sim_after(w, 0,
               (struct action){.run = await_handover, .node = n, .incarnation = n->incarnation});
 }

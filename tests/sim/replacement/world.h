@@ -11,7 +11,7 @@
 #include "lib/cluster/standbys.h"
 #include "lib/protocol/sql/candidate.h"
 #include "participant/core/core.h"
-#include "participant/database/adapter/liaison.h"
+#include "participant/database/adapter/adapter.h"
 
 #define COORDINATORS 3 /* They have the ids from 1 on. */
 #define SHOP         4 /* This participant keeps its disk. */
@@ -93,7 +93,7 @@ struct node {
     struct coordinator_files coordinator_files;
     struct kv_resource *resource;
     struct participant *core;
-    struct liaison *liaison;
+    struct adapter *adapter;
     struct participant_files participant_files;
     struct effects storage;
     struct record *log;
@@ -248,7 +248,7 @@ node_id coordinator_owner(const struct node *n);
 void participant_open(struct node *n, struct effects *effects);
 struct record participant_look_up(const struct node *n, const struct txid *txid);
 
-/* server.c. The first three are those of struct liaison_host. */
+/* server.c. The first three are those of struct adapter_host. */
 void server_submit(void *node, struct job *job);
 struct job *server_done(void *node);
 void server_cut(void *node, struct job *job);

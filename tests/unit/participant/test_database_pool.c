@@ -204,7 +204,7 @@ static void a_demoted_server_loses_every_connection(void **state)
     struct pool *p = pool_with(3, 3);
     while (room > 0)
         failed_jobs(p);
-    submit(p, JOB_SURVEY);
+    submit(p, JOB_SCAN);
     assert_int_equal(next_status(p), ASSENT_UNREACHABLE);
     assert_int_equal(failed_jobs(p), JOBS);
     assert_int_equal(closed, 3);

@@ -2,14 +2,14 @@
  * (docs/internals/databases.md). To the core it is a slow disk: it holds back a PREPARED record
  * until the database has prepared, and a COMMITTED or ABORTED one until the database has done that.
  * So votes, locks, doubt and recovery are the core's, as for keys. A pure state machine. */
-#ifndef PARTICIPANT_DATABASE_ADAPTER_LIAISON_H
-#define PARTICIPANT_DATABASE_ADAPTER_LIAISON_H
+#ifndef PARTICIPANT_DATABASE_ADAPTER_ADAPTER_H
+#define PARTICIPANT_DATABASE_ADAPTER_ADAPTER_H
 
 #include "lib/protocol/activity/activity.h"
 #include "lib/protocol/effects.h"
 #include "participant/database/adapter/job.h"
 
-struct liaison;
+struct adapter;
 
 /* What the active cluster file asks of a database. */
 struct drain_order {
@@ -17,7 +17,7 @@ struct drain_order {
     bool moves; /* Its URL is not the one that the connections use. */
 };
 
-struct liaison_host {
+struct adapter_host {
     void *arg;
     /* A step of the core. */
     void (*step)(void *arg, const struct event *event, struct effects *effects);
@@ -44,7 +44,7 @@ struct liaison_host {
     void (*move)(void *arg);
 };
 
-struct liaison_config {
+struct adapter_config {
     uint8_t cluster[SQL_CLUSTER_BYTES];
     node_id self;
     enum sql_dialect dialect;
@@ -54,29 +54,29 @@ struct liaison_config {
     bool standby;         /* The cluster file has it as one. */
 };
 
-struct liaison *liaison_new(const struct liaison_config *config, const struct liaison_host *host);
+struct adapter *adapter_new(const struct adapter_config *config, const struct adapter_host *host);
 /* With the jobs that it has lent: nobody works on them any more. NULL is fine. */
-void liaison_free(struct liaison *l);
+void adapter_free(struct adapter *l);
 /* Before the start: each DATABASE and PREPARED record that the log holds. False: damaged. */
-bool liaison_restore(struct liaison *l, const struct record *record);
+bool adapter_restore(struct adapter *l, const struct record *record);
 /* After the core's start, whose effects come in. */
-void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
+void adapter_start(struct adapter *l, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
                    struct effects *effects);
 /* In place of the core's step. Jobs that are done are fetched with EVENT_TICK. */
-void liaison_step(struct liaison *l, const struct event *event, struct effects *effects);
+void adapter_step(struct adapter *l, const struct event *event, struct effects *effects);
 /* Offers the database to a standby, from the next EVENT_TICK on. The participant must then stop. */
-void liaison_stop(struct liaison *l);
-/* After liaison_stop(), returns whether a standby has taken over, or none is going to. */
-bool liaison_has_handed_over(const struct liaison *l);
+void adapter_stop(struct adapter *l);
+/* After adapter_stop(), returns whether a standby has taken over, or none is going to. */
+bool adapter_has_handed_over(const struct adapter *l);
 /* Returns whether the database is drained, and nothing of this participant is prepared there. */
-bool liaison_is_drained(const struct liaison *l);
+bool adapter_is_drained(const struct adapter *l);
 /* When it wants EVENT_TICK for itself, in microseconds. */
-uint64_t liaison_deadline(const struct liaison *l);
+uint64_t adapter_deadline(const struct adapter *l);
 /* The key in the journal of what was prepared at this timestamp: they sort as these do. */
-struct proof liaison_journal_key(const struct liaison *l, hlc_ts prepare_ts);
+struct proof adapter_journal_key(const struct adapter *l, hlc_ts prepare_ts);
 /* Returns the transaction that has this name in the database, or NULL. It is valid in this step. */
-const struct txid *liaison_txid_of(struct liaison *l, const struct sql_name *name);
+const struct txid *adapter_txid_of(struct adapter *l, const struct sql_name *name);
 /* Appends lines "name value". */
-void liaison_status(const struct liaison *l, struct writer *text);
+void adapter_status(const struct adapter *l, struct writer *text);
 
 #endif

@@ -6,9 +6,9 @@
 
 #include "lib/wire/ops_codec.h"
 
-struct liaison *liaison_new(const struct liaison_config *config, const struct liaison_host *host)
+struct adapter *adapter_new(const struct adapter_config *config, const struct adapter_host *host)
 {
-    struct liaison *l = xcalloc(1, sizeof *l);
+    struct adapter *l = xcalloc(1, sizeof *l);
     l->config = *config;
     l->kind = config->dialect == SQL_SERVICE ? &kind_service : &kind_database;
     l->host = *host;
@@ -34,7 +34,7 @@ struct liaison *liaison_new(const struct liaison_config *config, const struct li
     return l;
 }
 
-void liaison_free(struct liaison *l)
+void adapter_free(struct adapter *l)
 {
     if (l == NULL)
         return;
@@ -57,7 +57,7 @@ void liaison_free(struct liaison *l)
     free(l);
 }
 
-bool liaison_restore(struct liaison *l, const struct record *record)
+bool adapter_restore(struct adapter *l, const struct record *record)
 {
     if (record->kind == RECORD_PREPARED)
         return part_restore(l, record);
@@ -85,14 +85,14 @@ bool liaison_restore(struct liaison *l, const struct record *record)
     return true;
 }
 
-void liaison_tell_core(struct liaison *l, struct event e)
+void adapter_tell_core(struct adapter *l, struct event e)
 {
     e.now_us = l->now_us;
     e.wall_ms = l->wall_ms;
     l->host.step(l->host.arg, &e, &l->asked);
 }
 
-void liaison_answer(struct liaison *l, struct asker asker, assent_status status, const char *detail)
+void adapter_answer(struct adapter *l, struct asker asker, assent_status status, const char *detail)
 {
     struct msg *m = msg_new(MSG_READ_RESULT, NULL);
     m->read_result.request = asker.request;
@@ -101,7 +101,7 @@ void liaison_answer(struct liaison *l, struct asker asker, assent_status status,
     effect_send(l->effects, asker.from, m);
 }
 
-void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *results)
+void adapter_answer_results(struct adapter *l, struct asker asker, struct blob *results)
 {
     struct msg *m = msg_new(MSG_READ_RESULT, NULL);
     m->read_result.request = asker.request;
@@ -109,15 +109,15 @@ void liaison_answer_results(struct liaison *l, struct asker asker, struct blob *
     effect_send(l->effects, asker.from, m);
 }
 
-/* ---- events: each function says whether the event was the liaison's alone ---- */
+/* ---- events: each function says whether the event was the adapter's alone ---- */
 
-static bool is_own_read(const struct liaison *l, const struct op *op)
+static bool is_own_read(const struct adapter *l, const struct op *op)
 {
     return op->kind < 64 && (l->kind->reads >> op->kind & 1) != 0 &&
            (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
 }
 
-static void answer_read(struct liaison *l, const struct op *op, struct asker asker)
+static void answer_read(struct adapter *l, const struct op *op, struct asker asker)
 {
     struct txid txid = {0};
     if (op->kind == OP_POINT) {
@@ -139,7 +139,7 @@ static void answer_read(struct liaison *l, const struct op *op, struct asker ask
         finish_asked(l, &txid, asker);
 }
 
-static bool on_read(struct liaison *l, const struct event *e)
+static bool on_read(struct adapter *l, const struct event *e)
 {
     struct ops ops;
     char why[DETAIL_BYTES_MAX];
@@ -147,18 +147,18 @@ static bool on_read(struct liaison *l, const struct event *e)
     const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
                      ops.n == 1 && is_own_read(l, ops.op);
     if (own && !l->confirmed)
-        liaison_answer(
+        adapter_answer(
             l, asker, ASSENT_PENDING,
             "this participant has not reached a majority of the coordinators since it started");
     else if (own && !is_owner(l) && ops.op->kind != OP_MENDED)
-        liaison_answer(l, asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
+        adapter_answer(l, asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
     else if (own)
         answer_read(l, ops.op, asker);
     ops_free(&ops);
     return own;
 }
 
-static bool on_message(struct liaison *l, const struct event *e)
+static bool on_message(struct adapter *l, const struct event *e)
 {
     if (e->msg->type == MSG_DECIDE && e->msg->decide.outcome.kind == OUTCOME_ABORTED) {
         struct part *p = part_find(l, &e->msg->head.txid);
@@ -178,7 +178,7 @@ static bool on_message(struct liaison *l, const struct event *e)
     return true;
 }
 
-static bool on_stored(struct liaison *l, const struct event *e)
+static bool on_stored(struct adapter *l, const struct event *e)
 {
     if (e->stored.kind == RECORD_DATABASE) {
         if (record_id_number(&e->stored.txid) == NOTE_DECISIONS)
@@ -206,7 +206,7 @@ static bool on_stored(struct liaison *l, const struct event *e)
 }
 
 /* If the core looks up the same id, each takes one of the two answers. */
-static bool on_loaded(struct liaison *l, const struct event_loaded *loaded)
+static bool on_loaded(struct adapter *l, const struct event_loaded *loaded)
 {
     const struct sql_name name = sql_name_of(l->config.cluster, l->config.self, &loaded->txid);
     struct piece *piece = piece_named(l, &name);
@@ -216,7 +216,7 @@ static bool on_loaded(struct liaison *l, const struct event_loaded *loaded)
     return true;
 }
 
-static void on_piece(struct liaison *l, struct piece *piece)
+static void on_piece(struct adapter *l, struct piece *piece)
 {
     struct part *p = piece->part;
     piece->busy = false;
@@ -234,15 +234,15 @@ static void on_piece(struct liaison *l, struct piece *piece)
         finish_told(l, p);
 }
 
-static void on_job(struct liaison *l, const struct job *job)
+static void on_job(struct adapter *l, const struct job *job)
 {
     struct piece *piece = piece_named(l, &job->name);
     l->kind->job_ended(l, job);
     if (job->connection > l->witnesses.connection)
         l->witnesses.connection = job->connection;
-    if (job->kind == JOB_SURVEY)
+    if (job->kind == JOB_SCAN)
         survey_done(l);
-    else if (job->kind == JOB_ADOPT && !job->branch)
+    else if (job->kind == JOB_LOOKUP && !job->branch)
         ids_job_done(l, job);
     else if (piece == NULL)
         stray_told(l, job);
@@ -252,7 +252,7 @@ static void on_job(struct liaison *l, const struct job *job)
         on_piece(l, piece);
 }
 
-static void on_timer(struct liaison *l, const struct timer *timer)
+static void on_timer(struct adapter *l, const struct timer *timer)
 {
     struct part *p = timer->owner;
     if (timer->kind == TIMER_PART && (p->group || !p->aborted) && p->state == PART_RUNNING &&
@@ -288,7 +288,7 @@ static void on_timer(struct liaison *l, const struct timer *timer)
         finish_tell(l, p);
 }
 
-static bool on_event(struct liaison *l, const struct event *e)
+static bool on_event(struct adapter *l, const struct event *e)
 {
     struct job *job;
     struct timer *timer;
@@ -319,7 +319,7 @@ static bool on_event(struct liaison *l, const struct event *e)
 
 /* ---- effects ---- */
 
-static void on_effect(struct liaison *l, struct effect *effect)
+static void on_effect(struct adapter *l, struct effect *effect)
 {
     enum record_kind kind = effect->kind == EFFECT_PERSIST ? effect->record.kind : 0;
     bool decides = kind == RECORD_COMMITTED || kind == RECORD_ABORTED;
@@ -338,7 +338,7 @@ static void on_effect(struct liaison *l, struct effect *effect)
         ownership_follow(l);
 }
 
-static void take_effects(struct liaison *l)
+static void take_effects(struct adapter *l)
 {
     struct effect *effect;
     while ((effect = TAILQ_FIRST(&l->asked)) != NULL) {
@@ -347,7 +347,7 @@ static void take_effects(struct liaison *l)
     }
 }
 
-static void step_ends(struct liaison *l)
+static void step_ends(struct adapter *l)
 {
     do
         take_effects(l);
@@ -356,7 +356,7 @@ static void step_ends(struct liaison *l)
     l->effects = NULL;
 }
 
-void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
+void adapter_start(struct adapter *l, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
                    struct effects *effects)
 {
     l->branch_timeout_ms = branch_timeout_ms;
@@ -374,7 +374,7 @@ void liaison_start(struct liaison *l, uint32_t branch_timeout_ms, uint64_t now_u
     step_ends(l);
 }
 
-void liaison_step(struct liaison *l, const struct event *e, struct effects *effects)
+void adapter_step(struct adapter *l, const struct event *e, struct effects *effects)
 {
     l->now_us = e->now_us;
     l->wall_ms = e->wall_ms;
@@ -384,18 +384,18 @@ void liaison_step(struct liaison *l, const struct event *e, struct effects *effe
         l->kind->confirmed(l);
     l->confirmed = !e->unconfirmed;
     if (!on_event(l, e))
-        liaison_tell_core(l, *e);
+        adapter_tell_core(l, *e);
     step_ends(l);
 }
 
-uint64_t liaison_deadline(const struct liaison *l)
+uint64_t adapter_deadline(const struct adapter *l)
 {
     return timers_next(&l->timers);
 }
 
 /* ---- status ---- */
 
-void liaison_warning(struct writer *text, int *n, const char *format, ...)
+void adapter_warning(struct writer *text, int *n, const char *format, ...)
 {
     char line[3 * DETAIL_BYTES_MAX];
     va_list args;
@@ -409,7 +409,7 @@ void liaison_warning(struct writer *text, int *n, const char *format, ...)
     writer_u8(text, '\n');
 }
 
-void liaison_status(const struct liaison *l, struct writer *text)
+void adapter_status(const struct adapter *l, struct writer *text)
 {
     const struct recent_sum server = recent_total(&l->votes.server, l->now_us);
     writer_format(text,
