@@ -55,6 +55,11 @@ void participant_node_with_database(struct participant_node *n,
     n->database = database;
 }
 
+void *participant_node_database(const struct participant_node *n)
+{
+    return n->database.arg;
+}
+
 static struct store_role store_role(void *arg)
 {
     return kv_store_role(((struct participant_node *)arg)->kv);

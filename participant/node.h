@@ -19,6 +19,8 @@ struct participant_database {
 /* Before it is opened. */
 void participant_node_with_database(struct participant_node *n,
                                     struct participant_database database);
+/* Returns the `arg` of that database. */
+void *participant_node_database(const struct participant_node *n);
 /* Returns the core of an open node. */
 struct participant *participant_node_core(void *n);
 /* Borrows n. */

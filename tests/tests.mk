@@ -61,8 +61,9 @@ $(SCENARIO): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
 
 SIM            := $(BUILD)/tests/sim/sim
-SIM_OBJECTS    := $(call objects,$(wildcard tests/sim/*.c tests/sim/rescue/*.c tests/sim/majority/*.c tests/sim/change/*.c) tests/lib/say.c)
-SIM_ARCHIVES   := $(call archives,chaos clients/c $(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
+SIM_OBJECTS    := $(call objects,$(wildcard tests/sim/*.c tests/sim/rescue/*.c tests/sim/majority/*.c tests/sim/change/*.c \
+                    tests/sim/databases/*.c) tests/lib/say.c tools/gateway/ids/machine.c tools/gateway/ids/inquiry.c)
+SIM_ARCHIVES   := $(call archives,chaos clients/c $(COORDINATOR_LAYERS) participant/database $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
 SCALE_PROGRAMS := $(BUILD)/tests/sim/scale/counts $(BUILD)/tests/sim/scale/crowd
 # The shared SQLite calls its own functions through a table, which would cost a seed a tenth of its time.
 SIM_LIBS_release = $(MALLOC_release) $(call if-links,-l:libsqlite3.a)

@@ -7,19 +7,34 @@
 #include "participant/node.h"
 #include "lib/system/log.h"
 
-/* One in a process: the role's `arg` stays the participant's, whose other functions need it. */
-static struct {
+struct database_node {
     const struct backend *backend;
     struct node_role participant;
     uint32_t branch_timeout_ms; /* as in force at the start */
     struct adapter *adapter;
     struct recorder *recorder;
     uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
-} node;
+};
+
+/* The node whose role was called last. A daemon has only one, but the simulator has several. */
+static struct database_node *node;
+
+/* The role's `arg` stays the participant's, whose other functions need it. A daemon never writes
+ * the pointer here, so its other threads may read it. */
+static void enter(void *arg)
+{
+    if (node != participant_node_database(arg))
+        node = participant_node_database(arg);
+}
+
+void *backend_arg(void)
+{
+    return node->backend->arg;
+}
 
 const struct cluster *backend_cluster(void)
 {
-    return node.participant.cluster(node.participant.arg);
+    return node->participant.cluster(node->participant.arg);
 }
 
 const char *backend_url(const struct cluster_node *self)
@@ -30,50 +45,51 @@ const char *backend_url(const struct cluster_node *self)
 
 const struct adapter *backend_adapter(void)
 {
-    return node.adapter;
+    return node->adapter;
 }
 
 /* ---- waits ---- */
 
 struct recorder *backend_recorder(void)
 {
-    return node.recorder;
+    return node->recorder;
 }
 
 const struct txid *backend_txid_of(const struct sql_name *name)
 {
-    return adapter_txid_of(node.adapter, name);
+    return adapter_txid_of(node->adapter, name);
 }
 
 static void report_to(void *arg, struct recorder *recorder)
 {
-    node.recorder = recorder;
-    node.participant.report_to(arg, recorder);
+    enter(arg);
+    node->recorder = recorder;
+    node->participant.report_to(arg, recorder);
 }
 
 static void waits(const struct txid *txid, enum stage stage, const struct txid *ahead)
 {
     if (ahead != NULL)
-        recorder_blocked(node.recorder, txid, bytes_of(NULL, 0), ahead);
+        recorder_blocked(node->recorder, txid, bytes_of(NULL, 0), ahead);
     else
-        recorder_stage(node.recorder, txid, stage);
+        recorder_stage(node->recorder, txid, stage);
 }
 
 static const char *label(const struct txid *txid)
 {
-    return recorder_label(node.recorder, txid);
+    return recorder_label(node->recorder, txid);
 }
 
 static void report_job(const struct job *job, enum stage stage)
 {
     const struct txid *txid = backend_txid_of(&job->name);
     if (txid != NULL)
-        recorder_stage(node.recorder, txid, stage);
+        recorder_stage(node->recorder, txid, stage);
 }
 
 void backend_run_begins(const struct job *run)
 {
-    recorder_read_clocks(node.recorder);
+    recorder_read_clocks(node->recorder);
     report_job(run, STAGE_WORK);
 }
 
@@ -85,10 +101,10 @@ static void report_submitted(struct job *job)
         report_job(job, STAGE_WORK);
     else if (job->kind == JOB_COMMIT)
         report_job(job, STAGE_COMMIT);
-    if (node.backend->connections.dialect == SQL_SERVICE)
-        job->call.parent = recorder_traceparent(node.recorder, &job->call.txid);
-    if (job->kind == JOB_RUN && node.sample_us == 0 && node.backend->sample != NULL)
-        node.sample_us = node.now_us + BACKEND_SAMPLE_US;
+    if (node->backend->connections.dialect == SQL_SERVICE)
+        job->call.parent = recorder_traceparent(node->recorder, &job->call.txid);
+    if (job->kind == JOB_RUN && node->sample_us == 0 && node->backend->sample != NULL)
+        node->sample_us = node->now_us + BACKEND_SAMPLE_US;
 }
 
 /* ---- the adapter's host ---- */
@@ -98,13 +114,13 @@ static void submit(void *arg, struct job *job)
     (void)arg;
     crashpoint("before-database", job_name(job->kind));
     report_submitted(job);
-    node.backend->submit(job);
+    node->backend->submit(job);
 }
 
 static struct job *done(void *arg)
 {
     (void)arg;
-    struct job *job = node.backend->done();
+    struct job *job = node->backend->done();
     if (job != NULL)
         crashpoint("after-database", job_name(job->kind));
     if (job != NULL && job->kind == JOB_COMMIT && job->status == ASSENT_OK)
@@ -115,7 +131,7 @@ static struct job *done(void *arg)
 static void cut(void *arg, struct job *job)
 {
     (void)arg;
-    node.backend->cut(job);
+    node->backend->cut(job);
 }
 
 static const char *node_name(void *arg, node_id id)
@@ -128,103 +144,128 @@ static const char *node_name(void *arg, node_id id)
 static void warn(void *arg, const char *event, const char *sentence)
 {
     (void)arg;
-    LOG(LOGGER_WARN, event, sentence);
+    if (node->backend->warn != NULL)
+        node->backend->warn(event, sentence);
+    else
+        LOG(LOGGER_WARN, event, sentence);
 }
 
 /* ---- the role ---- */
 
 static bool restore(void *arg, const struct record *record)
 {
-    return adapter_restore(arg, record);
+    return adapter_restore(((struct database_node *)arg)->adapter, record);
 }
 
 static assent_status node_open(void *arg, const struct node_start *start, uint32_t *in_doubt,
                                char *why, size_t why_size)
 {
+    enter(arg);
     const struct adapter_host host = {arg,
-                                      node.participant.step,
+                                      node->participant.step,
                                       submit,
                                       done,
                                       cut,
                                       node_name,
                                       warn,
-                                      node.backend->is_payload,
+                                      node->backend->is_payload,
                                       participant_node_core,
                                       waits,
                                       label,
-                                      node.backend->drain,
-                                      node.backend->move};
+                                      node->backend->drain,
+                                      node->backend->move};
     struct adapter_config config = {.self = start->self->id,
-                                    .dialect = node.backend->connections.dialect,
+                                    .dialect = node->backend->connections.dialect,
                                     .floor = start->recovered.watermark,
                                     .txid_skew_ms = start->cluster->txid_skew_ms,
                                     .connections = start->self->database.connections,
                                     .standby = cluster_is_standby(start->self)};
     memcpy(config.cluster, start->cluster->id, sizeof config.cluster);
-    node.adapter = adapter_new(&config, &host);
-    node.branch_timeout_ms = start->self->database.branch_timeout_ms;
-    participant_node_with_database(arg, (struct participant_database){node.adapter, restore});
-    return node.participant.open(arg, start, in_doubt, why, why_size);
+    node->adapter = adapter_new(&config, &host);
+    node->branch_timeout_ms = start->self->database.branch_timeout_ms;
+    return node->participant.open(arg, start, in_doubt, why, why_size);
 }
 
 static void start(void *arg, uint64_t now_us, uint64_t wall_ms, struct effects *effects)
 {
-    node.participant.start(arg, now_us, wall_ms, effects);
-    adapter_start(node.adapter, node.branch_timeout_ms, now_us, wall_ms, effects);
+    enter(arg);
+    node->participant.start(arg, now_us, wall_ms, effects);
+    adapter_start(node->adapter, node->branch_timeout_ms, now_us, wall_ms, effects);
 }
 
 static void step(void *arg, const struct event *event, struct effects *effects)
 {
-    (void)arg;
-    node.now_us = event->now_us;
-    adapter_step(node.adapter, event, effects);
-    if (node.sample_us != 0 && node.now_us >= node.sample_us)
-        node.sample_us = node.backend->sample() ? node.now_us + BACKEND_SAMPLE_US : 0;
+    enter(arg);
+    node->now_us = event->now_us;
+    adapter_step(node->adapter, event, effects);
+    if (node->sample_us != 0 && node->now_us >= node->sample_us)
+        node->sample_us = node->backend->sample() ? node->now_us + BACKEND_SAMPLE_US : 0;
 }
 
 static uint64_t deadline(void *arg)
 {
-    uint64_t core = node.participant.deadline(arg), own = adapter_deadline(node.adapter);
-    if (node.sample_us != 0 && node.sample_us < own)
-        own = node.sample_us;
+    enter(arg);
+    uint64_t core = node->participant.deadline(arg), own = adapter_deadline(node->adapter);
+    if (node->sample_us != 0 && node->sample_us < own)
+        own = node->sample_us;
     return own < core ? own : core;
 }
 
 static void stop(void *arg)
 {
-    node.participant.stop(arg);
-    adapter_stop(node.adapter);
+    enter(arg);
+    node->participant.stop(arg);
+    adapter_stop(node->adapter);
 }
 
 static bool idle(void *arg)
 {
-    return node.participant.idle(arg) && adapter_has_handed_over(node.adapter);
+    enter(arg);
+    return node->participant.idle(arg) && adapter_has_handed_over(node->adapter);
 }
 
 static void status(void *arg, uint64_t now_us, struct writer *text)
 {
-    node.participant.status(arg, now_us, text);
-    adapter_status(node.adapter, text);
+    enter(arg);
+    node->participant.status(arg, now_us, text);
+    adapter_status(node->adapter, text);
+}
+
+struct database_node *database_node_new(const struct backend *backend, struct node_role *role)
+{
+    node = xcalloc(1, sizeof *node);
+    node->backend = backend;
+    node->participant = *role;
+    participant_node_with_database(role->arg, (struct participant_database){node, restore});
+    role->program = backend->program;
+    role->summary = backend->summary;
+    role->database = &backend->connections;
+    role->open = node_open;
+    role->report_to = report_to;
+    role->start = start;
+    role->step = step;
+    role->deadline = deadline;
+    role->stop = stop;
+    role->idle = idle;
+    role->status = status;
+    return node;
+}
+
+void database_node_free(struct database_node *n)
+{
+    node = n;
+    adapter_free(n->adapter);
+    free(n);
+    node = NULL;
 }
 
 int backend_main(const struct backend *backend, int argc, char **argv)
 {
     struct participant_node *participant = participant_node_new();
-    struct node_role role = node.participant = participant_node_role(participant);
-    node.backend = backend;
-    role.program = backend->program;
-    role.summary = backend->summary;
-    role.database = &backend->connections;
-    role.open = node_open;
-    role.report_to = report_to;
-    role.start = start;
-    role.step = step;
-    role.deadline = deadline;
-    role.stop = stop;
-    role.idle = idle;
-    role.status = status;
+    struct node_role role = participant_node_role(participant);
+    struct database_node *n = database_node_new(backend, &role);
     int exit_status = daemon_main(&role, argc, argv);
-    adapter_free(node.adapter);
+    database_node_free(n);
     participant_node_free(participant);
     return exit_status;
 }

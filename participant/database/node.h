@@ -22,12 +22,20 @@ struct backend {
     /* As in struct adapter_host. */
     struct drain_order (*drain)(void *arg);
     void (*move)(void *arg);
+    /* Unless it is NULL, it gets the adapter's warnings in place of the log. */
+    void (*warn)(const char *event, const char *sentence);
+    void *arg;
 };
+
+/* Adds an adapter to a participant's role, before that is opened. It borrows the backend. */
+struct database_node *database_node_new(const struct backend *backend, struct node_role *role);
+void database_node_free(struct database_node *n);
 
 /* Runs the participant, and returns the exit status of the process. */
 int backend_main(const struct backend *backend, int argc, char **argv);
 
 /* The backend's functions may call these. */
+void *backend_arg(void);
 const struct cluster *backend_cluster(void);
 /* Returns the URL that the active file has for the participant. It stays valid. */
 const char *backend_url(const struct cluster_node *self);

@@ -10,6 +10,7 @@
 #include "lib/storage/log/log_store_inner.h"
 #include "participant/kv/store.h"
 #include "participant/node.h"
+#include "tests/sim/memory_log.h"
 #include "tests/sim/trace.h"
 
 #define SECOND_US     1000000u
@@ -98,7 +99,9 @@ static void arm_turn(struct machine *m)
 {
     if (m->storage_busy)
         return;
-    uint64_t due = storage_due_us(m->storage);
+    uint64_t due = m->memory == NULL                 ? storage_due_us(m->storage)
+                   : TAILQ_EMPTY(&m->memory->queued) ? UINT64_MAX
+                                                     : 0;
     if (due != UINT64_MAX)
         sim_at(m->sim, &m->turn, due == 0 ? m->sim->now_us : real_us(m, due));
 }
@@ -106,7 +109,10 @@ static void arm_turn(struct machine *m)
 static void host_submit(void *arg, struct storage_job *job)
 {
     struct machine *m = arg;
-    storage_submit(m->storage, job);
+    if (m->memory != NULL)
+        TAILQ_INSERT_TAIL(&m->memory->queued, job, link);
+    else
+        storage_submit(m->storage, job);
     arm_turn(m);
 }
 
@@ -148,7 +154,8 @@ static void host_restart(void *arg, const struct rollback *found)
 
 static bool host_disk_full(void *arg)
 {
-    return storage_disk_full(((struct machine *)arg)->storage);
+    const struct machine *m = arg;
+    return m->memory == NULL && storage_disk_full(m->storage);
 }
 
 static void host_durable(void *arg, const struct record *record)
@@ -192,8 +199,15 @@ static void on_deadline(void *arg)
 {
     struct machine *m = arg;
     struct event e = {.kind = EVENT_TICK};
-    if (!postponed(m, &m->deadline))
+    if (!m->misses_timers && !postponed(m, &m->deadline))
         driver_step(&m->driver, &e);
+}
+
+static void on_wake(void *arg)
+{
+    struct machine *m = arg;
+    if (!postponed(m, &m->wake))
+        driver_step(&m->driver, &(struct event){.kind = EVENT_TICK});
 }
 
 static void on_turn(void *arg)
@@ -205,7 +219,9 @@ static void on_turn(void *arg)
         sim_at(m->sim, &m->turn, m->disk_hangs_until_us);
         return;
     }
-    enum storage_turn turn = storage_turn(m->storage);
+    if (m->memory != NULL)
+        memory_log_turn(m->memory, m->full_one_in != 0 && sim_one_in(m->sim, m->full_one_in));
+    enum storage_turn turn = m->memory != NULL ? STORAGE_GOES_ON : storage_turn(m->storage);
     bool dead = disks_dead(m->disks, m->dir);
     if (dead)
         sim_fault(m->sim, SIM_POWER_LOST_IN_A_WRITE);
@@ -227,7 +243,10 @@ static void on_poll(void *arg)
         return;
     m->storage_busy = false;
     m->storage_finished = false;
-    storage_poll(m->storage);
+    if (m->memory != NULL)
+        memory_log_poll(m->memory);
+    else
+        storage_poll(m->storage);
     arm_turn(m);
 }
 
@@ -419,6 +438,8 @@ static void node_new(struct machine *m)
         m->participant = participant_node_new();
         m->role = participant_node_role(m->participant);
     }
+    if (m->extend_role != NULL)
+        m->extend_role(m);
     m->store_role = m->role.store_role(m->role.arg);
     if (m->all_long && !machine_is_coordinator(m))
         kv_store_all_long(m->store_role.arg);
@@ -438,8 +459,8 @@ static void node_free(struct machine *m)
 
 static void clear_timers(struct machine *m)
 {
-    struct sim_timer *const timers[] = {&m->deadline, &m->turn,     &m->poll, &m->second,
-                                        &m->follow,   &m->stopping, &m->death};
+    struct sim_timer *const timers[] = {&m->deadline, &m->turn,     &m->poll,  &m->second,
+                                        &m->follow,   &m->stopping, &m->death, &m->wake};
     for (size_t i = 0; i < sizeof timers / sizeof timers[0]; i++)
         sim_clear(m->sim, timers[i]);
 }
@@ -467,8 +488,12 @@ static void on_death(void *arg)
         net_stop(&m->end, m->loss == DISKS_LOSE_POWER);
         disks_crash(m->disks, m->dir, m->loss);
         m->needs_wal = m->start.store->in_file < m->start.store->bypassed;
-        storage_drop(m->storage, driver_drop);
-        log_store_abandon(m->start.store);
+        if (m->memory != NULL) {
+            memory_log_drop(m->memory);
+        } else {
+            storage_drop(m->storage, driver_drop);
+            log_store_abandon(m->start.store);
+        }
         process_gone(m);
     }
 }
@@ -495,7 +520,7 @@ static void begin(struct machine *m)
         m->incarnation_max = m->start.incarnation;
     disks_mended(m->disks, m->dir);
     m->needs_wal = false;
-    m->storage = storage_new(m->start.store, &host);
+    m->storage = m->memory != NULL ? NULL : storage_new(m->start.store, &host);
     m->driver = (struct driver){.role = &m->role,
                                 .host = {.arg = m,
                                          .now_us = host_step_us,
@@ -522,7 +547,8 @@ static void start_failed(struct machine *m, assent_status status)
 {
     bool dead = disks_dead(m->disks, m->dir);
     disks_crash(m->disks, m->dir, dead ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
-    log_store_abandon(m->start.store);
+    if (m->memory == NULL)
+        log_store_abandon(m->start.store);
     process_gone(m);
     if (dead) {
         sim_fault(m->sim, SIM_POWER_LOST_IN_A_WRITE);
@@ -537,6 +563,17 @@ static void start_failed(struct machine *m, assent_status status)
         sim_fail(m->sim, "refused", "%s does not start: %s", m->self->name, m->why);
 }
 
+static assent_status open_node(struct machine *m, uint32_t *in_doubt)
+{
+    m->start.disk = disks_disk(m->disks);
+    m->start.dir = m->dir;
+    if (m->memory == NULL)
+        return driver_open(&m->role, m->start.disk, m->dir, m->self->key[0], false, &m->start,
+                           in_doubt, m->why, sizeof m->why);
+    memory_log_open(m->memory, &m->role, &m->store_role, &m->start);
+    return m->role.open(m->role.arg, &m->start, in_doubt, m->why, sizeof m->why);
+}
+
 void machine_start(struct machine *m)
 {
     uint32_t in_doubt = 0;
@@ -548,8 +585,7 @@ void machine_start(struct machine *m)
         (struct node_start){.cluster = m->cluster, .self = m->self, .roll_forced = m->roll_forced};
     m->start.incarnations_before = m->incarnation_max;
     m->start.seed = m->restored_us;
-    assent_status status = driver_open(&m->role, disks_disk(m->disks), m->dir, m->self->key[0],
-                                       false, &m->start, &in_doubt, m->why, sizeof m->why);
+    assent_status status = open_node(m, &in_doubt);
     if (status != ASSENT_OK) {
         start_failed(m, status);
         return;
@@ -565,7 +601,7 @@ static void on_stop_check(void *arg)
     struct machine *m = arg;
     if (postponed(m, &m->stopping))
         return;
-    bool idle = m->role.idle(m->role.arg) && storage_queued(m->storage) == 0;
+    bool idle = m->role.idle(m->role.arg) && (m->memory != NULL || storage_queued(m->storage) == 0);
     if (!idle && m->sim->now_us < m->stop_at_us) {
         sim_at(m->sim, &m->stopping, m->sim->now_us + STOP_CHECK_US);
         return;
@@ -574,7 +610,7 @@ static void on_stop_check(void *arg)
      * simulated time passes during a call. */
     bool would_wait = m->sim->now_us < m->disk_hangs_until_us ||
                       (m->disk_trouble && storage_queued(m->storage) > 0);
-    if (m->storage_busy || storage_disk_full(m->storage) || would_wait) {
+    if (m->memory != NULL || m->storage_busy || storage_disk_full(m->storage) || would_wait) {
         machine_crash(m, DISKS_LOSE_PROCESS);
         return;
     }
@@ -603,8 +639,8 @@ void machine_stop(struct machine *m)
 
 void machine_pause(struct machine *m, uint64_t until_us)
 {
-    struct sim_timer *timers[] = {&m->deadline, &m->turn,   &m->poll,
-                                  &m->second,   &m->follow, &m->stopping};
+    struct sim_timer *timers[] = {&m->deadline, &m->turn,     &m->poll, &m->second,
+                                  &m->follow,   &m->stopping, &m->wake};
     /* If a pause ends early, what it has postponed happens now. */
     for (size_t i = 0; until_us == 0 && i < sizeof timers / sizeof timers[0]; i++)
         if (timers[i]->timer.set && timers[i]->timer.at_us == m->paused_until_us &&
@@ -626,6 +662,11 @@ void machine_hang_disk(struct machine *m, uint64_t until_us)
 static void make_store(struct machine *m)
 {
     char why[512];
+    if (m->in_memory) {
+        memory_log_free(m->memory);
+        m->memory = xcalloc(1, sizeof *m->memory);
+        return;
+    }
     node_new(m);
     struct store_identity id = driver_identity(m->cluster, m->self, m->self->key[0]);
     struct store_role store = m->role.store_role(m->role.arg);
@@ -646,6 +687,7 @@ void machine_init(struct machine *m, struct sim *sim, struct disks *disks, struc
     m->sync_us = 100;
     snprintf(m->dir, sizeof m->dir, "/%s", self->name);
     m->deadline = (struct sim_timer){.fire = on_deadline, .arg = m};
+    m->wake = (struct sim_timer){.fire = on_wake, .arg = m};
     m->turn = (struct sim_timer){.fire = on_turn, .arg = m};
     m->poll = (struct sim_timer){.fire = on_poll, .arg = m};
     m->second = (struct sim_timer){.fire = on_second, .arg = m};
@@ -669,15 +711,20 @@ void machine_arrive(struct machine *m, struct bytes file)
 {
     char why[512];
     struct cluster *c = cluster_parse((const char *)file.data, file.len, "sim", why, sizeof why);
+    machine_install(m, c);
+    cluster_free(m->taken);
+    m->taken = c;
+}
+
+void machine_install(struct machine *m, const struct cluster *c)
+{
     const struct cluster_node *self = cluster_node(c, m->self->id);
     m->cluster = c;
     m->self = self;
     m->end.key = self->key[0];
-    cluster_free(m->taken);
-    m->taken = c;
     m->state = MACHINE_DOWN;
     m->damaged = m->disk_trouble = false;
-    snprintf(m->dir, sizeof m->dir, "/%s.%llu", self->name, (unsigned long long)m->starts);
+    snprintf(m->dir, sizeof m->dir, "/%s.%llu", m->end.name, (unsigned long long)m->starts);
     if (m->absent)
         sim_say(m->sim, "%s is there, and is started", self->name);
     else
@@ -692,6 +739,7 @@ void machine_free(struct machine *m)
         m->loss = DISKS_LOSE_PROCESS;
         on_death(m);
     }
+    memory_log_free(m->memory);
     cluster_free(m->taken);
 }
 

@@ -67,6 +67,13 @@ struct machine {
     bool storage_busy;     /* a batch is on its way to the disk */
     bool storage_finished; /* and its jobs wait for the poll */
 
+    bool misses_timers;   /* The deadlines of its core pass unnoticed. */
+    bool in_memory;       /* From the next machine_install() on, it has a log in memory. */
+    uint32_t full_one_in; /* One in this many batches finds that log full. With 0, none does. */
+    struct memory_log *memory;
+    void (*extend_role)(struct machine *m); /* Unless it is NULL, it may change each new role. */
+    struct sim_timer wake;                  /* Such an extension sets it to get an EVENT_TICK. */
+
     struct coordinator_node *coordinator;
     struct participant_node *participant;
     struct node_role role;
@@ -90,6 +97,8 @@ void machine_free(struct machine *m);
 /* A machine that was absent is there, or another one takes the place of one that is down for good,
  * under its id and with another key. It has a new disk, and is started with this cluster file. */
 void machine_arrive(struct machine *m, struct bytes file);
+/* Does the same with a parsed file, which it borrows. */
+void machine_install(struct machine *m, const struct cluster *c);
 
 /* As a start of the daemon: MACHINE_RUNNING, or MACHINE_REFUSED with the reason; or down again, if
  * an armed fault of the disk came in between. Nothing if it is not down. */

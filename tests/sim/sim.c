@@ -65,6 +65,8 @@ uint64_t sim_between(struct sim *s, uint64_t low, uint64_t high)
 
 void sim_say(struct sim *s, const char *format, ...)
 {
+    if (s->silent)
+        return;
     char *line = s->recent[s->lines % SIM_RECENT];
     va_list args;
     int n = snprintf(line, SIM_LINE_BYTES, "%3u.%06u ", (unsigned)(s->now_us / 1000000),

@@ -50,6 +50,7 @@ struct sim {
     uint64_t faults[SIM_FAULTS];
     uint64_t points; /* messages delivered and records made durable */
     int last_point;  /* the network's index of the process that the last one happened to */
+    bool silent;     /* No trace is kept, which saves time. */
     bool failed;
     char check[64]; /* which check failed first */
     char failure[1024];
