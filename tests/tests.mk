@@ -78,29 +78,18 @@ $(PROGRESS_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
 $(PROGRESS_SIM): $(call objects,$(wildcard tests/sim/progress/*.c)) $(filter-out %/main.o,$(SIM_OBJECTS)) $(SIM_ARCHIVES)
 	$(LINK)
 
-# The database simulator compiles the adapter with its mutants.
-DATABASE_SIM := $(BUILD)/tests/sim/database/sim
+# This simulator has the mutants that the seeds with databases must find. Only their files are compiled again.
+PLANTED_SIM := $(BUILD)/planted/sim
+PLANTED     := $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c) \
+                 $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c map/order.c) \
+                 $(addprefix clients/c/,group/combiner.c point/requester.c request/order.c) \
+                 participant/core/point.c lib/cluster/verdict.c lib/base/mutant.c)
+PLANTED_OWN := tests/sim/mutant_choice.o tests/sim/databases/points.o tools/gateway/ids/machine.o tools/gateway/ids/inquiry.o
 $(BUILD)/planted/%.o: ALL_CFLAGS += -DASSENT_MUTANTS
 $(BUILD)/planted/%.o: %.c ALWAYS | can-build
 	$(COMPILE)
-$(DATABASE_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/database/*.c participant/database/adapter/*.c) \
-                   clients/c/group/combiner.c) \
-                 $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
-	$(LINK)
-
-POINTS_SIM := $(BUILD)/tests/sim/points/sim
-$(POINTS_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/points/*.c participant/database/adapter/*.c) \
-                 participant/core/point.c clients/c/point/requester.c) \
-               $(call archives,$(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
-	$(LINK)
-
-REPLACEMENT_SIM := $(BUILD)/tests/sim/replacement/sim
-$(REPLACEMENT_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(wildcard tests/sim/replacement/*.c participant/database/adapter/*.c) \
-                      $(wildcard tests/sim/overload/*.c lib/protocol/admission/*.c) lib/protocol/retry.c \
-                      $(addprefix coordinator/core/,names.c admission.c acceptor.c recovery.c leader.c map/owners.c map/order.c) \
-                      $(addprefix tools/gateway/ids/,machine.c inquiry.c) lib/cluster/verdict.c \
-                      $(addprefix clients/c/request/,order.c roster.c pursuit.c)) \
-                    $(call archives,$(COORDINATOR_LAYERS) $(PARTICIPANT_LAYERS) $(DAEMON_LAYERS))
+$(PLANTED_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
+$(PLANTED_SIM): $(PLANTED) $(PLANTED_OWN:%=$(BUILD)/planted/%) $(filter-out $(PLANTED_OWN:%=$(BUILD)/%),$(SIM_OBJECTS)) $(SIM_ARCHIVES)
 	$(LINK)
 
 SINK_TESTS := $(BUILD)/tests/integration/sinks
@@ -114,7 +103,7 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 
 quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.
-tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS_SIM) $(REPLACEMENT_SIM) \
+tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(PLANTED_SIM) \
        $(call if-installed,rdkafka,$(BUILD)/assent-kafka $(SINK_TESTS)/kafka_mock) \
        $(call if-installed,hiredis,$(BUILD)/assent-redis $(SINK_TESTS)/redis_readers)
 
@@ -147,8 +136,8 @@ integration: tests ## test: the tests with real daemons, including those of test
 scenario: $(SCENARIO) ## test: the protocol scenarios; TEST=commit_f1 for one; REWRITE=1 accepts their traces
 	$< $(if $(filter 1,$(REWRITE)),--rewrite) $(if $(TEST),$(filter %$(TEST).txt,$(SCENARIOS)),$(SCENARIOS))
 
-sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs one with its trace
-	$(SIM) $(if $(SEED),--seed $(SEED),--seeds $(or $(SEEDS),2000) --jobs $(JOBS)) --scale $(or $(SCALE),1)
+sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs one with its trace, DATABASES=1 has databases
+	$(SIM) $(if $(DATABASES),--databases) $(if $(SEED),--seed $(SEED),--seeds $(or $(SEEDS),2000) --jobs $(JOBS)) --scale $(or $(SCALE),1)
 
 test-crashes: deps-test-all ## long: kill nodes, services and applications at every step of a commit; the gate runs a sample
 	@+$(BUILD_NOW) all

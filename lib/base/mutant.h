@@ -318,7 +318,7 @@
     X(SEEN_IN_PART, "of a range that a transaction has read only the first key is checked")        \
     X(LOOKS_ANYWHERE, "the reads of a transaction are of different snapshots")
 
-/* Those of participant/database/, which tests/sim/database/sim.c must find. */
+/* These are in the adapter of a database. */
 #define DATABASE_MUTANT_MAP(X)                                                                     \
     X(SQL_MAYBE_IS_PREPARED, "a connection that is lost while preparing counts as a yes")          \
     X(SQL_TOLD_BEFORE_DURABLE, "a decision is repeated before it is durable here")                 \
@@ -354,7 +354,7 @@
     X(SQL_RELEASED_UNCHECKED, "an aborted group does not notice a branch that has committed") \
     X(SQL_BRANCH_NOT_REMEMBERED, "the log does not know that a branch has committed")
 
-/* tests/sim/points/sim.c must find these. */
+/* These concern consistent points. */
 #define POINT_MUTANT_MAP(X) \
     X(POINT_HOLDS_COMMITS, "a hold delays commits instead of votes") \
     X(POINT_DRAINS_ALL, "a point also waits for transactions that are held elsewhere") \
@@ -371,7 +371,7 @@
     X(POINT_LOSES_JOURNAL_KEY, "a part with a new timestamp does not store its journal key") \
     X(POINT_FIRST_RELEASE_ENDS_ALL, "one release lets votes pass although other holds remain")
 
-/* tests/sim/replacement/sim.c must find these. */
+/* These concern replacements and standbys. */
 #define REPLACEMENT_MUTANT_MAP(X) \
     X(NAMES_NOT_DURABLE, "an acceptor's record lacks the manifest") \
     X(NAMES_NOT_PROPOSED, "a recovery's proposal lacks the manifest") \
@@ -404,7 +404,7 @@
     X(SUCCESSOR_WITHOUT_ID_ROW, "an inherited branch commits without evidence of its id") \
     X(SUCCESSOR_COMMITS_REUSED, "a second branch with the name of a committed one is committed")
 
-/* tests/sim/replacement/sim.c must find these in its runs with gateways. */
+/* These concern the gateway's ids. */
 #define ID_MUTANT_MAP(X) \
     X(ID_ABORT_NOT_STORED, "a cancellation is reported without a receipt") \
     X(ID_BODY_NOT_COMPARED, "another transaction gets the outcome of the id") \
@@ -472,7 +472,7 @@
     X(VERDICT_TRUSTS_PRESUMED_ABORT, "a restored cluster's presumed abort counts") \
     X(VERDICT_TRUSTS_SURVIVORS, "a commit has no keys if no surviving participant has them")
 
-/* tests/sim/database/sim.c must find these in the client's combiner. */
+/* These are in the client's combiner. */
 #define GROUP_MUTANT_MAP(X) \
     X(GROUP_SHARES_KEY, "two members of a group have the same key") \
     X(GROUP_REPEATS_UNKNOWN, "the members of a group that may have committed are sent again") \
@@ -480,7 +480,7 @@
     X(GROUP_SHARES_ERROR, "all members get the error of one") \
     X(GROUP_AWAITED_FOREVER, "a queue waits for a group that is stuck")
 
-/* The same simulator must find these with a service in place of the database. */
+/* These are in the adapter of a service. */
 #define SERVICE_MUTANT_MAP(X)                                                                      \
     X(SERVICE_CALLED_BEFORE_INTENT, "a service is called before the intent is durable")            \
     X(SERVICE_INTENT_FORGOTTEN, "a restart does not abort an intent without a vote")               \
@@ -494,15 +494,19 @@
     X(SERVICE_TRIAL_NOT_RELEASED, "transactions wait for a trial without end")                     \
     X(SERVICE_NOT_REPEATED, "a commit or abort call that has failed is not repeated")              \
     X(SERVICE_ABANDONS_ANYTHING, "an operator can abandon a transaction that is not decided")
+
+/* `sim --databases` must find all of these. */
+#define DATABASE_SEED_MUTANT_MAP(X) \
+    DATABASE_MUTANT_MAP(X) SERVICE_MUTANT_MAP(X) GROUP_MUTANT_MAP(X) POINT_MUTANT_MAP(X) \
+    REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X)
 /* clang-format on */
 
 #ifdef ASSENT_MUTANTS
 enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
-    DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
-        POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM) ID_MUTANT_MAP(MUTANT_ENUM)
-            TXID_MUTANT_MAP(MUTANT_ENUM) OVERLOAD_MUTANT_MAP(MUTANT_ENUM)
+    DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
+        OVERLOAD_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

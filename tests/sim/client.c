@@ -78,6 +78,8 @@ static void call_free(struct call *call)
     msg_unref(call->commit);
     read_free(&call->read);
     pursuit_free(&call->pursuit);
+    if (call->order.config.complete)
+        blob_unref(call->order.history);
     blob_unref(call->text);
     free(call);
 }
@@ -124,7 +126,7 @@ static void call_finish(struct call *call)
 {
     struct client *c = call->client;
     hlc_merge(&c->clock, call->kind == CALL_READ ? call->read.ts : call->pursuit.commit_ts);
-    if (call->kind == CALL_COMMIT && commit_again(call)) {
+    if (call->txn != NULL && commit_again(call)) {
         call_begin(call);
         return;
     }
@@ -268,6 +270,16 @@ struct call *client_commit(struct client *c, assent_txn *txn, uint64_t timeout_u
     return call;
 }
 
+void client_commit_encoded(struct client *c, struct pursuit_config config,
+                           void (*done)(struct call *call), void *arg)
+{
+    config.seed = prng_u64(&c->sim->prng);
+    config.head.epoch = client_view(c)->map->number;
+    config.head.set_hash = c->cluster->set_hash;
+    config.placement_hash = client_view(c)->cluster->placement_hash;
+    pursuit_init(&call_new(c, CALL_COMMIT, done, arg)->pursuit, &config);
+}
+
 struct call *client_ask(struct client *c, const struct txid *txid, uint64_t timeout_us,
                         void (*done)(struct call *call), void *arg)
 {
@@ -312,7 +324,10 @@ struct call *client_read(struct client *c, struct blob *ops, const struct client
                                  .stale_ms = how->stale_ms,
                                  .watch = how->watch};
     call->text = ops;
-    call->refused = place_again(c->views.newest, &config);
+    if (how->node != 0)
+        config.replica[config.replicas++] = how->node;
+    else
+        call->refused = place_again(c->views.newest, &config);
     if (how->replica > 0)
         choose_replica(c, &config, how->replica - 1);
     read_init(&call->read, &config);
@@ -327,6 +342,7 @@ struct call *client_order(struct client *c, struct blob *text, const struct view
                                         .deadline_us = c->sim->now_us + timeout_us,
                                         .seed = prng_u64(&c->sim->prng),
                                         .text = text,
+                                        .complete = text == NULL,
                                         .described = view->map->described};
     call->text = text;
     order_init(&call->order, &config);

@@ -76,6 +76,9 @@ uint64_t client_wall_ms(const struct client *c);
  * is placed anew, and committed again under another id, as the library does it. */
 struct call *client_commit(struct client *c, assent_txn *txn, uint64_t timeout_us,
                            void (*done)(struct call *call), void *arg);
+/* Commits once. The config needs a txid, a deadline, a priority, participants and operations. */
+void client_commit_encoded(struct client *c, struct pursuit_config config,
+                           void (*done)(struct call *call), void *arg);
 struct call *client_ask(struct client *c, const struct txid *txid, uint64_t timeout_us,
                         void (*done)(struct call *call), void *arg);
 /* How a read is asked for. */
@@ -84,13 +87,15 @@ struct client_reading {
     hlc_ts at;
     uint32_t stale_ms;
     struct read_watch watch;
-    int replica; /* which of the full ones to ask, from 1 on, and then round again; 0: any */
+    int replica;  /* which of the full ones to ask, from 1 on, and then round again; 0: any */
+    node_id node; /* A question for a database goes to this participant. */
 };
 
 /* Takes over the reference to ops. */
 struct call *client_read(struct client *c, struct blob *ops, const struct client_reading *how,
                          uint64_t timeout_us, void (*done)(struct call *call), void *arg);
-/* A new cluster file, made from that of the view; takes over the reference to text. */
+/* A new cluster file, made from that of the view; takes over the reference to text. Without
+ * a text, it fetches the complete history. */
 struct call *client_order(struct client *c, struct blob *text, const struct view *view,
                           uint64_t timeout_us, void (*done)(struct call *call), void *arg);
 /* Those in `to` shall take over, or what would be lost by that? As in FAILOVER; takes over the

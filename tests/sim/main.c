@@ -2,10 +2,12 @@
  *
  *     sim --seeds N [--from SEED] [--scale S] [--jobs J] [--majority] [--restores] [--quiet]
  *     sim --seed SEED [--scale S]          the same run again, with its whole trace
+ *     sim --databases ...                  either of these, with databases and services
  *     sim --worlds [--jobs J]              all crashes of small worlds
  *     sim --calm                           a fixed load without faults, for counting instructions
  *     sim --list-mutants, sim --mutant NAME ...    with a planted bug, in a build that has them */
 #include <argp.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/sim/databases/seed.h"
 #include "tests/sim/mutant_choice.h"
 #include "tests/sim/run.h"
 #include "tests/sim/worlds.h"
@@ -22,7 +25,7 @@ struct options {
     bool one;
     bool worlds;
     bool calm;
-    bool targets;
+    bool targets, databases, same_plan;
     bool majority, restores, no_restores;
     int scale;
     int jobs;
@@ -41,6 +44,8 @@ static const struct argp_option argp_options[] = {
     {"no-restores", 'N', NULL, 0, "Skip the seeds in which a disk can be restored", 0},
     {"targets", 'T', NULL, 0, "Skip the seeds in which nobody submits targets", 0},
     {"majority", 'M', NULL, 0, "Skip the seeds that have no majority prefix", 0},
+    {"databases", 'D', NULL, 0, "Simulate databases, services and gateways instead of keys", 0},
+    {"same-plan", 'P', NULL, 0, "The same, with only the seeds that have the first one's plan", 0},
     {"scale", 'S', "S", 0, "Runs last S times as long", 0},
     {"jobs", 'j', "J", 0, "Processes (default: one a processor)", 0},
     {"seconds", 't', "T", 0, "Begin no more seeds after so long", 0},
@@ -83,6 +88,11 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'T':
         o->targets = true;
         return 0;
+    case 'D':
+    case 'P':
+        o->databases = true;
+        o->same_plan |= key == 'P';
+        return 0;
     case 'S':
         o->scale = atoi(arg);
         return 0;
@@ -100,7 +110,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
             argp_error(state, "%s: no such mutant in this build", arg);
         return 0;
     case 'l':
-        mutant_list();
+        mutant_list(o->databases);
         exit(0);
     case 'q':
         o->quiet = true;
@@ -118,6 +128,7 @@ struct totals {
     struct workload_stats workload;
     struct orders_stats orders;
     struct backups_stats backups;
+    struct database_stats databases;
     uint64_t first_failed;
 };
 
@@ -162,6 +173,11 @@ static void add(struct totals *t, uint64_t seed, const struct run_result *r)
     t->orders.steps += r->orders.steps;
     t->orders.refused += r->orders.refused;
     t->orders.unknown += r->orders.unknown;
+    t->databases.takeovers += r->databases.takeovers;
+    t->databases.refusals += r->databases.refusals;
+    t->databases.points += r->databases.points;
+    t->databases.answers += r->databases.answers;
+    t->databases.combined += r->databases.combined;
 }
 
 static void seeds_merge(void *all, const void *own)
@@ -190,11 +206,13 @@ static void progress(const struct totals *t, double began, FILE *out)
             (unsigned long long)t->failed);
 }
 
-static void failed(uint64_t seed, int scale, const struct run_result *r)
+static void failed(uint64_t seed, const struct options *o, const struct run_result *r)
 {
     fprintf(stderr, "seed %llu fails: %s: %s\n    again: make sim SEED=%llu%s\n",
             (unsigned long long)seed, r->check, r->failure, (unsigned long long)seed,
-            scale == 1 ? "" : " with the same SCALE");
+            o->databases    ? " DATABASES=1"
+            : o->scale == 1 ? ""
+                            : " with the same SCALE");
 }
 
 /* The seed that runs in this process, for its last words. */
@@ -227,7 +245,7 @@ static void seeds_share(const struct options *o, int job, void *own)
         struct run_result r;
         if ((o->until_failed && t->failed > 0) || (o->seconds > 0 && now_s() - began > o->seconds))
             break;
-        seed_now = o->from + i;
+        seed_now = o->from + i * (o->same_plan ? DATABASE_PLANS : 1);
         if (sim_config_restores(seed_now) ? o->no_restores : o->restores)
             continue;
         if (o->targets && !sim_config_targets(seed_now))
@@ -235,10 +253,13 @@ static void seeds_share(const struct options *o, int job, void *own)
         if (o->majority && seed_now % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
             continue;
         mutant_begin_seed(seed_now);
-        run_seed(o->from + i, o->scale, NULL, o->seeds > 100 ? 30 : 60, &r);
-        add(t, o->from + i, &r);
+        if (o->databases)
+            database_seed(seed_now, NULL, &r);
+        else
+            run_seed(seed_now, o->scale, NULL, o->seeds > 100 ? 30 : 60, &r);
+        add(t, seed_now, &r);
         if (r.failed)
-            failed(o->from + i, o->scale, &r);
+            failed(seed_now, o, &r);
         if (job == 0 && !o->quiet && now_s() - shown > 1) {
             shown = now_s();
             fputc('\r', stderr);
@@ -321,13 +342,16 @@ static int run_one(const struct options *o)
 {
     struct run_result r;
     mutant_begin_seed(o->seed);
-    run_seed(o->seed, o->scale, stdout, 0, &r);
+    if (o->databases)
+        database_seed(o->seed, stdout, &r);
+    else
+        run_seed(o->seed, o->scale, stdout, 0, &r);
     printf("trace hash %016llx, %llu events, %llu messages, %.3f s simulated\n",
            (unsigned long long)r.hash, (unsigned long long)r.events, (unsigned long long)r.messages,
            (double)r.simulated_us / 1e6);
     fflush(stdout); /* before what stderr says of it */
     if (r.failed)
-        failed(o->seed, o->scale, &r);
+        failed(o->seed, o, &r);
     return r.failed;
 }
 
@@ -374,6 +398,12 @@ static void summary(const struct totals *t, double began)
            (unsigned long long)t->backups.checked, (unsigned long long)t->backups.incremental);
     printf("watches: told of changes %llu times, behind %llu times\n",
            (unsigned long long)t->workload.told, (unsigned long long)t->workload.behind);
+    printf("databases: %" PRIu64 " takeovers, %" PRIu64 " refusals for overload, %" PRIu64
+           " points, %" PRIu64 " answers of gateways\n",
+           t->databases.takeovers, t->databases.refusals, t->databases.points,
+           t->databases.answers);
+    printf("%" PRIu64 " seeds combined a takeover, a torn write, overload and a point\n",
+           t->databases.combined);
     for (int i = 0; i < SIM_FAULTS; i++) {
         printf("%-24s %llu\n", sim_fault_name((enum sim_fault)i), (unsigned long long)t->faults[i]);
         kinds += t->faults[i] > 0;

@@ -9,12 +9,13 @@
 #ifdef ASSENT_MUTANTS
 
 #define CANARY_ONE_IN 8u
+#define LISTED        (sizeof mutants / sizeof mutants[0])
 
 static const struct {
     const char *name, *what;
-} mutants[MUTANTS] = {
+} mutants[] = {
 #define MUTANT_TEXT(name, what) {#name, what},
-    MUTANT_MAP(MUTANT_TEXT)
+    MUTANT_MAP(MUTANT_TEXT){"", ""}, DATABASE_SEED_MUTANT_MAP(MUTANT_TEXT)
 #undef MUTANT_TEXT
 };
 
@@ -22,7 +23,7 @@ static bool canary;
 
 bool mutant_choose(const char *name)
 {
-    for (int i = 0; i < MUTANTS; i++)
+    for (size_t i = 0; i < LISTED; i++)
         if (strcmp(name, mutants[i].name) == 0) {
             mutant_active = (enum mutant)i;
             canary = i == MUTANT_CANARY;
@@ -31,9 +32,9 @@ bool mutant_choose(const char *name)
     return false;
 }
 
-void mutant_list(void)
+void mutant_list(bool of_databases)
 {
-    for (int i = MUTANT_NONE + 1; i < MUTANTS; i++)
+    for (size_t i = of_databases ? MUTANTS + 1 : 1; i < (of_databases ? LISTED : MUTANTS); i++)
         printf("%-28s %s\n", mutants[i].name, mutants[i].what);
 }
 
@@ -54,8 +55,9 @@ bool mutant_choose(const char *name)
     return false;
 }
 
-void mutant_list(void)
+void mutant_list(bool of_databases)
 {
+    (void)of_databases;
 }
 
 void mutant_begin_seed(uint64_t seed)

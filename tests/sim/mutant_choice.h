@@ -8,7 +8,7 @@
 /* False: there is none of that name, or this build has none at all. */
 bool mutant_choose(const char *name);
 /* One a line: name, and what is broken. */
-void mutant_list(void);
+void mutant_list(bool of_databases);
 /* Before each seed: the canary sings in one of eight. */
 void mutant_begin_seed(uint64_t seed);
 

@@ -728,7 +728,7 @@ static void on_next(void *arg)
 
 /* The participant dies, or stands still, or sees no coordinator any more, or is only not heard by
  * them. */
-static void lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64_t us)
+void nemesis_lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64_t us)
 {
     sim_say(n->sim, "%s is lost for %llu ms", m->self->name, (unsigned long long)us / 1000);
     if (how == 0) {
@@ -758,7 +758,7 @@ static void on_loss(void *arg)
         m = some_machine(n);
     while (machine_is_coordinator(m));
     sim_at(n->sim, &n->loss, n->sim->now_us + sim_between(n->sim, 2000000, 15000000));
-    lose_for(n, m, how, us);
+    nemesis_lose_for(n, m, how, us);
 }
 
 struct nemesis *nemesis_new(struct sim *sim, struct net *net, struct disks *disks,
@@ -977,7 +977,7 @@ void nemesis_kill(struct nemesis *n, node_id node)
 void nemesis_interrupt(struct nemesis *n, node_id participant)
 {
     const uint64_t how = sim_below(n->sim, 4);
-    lose_for(n, machine_of(n, participant), how, sim_between(n->sim, 1300000, 5000000));
+    nemesis_lose_for(n, machine_of(n, participant), how, sim_between(n->sim, 1300000, 5000000));
 }
 
 void nemesis_cut(struct nemesis *n, node_id from, node_id to, uint64_t us)

@@ -56,8 +56,9 @@ struct seen {
     struct txid txid;
     struct participants participants; /* n = 0: not known yet */
     struct outcome outcome;
-    uint32_t epoch; /* the map under which it was prepared */
-    bool listed;    /* decided by a map: F+1 have accepted that, not the votes */
+    uint32_t epoch;    /* the map under which it was prepared */
+    bool listed;       /* decided by a map: F+1 have accepted that, not the votes */
+    bool has_manifest; /* A database has voted for it. */
     char told_by[NAME_BYTES_MAX + 16];
     struct branch_seen branch[IDS_MAX];
     struct acceptor_seen *acceptor[IDS_MAX]; /* NULL: nothing yet */
@@ -308,6 +309,10 @@ static void durable_acceptance(struct oracle *o, struct seen *t, const struct ma
         bool had = a->record.participants.n > 0 && a->record.accepted[i].vote.kind != VOTE_NONE;
         if (held->vote.kind == VOTE_NONE)
             continue;
+        /* names_store_abort() keeps a known abort in this form, whatever it has promised. */
+        if (held->vote.kind == VOTE_ABORTED && t->outcome.kind == OUTCOME_ABORTED &&
+            t->has_manifest)
+            continue;
         if (!o->replaying && a->any && !had && ballot_compare(held->ballot, a->record.promised) < 0)
             sim_fail(o->sim, "promise", "%s accepts a vote for %s below its promise", m->self->name,
                      sim_txid(&t->txid).text);
@@ -454,8 +459,11 @@ static void on_durable(void *arg, struct machine *m, const struct record *record
         return;
     if (record->kind == RECORD_MAP_PROMISE || record->kind == RECORD_MAP_ACCEPT ||
         record->kind == RECORD_FILLED || record->kind == RECORD_REACHED ||
-        record->kind == RECORD_NAMES_GAP)
+        record->kind == RECORD_NAMES_GAP || record->kind == RECORD_NAMES ||
+        record->kind == RECORD_DATABASE)
         return;
+    if (record->kind == RECORD_APPLIED && !cluster_holds_keys(m->self))
+        return; /* The adapter remembers a branch or an id. */
     struct seen *t = see(o, &record->txid);
     switch (record->kind) {
     case RECORD_ACCEPT:
@@ -492,6 +500,7 @@ static void sent_vote(struct oracle *o, struct seen *t, const struct machine *m,
     const struct sim_name name = sim_txid(&t->txid);
     const char *id = name.text;
     learn_participants(o, t, &vote->participants);
+    t->has_manifest |= msg->manifest != NULL;
     if (vote->one_phase) {
         bool applied = vote->vote.kind == VOTE_PREPARED;
         if (applied && b->settled != OUTCOME_COMMITTED)
@@ -767,6 +776,12 @@ struct outcome oracle_outcome(const struct oracle *o, const struct txid *txid)
 {
     const struct seen *t = find(o, txid);
     return t == NULL ? (struct outcome){0} : t->outcome;
+}
+
+enum outcome_kind oracle_decision(const struct oracle *o, const struct txid *txid)
+{
+    const struct seen *t = find(o, txid);
+    return t == NULL ? OUTCOME_NONE : is_committed(t) ? OUTCOME_COMMITTED : t->outcome.kind;
 }
 
 bool oracle_was_taken(const struct oracle *o, node_id master, hlc_ts commit_ts)

@@ -29,6 +29,8 @@ bool oracle_may_be_lost(const struct oracle *o, const struct txid *txid, node_id
 struct chosen *oracle_chosen(const struct oracle *o);
 /* What is known of a transaction: OUTCOME_NONE if nobody ever told an outcome. */
 struct outcome oracle_outcome(const struct oracle *o, const struct txid *txid);
+/* Returns the same, but also knows of a commit that is chosen and that no node has reported. */
+enum outcome_kind oracle_decision(const struct oracle *o, const struct txid *txid);
 /* Whether another master durably has what this one committed then. */
 bool oracle_was_taken(const struct oracle *o, node_id master, hlc_ts commit_ts);
 

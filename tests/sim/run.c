@@ -361,6 +361,21 @@ static void compare_replicas(struct run *r)
         masters_check(r->masters, r->machine, r->machines);
 }
 
+void run_report(const struct sim *sim, const struct net *net, const struct oracle *oracle,
+                struct run_result *result)
+{
+    memset(result, 0, sizeof *result);
+    result->failed = sim->failed;
+    memcpy(result->check, sim->check, sizeof result->check);
+    memcpy(result->failure, sim->failure, sizeof result->failure);
+    result->hash = sim->hash;
+    result->simulated_us = sim->now_us;
+    result->events = sim->events;
+    result->messages = net->messages;
+    memcpy(result->faults, sim->faults, sizeof result->faults);
+    oracle_stats(oracle, &result->oracle);
+}
+
 /* Of a simulation and a configuration that are there; frees the run. */
 static void run_all(struct run *r, unsigned recent, struct run_result *result)
 {
@@ -392,17 +407,9 @@ static void run_all(struct run *r, unsigned recent, struct run_result *result)
     if (!r->sim.failed)
         workload_check(r->workload);
     restores_check_marks(r->restores);
-    memset(result, 0, sizeof *result);
-    result->backups = backups_check(r->backups);
-    result->failed = r->sim.failed;
-    memcpy(result->check, r->sim.check, sizeof result->check);
-    memcpy(result->failure, r->sim.failure, sizeof result->failure);
-    result->hash = r->sim.hash;
-    result->simulated_us = r->sim.now_us;
-    result->events = r->sim.events;
-    result->messages = r->net.messages;
-    memcpy(result->faults, r->sim.faults, sizeof result->faults);
-    oracle_stats(r->oracle, &result->oracle);
+    const struct backups_stats backups = backups_check(r->backups);
+    run_report(&r->sim, &r->net, r->oracle, result);
+    result->backups = backups;
     workload_stats(r->workload, &result->workload);
     orders_stats(r->orders, &result->orders);
     for (int i = 0; i < r->machines; i++)

@@ -7,6 +7,11 @@
 #include "tests/sim/config.h"
 #include "tests/sim/orders.h"
 
+struct database_stats {
+    uint64_t takeovers, refusals, points, answers;
+    uint64_t combined; /* These seeds had a takeover, a torn write, overload and a point. */
+};
+
 struct run_result {
     bool failed;
     char check[64];
@@ -19,12 +24,16 @@ struct run_result {
     struct workload_stats workload;
     struct orders_stats orders;
     struct backups_stats backups;
+    struct database_stats databases;
     uint64_t starts;
 };
 
 /* `out`: the whole trace goes there, or NULL. On failure the last `recent` lines of the trace go to
  * stderr. */
 void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_result *result);
+/* Begins a result with the verdict and the counts that every run has. */
+void run_report(const struct sim *sim, const struct net *net, const struct oracle *oracle,
+                struct run_result *result);
 /* The run of sim_config_calm. */
 void run_calm(struct run_result *result);
 

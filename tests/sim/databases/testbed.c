@@ -1,5 +1,7 @@
 #include "tests/sim/databases/testbed.h"
 
+#include <err.h>
+
 #include "lib/cluster/write.h"
 #include "tests/sim/trace.h"
 
@@ -52,10 +54,11 @@ static struct cluster_node entry_of(node_id id, int seat)
                              .port = id,
                              .keys = 1,
                              .replaced = id == bed.layout.replaced};
-    snprintf(n.name, sizeof n.name, "%s", names[id < FIRST_OWNER ? id - 1 : SHOP_NODE + seat]);
+    snprintf(n.name, sizeof n.name, "%s",
+             id == LAST_NODE ? "keys" : names[id < FIRST_OWNER ? id - 1 : SHOP_NODE + seat]);
     memset(n.set_key, id, sizeof n.set_key);
     memset(n.key[0], n.replaced ? 0x40 : id, sizeof n.key[0]);
-    if (n.role == ROLE_PARTICIPANT)
+    if (n.role == ROLE_PARTICIPANT && id != LAST_NODE)
         n.database = (struct cluster_database){
             .dialect = dialect,
             .url = urls[dialect],
@@ -69,7 +72,8 @@ static struct cluster_node entry_of(node_id id, int seat)
 struct blob *testbed_file(void)
 {
     char datacenter[COORDINATORS][NAME_BYTES_MAX + 1] = {"d1", "d2", "d3"};
-    struct cluster_node node[SHOP_NODE + SEATS];
+    struct cluster_node node[SHOP_NODE + SEATS + 1];
+    struct placement keys = {.prefix = bytes_of_text(""), .replicas = 1, .replica = {LAST_NODE}};
     struct cluster_client client[COORDINATORS];
     struct cluster c = {.id = {0x51},
                         .name = "sim",
@@ -77,15 +81,17 @@ struct blob *testbed_file(void)
                         .datacenter = datacenter,
                         .node = node,
                         .clients = COORDINATORS,
-                        .client = client};
+                        .client = client,
+                        .placements = 1,
+                        .placement = &keys};
     struct writer text = {0};
     cluster_set_defaults(&c);
     c.in_doubt_timeout_ms = 1000;
     c.retention_ms = bed.layout.retention_ms;
     c.txid_skew_ms = bed.layout.txid_skew_ms;
     c.lease_ms = bed.layout.lease_ms;
-    for (node_id id = 1; id <= SHOP_NODE; id++)
-        if (id <= bed.layout.coordinators || id == SHOP_NODE)
+    for (node_id id = 1; id <= LAST_NODE; id++)
+        if (id <= bed.layout.coordinators || id == SHOP_NODE || id == LAST_NODE)
             node[c.nodes++] = entry_of(id, 0);
     for (int i = 0; i < SEATS && bed.layout.seat[i] != 0; i++)
         node[c.nodes++] = entry_of(bed.layout.seat[i], i);
@@ -166,7 +172,8 @@ void testbed_open(const struct layout *layout, const struct testbed_hooks *hooks
     bed.hooks = *hooks;
     struct blob *file = testbed_file();
     bed.cluster = cluster_parse((const char *)file->data, file->len, "sim", why, sizeof why);
-    assert(bed.cluster != NULL);
+    if (bed.cluster == NULL)
+        errx(1, "the cluster file is refused: %s", why);
     bed.disks = disks_new(bed.sim.seed);
     net_init(&bed.net, &bed.sim);
     trace_moves(&bed.sim);
@@ -181,8 +188,8 @@ void testbed_open(const struct layout *layout, const struct testbed_hooks *hooks
         machine_init(m, &bed.sim, bed.disks, &bed.net, bed.cluster, &bed.spare[id]);
         m->steady = m->dials_few = true;
         m->in_memory = in_memory;
-        m->extend_role = id >= SHOP_NODE ? add_adapter : NULL;
-        if (id >= FIRST_OWNER)
+        m->extend_role = m->self->database.dialect != SQL_NONE ? add_adapter : NULL;
+        if (id >= FIRST_OWNER && id != LAST_NODE)
             snprintf(m->end.name, sizeof m->end.name, "ledger%u", id);
         if (cluster_node(bed.cluster, id) != NULL)
             machine_install(m, bed.cluster);

@@ -9,9 +9,9 @@
 
 #define COORDINATORS 3 /* Each has a datacenter and a client. Their ids begin with 1. */
 #define SHOP_NODE    4
-#define FIRST_OWNER  5 /* The ledger's participants have the ids from this one on. */
-#define SEATS        3 /* The ledger has at most this many participants at a time. */
-#define LAST_NODE    11
+#define FIRST_OWNER  5  /* The ledger's participants have the ids from this one on. */
+#define SEATS        3  /* The ledger has at most this many participants at a time. */
+#define LAST_NODE    12 /* It holds the keys, which every cluster must have. */
 #define BRANCH_MS    3000u
 #define SECOND_US    UINT64_C(1000000)
 

@@ -1,0 +1,213 @@
+/* The faults that strike the ledger's owner, and an operator who replaces the lost nodes. */
+#include "tests/sim/databases/world.h"
+
+#define FOREVER_US (1000 * SECOND_US)
+#define STRIKES    (LAST_NODE - FIRST_OWNER - SEATS)
+
+enum blow { BLOW_CRASH, BLOW_PAUSE, BLOW_ISOLATE, BLOW_STOP, BLOW_NO_SERVER, BLOW_DESTROY, BLOWS };
+
+struct machine *operator_owner(void)
+{
+    const struct chosen *chosen = oracle_chosen(world.oracle);
+    return &bed.machine[map_owner(chosen_newest(chosen),
+                                  cluster_node_named(chosen_file(chosen), "ledger")->id)];
+}
+
+static void order(void *unused);
+
+static void on_ordered(struct call *call)
+{
+    if (call->order.status == ASSENT_OK)
+        world.pending--;
+    else
+        testbed_after(400000, order, NULL);
+}
+
+static void order(void *unused)
+{
+    struct client *c = &world.client[2];
+    (void)unused;
+    application_owner(c);
+    client_order(c, testbed_file(), client_view(c), 3 * SECOND_US, on_ordered, NULL);
+}
+
+static void join(node_id id, uint64_t order_us)
+{
+    struct blob *file = testbed_file();
+    machine_arrive(&bed.machine[id], blob_bytes(file));
+    blob_unref(file);
+    world.pending++;
+    testbed_after(order_us, order, NULL);
+}
+
+static void destroy(void *machine)
+{
+    struct machine *m = machine;
+    while (net_reset(&bed.net, &m->end))
+        continue;
+    nemesis_remove(world.nemesis, m->self->id);
+}
+
+/* The nemesis leaves an absent machine alone. */
+static void suspend(struct machine *m, bool suspended)
+{
+    m->absent = suspended;
+    machine_pause(m, suspended ? FOREVER_US : 0);
+    net_pause(&m->end, suspended);
+}
+
+static void resume(void *machine)
+{
+    suspend(machine, false);
+}
+
+static void restart(void *machine)
+{
+    nemesis_lose_for(world.nemesis, machine, BLOW_CRASH, below(SECOND_US));
+}
+
+/* ---- replacements ---- */
+
+static void lose_owner(void *unused)
+{
+    struct machine *m = &bed.machine[bed.layout.seat[0]];
+    (void)unused;
+    if (m->state == MACHINE_RUNNING && (has(RETURNS) || one_in(6)))
+        suspend(m, true);
+    else
+        destroy(m);
+}
+
+static void replace_coordinator(void *machine)
+{
+    bed.layout.replaced = ((struct machine *)machine)->self->id;
+    join(bed.layout.replaced, 0);
+}
+
+/* The old owner may commit again between the successor's start and its own removal. */
+static void replace_owner(void *unused)
+{
+    struct machine *lost = &bed.machine[bed.layout.seat[0]++];
+    const bool returns = lost->end.paused && has(RETURNS);
+    const uint64_t order_us = returns ? 6 * SECOND_US + below(SECOND_US) : 0;
+    if (!lost->end.paused && has(FAILS_OVER))
+        dba_fail_over(unused);
+    if (lost->end.paused)
+        testbed_after(returns ? 0 : below(4 * SECOND_US), resume, lost);
+    else
+        dba_restore(lost->self->id);
+    join(bed.layout.seat[0], order_us);
+    if (returns)
+        application_burst(order_us - 8000, 8000, 4);
+    points_take(order_us, 2 * SECOND_US, bed.layout.seat[0]);
+}
+
+/* A lost coordinator is replaced before the owner, together with it, or never. */
+static uint64_t plan_loss(uint64_t at_us, bool first)
+{
+    struct machine *coordinator = &bed.machine[1 + below(COORDINATORS)];
+    const uint64_t gap_us = first && has(OUTLASTS) ? bed.layout.retention_ms * UINT64_C(1600)
+                                                   : SECOND_US + below(2 * SECOND_US);
+    application_burst(at_us - SECOND_US, SECOND_US, 6);
+    application_burst(at_us - 15000, 15000, 6);
+    testbed_after(at_us, lose_owner, NULL);
+    if (first && has(LOSES_TWO))
+        testbed_after(at_us, destroy, coordinator);
+    if (first && has(LOSES_TWO) && !one_in(3))
+        testbed_after(at_us + (one_in(2) ? gap_us : 1 + below(gap_us)), replace_coordinator,
+                      coordinator);
+    const uint64_t restart_us = at_us + gap_us - below(one_in(2) ? gap_us : 2 * SECOND_US);
+    for (node_id id = 1; id <= COORDINATORS && has(RESTARTS); id++)
+        testbed_after(restart_us, restart, &bed.machine[id]);
+    testbed_after(at_us + gap_us, replace_owner, NULL);
+    application_burst(at_us + gap_us, 2 * SECOND_US, 8);
+    return at_us + gap_us;
+}
+
+uint64_t operator_plan_replacements(void)
+{
+    uint64_t at_us = plan_loss(3 * SECOND_US + below(SECOND_US), true);
+    if (one_in(3)) /* The successor is lost too, perhaps before it has finished. */
+        at_us = plan_loss(at_us + SECOND_US / 4 + below(2 * SECOND_US), false);
+    return at_us + (has(RETURNS) ? 8 : 2) * SECOND_US;
+}
+
+/* ---- takeovers ---- */
+
+static void fill_seat(void *seat)
+{
+    const node_id *all = bed.layout.seat;
+    *(node_id *)seat = (node_id)(MAX(all[0], MAX(all[1], all[2])) + 1);
+    join(*(node_id *)seat, 0);
+}
+
+static void upgrade(void *machine)
+{
+    machine_crash(machine, DISKS_LOSE_PROCESS);
+    world.upgraded_ms = WALL_MS;
+}
+
+/* One blow in a seed may last forever, if a standby is ready. No disk is lost after that. */
+static void strike(void *unused)
+{
+    struct machine *m = operator_owner();
+    const node_id id = m->self->id;
+    bool final = false;
+    (void)unused;
+    if (m->state != MACHINE_RUNNING || m->end.paused || id == world.gone)
+        return;
+    for (int i = 0; i < SEATS; i++)
+        final |= bed.layout.seat[i] != id &&
+                 machine_status(&bed.machine[bed.layout.seat[i]], "standby_ready") == 1;
+    final = final && world.gone == 0 && !has(BOUNCES) && one_in(4);
+    const bool keeps_disks = world.gone != 0 || (has(SABOTAGE | FAILS_OVER) && !final);
+    const uint64_t blow = has(BOUNCES) ? BLOW_STOP : below(keeps_disks ? BLOW_DESTROY : BLOWS);
+    const uint64_t for_us = final ? FOREVER_US : SECOND_US + below(4 * SECOND_US);
+    sim_say(&bed.sim, "%s gets blow %d for %d ms", m->end.name, (int)blow, (int)(for_us / 1000));
+    world.gone = final ? id : world.gone;
+    points_take(0, 3 * SECOND_US, id);
+    if (blow == BLOW_STOP) {
+        machine_stop(m);
+    } else if (blow == BLOW_NO_SERVER) {
+        world.serverless_until_us[id] = NOW_US + 2 * for_us;
+    } else if (blow != BLOW_DESTROY && !final) {
+        nemesis_lose_for(world.nemesis, m, blow, for_us);
+    } else if (blow == BLOW_PAUSE) {
+        suspend(m, true);
+    } else if (blow == BLOW_ISOLATE) {
+        for (node_id c = 1; c <= COORDINATORS; c++)
+            net_cut(&bed.net, m->end.index, bed.machine[c].end.index, true);
+    } else {
+        destroy(m);
+        dba_restore(id);
+        for (int i = 0; i < SEATS; i++)
+            if (bed.layout.seat[i] == id)
+                testbed_after(for_us, fill_seat, &bed.layout.seat[i]);
+    }
+}
+
+uint64_t operator_plan_takeovers(void)
+{
+    uint64_t at_us = 6 * SECOND_US;
+    world.faults_from_us = at_us - SECOND_US;
+    application_burst(SECOND_US / 2, SECOND_US / 4, 3);
+    if (has(RELEASED))
+        testbed_after(SECOND_US, upgrade, &bed.machine[FIRST_OWNER]);
+    for (int i = 1; i < SEATS; i++)
+        testbed_after(3 * SECOND_US / 2, fill_seat, &bed.layout.seat[i]);
+    if (has(FAILS_OVER))
+        testbed_after(5 * SECOND_US / 2, dba_fail_over, NULL);
+    application_burst(4 * SECOND_US, 1, 1);
+    if (has(LOSES_TWO))
+        testbed_after(at_us, destroy, &bed.machine[1 + below(COORDINATORS)]);
+    if (has(OVERLOAD))
+        application_burst(at_us - SECOND_US / 2, SECOND_US / 2, 60);
+    for (uint64_t i = has(BOUNCES) ? STRIKES : 1 + below(STRIKES); i > 0; i--) {
+        application_burst(at_us - 15000, 15000, 4);
+        application_burst(at_us, 3 * SECOND_US, 6);
+        testbed_after(at_us, strike, NULL);
+        points_take(at_us + below(SECOND_US), 2 * SECOND_US, 0);
+        at_us += has(BOUNCES) ? 2 * SECOND_US : SECOND_US / 4 + below(4 * SECOND_US);
+    }
+    return at_us + 3 * SECOND_US;
+}
