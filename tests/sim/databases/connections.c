@@ -131,7 +131,10 @@ static bool execute(struct command *c)
         server_cancel(server, job);
         return !job_server_error(job, ASSENT_CONFLICT, "55P03", "the row is locked", true);
     }
+    const struct node_set sessions = server->sessions;
     const bool done = server_execute(server, c->process->id, job);
+    if (c->process->machine->end.paused) /* A late command opens no session. */
+        server->sessions = sessions;
     world.lacks_proof |= job->kind == JOB_COMMIT && job_finish(job)->fate == FATE_UNKNOWN;
     return done;
 }

@@ -138,6 +138,9 @@ static void order_disaster(void *disaster)
     if (d->order == NULL && bed.server[SHOP].prepared == 0) {
         loss_write(&text, prefix + !d->receipts, d->receipts + d->keys, d->from_ms);
         d->order = writer_blob(&text);
+        if (fault(2)) /* This coordinator misses the loss. */
+            nemesis_lose_for(world.nemesis, &bed.machine[1 + below(COORDINATORS)], 2,
+                             2 * SECOND_US);
     }
     if (d->map != 0 || (d->order == NULL && NOW_US > d->began_us + 4 * SECOND_US)) {
         d->began_us = 0;

@@ -97,6 +97,9 @@ static void replace_owner(void *unused)
     else
         dba_restore(lost->self->id);
     join(bed.layout.seat[0], order_us);
+    if (one_in(2)) /* The successor has to do without the answers of one coordinator. */
+        nemesis_cut(world.nemesis, (node_id)(1 + below(COORDINATORS)), bed.layout.seat[0],
+                    3 * SECOND_US);
     if (returns)
         application_burst(order_us - 8000, 8000, 4);
     points_take(order_us, 2 * SECOND_US, bed.layout.seat[0]);
@@ -203,7 +206,7 @@ uint64_t operator_plan_takeovers(void)
     if (has(OVERLOAD))
         application_burst(at_us - SECOND_US / 2, SECOND_US / 2, 60);
     for (uint64_t i = has(BOUNCES) ? STRIKES : 1 + below(STRIKES); i > 0; i--) {
-        application_burst(at_us - 15000, 15000, 4);
+        application_burst(at_us - 15000, 15000, one_in(4) ? 0 : 4);
         application_burst(at_us, 3 * SECOND_US, 6);
         testbed_after(at_us, strike, NULL);
         points_take(at_us + below(SECOND_US), 2 * SECOND_US, 0);

@@ -33,7 +33,7 @@ static bool is_idle(const struct machine *m)
 bool outcomes_are_settled(void)
 {
     EACH_PART (p)
-        if (p->txn->state == IS_PREPARED && !may_stay(p))
+        if ((p->txn->state == IS_PREPARED && !may_stay(p)) || has_intent(p->share))
             return false;
     return world.pending == 0 && NOW_US >= world.serverless_until_us[operator_owner()->self->id] &&
            is_idle(operator_owner()) && is_idle(&bed.machine[SHOP_NODE]);

@@ -18,9 +18,6 @@ struct point {
 };
 
 static struct point *latest;
-static struct grant_seen {
-    uint64_t token, until_us;
-} granted[SIDES];
 
 static void proceed(struct point *p);
 
@@ -30,6 +27,9 @@ static void send_request(struct point *p, size_t i, const struct point_request *
     const struct sql_key key = testbed_key(i == 0 ? LEDGER : SHOP, NULL);
     struct writer value = {0};
     point_request_write(&value, request);
+    /* Only the requests for a hold get odd numbers. */
+    world.client[2].last_request +=
+        world.client[2].last_request % 2 == (request->step == POINT_HOLD);
     client_read(
         &world.client[2],
         ops_encode(&(struct op){.kind = OP_POINT,
@@ -57,8 +57,7 @@ static void end_request(struct point *p)
 {
     if (--p->awaited > 0)
         return;
-    requester_advance(&p->requester, NOW_US,
-                      hlc_from_ms(WALL_MS + (fault(has(POINTS) ? 3 : 10) ? below(4000) : 0)));
+    requester_advance(&p->requester, NOW_US, hlc_from_ms(WALL_MS + (fault(3) ? below(4000) : 0)));
     proceed(p);
 }
 
@@ -168,10 +167,10 @@ void points_answered(const struct process *p, const struct msg_read_result *m)
         return;
     require(!has(REPLACES) || p->id != bed.layout.seat[0] || !is_owed(p->id, false), NULL,
             "a point is granted while a committed part is prepared");
-    if (report.token > granted[p->side].token)
-        granted[p->side] = (struct grant_seen){report.token, NOW_US + LIMIT_US + 1};
-    if (has(POINTS) && report.token == 0 && fault(60))
-        machine_crash(p->machine, DISKS_LOSE_POWER);
+    if (m->request % 2 == 1)
+        world.held_until_us[p->side] = NOW_US + LIMIT_US + 1;
+    if (has(POINTS) && report.token == 0 && fault(30))
+        machine_crash(p->machine, DISKS_LOSE_PROCESS);
 }
 
 /* Is called once the participant knows that the part is prepared. */
@@ -182,8 +181,8 @@ void points_check_hold(void *part)
     if (p->share->storing || outcome_of(p->share) != OUTCOME_NONE || m->state != MACHINE_RUNNING ||
         m->starts != p->share->start)
         return;
-    require(NOW_US <= granted[p->side].until_us, p, "a vote is held beyond the limit");
-    testbed_after(granted[p->side].until_us + 1 - NOW_US, points_check_hold, part);
+    require(NOW_US <= world.held_until_us[p->side], p, "a vote is held beyond the limit");
+    testbed_after(world.held_until_us[p->side] + 1 - NOW_US, points_check_hold, part);
 }
 
 /* Both parts of a transaction have one timestamp, so no point that passes shows only one. */
@@ -218,5 +217,4 @@ void points_check_and_free(void)
                 NULL, "a requester gets no point although there is no fault");
         requester_free(&p->requester);
     }
-    memset(granted, 0, sizeof granted);
 }

@@ -36,7 +36,7 @@ static const struct plan {
     {GATEWAYS | STANDBYS, ANY_TAKEOVER | FAILS_OVER | BOUNCES},
     {GATEWAYS | REPLACES, ANY_REPLACEMENT | SABOTAGE | FAILS_OVER},
     {GATEWAYS | REPLACES | FAILS_OVER, SABOTAGE},
-    {GATEWAYS | REPLACES, SABOTAGE},
+    {GATEWAYS, SABOTAGE},
 };
 
 void require(bool holds, const struct part *about, const char *violation)
@@ -77,7 +77,7 @@ static void on_step(struct process *p, const struct event *e, struct effects *ef
             nemesis_cut(world.nemesis, p->id, effect->to.node, below(3 * SECOND_US));
     }
     if (has(ONE_OWNER) && e->kind == EVENT_STORED && fault(has(FLAKY) ? 60 : 300))
-        machine_crash(p->machine, DISKS_LOSE_POWER);
+        machine_crash(p->machine, DISKS_LOSE_PROCESS);
 }
 
 static bool is_payload(struct bytes payload)
@@ -98,7 +98,7 @@ static void begin(struct sim_config *faults)
     struct layout layout = {.retention_ms = has(OUTLASTS) ? 10000 : 40000,
                             .txid_skew_ms = 1000,
                             .lease_ms = has(ONE_OWNER) ? 0 : 1200,
-                            .coordinators = has(ONE_OWNER) ? 1 : COORDINATORS,
+                            .coordinators = has(FLAKY) ? 1 : COORDINATORS,
                             .seat = {FIRST_OWNER}};
     layout.flavour[SHOP] = (enum server_flavour)below(2);
     layout.flavour[LEDGER] =
@@ -107,6 +107,7 @@ static void begin(struct sim_config *faults)
     testbed_open(&layout, &hooks, !has(DISKS));
     sim_say(&bed.sim, "features %x, ledger of flavour %d", world.features, layout.flavour[LEDGER]);
     bed.net.jitter_us = one_in(4) ? 6000 : 1500;
+    bed.net.silent_us = 2 * SECOND_US;
     bed.net.coded = has(DISKS);
     bed.server[SHOP].changed = bed.server[LEDGER].changed = checks_changed;
     bed.server[LEDGER].slots = has(OVERLOAD) && layout.flavour[LEDGER] != SERVER_MARIADB ? 24 : 0;
@@ -153,6 +154,12 @@ static uint64_t plan_points(void)
     return 5 * SECOND_US / 2;
 }
 
+static uint64_t plan_payments(void)
+{
+    application_burst(SECOND_US, 5 * SECOND_US, 30);
+    return 7 * SECOND_US;
+}
+
 static void run_faults(struct sim_config *faults)
 {
     static const enum nemesis_kind anywhere[] = {
@@ -161,7 +168,8 @@ static void run_faults(struct sim_config *faults)
     world.faults_until_us = has(FLAKY)      ? plan_flaky()
                             : has(POINTS)   ? plan_points()
                             : has(REPLACES) ? operator_plan_replacements()
-                                            : operator_plan_takeovers();
+                            : has(STANDBYS) ? operator_plan_takeovers()
+                                            : plan_payments();
     if (has(GATEWAYS))
         keys_plan();
     testbed_run_for(world.faults_from_us);
@@ -180,22 +188,29 @@ static void run_faults(struct sim_config *faults)
     sim_say(&bed.sim, "faults stop");
 }
 
+static bool commits(void)
+{
+    struct attempt *a = application_attempt(NULL);
+    world.order.drained = false;
+    application_add(a, SHOP, PLAIN, -1, false);
+    application_add(a, LEDGER, PLAIN, -1, false);
+    application_commit(a);
+    testbed_run_for(SECOND_US);
+    return a->committed_us != 0;
+}
+
+/* The recovery ends early once everything has been settled for some seconds. */
 static void recover(void)
 {
-    int quiet = 0;
-    while (quiet < 4 && NOW_US < world.faults_until_us + RECOVERY_US && !bed.sim.failed) {
+    const uint64_t until_us = world.faults_until_us + RECOVERY_US;
+    for (int quiet = 0; quiet < 4 && NOW_US < until_us && !bed.sim.failed;) {
         testbed_run_for(SECOND_US);
         quiet = outcomes_are_settled() ? quiet + 1 : 0;
     }
-    world.order.drained = false;
-    struct attempt *last = application_attempt(NULL);
-    application_add(last, SHOP, PLAIN, 0, false);
-    application_add(last, LEDGER, PLAIN, 0, false);
-    application_commit(last);
+    while (!bed.sim.failed && !commits())
+        require(NOW_US < until_us, NULL, "nothing commits after the faults");
     for (int i = 0; has(POINTS) && i < 3; i++)
         points_take(0, 0, i == 0 ? FIRST_OWNER : 0);
-    testbed_run_for(SECOND_US);
-    require(last->committed_us != 0, NULL, "nothing commits after the faults");
     if (has(GATEWAYS))
         callers_ask_last();
     testbed_run_for(has(GATEWAYS | POINTS) ? 2 * SECOND_US : 0);

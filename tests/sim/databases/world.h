@@ -17,7 +17,7 @@
 /* All must be finished this soon after the faults. Calls to a service pause for up to 30 s. */
 #define RECOVERY_US ((has(SERVICE) ? 40 : 20) * SECOND_US)
 
-/* What a seed contains. Each has exactly one of the first four. */
+/* What a seed contains. Each has at most one of the first four. */
 enum feature {
     FLAKY = 1 << 0,    /* Jobs often fail or take seconds, and minutes pass. */
     POINTS = 1 << 1,   /* Clients take consistent points under a dense load. */
@@ -40,7 +40,7 @@ enum feature {
     RESTARTS = 1 << 18,  /* All coordinators restart before a replacement. */
     RETURNS = 1 << 19,   /* The lost owner returns before it has been removed. */
     LOSES_TWO = 1 << 20, /* A coordinator is lost together with the owner. */
-    /* These seeds have one coordinator and no leases. No process is paused or loses its disk. */
+    /* These seeds have no leases. No process is paused or loses its disk. */
     ONE_OWNER = FLAKY | POINTS,
 };
 
@@ -111,6 +111,7 @@ extern struct world {
     uint64_t upgraded_ms; /* When a released first owner was upgraded, or 0. */
     uint64_t drains, takeovers, refusals, points, answers;
     struct blob *note[FIRST_INTENT + ATTEMPTS_MAX]; /* The first owner's DATABASE records. */
+    uint64_t held_until_us[SIDES]; /* The limits of all granted holds have passed by then. */
     hlc_ts floor[SIDES];
     struct journal_key pruned;
     const struct part *sabotaged;
