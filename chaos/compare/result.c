@@ -184,14 +184,6 @@ void technique_measure(const struct trial *t, struct technique_result *out)
     count_written(t, out);
 }
 
-bool technique_held(const struct finding check[TECHNIQUE_CHECKS])
-{
-    for (int i = 0; i < TECHNIQUE_CHECKS; i++)
-        if (check[i].verdict != VERDICT_HELD)
-            return false;
-    return true;
-}
-
 static const struct finding *worse(const struct finding *so_far, const struct finding *next)
 {
     if (next->verdict == VERDICT_HELD || (so_far != NULL && so_far->verdict == VERDICT_FAILED))

@@ -62,8 +62,6 @@ struct technique_result {
 #define TECHNIQUE_LATE_US_MAX 4000
 
 void technique_measure(const struct trial *t, struct technique_result *out);
-/* Whether all checks of one of the two tapes held. */
-bool technique_held(const struct finding check[TECHNIQUE_CHECKS]);
 /* Returns the first of the technique's guarantees that failed, or else the first that could not be
  * judged, or else NULL. The result points into `r`. */
 const struct finding *technique_shortfall(const struct technique_result *r);

@@ -739,11 +739,6 @@ void engine_start_order(struct engine *e, struct order_call *c, const struct ord
     call_begin(e, &c->call);
 }
 
-void engine_start_nodes(struct engine *e, struct nodes_call *c, uint64_t deadline_us)
-{
-    engine_start_question(e, c, NULL, deadline_us);
-}
-
 void engine_start_question(struct engine *e, struct nodes_call *c,
                            const struct nodes_question *question, uint64_t deadline_us)
 {

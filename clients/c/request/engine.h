@@ -122,8 +122,7 @@ void engine_dial_some(struct engine *e, const struct participants *all, uint64_t
 void engine_hear(struct engine *e, hlc_ts ts);
 void engine_start_read(struct engine *e, struct read_call *c, const struct read_config *config);
 void engine_start_order(struct engine *e, struct order_call *c, const struct order_config *config);
-void engine_start_nodes(struct engine *e, struct nodes_call *c, uint64_t deadline_us);
-/* The same with another question; NULL: STATUS. */
+/* Asks the nodes a question. With NULL, it asks for their STATUS. */
 void engine_start_question(struct engine *e, struct nodes_call *c,
                            const struct nodes_question *question, uint64_t deadline_us);
 /* A call that is done already, with ASSENT_OK: it ends on a later loop turn, as all do. */
