@@ -70,7 +70,7 @@ static void call_both(struct client *c, enum job_kind kind, struct txid txid)
 {
     c->waiting = 2;
     for (int i = 0; i < 2; i++) {
-        c->call[i] = (struct call){{.kind = kind, .txid = txid, .payload = payload}, c};
+        c->call[i] = (struct call){{.kind = kind, .call = {.txid = txid, .payload = payload}}, c};
         calls_submit(calls[i], &c->call[i].job);
     }
 }
@@ -102,7 +102,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         if (--c->waiting > 0)
             continue;
         if (job->kind == JOB_RUN)
-            call_both(c, JOB_COMMIT, job->txid);
+            call_both(c, JOB_COMMIT, job->call.txid);
         else
             ended(c);
     }
