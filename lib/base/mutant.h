@@ -465,6 +465,17 @@
     X(LOAD_REFUSAL_RETRIED, "the refusal of a queue is retried") \
     X(LOAD_NO_RETRY_BUDGET, "conflicts are retried at any rate")
 
+/* test_pool_policy must find these. */
+#define POOL_MUTANT_MAP(X) \
+    X(POOL_NO_SPARE, "statements take the connections that decisions need") \
+    X(POOL_CLEANUPS_TAKE_ALL, "a new owner's rollbacks occupy all of its connections") \
+    X(POOL_TRUSTS_OLD_RECORD, "a branch commits although a crash may have lost its record") \
+    X(POOL_USES_RESTORED_SERVER, "a new connection ignores that its server has been restored") \
+    X(POOL_FILLS_SERVER, "the pool leaves no connections for the server's other clients") \
+    X(POOL_IGNORES_REFUSAL, "the pool asks a full server again at once") \
+    X(POOL_LEAVES_LOST_SESSION, "the session of a lost connection is never ended") \
+    X(POOL_GATHERS_FOREVER, "ended jobs are held back for as long as others keep ending")
+
 /* These rules apply only to questions about a txid. test_verdict must find them. */
 #define TXID_MUTANT_MAP(X) \
     X(VERDICT_UNKNOWN_IS_ABORT, "a decision that is not known counts as an abort") \
@@ -503,6 +514,7 @@ enum mutant {
     DATABASE_MUTANT_MAP(MUTANT_ENUM) SERVICE_MUTANT_MAP(MUTANT_ENUM) GROUP_MUTANT_MAP(MUTANT_ENUM)
         POINT_MUTANT_MAP(MUTANT_ENUM) REPLACEMENT_MUTANT_MAP(MUTANT_ENUM) ID_MUTANT_MAP(MUTANT_ENUM)
             TXID_MUTANT_MAP(MUTANT_ENUM) OVERLOAD_MUTANT_MAP(MUTANT_ENUM)
+                POOL_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -57,14 +57,14 @@ void check_database(const struct server *server, const struct setup *setup, stru
                     struct proof entry, struct writer *problems)
 {
     struct pool *p = pool_new(server, setup, 1);
-    struct job *survey = job_new(JOB_SCAN, setup->participant), *run = job_new(JOB_RUN, name);
+    struct job *scan = job_new(JOB_SCAN, setup->participant), *run = job_new(JOB_RUN, name);
     run->proof = entry;
-    if (perform(p, survey, "", problems))
+    if (perform(p, scan, "", problems))
         try_transaction(p, run, problems);
     pool_free(p);
-    foreign_describe(survey, setup->cluster, server->dialect, clock_wall_ms(),
-                     &job_scan(survey)->notices);
-    print_warnings(&job_scan(survey)->notices);
-    job_free(survey);
+    foreign_describe(scan, setup->cluster, server->dialect, clock_wall_ms(),
+                     &job_scan(scan)->notices);
+    print_warnings(&job_scan(scan)->notices);
+    job_free(scan);
     job_free(run);
 }

@@ -18,7 +18,7 @@ struct pool;
 /* `connections` may run statements, and SQL_CONNECTIONS_SPARE more are for other jobs. The pool
  * copies the setup, but not the texts that it points to. Aborts if no descriptors are left. */
 struct pool *pool_new(const struct server *server, const struct setup *setup, uint32_t connections);
-/* Cuts off what is under way, and waits for the errands. Jobs stay their owners'. NULL is fine. */
+/* Cuts off what is under way, and waits for the workers. Jobs stay their owners'. NULL is fine. */
 void pool_free(struct pool *p);
 
 const char *pool_url(const struct pool *p);
@@ -34,5 +34,12 @@ bool pool_poll(struct pool *p);
 void pool_submit(struct pool *p, struct job *job);
 struct job *pool_done(struct pool *p);
 void pool_cut(struct pool *p, struct job *job);
+
+/* Returns whether any RUN is waiting or running. */
+bool pool_has_statements(const struct pool *p);
+/* Returns the next connection that has been running the same RUN since that time, or NULL. Begin
+ * with an index of 0. The result is valid until the pool's next turn. */
+const struct connection *pool_next_running(const struct pool *p, uint64_t since_us,
+                                           uint32_t *index);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include "lib/system/clock.h"
 #include "participant/database/node.h"
-#include "participant/database/slot.h"
 
 #define RUNNING_US_MIN 100000u
 /* InnoDB refreshes its list of lock waits only if nobody has read it for 100 ms. */
@@ -28,25 +27,19 @@ void sampler_found(struct job *job, const char *waiter, const char *holder, cons
     writer_raw(&job_sample(job)->waits, &wait, sizeof wait);
 }
 
-/* Returns the slot's connection if it has been running the same statements since that time. */
-static const struct connection *running_since(const struct slot *slot, uint64_t since_us)
-{
-    return slot->runs && slot->since_us <= since_us ? slot->errand.connection : NULL;
-}
-
 bool sampler_tick(struct sampler *s, struct pool *pool)
 {
     const uint64_t now_us = clock_now_us();
+    uint32_t i = 0;
     if (s->job != NULL && now_us - s->asked_us >= PATIENCE_US)
         pool_cut(pool, s->job);
-    for (uint32_t i = 0; i < pool->slots && s->job == NULL && now_us >= s->next_us; i++) {
-        if (running_since(&pool->slot[i], now_us - RUNNING_US_MIN) == NULL)
-            continue;
-        s->job = job_new(JOB_SAMPLE, pool->setup.participant);
+    if (s->job == NULL && now_us >= s->next_us &&
+        pool_next_running(pool, now_us - RUNNING_US_MIN, &i) != NULL) {
+        s->job = job_new(JOB_SAMPLE, (struct sql_name){""});
         s->asked_us = now_us;
         pool_submit(pool, s->job);
     }
-    return s->job != NULL || pool->running + pool->waiting_statements > 0;
+    return s->job != NULL || pool_has_statements(pool);
 }
 
 static const struct lock_wait *wait_of(const struct job *job, uint64_t session)
@@ -62,20 +55,19 @@ static const struct lock_wait *wait_of(const struct job *job, uint64_t session)
 static const struct txid *holder_of(const struct sampler *s, const struct pool *pool,
                                     const struct lock_wait *wait)
 {
-    for (uint32_t i = 0; i < pool->slots; i++) {
-        const struct connection *c = running_since(&pool->slot[i], s->asked_us);
-        if (c != NULL && c->session == wait->holder)
+    const struct connection *c;
+    for (uint32_t i = 0; (c = pool_next_running(pool, s->asked_us, &i)) != NULL;)
+        if (c->session == wait->holder)
             return backend_txid_of(&c->job->name);
-    }
     return backend_txid_of(&wait->prepared);
 }
 
 void sampler_done(struct sampler *s, const struct pool *pool)
 {
     const bool answered = s->job->status == ASSENT_OK;
-    for (uint32_t i = 0; i < pool->slots && answered; i++) {
-        const struct connection *c = running_since(&pool->slot[i], s->asked_us);
-        const struct txid *txid = c == NULL ? NULL : backend_txid_of(&c->job->name);
+    const struct connection *c;
+    for (uint32_t i = 0; answered && (c = pool_next_running(pool, s->asked_us, &i)) != NULL;) {
+        const struct txid *txid = backend_txid_of(&c->job->name);
         if (txid == NULL)
             continue;
         const struct lock_wait *wait = wait_of(s->job, c->session);

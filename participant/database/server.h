@@ -2,21 +2,21 @@
  * its own. A call reports a failure through its job.
  *
  * Statements, lookups and decisions are exchanged on the daemon's event loop, without blocking.
- * Everything else is rare, and blocks in an errand (errand.h). The pool ends any call that takes
+ * Everything else is rare, and blocks in a worker (worker.h). The pool ends any call that takes
  * too long by shutting down the connection's socket. */
 #ifndef PARTICIPANT_DATABASE_SERVER_H
 #define PARTICIPANT_DATABASE_SERVER_H
 
-#include "participant/database/targets.h"
+#include "participant/database/group_tables.h"
 
 #define SERVER_CONNECT_S 5
 /* No server sees a deadlock that goes through another one, so nobody waits longer for a lock. */
-#define SERVER_LOCK_WAIT_S 1
-#define SERVER_SLOTS_MAX   (SQL_CONNECTIONS_MAX + SQL_CONNECTIONS_SPARE)
+#define SERVER_LOCK_WAIT_S     1
+#define SERVER_CONNECTIONS_MAX (SQL_CONNECTIONS_MAX + SQL_CONNECTIONS_SPARE)
 
 /* What all connections of a participant have in common. */
 struct setup {
-    const char *_Atomic url;     /* It can change while an errand connects. */
+    const char *_Atomic url;     /* It can change while a worker connects. */
     const uint8_t *cluster;      /* It has SQL_CLUSTER_BYTES. */
     struct sql_name participant; /* Its names begin with this. */
     struct sql_journal journal;
@@ -26,10 +26,10 @@ struct setup {
 };
 
 /* Lookups, checks and records that waited at the same time. They share one message. */
-#define ADOPTIONS_MAX 32u
-struct adoptions {
+#define LOOKUP_BATCH_MAX 32u
+struct lookup_batch {
     uint32_t n;
-    struct job *job[ADOPTIONS_MAX];
+    struct job *job[LOOKUP_BATCH_MAX];
 };
 
 /* The first member of each driver's own structure. */
@@ -38,11 +38,11 @@ struct connection {
     int socket;
     uint64_t session;   /* The number by which the server knows it. */
     bool broken;        /* Its state is not known, so it must be closed. */
-    bool demoted;       /* The server is no longer a primary, so all connections must be closed. */
+    bool demoted;       /* A blocking call has found a replica, so all connections must close. */
     struct job *finish; /* A COMMIT or ROLLBACK in progress, or NULL. */
     struct job *job;    /* Any other job in progress, or NULL. */
-    struct adoptions adoptions; /* If there are any, no other job is in progress. */
-    struct targets targets;
+    struct lookup_batch batch; /* Unless it is empty, no other job is in progress. */
+    struct group_tables tables;
 };
 
 /* What an inspection has found out. */
@@ -87,8 +87,8 @@ struct server {
     bool (*knows)(struct connection *c, const struct job *run);
     /* Begins to send c->finish and then c->job, a RUN, in one pipeline. Either may be NULL. */
     enum exchange (*send)(struct connection *c);
-    /* Begins to send c->adoptions. That looks up their branches and ids, or writes their rows. */
-    enum exchange (*adopt)(struct connection *c);
+    /* Begins to send c->batch. That looks up their branches and ids, or writes their rows. */
+    enum exchange (*send_batch)(struct connection *c);
     /* Continues when the socket may be ready. Once c->finish is answered and not unsettled, the
      * pool may set the field to NULL. */
     enum exchange (*receive)(struct connection *c);
@@ -100,14 +100,14 @@ struct server {
     struct connection *(*connect)(const struct setup *setup, struct job *job);
     /* Fails unless the server is usable, and finds out which one it is. It changes nothing. */
     void (*identify)(struct connection *c, struct job *job, struct identity *out);
-    /* Ends the session that had this slot before, or with `all` any slot, and waits until they are
-     * gone: they may still run, or hold something. */
-    void (*end_sessions)(struct connection *c, uint32_t slot, bool all, struct job *job);
-    /* Does job_scan(job)->sessions for the participant with this prefix. It does not wait for their end,
+    /* Ends the session that had this index in the pool before, or with `all` any index. It waits
+     * until they are gone, because they may still run, or hold something. */
+    void (*end_sessions)(struct connection *c, uint32_t index, bool all, struct job *job);
+    /* Does a scan's `sessions` for the participant with this prefix. It does not wait for their end,
      * because that participant may open new ones. */
     void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
-    /* Gives the session its settings, and marks it as that of this slot. */
-    void (*take_slot)(struct connection *c, uint32_t slot, struct job *job);
+    /* Gives the session its settings, and marks it with its index in the pool. */
+    void (*begin_session)(struct connection *c, uint32_t index, struct job *job);
     /* Creates the journal if it is needed, and calls job_problem() for all that is missing. */
     void (*inspect)(struct connection *c, struct job *job, struct facts *out);
     /* Stores the token in the journal. Returns false if that is not possible. */
@@ -125,13 +125,13 @@ struct server {
     void (*discard)(struct connection *c, struct job *job);
     /* Returns whether nothing that a write to this table sets off could observe a group. If the
      * connection fails, so does c->job. */
-    bool (*is_independent)(struct connection *c, const struct target *target);
+    bool (*is_independent)(struct connection *c, const struct group_table *table);
     /* Has the session parse the statements of a RUN that it will keep. */
     void (*learn)(struct connection *c, struct job *run);
     /* Completes a job that an exchange has left unsettled. */
     void (*settle)(struct connection *c, struct job *job);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
-    void (*survey)(struct connection *c, struct job *job);
+    void (*scan)(struct connection *c, struct job *job);
     /* Calls sampler_found() for each session that waits for a lock. */
     void (*lock_waits)(struct connection *c, struct job *job);
 };

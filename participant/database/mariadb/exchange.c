@@ -18,13 +18,13 @@ enum step {
 
 bool maria_knows(struct connection *c, const struct job *run)
 {
-    return maria_of(c)->is_mysql || kept_knows(&maria_of(c)->kept, run);
+    return maria_of(c)->is_mysql || statement_cache_knows(&maria_of(c)->cache, run);
 }
 
 void maria_learn(struct connection *c, struct job *run)
 {
     if (!maria_of(c)->is_mysql)
-        kept_learn(&maria_of(c)->kept, c, run);
+        statement_cache_learn(&maria_of(c)->cache, c, run);
 }
 
 /* ---- the message ---- */
@@ -79,9 +79,8 @@ static void append_run(struct mariadb *m, struct job *run)
         begin_step(m, STEP_STATEMENT);
         maria_append_statement(m, run, i);
     }
-    for (uint32_t i = 0; i < m->c.targets.n; i++)
-        writer_format(begin_step(m, STEP_PROBE), "EXECUTE " PROBE_NAME,
-                      m->c.targets.target[i].place);
+    for (uint32_t i = 0; i < m->c.tables.n; i++)
+        writer_format(begin_step(m, STEP_PROBE), "EXECUTE " PROBE_NAME, m->c.tables.table[i].place);
     writer_format(begin_step(m, STEP_OWN), "INSERT INTO %s VALUES ('%s','%s')",
                   m->c.setup->journal.text, run->proof.text, name);
     for (uint32_t i = 0; i < sql->id_rows; i++)
@@ -153,7 +152,7 @@ static void run_fails(struct mariadb *m, struct job *run, enum step step)
 {
     m->table_changed = step == STEP_PROBE && run->status == ASSENT_OK;
     if (step == STEP_PROBE)
-        m->c.targets.passed = 0;
+        m->c.tables.passed = 0;
     maria_fail(m, run, step == STEP_STATEMENT);
     run->unsettled = !m->c.broken;
     m->call = CALL_NONE;
@@ -281,10 +280,10 @@ static void take_answer(struct mariadb *m, bool good)
     if (step == STEP_STATEMENT || step == STEP_ISOLATION)
         job_statement_done(run,
                            job_run(run)->columns > 0 ? m->row_count : mysql_affected_rows(m->conn));
-    /* What a lost session may have prepared is left to the surveys: it may be handing it over. */
+    /* What a lost session may have prepared is left to the scans: it may be handing it over. */
     run->prepared = step == STEP_PREPARE;
-    if (run->prepared && m->is_mysql) /* MariaDB's probe can miss a trigger; see observers.c. */
-        targets_confirm(&m->c.targets);
+    if (run->prepared && m->is_mysql) /* MariaDB's probe can miss a trigger; see trigger_check.c. */
+        group_tables_confirm(&m->c.tables);
     step_ends(m);
 }
 
@@ -311,7 +310,7 @@ static bool advance(struct mariadb *m)
                                          : mysql_fetch_row_cont(&row, m->rows, ready);
     if (m->waits_for != 0)
         return false;
-    if (m->c.adoptions.n > 0)
+    if (m->c.batch.n > 0)
         maria_take_lookup(m, call == CALL_STORE_ROWS ? m->rows != NULL : rc == 0);
     else if (call != CALL_FETCH_ROW)
         take_answer(m, rc == 0);

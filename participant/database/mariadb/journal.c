@@ -5,14 +5,14 @@
 #define DELETED_AT_ONCE 500u
 
 /* The server's default level could show the rows of prepared transactions. */
-void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w)
+void maria_check_witness(struct mariadb *m, struct job *job, struct witness *w)
 {
     struct job aside = {0};
     MYSQL_RES *rows = NULL;
     if (maria_command(m,
                       "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT entry FROM %s WHERE "
                       "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
-                      m->c.setup->journal.text, (int)strlen(survey->name.text), w->proof.text,
+                      m->c.setup->journal.text, (int)strlen(job->name.text), w->proof.text,
                       w->proof.text) &&
         mysql_next_result(m->conn) == 0)
         rows = mysql_store_result(m->conn);
@@ -23,12 +23,12 @@ void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *
     if (rows != NULL)
         witness_found(w, row == NULL ? "" : row[0]);
     else if (aside.status != ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
-        job_fail_like(survey, 0, &aside);
+        job_fail_like(job, 0, &aside);
     mysql_free_result(rows);
 }
 
 /* With a limit, or it would wait for the row behind the range, which may be prepared. What fails is
- * left to the next survey. */
+ * left to the next scan. */
 static void sweep_commits(struct mariadb *m, const struct job *job)
 {
     char range[QUERY_BYTES];
@@ -80,11 +80,11 @@ static void sweep_ids(struct mariadb *m, struct id_page *page)
     mysql_free_result(rows);
 }
 
-void maria_sweep(struct mariadb *m, struct job *survey)
+void maria_sweep(struct mariadb *m, struct job *job)
 {
-    struct scan_job *scan = job_scan(survey);
+    struct scan_job *scan = job_scan(job);
     if (*scan->prune_before.text != '\0')
-        sweep_commits(m, survey);
+        sweep_commits(m, job);
     if (scan->page.limit > 0)
         sweep_ids(m, &scan->page);
 }

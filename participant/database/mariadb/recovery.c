@@ -54,7 +54,7 @@ static void find_room(struct mariadb *m, struct job *job)
     mysql_free_result(rows);
 }
 
-void maria_survey(struct connection *c, struct job *job)
+void maria_scan(struct connection *c, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
     if (maria_is_primary(maria_of(c), job))

@@ -1,15 +1,15 @@
 /* A session with MariaDB or MySQL, through MariaDB Connector/C. The files of assent-mariadb share
  * this header:
  *
- *   session.c   errors and blocking queries
- *   setup.c     connecting, and the checks of the server
- *   values.c    statements with their parameters, and the types of results
- *   exchange.c  the message with a decision and a transaction, and its answers
- *   adoptions.c the message that looks up branches and ids
- *   observers.c what can observe a group
- *   recovery.c  questions about prepared transactions
- *   journal.c   evidence in the journal
- *   point.c     restore points
+ *   session.c        errors and blocking queries
+ *   setup.c          connecting, and the checks of the server
+ *   values.c         statements with their parameters, and the types of results
+ *   exchange.c       the message with a decision and a transaction, and its answers
+ *   branch_lookup.c  the message that looks up branches and ids
+ *   trigger_check.c  what can observe a group
+ *   recovery.c       questions about prepared transactions
+ *   journal.c        evidence in the journal
+ *   point.c          restore points
  *
  * XA PREPARE has to hand the transaction over to the server before it answers. Otherwise that
  * happens while the session ends, and an XA COMMIT of another one in that moment succeeds, commits
@@ -22,7 +22,7 @@
 
 #include <mysql.h>
 
-#include "participant/database/kept.h"
+#include "participant/database/statement_cache.h"
 
 #define QUERY_BYTES 1024
 /* This overrides the server's sql_select_limit. */
@@ -38,7 +38,7 @@ struct mariadb {
     bool plain_backslashes; /* In this sql_mode, some backslashes in quotes are no escapes. */
     bool expects_tls;       /* The options name a certificate authority. */
     bool sees_triggers;     /* The session has been able to, ever since it began. */
-    struct kept kept;
+    struct statement_cache cache;
     unsigned long long message_max; /* bytes */
     bool altered;                   /* a program has changed a setting of the session */
 
@@ -78,14 +78,14 @@ bool maria_is_primary(struct mariadb *m, struct job *job);
 struct connection *maria_connect(const struct setup *setup, struct job *job);
 void maria_close(struct connection *c);
 void maria_identify(struct connection *c, struct job *job, struct identity *out);
-void maria_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job);
+void maria_end_sessions(struct connection *c, uint32_t index, bool all, struct job *job);
 void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job);
-void maria_take_slot(struct connection *c, uint32_t slot, struct job *job);
+void maria_begin_session(struct connection *c, uint32_t index, struct job *job);
 void maria_inspect(struct connection *c, struct job *job, struct facts *out);
 bool maria_mark(struct connection *c, const char *token);
 
 /* values.c */
-struct kept maria_kept(void);
+struct statement_cache maria_statement_cache(void);
 /* Appends one of the job's statements to m->message, or fails the job. */
 void maria_append_statement(struct mariadb *m, struct job *job, uint32_t index);
 /* Appends a literal. sql_text_refusal() must have checked a number, a boolean or a timestamp. */
@@ -100,27 +100,27 @@ enum exchange maria_send(struct connection *c);
 enum exchange maria_receive(struct connection *c);
 void maria_settle(struct connection *c, struct job *job);
 
-/* adoptions.c */
-enum exchange maria_adopt(struct connection *c);
+/* branch_lookup.c */
+enum exchange maria_send_batch(struct connection *c);
 /* Takes the result of the call that has just ended, and chooses the next call. */
 void maria_take_lookup(struct mariadb *m, bool good);
 
-/* observers.c */
+/* trigger_check.c */
 /* Returns whether the user is known to see the triggers of all tables that it can write. */
 bool maria_sees_triggers(struct mariadb *m, struct job *job);
 /* Returns whether a foreign key action could reach a table that can observe a group. */
 bool maria_cascades_observe(struct mariadb *m, struct job *job);
-/* It also prepares a probe: the statement of this name, with the target's place. The probe fails
+/* It also prepares a probe: the statement of this name, with the table's place. The probe fails
  * once the table's definition or triggers have changed. */
 #define PROBE_NAME "assent_probe%u"
-bool maria_is_independent(struct connection *c, const struct target *target);
+bool maria_is_independent(struct connection *c, const struct group_table *table);
 
 /* recovery.c */
-/* Finds out what became of a transaction that was not found, or confirms job_finish(job)->fate. */
+/* Finds out what became of a transaction that was not found, or confirms the job's fate. */
 void maria_find_fate(struct mariadb *m, struct job *job);
 /* Returns whether the rows of XA RECOVER have the name, as a whole id of the default format. */
 bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name);
-void maria_survey(struct connection *c, struct job *job);
+void maria_scan(struct connection *c, struct job *job);
 
 /* point.c */
 uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
@@ -133,8 +133,8 @@ void maria_discard(struct connection *c, struct job *job);
 void maria_lock_waits(struct connection *c, struct job *job);
 
 /* journal.c */
-void maria_check_witness(struct mariadb *m, struct job *survey, struct witness *w);
-void maria_sweep(struct mariadb *m, struct job *survey);
+void maria_check_witness(struct mariadb *m, struct job *job, struct witness *w);
+void maria_sweep(struct mariadb *m, struct job *job);
 
 /* replay.c */
 /* Calls job_notice() for the tables at which a replica can stop. */

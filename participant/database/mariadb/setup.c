@@ -22,7 +22,7 @@ void maria_close(struct connection *c)
 {
     struct mariadb *m = maria_of(c);
     mysql_close(m->conn);
-    kept_forget(&m->kept);
+    statement_cache_forget(&m->cache);
     writer_free(&m->message);
     writer_free(&m->steps);
     free(m);
@@ -98,7 +98,7 @@ struct connection *maria_connect(const struct setup *setup, struct job *job)
     struct mariadb *m = xcalloc(1, sizeof *m);
     mariadb_url_read(setup->url, &url); /* as the cluster file was read */
     m->c.setup = setup;
-    m->kept = maria_kept();
+    m->cache = maria_statement_cache();
     m->conn = mysql_init(NULL);
     if (m->conn == NULL)
         abort(); /* as xmalloc() */
@@ -166,10 +166,10 @@ bool maria_mark(struct connection *c, const char *token)
                          c->setup->journal.text, c->setup->participant.text, token);
 }
 
-/* ---- slots ---- */
+/* ---- sessions ---- */
 
 /* A session is marked by a named lock: its number may be another's after the server's restart.
- * Returns a string with an expression and a comma for each slot, which the caller frees. */
+ * Returns a string with an expression and a comma for each connection, which the caller frees. */
 static struct writer sessions_of(const struct sql_name *participant, uint32_t first, uint32_t end)
 {
     struct writer locks = {0};
@@ -199,7 +199,7 @@ static void kill_sessions(struct mariadb *m, char *ids)
 void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
     struct mariadb *m = maria_of(c);
-    struct writer locks = sessions_of(peer, 0, SERVER_SLOTS_MAX);
+    struct writer locks = sessions_of(peer, 0, SERVER_CONNECTIONS_MAX);
     MYSQL_RES *rows = maria_query(m, job, "SELECT CONCAT_WS(',', %s0)", (const char *)locks.data);
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     char *ids = row == NULL ? NULL : row[0];
@@ -217,11 +217,11 @@ void maria_visit_sessions(struct connection *c, const struct sql_name *peer, str
     writer_free(&locks);
 }
 
-void maria_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job)
+void maria_end_sessions(struct connection *c, uint32_t index, bool all, struct job *job)
 {
     struct mariadb *m = maria_of(c);
-    struct writer locks =
-        sessions_of(&c->setup->participant, all ? 0 : slot, all ? SERVER_SLOTS_MAX : slot + 1);
+    struct writer locks = sessions_of(&c->setup->participant, all ? 0 : index,
+                                      all ? SERVER_CONNECTIONS_MAX : index + 1);
     while (job->status == ASSENT_OK) {
         const unsigned long long id =
             maria_number(maria_query(m, job, "SELECT COALESCE(%s0)", (const char *)locks.data));
@@ -235,7 +235,7 @@ void maria_end_sessions(struct connection *c, uint32_t slot, bool all, struct jo
     writer_free(&locks);
 }
 
-void maria_take_slot(struct connection *c, uint32_t slot, struct job *job)
+void maria_begin_session(struct connection *c, uint32_t index, struct job *job)
 {
     struct mariadb *m = maria_of(c);
     /* In MySQL, only a privileged user may set the switch, and it is on by default. */
@@ -248,7 +248,7 @@ void maria_take_slot(struct connection *c, uint32_t slot, struct job *job)
                  m->is_mysql ? "run \"SET PERSIST xa_detach_on_prepare = ON\""
                              : mysql_error(m->conn));
     if (mysql_set_character_set(m->conn, "utf8mb4") != 0 ||
-        !maria_command(m, "DO GET_LOCK('%s%u', 0)", c->setup->participant.text, slot) ||
+        !maria_command(m, "DO GET_LOCK('%s%u', 0)", c->setup->participant.text, index) ||
         !maria_command(m,
                        "SET autocommit = 1, innodb_lock_wait_timeout = %d, lock_wait_timeout = %d, "
                        "session_track_transaction_info = STATE, "

@@ -55,30 +55,30 @@ void maria_append_value(struct writer *w, assent_type type, struct bytes value)
 }
 
 /* The server parses it again when a table is altered, and takes the types of each run's values. */
-static bool parse(struct connection *c, int slot, const struct sql_statement *s)
+static bool parse(struct connection *c, int entry, const struct sql_statement *s)
 {
     struct writer w = {0};
-    writer_format(&w, "PREPARE " KEPT_NAME " FROM ", slot);
+    writer_format(&w, "PREPARE " STATEMENT_CACHE_NAME " FROM ", entry);
     maria_append_value(&w, ASSENT_TEXT, s->text);
     bool parsed = mysql_real_query(maria_of(c)->conn, (const char *)w.data, w.len) == 0;
     writer_free(&w);
     return parsed;
 }
 
-struct kept maria_kept(void)
+struct statement_cache maria_statement_cache(void)
 {
-    return (struct kept){.dialect = SQL_MARIADB, .parse = parse};
+    return (struct statement_cache){.dialect = SQL_MARIADB, .parse = parse};
 }
 
 static void append_execute(struct mariadb *m, const struct sql_statement *s)
 {
     struct writer *w = &m->message;
-    const int slot = kept_find(&m->kept, s);
-    if (slot == KEPT_NONE) {
+    const int entry = statement_cache_find(&m->cache, s);
+    if (entry == STATEMENT_NOT_CACHED) {
         writer_format(w, "EXECUTE IMMEDIATE ");
         maria_append_value(w, ASSENT_TEXT, s->text);
     } else {
-        writer_format(w, "EXECUTE " KEPT_NAME, slot);
+        writer_format(w, "EXECUTE " STATEMENT_CACHE_NAME, entry);
     }
     for (uint32_t k = 0; k < s->parameters; k++) {
         writer_format(w, k == 0 ? " USING " : ",");

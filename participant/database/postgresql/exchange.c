@@ -34,7 +34,7 @@ enum step {
     STEP_STATEMENT,
     STEP_PREPARE,
     /* This follows the prepare, so that it has a new snapshot at every isolation level. */
-    STEP_TARGET,
+    STEP_TRIGGER_CHECK,
     STEP_SYNC,
 };
 
@@ -49,8 +49,8 @@ static uint32_t own_needed(const struct job *run)
     return ((1U << STEP_OWN) - 1) & ~(1U << unused);
 }
 
-/* A kept statement is parsed outside of the transaction, so it would miss a local search_path. */
-static bool may_use_kept(const struct job *run)
+/* A cached statement is parsed outside of the transaction, so it would miss a local search_path. */
+static bool may_use_cache(const struct job *run)
 {
     const struct run_job *sql = job_run(run);
     for (uint32_t i = sql->isolation != NULL; i + 1 < sql->statements; i++)
@@ -63,9 +63,9 @@ static bool may_use_kept(const struct job *run)
 bool pg_knows(struct connection *c, const struct job *run)
 {
     struct postgresql *pg = pg_of(c);
-    pg->uses_kept = may_use_kept(run);
+    pg->uses_cache = may_use_cache(run);
     return (own_needed(run) & ~pg->own_parsed) == 0 &&
-           (!pg->uses_kept || kept_knows(&pg->kept, run));
+           (!pg->uses_cache || statement_cache_knows(&pg->cache, run));
 }
 
 void pg_learn(struct connection *c, struct job *run)
@@ -91,8 +91,8 @@ void pg_learn(struct connection *c, struct job *run)
             pg_fail(pg, run, result, false);
         PQclear(result);
     }
-    if (run->status == ASSENT_OK && pg->uses_kept)
-        kept_learn(&pg->kept, c, run);
+    if (run->status == ASSENT_OK && pg->uses_cache)
+        statement_cache_learn(&pg->cache, c, run);
 }
 
 /* ---- sending ---- */
@@ -105,7 +105,7 @@ static void plan_finish(struct postgresql *pg, const struct job *job)
             writer_u8(&pg->steps, (uint8_t)step);
 }
 
-static void plan_run(struct writer *steps, const struct job *run, uint32_t targets)
+static void plan_run(struct writer *steps, const struct job *run, uint32_t tables)
 {
     const struct run_job *sql = job_run(run);
     bool calls = false;
@@ -122,8 +122,8 @@ static void plan_run(struct writer *steps, const struct job *run, uint32_t targe
         calls = calls || sql_text_may_call(SQL_POSTGRESQL, sql->statement[i].text);
     }
     writer_raw(steps, (const uint8_t[]){STEP_TRIGGERS, STEP_ROLE, STEP_PREPARE}, 3);
-    for (uint32_t i = 0; i < targets; i++)
-        writer_u8(steps, STEP_TARGET);
+    for (uint32_t i = 0; i < tables; i++)
+        writer_u8(steps, STEP_TRIGGER_CHECK);
     if (calls)
         writer_raw(steps, (const uint8_t[]){STEP_RESET, STEP_SETTINGS}, 2);
     writer_u8(steps, STEP_SYNC);
@@ -173,8 +173,8 @@ static bool send_step(struct postgresql *pg, enum step step)
         return PQpipelineSync(pg->conn) != 0;
     if (step == STEP_PREPARE)
         return send_named(pg, "PREPARE", "TRANSACTION", run);
-    if (step == STEP_TARGET)
-        return pg_send_observers(pg, &pg->c.targets.target[pg->targets_sent++]);
+    if (step == STEP_TRIGGER_CHECK)
+        return pg_send_trigger_check(pg, &pg->c.tables.table[pg->tables_sent++]);
     if (step == STEP_STATEMENT)
         return pg_send_statement(pg, &job_run(run)->statement[pg->statements_sent++]);
     const char *const value[] = {step == STEP_SETTINGS ? pg->name : run->proof.text,
@@ -252,10 +252,10 @@ static void take_result(struct postgresql *pg, enum step step, PGresult *result)
         if (pg_is_good(result))
             job_statement_done(run,
                                pg->rows > 0 ? pg->rows : strtoull(PQcmdTuples(result), NULL, 10));
-    } else if (step == STEP_TARGET) {
+    } else if (step == STEP_TRIGGER_CHECK) {
         if (PQntuples(result) > 0)
-            targets_changed(&pg->c, pg->targets_received);
-        pg->targets_received++;
+            group_tables_changed(&pg->c, pg->tables_received);
+        pg->tables_received++;
     } else if (step == STEP_NUMBER) {
         run->proof = proof_by_transaction_id(PQgetvalue(result, 0, 0));
     } else if (step == STEP_PREPARE) {
@@ -316,7 +316,7 @@ static void run_ends(struct postgresql *pg, struct job *run)
         job_fail(run, ASSENT_UNREACHABLE,
                  "the server's wait for its synchronous standby was cancelled");
     if (run->status == ASSENT_OK)
-        targets_confirm(&pg->c.targets);
+        group_tables_confirm(&pg->c.tables);
     run->unsettled = !pg->c.broken && PQtransactionStatus(pg->conn) != PQTRANS_IDLE;
     run->prepared |= pg->c.broken;
 }
@@ -349,12 +349,12 @@ enum exchange pg_send(struct connection *c)
 {
     struct postgresql *pg = pg_of(c);
     pg->steps.len = pg->sent = pg->received = pg->statements_sent = pg->id_rows_sent = 0;
-    pg->targets_sent = pg->targets_received = 0;
+    pg->tables_sent = pg->tables_received = 0;
     pg->unreplicated = pg->stale = pg->mistyped = false;
     if (c->finish != NULL)
         plan_finish(pg, c->finish);
     if (c->job != NULL)
-        plan_run(&pg->steps, c->job, c->targets.n);
+        plan_run(&pg->steps, c->job, c->tables.n);
     c->broken |= PQenterPipelineMode(pg->conn) == 0;
     return go_on(pg);
 }
@@ -363,8 +363,8 @@ enum exchange pg_receive(struct connection *c)
 {
     enum { TLS_READS_MAX = 4 };
     struct postgresql *pg = pg_of(c);
-    if (c->adoptions.n > 0)
-        return pg_receive_adoptions(pg);
+    if (c->batch.n > 0)
+        return pg_receive_batch(pg);
     bool open = PQconsumeInput(pg->conn) != 0, took = take_answers(pg);
     /* The TLS library may hold the rest of a record, which the socket does not show. */
     for (int i = 0; i < TLS_READS_MAX && open && (took || i == 0) && pg->received < pg->sent &&
@@ -377,7 +377,7 @@ enum exchange pg_receive(struct connection *c)
     return go_on(pg);
 }
 
-/* A statement is tried again if it was kept and its table has changed. It is also tried again if it
+/* A statement is tried again if it was cached and its table has changed. It is also tried again if it
  * may have given a boolean where the server wants a number, as released clients could. That changes
  * all booleans of the job, so a group is split instead. */
 void pg_settle(struct connection *c, struct job *job)
@@ -405,8 +405,8 @@ void pg_settle(struct connection *c, struct job *job)
         return;
     }
     if (pg->stale)
-        kept_forget(&pg->kept);
-    job->again = (pg->stale && pg->uses_kept) ||
+        statement_cache_forget(&pg->cache);
+    job->again = (pg->stale && pg->uses_cache) ||
                  (pg->mistyped && !job_run(job)->group && pg_untype_booleans(job));
     job->again = job->again && ++job->repeats <= JOB_REPEATS_MAX;
 }

@@ -68,7 +68,7 @@ PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *t
 }
 
 /* The server forgets the status of very old transactions. */
-void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness *w)
+void pg_check_witness(struct postgresql *pg, struct job *job, struct witness *w)
 {
     static const char by_number[] =
         "SELECT CASE WHEN split_part($1, '/', 2) <> " PG_TIMELINE " OR x >= "
@@ -77,9 +77,9 @@ void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness 
     char by_journal[QUERY_BYTES];
     snprintf(by_journal, sizeof by_journal,
              "SELECT max(entry) FROM %s WHERE entry > '%.*s' AND entry <= $1",
-             pg->c.setup->journal.text, (int)strlen(survey->name.text), w->proof.text);
+             pg->c.setup->journal.text, (int)strlen(job->name.text), w->proof.text);
     PGresult *found = pg_query_journal(
-        pg, survey, w->proof.kind == PROOF_JOURNAL_ROW ? by_journal : by_number, w->proof.text);
+        pg, job, w->proof.kind == PROOF_JOURNAL_ROW ? by_journal : by_number, w->proof.text);
     if (found != NULL)
         witness_found(w, PQgetvalue(found, 0, 0));
     PQclear(found);
@@ -106,13 +106,13 @@ static void sweep_ids(struct postgresql *pg, struct id_page *page)
     PQclear(found);
 }
 
-/* What fails is left to a later survey. It waits for no standby. */
-void pg_sweep(struct postgresql *pg, struct job *survey)
+/* What fails is left to a later scan. It waits for no standby. */
+void pg_sweep(struct postgresql *pg, struct job *job)
 {
-    struct scan_job *scan = job_scan(survey);
+    struct scan_job *scan = job_scan(job);
     char text[QUERY_BYTES];
-    const char *const range[] = {survey->name.text, scan->prune_before.text};
-    if (survey->journaled && scan->page.limit > 0)
+    const char *const range[] = {job->name.text, scan->prune_before.text};
+    if (job->journaled && scan->page.limit > 0)
         sweep_ids(pg, &scan->page);
     if (*scan->prune_before.text == '\0')
         return;

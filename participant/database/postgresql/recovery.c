@@ -67,7 +67,7 @@ static void find_room(struct postgresql *pg, struct job *job)
     PQclear(found);
 }
 
-void pg_survey(struct connection *c, struct job *job)
+void pg_scan(struct connection *c, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
     PGresult *found = pg_query(

@@ -1,14 +1,14 @@
 /* A session with PostgreSQL, through libpq. The files of assent-postgresql share this header:
  *
- *   session.c   errors and blocking queries
- *   setup.c     connecting, and the checks of the server
- *   values.c    parameters, results, and the statements that a session keeps
- *   exchange.c  the pipeline of a decision and a transaction
- *   adoptions.c the message that looks up branches and ids, and records branches
- *   observers.c what can observe a group
- *   recovery.c  questions about prepared transactions
- *   journal.c   evidence in the journal
- *   point.c     restore points
+ *   session.c        errors and blocking queries
+ *   setup.c          connecting, and the checks of the server
+ *   values.c         parameters, results, and the statements that a session keeps
+ *   exchange.c       the pipeline of a decision and a transaction
+ *   branch_lookup.c  the message that looks up branches and ids, and records branches
+ *   trigger_check.c  what can observe a group
+ *   recovery.c       questions about prepared transactions
+ *   journal.c        evidence in the journal
+ *   point.c          restore points
  *
  * Names are letters, digits and dashes. They and the journal's name are the only text that is put
  * into a statement. The functions that struct server lists are described there. */
@@ -17,14 +17,14 @@
 
 #include <libpq-fe.h>
 
-#include "participant/database/kept.h"
+#include "participant/database/statement_cache.h"
 
 #define QUERY_BYTES 768
 
 /* Transactions' numbers are given again on another timeline: after a restore or a failover. */
 #define PG_TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
-/* The statements for adoptions, in the order in which they run. */
+/* The statements for a batch, in the order in which they run. */
 enum query { QUERY_BRANCHES, QUERY_PREPARING, QUERY_IDS, QUERY_RECORD, QUERIES };
 
 enum table_check { TABLE_CHECK_FULL, TABLE_CHECK_SHORT, TABLE_CHECKS };
@@ -36,17 +36,18 @@ struct postgresql {
     bool unreplicated;             /* the wait for a synchronous standby was cancelled */
     uint32_t own_parsed;           /* It has a bit for each of the participant's own statements. */
     bool query_parsed[QUERIES], table_check_parsed[TABLE_CHECKS];
-    enum table_check table_check[TARGETS_MAX]; /* The one that each inspected table has passed. */
-    struct kept kept;
-    bool parsed[KEPT_SLOTS];
-    bool stale;    /* a kept statement would give other columns than it did */
+    enum table_check
+        table_check[GROUP_TABLES_MAX]; /* The one that each inspected table has passed. */
+    struct statement_cache cache;
+    bool parsed[STATEMENT_CACHE_ENTRIES];
+    bool stale;    /* a cached statement would give other columns than it did */
     bool mistyped; /* The server has rejected the type of an expression. */
 
     /* The exchange in progress. */
     struct writer steps; /* One byte for each command. */
-    uint32_t sent, received, statements_sent, id_rows_sent, targets_sent, targets_received;
+    uint32_t sent, received, statements_sent, id_rows_sent, tables_sent, tables_received;
     bool reading; /* The answer to the next command is being read. */
-    bool uses_kept;
+    bool uses_cache;
     bool unrecorded;  /* The branch's rows could not be written, so its commit was skipped. */
     bool other_owner; /* Another role has prepared the transaction that is to be finished. */
     uint64_t rows;    /* The current statement has returned this many. */
@@ -74,14 +75,14 @@ extern const char pg_settings[];
 struct connection *pg_connect(const struct setup *setup, struct job *job);
 void pg_close(struct connection *c);
 void pg_identify(struct connection *c, struct job *job, struct identity *out);
-void pg_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job);
+void pg_end_sessions(struct connection *c, uint32_t index, bool all, struct job *job);
 void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job);
-void pg_take_slot(struct connection *c, uint32_t slot, struct job *job);
+void pg_begin_session(struct connection *c, uint32_t index, struct job *job);
 void pg_inspect(struct connection *c, struct job *job, struct facts *out);
 bool pg_mark(struct connection *c, const char *token);
 
 /* values.c */
-struct kept pg_kept(void);
+struct statement_cache pg_statement_cache(void);
 /* Returns false if libpq could not queue the statement. */
 bool pg_send_statement(struct postgresql *pg, const struct sql_statement *s);
 /* Returns false if the rows are too many. */
@@ -96,22 +97,22 @@ enum exchange pg_send(struct connection *c);
 enum exchange pg_receive(struct connection *c);
 void pg_settle(struct connection *c, struct job *job);
 
-/* adoptions.c */
-enum exchange pg_adopt(struct connection *c);
-enum exchange pg_receive_adoptions(struct postgresql *pg);
+/* branch_lookup.c */
+enum exchange pg_send_batch(struct connection *c);
+enum exchange pg_receive_batch(struct postgresql *pg);
 
-/* observers.c */
-bool pg_is_independent(struct connection *c, const struct target *target);
+/* trigger_check.c */
+bool pg_is_independent(struct connection *c, const struct group_table *table);
 /* Queues the query that the table has passed in pg_is_independent(). It returns a row if the table
  * no longer passes. Returns false if libpq could not queue it. */
-bool pg_send_observers(struct postgresql *pg, const struct target *target);
+bool pg_send_trigger_check(struct postgresql *pg, const struct group_table *table);
 
 /* recovery.c */
 /* Finishes a branch that its application has prepared after SET ROLE. */
 void pg_finish_as_owner(struct postgresql *pg, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
-void pg_survey(struct connection *c, struct job *job);
+void pg_scan(struct connection *c, struct job *job);
 
 /* point.c */
 uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
@@ -136,7 +137,7 @@ void pg_recorded(struct job *commit);
 /* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
                            const char *parameter);
-void pg_check_witness(struct postgresql *pg, struct job *survey, struct witness *w);
-void pg_sweep(struct postgresql *pg, struct job *survey);
+void pg_check_witness(struct postgresql *pg, struct job *job, struct witness *w);
+void pg_sweep(struct postgresql *pg, struct job *job);
 
 #endif

@@ -26,7 +26,7 @@ void pg_close(struct connection *c)
 {
     struct postgresql *pg = (struct postgresql *)c;
     PQfinish(pg->conn);
-    kept_forget(&pg->kept);
+    statement_cache_forget(&pg->cache);
     writer_free(&pg->steps);
     free(pg);
 }
@@ -50,7 +50,7 @@ struct connection *pg_connect(const struct setup *setup, struct job *job)
     const char *const values[] = {seconds, "primary", url, "UTF8", password, NULL};
     struct postgresql *pg = xcalloc(1, sizeof *pg);
     pg->c.setup = setup;
-    pg->kept = pg_kept();
+    pg->cache = pg_statement_cache();
     pg->conn = PQconnectdbParams(keys, values, 1);
     free(url);
     free(password);
@@ -191,29 +191,29 @@ bool pg_mark(struct connection *c, const char *token)
     return good;
 }
 
-/* ---- slots ---- */
+/* ---- sessions ---- */
 
 #define SESSIONS                                                                                   \
     "FROM pg_stat_activity WHERE starts_with(application_name, $1) AND usename = session_user "    \
     "AND pid <> pg_backend_pid()"
 #define END_SESSIONS "SELECT pg_terminate_backend(pid) " SESSIONS
 
-static void name_slot(const struct connection *c, uint32_t slot, char out[ASSENT_BRANCH_TEXT])
+static void name_session(const struct connection *c, uint32_t index, char out[ASSENT_BRANCH_TEXT])
 {
-    snprintf(out, ASSENT_BRANCH_TEXT, "%.40s%04u", c->setup->participant.text, slot);
+    snprintf(out, ASSENT_BRANCH_TEXT, "%.40s%04u", c->setup->participant.text, index);
 }
 
-void pg_end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job)
+void pg_end_sessions(struct connection *c, uint32_t index, bool all, struct job *job)
 {
     char name[ASSENT_BRANCH_TEXT];
-    name_slot(c, slot, name);
+    name_session(c, index, name);
     while (pg_rows(pg_of(c), job, END_SESSIONS, all ? c->setup->participant.text : name) > 0)
         usleep(10000);
 }
 
 void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
-    struct job aside = {0}; /* A server that forbids the function must not stop the survey. */
+    struct job aside = {0}; /* A server that forbids the function must not stop the scan. */
     if (job_scan(job)->sessions.ends)
         pg_rows(pg_of(c), &aside, END_SESSIONS, peer->text);
     else
@@ -222,10 +222,10 @@ void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct
                     peer->text) > 0;
 }
 
-void pg_take_slot(struct connection *c, uint32_t slot, struct job *job)
+void pg_begin_session(struct connection *c, uint32_t index, struct job *job)
 {
     struct postgresql *pg = pg_of(c);
-    name_slot(c, slot, pg->name);
+    name_session(c, index, pg->name);
     if (pg_rows(pg, job, pg_settings, pg->name) >= 0 && PQsetnonblocking(pg->conn, 1) != 0)
         pg_fail(pg, job, NULL, false);
 }

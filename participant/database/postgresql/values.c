@@ -45,7 +45,7 @@ static Oid pg_type_of(const assent_value *value)
     return n >= INT32_MIN && n <= INT32_MAX ? INT4 : INT8;
 }
 
-/* The server parses a kept statement again when a table is altered, but with the types that it once
+/* The server parses a cached statement again when a table is altered, but with the types that it once
  * found out for its parameters; and a string such as 'now' keeps its first meaning. */
 static bool describe(const struct sql_statement *s, struct writer *key)
 {
@@ -58,7 +58,7 @@ static bool describe(const struct sql_statement *s, struct writer *key)
     return !sql_text_has_string(SQL_POSTGRESQL, s->text);
 }
 
-static bool parse(struct connection *c, int slot, const struct sql_statement *s)
+static bool parse(struct connection *c, int entry, const struct sql_statement *s)
 {
     struct postgresql *pg = (struct postgresql *)c;
     char name[QUERY_BYTES], drop[QUERY_BYTES];
@@ -66,21 +66,22 @@ static bool parse(struct connection *c, int slot, const struct sql_statement *s)
     Oid *type = xcalloc(s->parameters, sizeof *type);
     for (uint32_t i = 0; i < s->parameters; i++)
         type[i] = pg_type_of(&s->parameter[i]);
-    snprintf(name, sizeof name, KEPT_NAME, slot);
-    snprintf(drop, sizeof drop, "DEALLOCATE " KEPT_NAME, slot);
-    if (pg->parsed[slot])
+    snprintf(name, sizeof name, STATEMENT_CACHE_NAME, entry);
+    snprintf(drop, sizeof drop, "DEALLOCATE " STATEMENT_CACHE_NAME, entry);
+    if (pg->parsed[entry])
         PQclear(PQexec(pg->conn, drop));
     PGresult *result = PQprepare(pg->conn, name, text, (int)s->parameters, type);
-    pg->parsed[slot] = pg_is_good(result);
+    pg->parsed[entry] = pg_is_good(result);
     PQclear(result);
     free(type);
     free(text);
-    return pg->parsed[slot];
+    return pg->parsed[entry];
 }
 
-struct kept pg_kept(void)
+struct statement_cache pg_statement_cache(void)
 {
-    return (struct kept){.dialect = SQL_POSTGRESQL, .describe = describe, .parse = parse};
+    return (struct statement_cache){
+        .dialect = SQL_POSTGRESQL, .describe = describe, .parse = parse};
 }
 
 bool pg_send_statement(struct postgresql *pg, const struct sql_statement *s)
@@ -103,9 +104,9 @@ bool pg_send_statement(struct postgresql *pg, const struct sql_statement *s)
         type[i] = pg_type_of(&s->parameter[i]);
     }
     char name[QUERY_BYTES];
-    const int slot = pg->uses_kept ? kept_find(&pg->kept, s) : KEPT_NONE;
-    snprintf(name, sizeof name, KEPT_NAME, slot);
-    const int queued = slot == KEPT_NONE
+    const int entry = pg->uses_cache ? statement_cache_find(&pg->cache, s) : STATEMENT_NOT_CACHED;
+    snprintf(name, sizeof name, STATEMENT_CACHE_NAME, entry);
+    const int queued = entry == STATEMENT_NOT_CACHED
                            ? PQsendQueryParams(pg->conn, (const char *)texts.data, (int)n, type,
                                                value, length, binary, 0)
                            : PQsendQueryPrepared(pg->conn, name, (int)n, value, length, binary, 0);

@@ -50,15 +50,15 @@ static void identify(struct connection *c, struct job *job, struct identity *out
     (void)c, (void)job, (void)out;
 }
 
-static void end_sessions(struct connection *c, uint32_t slot, bool all, struct job *job)
+static void end_sessions(struct connection *c, uint32_t index, bool all, struct job *job)
 {
-    (void)c, (void)slot, (void)job;
+    (void)c, (void)index, (void)job;
     sessions_ended += !all;
 }
 
-static void take_slot(struct connection *c, uint32_t slot, struct job *job)
+static void begin_session(struct connection *c, uint32_t index, struct job *job)
 {
-    (void)c, (void)slot, (void)job;
+    (void)c, (void)index, (void)job;
 }
 
 static void inspect(struct connection *c, struct job *job, struct facts *out)
@@ -67,7 +67,7 @@ static void inspect(struct connection *c, struct job *job, struct facts *out)
     out->without_journal = true;
 }
 
-static void survey_of_replica(struct connection *c, struct job *job)
+static void scan_of_replica(struct connection *c, struct job *job)
 {
     c->demoted = true;
     job_fail(job, ASSENT_UNREACHABLE, "read_only");
@@ -108,9 +108,9 @@ static struct pool *pool_with(int connections, int room_at_server)
                                          .connect = connect_if_room,
                                          .identify = identify,
                                          .end_sessions = end_sessions,
-                                         .take_slot = take_slot,
+                                         .begin_session = begin_session,
                                          .inspect = inspect,
-                                         .survey = survey_of_replica};
+                                         .scan = scan_of_replica};
     room = room_at_server;
     closed = sessions_ended = pairs = 0;
     silent = false;

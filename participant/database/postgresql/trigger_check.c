@@ -47,13 +47,13 @@ static const struct {
 } queries[TABLE_CHECKS] = {[TABLE_CHECK_SHORT] = {"features", short_query, 1},
                            [TABLE_CHECK_FULL] = {"observers", full_query, 3}};
 
-bool pg_send_observers(struct postgresql *pg, const struct target *target)
+bool pg_send_trigger_check(struct postgresql *pg, const struct group_table *table)
 {
-    const struct bytes written = target->name.written;
+    const struct bytes written = table->name.written;
     char *name = memcpy(xcalloc(written.len + 1, 1), written.data, written.len);
-    const char change[] = {(char)('0' + target->name.change), '\0'};
-    const char *const value[] = {name, change, target->name.uses_defaults ? "t" : "f"};
-    const enum table_check check = pg->table_check[target->place];
+    const char change[] = {(char)('0' + table->name.change), '\0'};
+    const char *const value[] = {name, change, table->name.uses_defaults ? "t" : "f"};
+    const enum table_check check = pg->table_check[table->place];
     const int queued = PQsendQueryPrepared(pg->conn, queries[check].name, queries[check].parameters,
                                            value, NULL, NULL, 0);
     free(name);
@@ -61,16 +61,16 @@ bool pg_send_observers(struct postgresql *pg, const struct target *target)
 }
 
 /* The role may be unable to read the catalogs. The answer is then no. */
-static bool passes(struct postgresql *pg, const struct target *target, enum table_check check)
+static bool passes(struct postgresql *pg, const struct group_table *table, enum table_check check)
 {
     bool passed = false;
-    pg->table_check[target->place] = check;
+    pg->table_check[table->place] = check;
     if (!pg->table_check_parsed[check]) {
         PGresult *result = PQprepare(pg->conn, queries[check].name, queries[check].text, 0, NULL);
         pg->table_check_parsed[check] = pg_is_good(result);
         PQclear(result);
     }
-    if (pg->table_check_parsed[check] && pg_send_observers(pg, target))
+    if (pg->table_check_parsed[check] && pg_send_trigger_check(pg, table))
         for (PGresult *result; (result = PQgetResult(pg->conn)) != NULL; PQclear(result)) {
             passed = pg_is_good(result) && PQntuples(result) == 0;
             pg->c.broken |= strcmp(pg_field(result, PG_DIAG_SQLSTATE), "26000") == 0;
@@ -78,12 +78,11 @@ static bool passes(struct postgresql *pg, const struct target *target, enum tabl
     return passed;
 }
 
-bool pg_is_independent(struct connection *c, const struct target *target)
+bool pg_is_independent(struct connection *c, const struct group_table *table)
 {
     struct postgresql *pg = pg_of(c);
-    const bool independent =
-        (!target->name.uses_defaults && passes(pg, target, TABLE_CHECK_SHORT)) ||
-        passes(pg, target, TABLE_CHECK_FULL);
+    const bool independent = (!table->name.uses_defaults && passes(pg, table, TABLE_CHECK_SHORT)) ||
+                             passes(pg, table, TABLE_CHECK_FULL);
     if (c->broken || PQstatus(pg->conn) != CONNECTION_OK)
         return pg_fail(pg, c->job, NULL, false);
     return independent;

@@ -43,13 +43,13 @@ bool maria_cascades_observe(struct mariadb *m, struct job *job)
  *
  * MariaDB does not parse again for a CREATE TRIGGER that has begun before the PREPARE. The first
  * execution therefore waits behind any such statement, by asking for a writer's lock. */
-static bool prepare_probe(struct mariadb *m, const struct target *target)
+static bool prepare_probe(struct mariadb *m, const struct group_table *table)
 {
     struct writer text = {0}, literal = {0};
     writer_format(&text,
                   "SELECT EXP(1000 * (COLLATION(' ') = @@collation_connection)) INTO @assent "
                   "FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
-    writer_raw(&text, target->name.written.data, target->name.written.len);
+    writer_raw(&text, table->name.written.data, table->name.written.len);
     writer_format(&text, " WHERE FALSE%s) LIMIT 1", m->is_mysql ? "" : " FOR UPDATE");
     maria_append_value(&literal, ASSENT_TEXT, writer_view(&text));
     m->c.broken |= !maria_command(m,
@@ -57,11 +57,11 @@ static bool prepare_probe(struct mariadb *m, const struct target *target)
                                   "collation_connection = 'utf8mb4_esperanto_ci'",
                                   (int)literal.len, (const char *)literal.data);
     const bool prepared =
-        !m->c.broken && maria_command(m, "PREPARE " PROBE_NAME " FROM @assent_text", target->place);
+        !m->c.broken && maria_command(m, "PREPARE " PROBE_NAME " FROM @assent_text", table->place);
     m->c.broken = m->c.broken || !maria_command(m, "SET collation_connection = @assent");
     writer_free(&text);
     writer_free(&literal);
-    return prepared && !m->c.broken && maria_command(m, "EXECUTE " PROBE_NAME, target->place);
+    return prepared && !m->c.broken && maria_command(m, "EXECUTE " PROBE_NAME, table->place);
 }
 
 /* The participant's inspections cover only its own schema. */
@@ -86,14 +86,14 @@ static bool is_plain_table(struct mariadb *m, const struct sql_target *name, str
     return plain;
 }
 
-bool maria_is_independent(struct connection *c, const struct target *target)
+bool maria_is_independent(struct connection *c, const struct group_table *table)
 {
     struct mariadb *m = maria_of(c);
     struct job aside = {0};
     m->sees_triggers = m->sees_triggers && maria_sees_triggers(m, &aside);
     const bool independent = m->sees_triggers &&
-                             (target->place < c->targets.passed || prepare_probe(m, target)) &&
-                             is_plain_table(m, &target->name, &aside);
+                             (table->place < c->tables.passed || prepare_probe(m, table)) &&
+                             is_plain_table(m, &table->name, &aside);
     if (c->broken)
         return job_fail(c->job, ASSENT_UNREACHABLE, "the connection to the database is lost");
     return independent;

@@ -1,4 +1,4 @@
-/* All adoptions share one message and one transaction, because a message costs the server more than
+/* All jobs of a batch share one message and one transaction, because a message costs the server more than
  * any of these statements. The session keeps the statements, and one plan serves all arrays. The
  * server leaves the message at the first error, so those that need the journal come last. */
 #include <stdio.h>
@@ -74,8 +74,8 @@ static void begin_query(struct postgresql *pg, enum query query, struct writer *
 static void append_query(struct postgresql *pg, enum query query, struct writer *text)
 {
     uint32_t elements = 0;
-    for (uint32_t i = 0; i < pg->c.adoptions.n; i++) {
-        const struct job *job = pg->c.adoptions.job[i];
+    for (uint32_t i = 0; i < pg->c.batch.n; i++) {
+        const struct job *job = pg->c.batch.job[i];
         if (!needs(job, query))
             continue;
         if (elements++ == 0)
@@ -129,8 +129,8 @@ static void take_result(struct postgresql *pg, unsigned step, const PGresult *fo
 {
     if (step >= STEP_DEFINE && step < STEP_SETTING)
         pg->query_parsed[step - STEP_DEFINE] = true;
-    for (uint32_t i = 0; i < pg->c.adoptions.n; i++) {
-        struct job *job = pg->c.adoptions.job[i];
+    for (uint32_t i = 0; i < pg->c.batch.n; i++) {
+        struct job *job = pg->c.batch.job[i];
         if (step == QUERY_BRANCHES && asks_for_branch(job))
             take_branch(job, found);
         for (int row = 0; step == QUERY_PREPARING && asks_for_branch(job) && row < PQntuples(found);
@@ -155,8 +155,8 @@ static void take_error(struct postgresql *pg, const PGresult *result)
                             (failed == QUERY_IDS || failed == STEP_DEFINE + QUERY_IDS);
     for (; pg->received < pg->steps.len; pg->received++) {
         const unsigned step = pg->steps.data[pg->received];
-        for (uint32_t i = 0; step < QUERIES && i < pg->c.adoptions.n; i++) {
-            struct job *job = pg->c.adoptions.job[i];
+        for (uint32_t i = 0; step < QUERIES && i < pg->c.batch.n; i++) {
+            struct job *job = pg->c.batch.job[i];
             if (!needs(job, step))
                 continue;
             if (!pg->c.broken && (unreadable || step == QUERY_RECORD))
@@ -185,7 +185,7 @@ static enum exchange go_on(struct postgresql *pg, bool open)
     return pg->c.broken ? EXCHANGE_OVER : unsent > 0 ? EXCHANGE_WRITES : EXCHANGE_READS;
 }
 
-enum exchange pg_adopt(struct connection *c)
+enum exchange pg_send_batch(struct connection *c)
 {
     struct postgresql *pg = pg_of(c);
     struct writer text = {0};
@@ -203,7 +203,7 @@ enum exchange pg_adopt(struct connection *c)
 }
 
 /* The TLS library may hold the rest of a record, which the socket does not show. */
-enum exchange pg_receive_adoptions(struct postgresql *pg)
+enum exchange pg_receive_batch(struct postgresql *pg)
 {
     enum exchange progress = go_on(pg, PQconsumeInput(pg->conn) != 0);
     if (progress != EXCHANGE_OVER && PQsslInUse(pg->conn))

@@ -4,43 +4,43 @@
  * A connection inspects a table before it runs a group, unless it has done so within the last
  * second. After the statements, whose locks keep the table as it is, each driver makes sure that
  * the result still holds. */
-#ifndef PARTICIPANT_DATABASE_TARGETS_H
-#define PARTICIPANT_DATABASE_TARGETS_H
+#ifndef PARTICIPANT_DATABASE_GROUP_TABLES_H
+#define PARTICIPANT_DATABASE_GROUP_TABLES_H
 
 #include "lib/protocol/sql/sql_target.h"
 #include "participant/database/adapter/job.h"
 
-#define TARGETS_MAX 64u
+#define GROUP_TABLES_MAX 64u
 
 struct connection;
 struct server;
 
 /* It belongs to one connection, and begins as zeros. */
-struct targets {
+struct group_tables {
     uint32_t n; /* These are the distinct ones of the current RUN, if that is a group. */
-    struct target {
+    struct group_table {
         struct sql_target name;
         uint32_t statement; /* The index of the first one that has it. */
         uint32_t place;     /* Its index in `inspection`, or `passed` if it is not there yet. */
-    } target[TARGETS_MAX];
+    } table[GROUP_TABLES_MAX];
     bool too_many;
     uint64_t now_us; /* When they were read. */
 
     uint32_t passed; /* These tables have passed an inspection. */
     struct inspection {
         uint64_t hash, until_us;
-    } inspection[TARGETS_MAX];
+    } inspection[GROUP_TABLES_MAX];
 };
 
-/* Reads the targets of a RUN. Returns false if targets_inspect() has to come before it is sent. */
-bool targets_read(struct targets *all, enum sql_dialect dialect, const struct job *run,
-                  uint64_t now_us);
-/* Blocks, and fails c->job unless all of its targets are safe. */
-void targets_inspect(const struct server *server, struct connection *c);
+/* Reads the tables of a RUN. Returns false if group_tables_inspect() has to come before it is sent. */
+bool group_tables_read(struct group_tables *all, enum sql_dialect dialect, const struct job *run,
+                       uint64_t now_us);
+/* Blocks, and fails c->job unless all of its tables are safe. */
+void group_tables_inspect(const struct server *server, struct connection *c);
 /* Counts the check after the statements as an inspection. That check must notice every change. */
-void targets_confirm(struct targets *all);
-/* Fails c->job because the target with this index has changed since its inspection. The change may
+void group_tables_confirm(struct group_tables *all);
+/* Fails c->job because the table with this index has changed since its inspection. The change may
  * be harmless, so the client is not told to stop combining the table. */
-void targets_changed(struct connection *c, uint32_t index);
+void group_tables_changed(struct connection *c, uint32_t index);
 
 #endif

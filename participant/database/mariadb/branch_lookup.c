@@ -1,4 +1,4 @@
-/* All adoptions share one message, which lists the prepared branches and reads their uncommitted
+/* All jobs of a batch share one message, which lists the prepared branches and reads their uncommitted
  * rows of the journal. That usually shows that their ids are new. Any other id needs a second
  * message, which reads only committed rows. */
 #include <stdio.h>
@@ -9,14 +9,14 @@ enum step { STEP_PREPARING, STEP_LIST, STEP_ISOLATION, STEP_BRANCH_ROWS, STEP_ID
 
 /* ---- the messages ---- */
 
-/* Returns false, and chooses no call, if no adoption needs these rows. */
+/* Returns false, and chooses no call, if no lookup needs these rows. */
 static bool ask(struct mariadb *m, enum step rows)
 {
     const bool branches = rows == STEP_BRANCH_ROWS;
     m->message.len = m->steps.len = m->answered = 0;
     m->call = CALL_NONE;
-    for (uint32_t i = 0; branches && i < m->c.adoptions.n; i++) {
-        const struct job *job = m->c.adoptions.job[i];
+    for (uint32_t i = 0; branches && i < m->c.batch.n; i++) {
+        const struct job *job = m->c.batch.job[i];
         if (!job_lookup(job)->overdue)
             continue;
         writer_u8(&m->steps, STEP_PREPARING);
@@ -32,8 +32,8 @@ static bool ask(struct mariadb *m, enum step rows)
                            : "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
                              "SELECT entry, name FROM %s WHERE FALSE",
                   m->c.setup->journal.text);
-    for (uint32_t i = 0; i < m->c.adoptions.n; i++) {
-        const struct job *job = m->c.adoptions.job[i];
+    for (uint32_t i = 0; i < m->c.batch.n; i++) {
+        const struct job *job = m->c.batch.job[i];
         if (!(branches ? asks_for_branch(job) : asks_for_id(job)))
             continue;
         m->call = CALL_QUERY;
@@ -47,7 +47,7 @@ static bool ask(struct mariadb *m, enum step rows)
     return m->call == CALL_QUERY;
 }
 
-enum exchange maria_adopt(struct connection *c)
+enum exchange maria_send_batch(struct connection *c)
 {
     if (!ask(maria_of(c), STEP_BRANCH_ROWS))
         ask(maria_of(c), STEP_ID_ROWS);
@@ -111,7 +111,7 @@ static void take_rows(struct mariadb *m, enum step step, struct job *job)
 
 void maria_take_lookup(struct mariadb *m, bool good)
 {
-    const struct adoptions *all = &m->c.adoptions;
+    const struct lookup_batch *all = &m->c.batch;
     const enum step step = m->steps.data[m->answered];
     if (!good) {
         for (uint32_t i = 0; i < all->n; i++)

@@ -1,4 +1,4 @@
-#include "participant/database/mark.h"
+#include "participant/database/restore_mark.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -9,13 +9,13 @@ static void discard_prepared(const struct server *server, struct connection *c,
 {
     struct job list = {.kind = JOB_SCAN, .as.scan = {.listed = 0}};
     const size_t len = strlen(owner->text);
-    server->survey(c, &list);
+    server->scan(c, &list);
     if (list.status != ASSENT_OK)
         job_fail_like(job, 0, &list);
-    for (struct reader r = reader_of(writer_view(&job_scan(&list)->names));
-         r.rest.len > 0 && job->status == ASSENT_OK;) {
-        const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
-        if (reader_u8(&r) == 0 || !bytes_has_prefix(name, bytes_of(owner->text, len)))
+    struct reader names = reader_of(writer_view(&job_scan(&list)->names));
+    struct bytes name;
+    for (bool here; job->status == ASSENT_OK && job_next_found(&names, &name, &here);) {
+        if (!here || !bytes_has_prefix(name, bytes_of(owner->text, len)))
             continue;
         snprintf(job->name.text, sizeof job->name.text, "%.*s", (int)name.len,
                  (const char *)name.data);
@@ -65,7 +65,7 @@ static void read_marks(const struct server *server, struct connection *c, struct
     work->behind = greatest < work->known && job->status == ASSENT_OK;
 }
 
-bool mark_check(const struct server *server, struct connection *c, struct job *job)
+bool restore_mark_check(const struct server *server, struct connection *c, struct job *job)
 {
     struct mark_work *work = job_scan(job)->mark;
     struct job step = {.kind = JOB_ROLLBACK, .as.finish = {.fate = FATE_UNKNOWN}};
