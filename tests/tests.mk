@@ -113,6 +113,14 @@ $(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis)
 $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
 
+CONFORMANCE := $(BUILD)/tests/integration/database/conformance
+$(CONFORMANCE)_postgresql: $(call objects,$(wildcard participant/database/postgresql/*.c))
+$(CONFORMANCE)_mariadb: $(call objects,$(wildcard participant/database/mariadb/*.c))
+$(CONFORMANCE)_%: LIBS = $(call pkg,$(LIBRARY_$*))
+$(CONFORMANCE)_postgresql $(CONFORMANCE)_mariadb: $(CONFORMANCE)_%: $(CONFORMANCE).o $(BUILD)/tests/sim/databases/server.o $(ALL_ARCHIVES)
+	$(LINK)
+tests: $(call if-installed,'libpq >= 14',$(CONFORMANCE)_postgresql) $(call if-installed,libmariadb,$(CONFORMANCE)_mariadb)
+
 quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.
 tests: quick-programs $(SCALE_PROGRAMS) $(PROGRESS_SIM) $(DATABASE_SIM) $(POINTS_SIM) $(REPLACEMENT_SIM) \
