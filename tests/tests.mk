@@ -113,6 +113,15 @@ $(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis)
 $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
 
+OVERLOAD_SIM := $(BUILD)/tests/sim/overload/overload
+$(OVERLOAD_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
+$(OVERLOAD_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter lib/protocol/admission,*.c) \
+                   lib/protocol/retry.c coordinator/core/admission.c $(wildcard tests/sim/overload/*.c)) \
+                 $(patsubst %,$(BUILD)/tests/sim/%.o,sim net trace machine memory_log client databases/server databases/testbed) \
+                 $(ALL_ARCHIVES)
+	$(LINK)
+tests: $(OVERLOAD_SIM)
+
 CONFORMANCE := $(BUILD)/tests/integration/database/conformance
 $(CONFORMANCE)_postgresql: $(call objects,$(wildcard participant/database/postgresql/*.c))
 $(CONFORMANCE)_mariadb: $(call objects,$(wildcard participant/database/mariadb/*.c))

@@ -109,7 +109,7 @@ def simulators(build: str, count: int) -> Iterator[Test]:
     yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100} {base + 1}")
     yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count} {base + 1}")
     yield untimed(build, "sim/replacement", f"{build}/tests/sim/replacement/sim {count // 4} {base + 1}")
-    yield untimed(build, "sim/overload", f"{build}/tests/sim/replacement/sim --overload {2 + count // 5000} {base + 1}")
+    yield untimed(build, "sim/overload", f"{build}/tests/sim/overload/overload {2 + count // 5000} {base + 1}")
     yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4} {base + 1}")
     done = 0
     while done < count:

@@ -1,191 +1,196 @@
 /* The clients. Each request goes through an entrance and the retry loop, as in libassent. */
 #include <sys/param.h>
 
+#include "lib/protocol/sql/candidate.h"
 #include "lib/wire/ops_codec.h"
 #include "tests/sim/overload/peak.h"
 
 #define GATEWAY_COMMIT_US  2500u
 #define GATEWAY_REFUSAL_US 25u
 
-static void try(struct world *w, const struct action *a);
+struct peak peak;
 
-struct attempt *peak_attempt(const struct peak *peak, const struct txid *txid)
+static void try(void *request);
+
+uint64_t peak_latency_us(void)
 {
-    struct attempt *found;
-    HASH_FIND(hh, peak->attempts, txid, sizeof *txid, found);
-    return found;
+    return sim_between(&bed.sim, 1, sim_one_in(&bed.sim, 8) ? 8000 : 1500);
 }
 
-static struct blob *statement(const struct request *r, enum contention contention)
+struct server_txn *peak_attempt(const struct txid *txid)
 {
-    const struct sql_key key = sql_key_of("db");
-    struct writer text = {0}, encoded = {0};
-    writer_format(&text, "UPDATE %s SET n = 0 WHERE id = %llu",
-                  r->stream->light ? "light" : "heavy",
-                  contention == ON_ROW ? 0 : (unsigned long long)r->retry.began_us);
-    sql_statement_write(&encoded, writer_view(&text), 1, NULL, 0);
+    return server_txn(&bed.server[SHOP], sql_name_of(bed.cluster->id, SHOP_NODE, txid).text);
+}
+
+static struct blob *statement(const struct request *r, enum side side)
+{
+    const enum contention contention =
+        side == SHOP || r->stream->light ? ON_NOTHING : peak.limits.contention;
+    const struct sql_key key = testbed_key(side, NULL);
+    struct writer encoded = {0};
+    char text[80];
+    snprintf(text, sizeof text, "UPDATE %s SET n = 0 WHERE id = %llu",
+             r->stream->light ? "light" : "heavy",
+             contention == ON_ROW ? 0 : (unsigned long long)r->retry.began_us);
+    sql_statement_write(&encoded, bytes_of_text(text), 1, NULL, 0);
     const struct op op[] = {
         {.kind = OP_SQL, .key = bytes_of_text(key.text), .value = writer_view(&encoded)},
         {.kind = OP_GUARD, .key = bytes_of_text("g")}};
     struct blob *ops = ops_encode(op, contention == ON_GUARD ? 2 : 1);
-    writer_free(&text);
     writer_free(&encoded);
     return ops;
 }
 
-static void end_attempt(struct world *w, struct request *r, assent_status status,
-                        struct overload overload)
+static void end_attempt(struct request *r, assent_status status, struct overload overload)
 {
     uint64_t wait_us;
     if (status == ASSENT_OK) {
-        retry_earn(&r->retry, w->now_us);
-    } else if (retry_next(&r->retry, status, w->now_us, &wait_us) &&
-               retry_afford(&r->retry, status, overload, w->now_us, &wait_us)) {
-        sim_after(w, wait_us, (struct action){.run = try, .arg = r});
+        retry_earn(&r->retry, bed.sim.now_us);
+    } else if (retry_next(&r->retry, status, bed.sim.now_us, &wait_us) &&
+               retry_afford(&r->retry, status, overload, bed.sim.now_us, &wait_us)) {
+        testbed_after(wait_us, try, r);
         return;
     }
     r->status = status;
-    r->ended_us = w->now_us;
-    fair_queue_leave(&w->peak->intake.queue, &r->pass, w->now_us);
-    if (r->stream->interval_us == 0 && w->now_us < r->stream->until_us)
-        sim_after(w, status == ASSENT_OK ? sim_latency_us(w) : SECOND_US / 50,
-                  (struct action){.run = peak_request, .arg = r->stream});
+    r->ended_us = bed.sim.now_us;
+    fair_queue_leave(&peak.intake.queue, &r->pass, bed.sim.now_us);
+    if (r->stream->interval_us == 0 && bed.sim.now_us < r->stream->until_us)
+        testbed_after(status == ASSENT_OK ? peak_latency_us() : SECOND_US / 50, peak_request,
+                      r->stream);
 }
 
-static void try(struct world *w, const struct action *a)
+static void try(void *request)
 {
-    struct peak *peak = w->peak;
-    struct request *r = a->arg;
-    struct node *home = &w->node[r->home];
-    const struct closure *closure = entrance_closure(&peak->entrance[r->home - 1], r->stream->light,
-                                                     r->retry.deadline_us, w->now_us);
+    struct request *r = request;
+    const struct view *view = client_view(&peak.client);
+    const struct closure *closure = entrance_closure(&peak.entrance[r->home - 1], r->stream->light,
+                                                     r->retry.deadline_us, bed.sim.now_us);
     if (closure != NULL) {
-        end_attempt(w, r, ASSENT_OVERLOADED, closure->overload);
+        end_attempt(r, ASSENT_OVERLOADED, closure->overload);
         return;
     }
-    struct attempt *attempt = xcalloc(1, sizeof *attempt);
-    attempt->txid = txid_make(wall_ms(w), 0, prng_u64(&w->prng));
-    attempt->request = r;
-    HASH_ADD(hh, peak->attempts, txid, sizeof attempt->txid, attempt);
-    struct msg *m =
-        msg_new(MSG_COMMIT, &(struct tx_head){.txid = attempt->txid,
-                                              .home = {home->id, home->incarnation},
-                                              .epoch = coordinator_map(home->coordinator)->number});
-    m->commit = (struct msg_commit){
-        .priority_ms = r->retry.priority_ms,
-        .timeout_ms = retry_left_ms(&r->retry, w->now_us) / 8 * 7 + 1,
-        .participants = {2, {SHOP, coordinator_owner(home)}},
-        .ops = {statement(r, ON_NOTHING),
-                statement(r, r->stream->light ? ON_NOTHING : peak->limits.contention)}};
+    r->awaited = txid_make(client_wall_ms(&peak.client), 0, prng_u64(&bed.sim.prng));
+    peak_attempt(&r->awaited)->arg = r;
+    struct msg *m = msg_new(
+        MSG_COMMIT, &(struct tx_head){.txid = r->awaited,
+                                      .home = {r->home, bed.machine[r->home].start.incarnation},
+                                      .set_hash = bed.cluster->set_hash,
+                                      .epoch = view->map->number});
+    m->commit =
+        (struct msg_commit){.priority_ms = r->retry.priority_ms,
+                            .timeout_ms = retry_left_ms(&r->retry, bed.sim.now_us) / 8 * 7 + 1,
+                            .placement_hash = view->cluster->placement_hash,
+                            .participants = {2, {SHOP_NODE, map_owner(view->map, FIRST_OWNER)}},
+                            .ops = {statement(r, SHOP), statement(r, LEDGER)}};
     r->sent++;
-    r->sent_us = w->now_us;
-    net_request(home, m);
+    r->sent_us = bed.sim.now_us;
+    net_send(&peak.client.end, addr_node(r->home), m);
+    msg_unref(m);
 }
 
-static void hear(struct world *w, const struct action *a)
+static void hear(void *request)
 {
-    struct request *r = a->arg;
-    const struct msg_result *m = &a->msg->result;
-    entrance_hears(&w->peak->entrance[r->home - 1], r->stream->light, m->culprit, m->cause.overload,
-                   (struct time_limit){r->sent_us, r->retry.deadline_us, false}, w->now_us);
+    struct request *r = request;
+    const struct msg_result *m = &r->answer;
+    entrance_hears(&peak.entrance[r->home - 1], r->stream->light, m->culprit, m->cause.overload,
+                   (struct time_limit){r->sent_us, r->retry.deadline_us, false}, bed.sim.now_us);
     if (m->status == ASSENT_TIMED_OUT)
-        retry_spare(&r->retry, w->now_us - r->retry.began_us);
-    end_attempt(w, r, m->status, m->cause.overload);
+        retry_spare(&r->retry, bed.sim.now_us - r->retry.began_us);
+    end_attempt(r, m->status, m->cause.overload);
 }
 
-void peak_hears(struct world *w, struct msg *m)
+static void on_result(void *arg, struct client *c, node_id from, const struct msg *m)
 {
-    struct attempt *a = m->type == MSG_RESULT ? peak_attempt(w->peak, &m->head.txid) : NULL;
-    if (a == NULL || a->answered)
+    struct request *r = peak_attempt(&m->head.txid)->arg;
+    (void)arg, (void)from;
+    if (m->result.status == ASSENT_MAP_CHANGED)
+        client_ask_map(c);
+    if (!txid_equal(&r->awaited, &m->head.txid))
         return;
-    a->answered = true;
-    sim_after(w, w->peak->lag_us,
-              (struct action){.run = hear, .arg = a->request, .msg = msg_ref(m)});
+    r->awaited = (struct txid){0};
+    r->answer = m->result;
+    testbed_after(peak.lag_us, hear, r);
 }
 
-static void turn_away(struct world *w, const struct action *a)
+static void turn_away(void *request)
 {
-    end_attempt(w, a->arg, ASSENT_OVERLOADED, (struct overload){.at = BOTTLENECK_GATEWAY});
+    end_attempt(request, ASSENT_OVERLOADED, (struct overload){.at = BOTTLENECK_GATEWAY});
 }
 
-static void end_wait(struct world *w, struct request *r, uint64_t *turn_us)
+static void end_wait(struct request *r, uint64_t *turn_us)
 {
     const bool refused = r->pass.state == PASS_NONE;
     *turn_us += refused ? GATEWAY_REFUSAL_US : GATEWAY_COMMIT_US;
-    sim_after(w, *turn_us, (struct action){.run = refused ? turn_away : try, .arg = r});
+    testbed_after(*turn_us, refused ? turn_away : try, r);
 }
 
 /* One turn of the gateway's loop. It does not know how long a request has been in its socket. */
-static void turn(struct world *w, const struct action *a)
+static void turn(void *arg)
 {
-    struct peak *peak = w->peak;
     uint64_t turn_us = 0;
-    intake_turn(&peak->intake);
-    for (const struct pass *p; (p = intake_next(&peak->intake, w->now_us)) != NULL;)
-        end_wait(w, p->owner, &turn_us);
-    for (struct request *r; (r = peak->unread) != NULL; peak->unread = r->next_unread) {
-        const uint64_t deadline_us = w->now_us + r->stream->timeout_ms * UINT64_C(1000);
-        r->pass = (struct pass){.owner = r, .limit = {w->now_us, deadline_us, false}};
-        if (intake_enter(&peak->intake, &r->pass, r->stream->light, w->now_us) != PASS_WAITING)
-            end_wait(w, r, &turn_us);
+    intake_turn(&peak.intake);
+    for (const struct pass *p; (p = intake_next(&peak.intake, bed.sim.now_us)) != NULL;)
+        end_wait(p->owner, &turn_us);
+    for (struct request *r; (r = peak.unread) != NULL; peak.unread = r->next_unread) {
+        const uint64_t deadline_us = bed.sim.now_us + r->stream->timeout_ms * UINT64_C(1000);
+        r->pass = (struct pass){.owner = r, .limit = {bed.sim.now_us, deadline_us, false}};
+        if (intake_enter(&peak.intake, &r->pass, r->stream->light, bed.sim.now_us) != PASS_WAITING)
+            end_wait(r, &turn_us);
     }
-    peak->turning = turn_us > 0;
-    if (peak->turning)
-        sim_after(w, turn_us, *a);
-}
-
-static void pass_gateway(struct world *w, struct request *r)
-{
-    struct peak *peak = w->peak;
-    *(peak->unread == NULL ? &peak->unread : &peak->last_unread->next_unread) = r;
-    peak->last_unread = r;
-    if (!peak->turning)
-        sim_after(w, 0, (struct action){.run = turn});
-    peak->turning = true;
+    peak.turning = turn_us > 0;
+    if (peak.turning)
+        testbed_after(turn_us, turn, arg);
 }
 
 /* The intervals have a geometric distribution, so the arrivals are almost a Poisson process. */
-static uint64_t next_interval_us(struct world *w, uint64_t mean_us)
+static uint64_t next_interval_us(uint64_t mean_us)
 {
     uint64_t steps = 1;
-    while (below(w, 16) != 0)
+    while (sim_below(&bed.sim, 16) != 0)
         steps++;
     return MAX(steps * mean_us / 16, 1);
 }
 
-void peak_request(struct world *w, const struct action *a)
+void peak_request(void *arg)
 {
-    struct peak *peak = w->peak;
-    struct stream *stream = a->arg;
-    if (w->now_us >= stream->until_us)
+    struct stream *stream = arg;
+    if (bed.sim.now_us >= stream->until_us)
         return;
     struct request *r = xmalloc(sizeof *r);
-    *r = (struct request){.earlier = peak->latest,
+    *r = (struct request){.earlier = peak.latest,
                           .stream = stream,
                           .status = ASSENT_UNKNOWN,
-                          .home = (node_id)(1 + below(w, peak->limits.homes))};
-    peak->latest = r;
-    retry_begin(&r->retry, RETRY_SPARE_END, stream->timeout_ms, w->now_us, wall_ms(w),
-                prng_u64(&w->prng));
-    r->retry.budget = &peak->budget[r->home - 1];
+                          .home = (node_id)(1 + sim_below(&bed.sim, peak.limits.homes))};
+    peak.latest = r;
+    retry_begin(&r->retry, RETRY_SPARE_END, stream->timeout_ms, bed.sim.now_us,
+                client_wall_ms(&peak.client), prng_u64(&bed.sim.prng));
+    r->retry.budget = &peak.budget[r->home - 1];
     if (stream->interval_us != 0)
-        sim_after(w, next_interval_us(w, stream->interval_us), *a);
-    if (peak->limits.contention == ON_GATEWAY)
-        pass_gateway(w, r);
-    else
-        try(w, &(struct action){.arg = r});
+        testbed_after(next_interval_us(stream->interval_us), peak_request, stream);
+    if (peak.limits.contention != ON_GATEWAY) {
+        try(r);
+        return;
+    }
+    *(peak.unread == NULL ? &peak.unread : &peak.last_unread->next_unread) = r;
+    peak.last_unread = r;
+    if (!peak.turning)
+        testbed_after(0, turn, NULL);
+    peak.turning = true;
 }
 
-void peak_free(struct peak *peak)
+void peak_open(const struct limits *limits)
 {
-    struct attempt *a = peak->attempts, *next;
-    HASH_CLEAR(hh, peak->attempts);
-    for (; a != NULL; a = next) {
-        next = a->hh.next;
-        free(a);
-    }
-    for (struct request *r; (r = peak->latest) != NULL; free(r)) {
-        fair_queue_leave(&peak->intake.queue, &r->pass, 0);
-        peak->latest = r->earlier;
+    peak = (struct peak){.limits = *limits, .intake = intake_new()};
+    client_init(&peak.client, &bed.sim, &bed.net, bed.cluster, &bed.cluster->client[0], 0);
+    peak.client.watch.result = on_result;
+    client_start(&peak.client);
+}
+
+void peak_close(void)
+{
+    client_free(&peak.client);
+    for (struct request *r; (r = peak.latest) != NULL; free(r)) {
+        fair_queue_leave(&peak.intake.queue, &r->pass, 0);
+        peak.latest = r->earlier;
     }
 }

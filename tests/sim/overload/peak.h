@@ -1,15 +1,14 @@
-/* Overload in the world of tests/sim/replacement: real coordinators, participants, entrances and
- * retries, between open-loop clients and servers that take their time. Each trial measures the
- * capacity, and then demands progress under a load of some shape. */
+/* Overload on the simulator's machines: real coordinators, participants, entrances and retries,
+ * between open-loop clients and servers that take their time. Each trial measures the capacity, and
+ * then demands progress under a load of some shape. */
 #ifndef TESTS_SIM_OVERLOAD_PEAK_H
 #define TESTS_SIM_OVERLOAD_PEAK_H
-
-#include <uthash.h>
 
 #include "lib/protocol/admission/entrance.h"
 #include "lib/protocol/admission/intake.h"
 #include "lib/protocol/retry.h"
-#include "tests/sim/replacement/world.h"
+#include "tests/sim/client.h"
+#include "tests/sim/databases/testbed.h"
 
 enum contention { ON_NOTHING, ON_ROW, ON_GUARD, ON_UNSEEN_LOCK, ON_PROCESSOR, ON_GATEWAY };
 
@@ -38,40 +37,39 @@ struct request {
     struct retry retry;
     uint64_t sent_us, ended_us;
     assent_status status;
-    uint32_t sent, commits[2];
+    uint32_t sent, commits[SIDES];
+    struct txid awaited;      /* This attempt has no answer yet. */
+    struct msg_result answer; /* The client has yet to read it. Its pointers are not valid. */
 };
 
-struct attempt {
-    UT_hash_handle hh;
-    struct txid txid;
-    struct request *request;
-    bool answered;
-    struct remote {
-        struct sql_name name;
-        enum in_server state;
-        uint64_t submitted_us, began_us, worked_us;
-    } part[2]; /* In the ledger, and in the shop. */
-};
-
-struct peak {
+extern struct peak {
+    struct client client;
     struct limits limits;
     struct request *latest;
-    struct attempt *attempts;
     struct entrance entrance[COORDINATORS];
     struct retry_budget budget[COORDINATORS];
     struct intake intake;
     struct request *unread, *last_unread; /* These are in the gateway's sockets. */
     bool turning;                         /* The next turn of the gateway's loop is planned. */
     uint64_t lag_us;                      /* The clients read their answers this late. */
-    uint32_t prepared[2];
-    uint32_t sharers;            /* So many statements share the ledger's processor. */
-    const struct remote *locker; /* It has the contended row. */
-    uint64_t stalled_until_us;   /* No heavy statement ends in the ledger before then. */
-};
+    uint32_t sharers;                     /* So many statements share the ledger's processor. */
+    uint64_t stalled_until_us;            /* No heavy statement ends in the ledger before then. */
+} peak;
 
-/* Begins a request of the stream a->arg, and plans the next one. */
-void peak_request(struct world *w, const struct action *a);
-struct attempt *peak_attempt(const struct peak *peak, const struct txid *txid);
-void peak_free(struct peak *peak);
+extern const struct testbed_hooks peak_hooks;
+
+void peak_open(const struct limits *limits);
+void peak_close(void);
+/* Begins a request of the stream `arg`, and plans the next one. */
+void peak_request(void *arg);
+/* Returns the shop's part of an attempt. Its `arg` is the request. */
+struct server_txn *peak_attempt(const struct txid *txid);
+uint64_t peak_latency_us(void);
+
+static inline void require(bool condition, const char *otherwise)
+{
+    if (!condition)
+        sim_fail(&bed.sim, "overload", "%s", otherwise);
+}
 
 #endif
