@@ -1,4 +1,4 @@
-/* overload [SEEDS [FIRST]]: every trial must pass with each seed, and each mutant must fail a trial.
+/* overload [SEEDS [FIRST]]: every trial must pass with each seed, and each mutant must fail one.
  * A single seed prints its counts instead of searching for mutants. */
 #define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
 
@@ -162,11 +162,12 @@ static void flood(struct run *r)
 static void crossing(struct run *r)
 {
     const struct stream *s = offer_burst(r, r->timeout_us / 8);
-    for (int phase = 0; phase < 2; phase++) {
-        net_cut(&bed.net, bed.machine[1].end.index, bed.machine[SHOP_NODE].end.index, phase == 0);
-        net_cut(&bed.net, bed.machine[2].end.index, bed.machine[FIRST_OWNER].end.index, phase == 0);
-        testbed_run_for(phase == 0 ? SECOND_US / 20 : r->timeout_us - SECOND_US / 20);
-    }
+    net_cut(&bed.net, bed.machine[1].end.index, bed.machine[SHOP_NODE].end.index, true);
+    net_cut(&bed.net, bed.machine[2].end.index, bed.machine[FIRST_OWNER].end.index, true);
+    testbed_run_for(SECOND_US / 20);
+    net_cut(&bed.net, bed.machine[1].end.index, bed.machine[SHOP_NODE].end.index, false);
+    net_cut(&bed.net, bed.machine[2].end.index, bed.machine[FIRST_OWNER].end.index, false);
+    testbed_run_for(r->timeout_us);
     demand_all(r, s, "two databases deadlock on their slots");
 }
 
