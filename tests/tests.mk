@@ -46,6 +46,7 @@ $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 $(BUILD)/tests/unit/lib/test_verdict: $(BUILD)/planted/lib/cluster/verdict.o
+$(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
@@ -100,6 +101,23 @@ $(SINK_TESTS)/kafka_%: $(SINK_TESTS)/kafka_%.o
 $(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis)
 $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
+
+OVERLOAD_SIM := $(BUILD)/tests/sim/overload/overload
+$(OVERLOAD_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
+$(OVERLOAD_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter lib/protocol/admission,*.c) \
+                   lib/protocol/retry.c coordinator/core/admission.c $(wildcard tests/sim/overload/*.c)) \
+                 $(patsubst %,$(BUILD)/tests/sim/%.o,sim net trace machine memory_log client databases/server databases/testbed) \
+                 $(ALL_ARCHIVES)
+	$(LINK)
+tests: $(OVERLOAD_SIM)
+
+CONFORMANCE := $(BUILD)/tests/integration/database/conformance
+$(CONFORMANCE)_postgresql: $(call objects,$(wildcard participant/database/postgresql/*.c))
+$(CONFORMANCE)_mariadb: $(call objects,$(wildcard participant/database/mariadb/*.c))
+$(CONFORMANCE)_%: LIBS = $(call pkg,$(LIBRARY_$*))
+$(CONFORMANCE)_postgresql $(CONFORMANCE)_mariadb: $(CONFORMANCE)_%: $(CONFORMANCE).o $(BUILD)/tests/sim/databases/server.o $(ALL_ARCHIVES)
+	$(LINK)
+tests: $(call if-installed,'libpq >= 14',$(CONFORMANCE)_postgresql) $(call if-installed,libmariadb,$(CONFORMANCE)_mariadb)
 
 quick-programs: all $(UNIT_TESTS) $(SCENARIO) $(SIM)
 # Programs that need an optional library are built if it is installed.

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/protocol/sql/row_key.h"
-#include "participant/database/mark.h"
+#include "participant/database/restore_mark.h"
 
 struct journal_row {
     RB_ENTRY(journal_row) link;
@@ -412,7 +412,7 @@ static void scan_server(struct server_model *s, node_id node, struct job *job)
     static const struct server driver = {.read_mark = read_mark,
                                          .write_mark = write_mark,
                                          .position = read_position,
-                                         .survey = list_prepared,
+                                         .scan = list_prepared,
                                          .discard = discard};
     const struct setup setup = {.cluster = s->cluster,
                                 .participant = job->name,
@@ -422,7 +422,7 @@ static void scan_server(struct server_model *s, node_id node, struct job *job)
     if (scan->sessions.ends)
         server_end_sessions(s, scan->sessions.node);
     scan->sessions.found = node_set_has(&s->sessions, scan->sessions.node);
-    node_set_put(&s->behind, node, !mark_check(&driver, &session.connection, job));
+    node_set_put(&s->behind, node, !restore_mark_check(&driver, &session.connection, job));
     if (node_set_has(&s->behind, node))
         return;
     list_prepared(&session.connection, job);
