@@ -32,7 +32,8 @@ struct group_tables {
     } inspection[GROUP_TABLES_MAX];
 };
 
-/* Reads the tables of a RUN. Returns false if group_tables_inspect() has to come before it is sent. */
+/* Reads the tables of a RUN. Returns false if group_tables_inspect() has to come before it is
+ * sent. */
 bool group_tables_read(struct group_tables *all, enum sql_dialect dialect, const struct job *run,
                        uint64_t now_us);
 /* Blocks, and fails c->job unless all of its tables are safe. */

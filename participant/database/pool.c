@@ -1,4 +1,5 @@
-/* The pool's descriptors and timers. policy.c makes the decisions, and connection.c does the jobs. */
+/* The pool's descriptors and timers. policy.c makes the decisions, and connection.c does the
+ * jobs. */
 #include "participant/database/pool.h"
 
 #include <fcntl.h>

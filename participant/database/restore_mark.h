@@ -4,8 +4,8 @@
 
 #include "participant/database/server.h"
 
-/* Carries out a scan's `mark`, which may be NULL, and blocks. Returns false if the job has failed or the
- * server is behind; the caller must then not write to it. */
+/* Carries out a scan's `mark`, which may be NULL, and blocks. Returns false if the job has failed
+ * or the server is behind; the caller must then not write to it. */
 bool restore_mark_check(const struct server *server, struct connection *c, struct job *job);
 
 #endif

@@ -103,8 +103,8 @@ struct server {
     /* Ends the session that had this index in the pool before, or with `all` any index. It waits
      * until they are gone, because they may still run, or hold something. */
     void (*end_sessions)(struct connection *c, uint32_t index, bool all, struct job *job);
-    /* Does a scan's `sessions` for the participant with this prefix. It does not wait for their end,
-     * because that participant may open new ones. */
+    /* Does a scan's `sessions` for the participant with this prefix. It does not wait for their
+     * end, because that participant may open new ones. */
     void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
     /* Gives the session its settings, and marks it with its index in the pool. */
     void (*begin_session)(struct connection *c, uint32_t index, struct job *job);

@@ -1,6 +1,6 @@
-/* All jobs of a batch share one message, which lists the prepared branches and reads their uncommitted
- * rows of the journal. That usually shows that their ids are new. Any other id needs a second
- * message, which reads only committed rows. */
+/* All jobs of a batch share one message, which lists the prepared branches and reads their
+ * uncommitted rows of the journal. That usually shows that their ids are new. Any other id needs a
+ * second message, which reads only committed rows. */
 #include <stdio.h>
 
 #include "participant/database/mariadb/session.h"

@@ -1,6 +1,7 @@
-/* All jobs of a batch share one message and one transaction, because a message costs the server more than
- * any of these statements. The session keeps the statements, and one plan serves all arrays. The
- * server leaves the message at the first error, so those that need the journal come last. */
+/* All jobs of a batch share one message and one transaction, because a message costs the server
+ * more than any of these statements. The session keeps the statements, and one plan serves all
+ * arrays. The server leaves the message at the first error, so those that need the journal come
+ * last. */
 #include <stdio.h>
 
 #include "participant/database/postgresql/session.h"

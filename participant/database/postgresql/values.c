@@ -45,8 +45,8 @@ static Oid pg_type_of(const assent_value *value)
     return n >= INT32_MIN && n <= INT32_MAX ? INT4 : INT8;
 }
 
-/* The server parses a cached statement again when a table is altered, but with the types that it once
- * found out for its parameters; and a string such as 'now' keeps its first meaning. */
+/* The server parses a cached statement again when a table is altered, but with the types that it
+ * once found out for its parameters; and a string such as 'now' keeps its first meaning. */
 static bool describe(const struct sql_statement *s, struct writer *key)
 {
     for (uint32_t i = 0; i < s->parameters; i++) {

@@ -1,9 +1,9 @@
 /* conformance_DRIVER FLAVOUR URL CLIENT... < conformance.txt
  *
  * Runs each step of the table against the simulator's model of a server, and against a real server
- * through the pool and a driver. CLIENT is a command that runs its last argument as SQL. The current
- * directory needs the subdirectories 1 and 2. For each case, the program prints 0 or 1, the title
- * and the wrong results. It stops after a case that has failed. */
+ * through the pool and a driver. CLIENT is a command that runs its last argument as SQL. The
+ * current directory needs the subdirectories 1 and 2. For each case, the program prints 0 or 1, the
+ * title and the wrong results. It stops after a case that has failed. */
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
