@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
+#include "lib/base/invariant.h"
 
 /* All candidates notice the end of a server's outage within this time. */
 #define GIVE_WAY_US    3000000u
@@ -114,4 +115,11 @@ void owners_date(const struct coordinator *c, struct map *m)
     EACH_CANDIDATE (each, m)
         if (each->term == 0 && m->closed_at[each->node] == m->number)
             each->fenced_ms = MAX(each->fenced_ms, c->wall_ms + FENCE_AHEAD_MS);
+    EACH_CANDIDATE (before, c->maps.map) {
+        const struct map_candidate *after = map_candidate(m, before->node);
+        if (before->term == 0 || after == NULL || after->term != 0)
+            continue;
+        INVARIANT(O2, m->closed_at[after->node] == m->number);
+        INVARIANT(O3, after->fenced_ms > c->wall_ms && after->fenced_ms >= before->fenced_ms);
+    }
 }

@@ -1,423 +1,428 @@
-#include "participant/database/adapter/part.h"
-
-#include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
+#include "participant/database/adapter/adapter.h"
 
 #include "lib/wire/ops_codec.h"
+#include "participant/database/adapter/evidence/heuristic.h"
+#include "participant/database/adapter/evidence/id_horizon.h"
+#include "participant/database/adapter/evidence/idempotency.h"
+#include "participant/database/adapter/evidence/lost_commits.h"
+#include "participant/database/adapter/evidence/restore_point.h"
+#include "participant/database/adapter/protocol/backend.h"
+#include "participant/database/adapter/protocol/branch_lookup.h"
+#include "participant/database/adapter/protocol/consistent_point.h"
+#include "participant/database/adapter/protocol/first_phase.h"
+#include "participant/database/adapter/protocol/inquiry.h"
+#include "participant/database/adapter/protocol/lifecycle.h"
+#include "participant/database/adapter/protocol/second_phase.h"
+#include "participant/database/adapter/protocol/service.h"
+#include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/queues/intent.h"
+#include "participant/database/adapter/queues/row_queue.h"
+#include "participant/database/adapter/queues/slot_queue.h"
+#include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/queues/voting.h"
+#include "participant/database/adapter/recovery/drain.h"
+#include "participant/database/adapter/recovery/name_query.h"
+#include "participant/database/adapter/recovery/orphans.h"
+#include "participant/database/adapter/recovery/owner_notes.h"
+#include "participant/database/adapter/recovery/recovery_scan.h"
+#include "participant/database/adapter/recovery/standby_health.h"
+#include "participant/database/adapter/recovery/successor.h"
+#include "participant/database/adapter/recovery/takeover.h"
+#include "participant/database/adapter/state/journal.h"
+#include "participant/database/adapter/state/log_batch.h"
+#include "participant/database/adapter/state/ownership.h"
+#include "participant/database/adapter/state/scan_schedule.h"
+#include "participant/database/adapter/state/transaction.h"
 
 struct adapter *adapter_new(const struct adapter_config *config, const struct adapter_host *host)
 {
-    struct adapter *l = xcalloc(1, sizeof *l);
-    l->config = *config;
-    l->kind = config->dialect == SQL_SERVICE ? &kind_service : &kind_database;
-    l->host = *host;
-    l->floor = config->floor;
-    l->survey_timer.kind = TIMER_SURVEY;
-    l->lingering_timer.kind = TIMER_LINGERING;
-    l->breaker.timer.kind = TIMER_BREAKER;
-    l->holds.timer.kind = TIMER_HOLD;
-    effects_init(&l->breaker.deferred);
-    l->successor.timer.kind = TIMER_SUCCESSOR;
-    effects_init(&l->successor.deferred);
-    l->ownership.timer.kind = TIMER_REPORT;
-    l->ownership.term = config->standby ? 0 : FIRST_TERM;
-    effects_init(&l->asked);
-    effects_init(&l->lingering);
-    timers_init(&l->timers);
-    places_start(l);
-    TAILQ_INIT(&l->decided);
-    TAILQ_INIT(&l->ids.recalls);
-    l->witnesses.stored_ms = l->witnesses.storing_ms = UINT64_MAX;
-    if (l->kind->restore != NULL)
-        l->intent = xcalloc(SQL_PARTS_MAX, sizeof *l->intent);
-    return l;
+    struct adapter *a = xcalloc(1, sizeof *a);
+    a->config = *config;
+    a->host = *host;
+    a->traits = &first_phase_backend(a)->traits;
+    a->watermark = config->floor;
+    effects_init(&a->from_core);
+    timers_init(&a->timers);
+#define INIT_MODULE(name) name##_init(a);
+    ADAPTER_MODULES(INIT_MODULE)
+    return a;
 }
 
-void adapter_free(struct adapter *l)
+void adapter_free(struct adapter *a)
 {
-    if (l == NULL)
+    if (a == NULL)
         return;
-    for (struct part *p = l->parts; p != NULL; p = p->hh.next)
-        turns_drop(l, p);
-    while (l->parts != NULL)
-        part_remove(l, l->parts);
-    effects_free(&l->breaker.deferred);
-    effects_free(&l->successor.deferred);
-    writer_free(&l->fence.gtids);
-    effects_free(&l->asked);
-    survey_free(l);
-    ids_free(l);
-    free(l->witnesses.witness);
-    effects_free(&l->lingering);
-    blob_unref(l->noted);
-    blob_unref(l->ownership.notes);
-    free(l->diverged);
-    free(l->intent);
-    free(l);
+    second_phase_free(a);
+    EACH_TRANSACTION (t, a)
+        row_queue_forget(a, t);
+    while (transactions_first(a) != NULL)
+        lifecycle_end(a, transactions_first(a));
+    breaker_release(a);
+    successor_release(a);
+    effects_free(&a->from_core);
+    effects_free(log_batch_records(a));
+    orphans_free(a);
+    idempotency_free(a);
+    restore_point_free(a);
+    lost_commits_free(a);
+    heuristic_free(a);
+    ownership_free(a);
+    scan_schedule_free(a);
+#define FREE_MODULE(name) free(a->name);
+    ADAPTER_MODULES(FREE_MODULE)
+    free(a);
 }
 
-bool adapter_restore(struct adapter *l, const struct record *record)
+bool adapter_restore(struct adapter *a, const struct record *record)
 {
+    const struct backend_ops *backend = first_phase_backend(a);
+    const struct bytes body = blob_bytes(record->body);
     if (record->kind == RECORD_PREPARED)
-        return part_restore(l, record);
+        return first_phase_restore(a, record);
     if (record->kind == RECORD_ROLLBACK)
-        return rollback_decode(blob_bytes(record->body), &l->rollback);
+        return rollback_decode(body, &a->rollback);
     if (record->kind != RECORD_DATABASE)
         return true;
-    if (record_id_number(&record->txid) == NOTE_DIVERGED)
-        return diverged_restore(l, blob_bytes(record->body));
-    if (record_id_number(&record->txid) == NOTE_WITNESSES)
-        return witnesses_restore(l, blob_bytes(record->body));
-    if (record_id_number(&record->txid) == NOTE_FENCE)
-        return fence_restore(l, blob_bytes(record->body));
-    if (record_id_number(&record->txid) == NOTE_OWNERSHIP)
-        return ownership_restore(l, blob_bytes(record->body));
-    if (record_id_number(&record->txid) == NOTE_BLIND) {
-        struct reader r = reader_of(blob_bytes(record->body));
-        l->ids.blind_noted_ms = reader_u64(&r);
-        l->ids.logged_ms = reader_u64(&r);
-        return reader_done(&r);
+    switch (record_id_number(&record->txid)) {
+    case NOTE_DECISIONS:
+        second_phase_restore(a, record->body);
+        return true;
+    case NOTE_HEURISTIC:
+        return heuristic_restore(a, body);
+    case NOTE_WITNESSES:
+        return lost_commits_restore(a, body);
+    case NOTE_ID_HORIZON:
+        return id_horizon_restore(a, body);
+    case NOTE_RESTORE_POINT:
+        return restore_point_restore(a, body);
+    case NOTE_OWNERSHIP:
+        return ownership_restore(a, body);
+    default:
+        return record_id_number(&record->txid) < NOTE_INTENTS ||
+               (backend->restore != NULL && backend->restore(a, record));
     }
-    if (record_id_number(&record->txid) >= NOTE_INTENTS)
-        return l->kind->restore != NULL && l->kind->restore(l, record);
-    l->noted = blob_ref(record->body);
-    return true;
 }
 
-void adapter_tell_core(struct adapter *l, struct event e)
-{
-    e.now_us = l->now_us;
-    e.wall_ms = l->wall_ms;
-    l->host.step(l->host.arg, &e, &l->asked);
-}
+/* ---- Events. A function returns true if the core must not get the event. ---- */
 
-void adapter_answer(struct adapter *l, struct asker asker, assent_status status, const char *detail)
+static bool is_own_read(const struct adapter *a, const struct op *op)
 {
-    struct msg *m = msg_new(MSG_READ_RESULT, NULL);
-    m->read_result.request = asker.request;
-    m->read_result.status = status;
-    m->read_result.detail = detail == NULL ? NULL : blob_new(bytes_of_text(detail));
-    effect_send(l->effects, asker.from, m);
-}
-
-void adapter_answer_results(struct adapter *l, struct asker asker, struct blob *results)
-{
-    struct msg *m = msg_new(MSG_READ_RESULT, NULL);
-    m->read_result.request = asker.request;
-    m->read_result.results = results;
-    effect_send(l->effects, asker.from, m);
-}
-
-/* ---- events: each function says whether the event was the adapter's alone ---- */
-
-static bool is_own_read(const struct adapter *l, const struct op *op)
-{
-    return op->kind < 64 && (l->kind->reads >> op->kind & 1) != 0 &&
+    return op->kind < 64 && (first_phase_backend(a)->reads >> op->kind & 1) != 0 &&
            (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
 }
 
-static void answer_read(struct adapter *l, const struct op *op, struct asker asker)
+static void answer_read(struct adapter *a, const struct op *op, struct asker *asker)
 {
     struct txid txid = {0};
     if (op->kind == OP_POINT) {
-        hold_asked(l, op->value, asker);
+        consistent_point_request(a, op->value, asker);
         return;
     }
-    asker.id = sql_id_of(op->key);
+    asker->id = sql_id_of(op->key);
     if (op->kind != OP_UNCONFIRMED)
         memcpy(txid.b, op->value.data, TXID_BYTES);
     if (op->kind == OP_MENDED)
-        diverged_mended(l, &txid, asker);
+        inquiry_acknowledge(a, &txid, asker);
     else if (op->kind == OP_ABANDON)
-        service_abandon(l, &txid, asker);
+        service_abandon(a, &txid, asker);
     else if (op->kind == OP_UNCONFIRMED)
-        service_list(l, asker);
-    else if (*asker.id.hash != '\0' && !txid_valid(&txid))
-        ids_asked(l, &txid, asker);
+        service_list(a, asker);
+    else if (*asker->id.hash != '\0' && !txid_valid(&txid))
+        inquiry_id(a, asker);
     else
-        finish_asked(l, &txid, asker);
+        inquiry_commit(a, &txid, asker);
 }
 
-static bool on_read(struct adapter *l, const struct event *e)
+static bool on_read(struct adapter *a, const struct event *e)
 {
     struct ops ops;
     char why[DETAIL_BYTES_MAX];
-    const struct asker asker = {.from = e->from, .request = e->msg->read.request};
+    struct asker asker = {.from = e->from, .request = e->msg->read.request};
     const bool own = ops_decode(e->msg->read.ops, &ops, why, sizeof why) == ASSENT_OK &&
-                     ops.n == 1 && is_own_read(l, ops.op);
-    if (own && !l->confirmed)
-        adapter_answer(
-            l, asker, ASSENT_PENDING,
+                     ops.n == 1 && is_own_read(a, ops.op);
+    if (own && !a->confirmed)
+        context_answer(
+            a, &asker, ASSENT_PENDING,
             "this participant has not reached a majority of the coordinators since it started");
-    else if (own && !is_owner(l) && ops.op->kind != OP_MENDED)
-        adapter_answer(l, asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
+    else if (own && !ownership_is_owner(a) && ops.op->kind != OP_MENDED)
+        context_answer(a, &asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
     else if (own)
-        answer_read(l, ops.op, asker);
+        answer_read(a, ops.op, &asker);
     ops_free(&ops);
     return own;
 }
 
-static bool on_message(struct adapter *l, const struct event *e)
+static bool on_message(struct adapter *a, const struct event *e)
 {
-    if (e->msg->type == MSG_DECIDE && e->msg->decide.outcome.kind == OUTCOME_ABORTED) {
-        struct part *p = part_find(l, &e->msg->head.txid);
-        if (p != NULL)
-            part_not_needed(l, p);
-        else
-            l->early_abort[l->early_aborts++ % EARLY_ABORTS] = e->msg->head.txid;
+    switch (e->msg->type) {
+    case MSG_DECIDE:
+        if (e->msg->decide.outcome.kind == OUTCOME_ABORTED)
+            first_phase_aborted(a, &e->msg->head.txid);
+        return false;
+    case MSG_DOUBTS:
+        if (orphans_hear(a, e))
+            successor_review(a);
+        return true;
+    case MSG_NAME_BOUND:
+        name_query_bound(a, e);
+        return true;
+    case MSG_CANDIDATE:
+        standby_health_hear(a, e->msg);
+        return true;
+    default:
+        return e->msg->type == MSG_READ && on_read(a, e);
     }
-    if (e->msg->type == MSG_DOUBTS)
-        successor_hears(l, e);
-    else if (e->msg->type == MSG_NAME_BOUND)
-        successor_bound(l, e);
-    else if (e->msg->type == MSG_CANDIDATE)
-        fitness_hears(l, e->msg);
-    else
-        return e->msg->type == MSG_READ && on_read(l, e);
-    return true;
 }
 
-static bool on_stored(struct adapter *l, const struct event *e)
+static bool on_stored(struct adapter *a, const struct event *e)
 {
     if (e->stored.kind == RECORD_DATABASE) {
-        if (record_id_number(&e->stored.txid) == NOTE_DECISIONS)
-            finish_noted(l);
-        else if (record_id_number(&e->stored.txid) == NOTE_WITNESSES)
-            witnesses_noted(l);
-        else if (record_id_number(&e->stored.txid) == NOTE_FENCE)
-            fence_noted(l);
-        else if (record_id_number(&e->stored.txid) >= NOTE_INTENTS)
-            intent_stored(l, record_id_number(&e->stored.txid), e->stored.status);
+        const uint32_t id = record_id_number(&e->stored.txid);
+        if (id == NOTE_DECISIONS)
+            second_phase_stored(a);
+        else if (id == NOTE_WITNESSES)
+            lost_commits_stored(a);
+        else if (id == NOTE_RESTORE_POINT)
+            restore_point_stored(a);
+        else if (id >= NOTE_INTENTS)
+            first_phase_intent_stored(a, id, e->stored.status);
         return true;
     }
-    struct part *p = part_find(l, &e->stored.txid);
-    if (p != NULL && e->stored.kind == RECORD_PREPARED) {
-        /* The core now acts on an abort that it has heard earlier, perhaps before the part existed.
-         * A group must release its branches in that case too (D9). */
-        l->hears_decision = part_releases(p);
-        part_stored(l, p, e);
+    struct transaction *t = transactions_find(a, &e->stored.txid);
+    if (t != NULL && e->stored.kind == RECORD_PREPARED) {
+        if (!voting_stored(a, t, e))
+            second_phase_unvoted(a, t);
         return true;
     }
-    if (p != NULL && p->state == PART_FINISHED &&
+    if (t != NULL && t->state == TXN_FINISHED &&
         (e->stored.kind == RECORD_COMMITTED || e->stored.kind == RECORD_ABORTED))
-        part_remove(l, p);
+        lifecycle_end(a, t);
     return false;
 }
 
-/* If the core looks up the same id, each takes one of the two answers. */
-static bool on_loaded(struct adapter *l, const struct event_loaded *loaded)
+static void on_id_result(struct adapter *a, struct id_result result)
 {
-    const struct sql_name name = sql_name_of(l->config.cluster, l->config.self, &loaded->txid);
-    struct piece *piece = piece_named(l, &name);
-    if (piece == NULL || piece->part->state != PART_LOOKING || !piece->busy)
-        return stray_loaded(l, &name, loaded->record);
-    adoption_loaded(l, piece, loaded->record);
+    if (result.checked != NULL)
+        first_phase_vote(a, result.checked);
+    else if (result.found != NULL)
+        inquiry_looked_up(a, &result.question, result.found);
+}
+
+/* If the core looks up the same id, each takes one of the two answers. */
+static bool on_loaded(struct adapter *a, const struct event_loaded *loaded)
+{
+    const struct sql_name name = context_name(a, &loaded->txid);
+    struct piece *piece = transactions_piece(a, &name);
+    struct id_result result;
+    if (idempotency_loaded(a, loaded, &result))
+        on_id_result(a, result);
+    else if (piece != NULL && piece->transaction->state == TXN_LOOKING && piece->busy)
+        first_phase_loaded(a, piece, loaded->record);
+    else
+        return orphans_loaded(a, &name, loaded->record);
     return true;
 }
 
-static void on_piece(struct adapter *l, struct piece *piece)
+static void on_job(struct adapter *a, struct job *job)
 {
-    struct part *p = piece->part;
-    piece->busy = false;
-    if (p->state == PART_FINISHING && piece->job->status == ASSENT_OK) {
-        finish_piece(l, piece);
-        piece_drop_job(piece);
+    struct piece *piece = transactions_piece(a, &job->name);
+    first_phase_backend(a)->job_ended(a, job);
+    if (job->kind == JOB_SCAN) {
+        recovery_scan_ended(a, job);
+    } else if (job->kind == JOB_LOOKUP && !job->branch) {
+        on_id_result(a, idempotency_job_ended(a, job));
+    } else if (piece == NULL) {
+        orphans_job_ended(a, job);
+        successor_review(a);
+    } else if (piece->transaction->state == TXN_RUNNING) {
+        first_phase_job_ended(a, piece);
+    } else {
+        second_phase_job_ended(a, piece);
     }
-    if (--p->awaited > 0)
-        return;
-    if (p->state == PART_RUNNING)
-        adoption_ran(l, p);
-    else if (p->state == PART_RELEASING)
-        adoption_released(l, p);
-    else
-        finish_told(l, p);
 }
 
-static void on_job(struct adapter *l, const struct job *job)
+static void on_timer(struct adapter *a, const struct timer *timer)
 {
-    struct piece *piece = piece_named(l, &job->name);
-    l->kind->job_ended(l, job);
-    if (job->connection > l->witnesses.connection)
-        l->witnesses.connection = job->connection;
-    if (job->kind == JOB_SCAN)
-        survey_done(l);
-    else if (job->kind == JOB_LOOKUP && !job->branch)
-        ids_job_done(l, job);
-    else if (piece == NULL)
-        stray_told(l, job);
-    else if (job->kind == JOB_RUN)
-        part_ran(l, piece->part);
-    else
-        on_piece(l, piece);
+    struct transaction *t = timer->owner;
+    switch ((enum adapter_timer)timer->kind) {
+    case TIMER_TRANSACTION:
+        (t->state < TXN_PREPARED ? first_phase_timer : second_phase_timer)(a, t);
+        break;
+    case TIMER_JOB:
+        a->host.cut(a->host.arg, timer->owner);
+        break;
+    case TIMER_SCAN:
+        recovery_scan_begin(a);
+        break;
+    case TIMER_LOG_BATCH:
+        lost_commits_store(a);
+        log_batch_flush(a);
+        break;
+    case TIMER_BREAKER:
+        breaker_release(a);
+        break;
+    case TIMER_HOLD:
+        vote_barrier_expire(a, a->now_us);
+        break;
+    case TIMER_SUCCESSOR:
+        successor_review(a);
+        break;
+    case TIMER_EXTRA_SLOT:
+        first_phase_dequeued(a, slot_queue_lend_extra(a));
+        break;
+    case TIMER_REPORT:
+        standby_health_report(a);
+        break;
+    }
 }
 
-static void on_timer(struct adapter *l, const struct timer *timer)
-{
-    struct part *p = timer->owner;
-    if (timer->kind == TIMER_PART && (p->group || !p->aborted) && p->state == PART_RUNNING &&
-        !p->job->branch && part_has_time(l, p))
-        return;
-    if (timer->kind == TIMER_LINGERING)
-        witnesses_note(l);
-    if (timer->kind == TIMER_SURVEY)
-        survey_timer(l);
-    else if (timer->kind == TIMER_RECALL)
-        ids_timer(l, timer->owner);
-    else if (timer->kind == TIMER_LINGERING)
-        finish_release(l);
-    else if (timer->kind == TIMER_STRAY)
-        stray_timer(l, timer->owner);
-    else if (timer->kind == TIMER_BREAKER)
-        breaker_release(l);
-    else if (timer->kind == TIMER_HOLD)
-        hold_expire(l, l->now_us);
-    else if (timer->kind == TIMER_SUCCESSOR)
-        successor_review(l);
-    else if (timer->kind == TIMER_EXTRA_SLOT)
-        places_lend_extra(l);
-    else if (timer->kind == TIMER_REPORT)
-        fitness_report(l);
-    else if (p->state == PART_QUEUED)
-        turns_timer(l, p);
-    else if (p->state == PART_WAITING)
-        places_timer(l, p);
-    else if (p->state == PART_AWAITING)
-        l->kind->resume(l, p);
-    else if (!part_cut(l, p))
-        finish_tell(l, p);
-}
-
-static bool on_event(struct adapter *l, const struct event *e)
+static bool on_event(struct adapter *a, const struct event *e)
 {
     struct job *job;
     struct timer *timer;
     switch (e->kind) {
     case EVENT_MESSAGE:
-        return on_message(l, e);
+        return on_message(a, e);
     case EVENT_STORED:
-        return on_stored(l, e);
+        return on_stored(a, e);
     case EVENT_LOADED:
-        return ids_loaded(l, &e->loaded) || on_loaded(l, &e->loaded);
+        return on_loaded(a, &e->loaded);
     case EVENT_PEER_UP:
-        node_set_put(&l->successor.released, e->peer.node,
-                     (e->peer.understands & UNDERSTANDS_NAMES) == 0);
+        name_query_peer_up(a, &e->peer);
         return false;
     case EVENT_PEER_CLOCK:
-        l->ids.epoch_ms = l->wall_ms + (uint64_t)e->peer.clock_ahead_ms - l->now_us / 1000;
+        idempotency_hear_clock(a, e->peer.clock_ahead_ms);
         return false;
     case EVENT_TICK:
-        while ((job = l->host.done(l->host.arg)) != NULL)
-            on_job(l, job);
-        while ((timer = timers_pop(&l->timers, l->now_us)) != NULL)
-            on_timer(l, timer);
+        while ((job = a->host.done(a->host.arg)) != NULL)
+            on_job(a, job);
+        while ((timer = timers_pop(&a->timers, a->now_us)) != NULL)
+            on_timer(a, timer);
         return false;
     default:
         return false;
     }
 }
 
-/* ---- effects ---- */
+/* ---- The core's effects. second_phase_decided() explains `heard`. ---- */
 
-static void on_effect(struct adapter *l, struct effect *effect)
+static void on_effect(struct adapter *a, struct effect *effect, bool heard)
 {
-    enum record_kind kind = effect->kind == EFFECT_PERSIST ? effect->record.kind : 0;
-    bool decides = kind == RECORD_COMMITTED || kind == RECORD_ABORTED;
-    struct part *p = decides ? part_find(l, &effect->record.txid) : NULL;
+    const struct backend_ops *backend = first_phase_backend(a);
+    const enum record_kind kind = effect->kind == EFFECT_PERSIST ? effect->record.kind : 0;
+    const bool decides = kind == RECORD_COMMITTED || kind == RECORD_ABORTED;
+    struct transaction *t = decides ? transactions_find(a, &effect->record.txid) : NULL;
     if (kind == RECORD_WATERMARK)
-        l->floor = effect->record.ts;
-    if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && l->kind->inform != NULL)
-        l->kind->inform(l, effect->msg);
-    if (effect->kind == EFFECT_PREPARE)
-        part_prepare(l, effect);
-    else if (p != NULL && p->state == PART_PREPARED)
-        finish_decided(l, p, effect);
-    else
-        TAILQ_INSERT_TAIL(l->effects, effect, link);
+        a->watermark = effect->record.ts;
+    if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && backend->inform != NULL)
+        backend->inform(a, effect->msg);
+    if (effect->kind == EFFECT_PREPARE) {
+        first_phase_prepare(a, effect);
+    } else if (t != NULL && t->state == TXN_PREPARED) {
+        if (backend->decided != NULL)
+            backend->decided(a, effect);
+        second_phase_decided(a, t, effect, heard);
+    } else {
+        TAILQ_INSERT_TAIL(a->effects, effect, link);
+    }
     if (kind == RECORD_MAP_CHOSEN)
-        ownership_follow(l);
+        takeover_follow_map(a);
 }
 
-static void take_effects(struct adapter *l)
+static void take_effects(struct adapter *a, bool heard)
 {
     struct effect *effect;
-    while ((effect = TAILQ_FIRST(&l->asked)) != NULL) {
-        TAILQ_REMOVE(&l->asked, effect, link);
-        on_effect(l, effect);
+    while ((effect = TAILQ_FIRST(&a->from_core)) != NULL) {
+        TAILQ_REMOVE(&a->from_core, effect, link);
+        on_effect(a, effect, heard);
     }
 }
 
-static void step_ends(struct adapter *l)
+static void step_ends(struct adapter *a, bool heard)
 {
     do
-        take_effects(l);
-    while (places_advance(l));
-    finish_note(l);
-    l->effects = NULL;
+        take_effects(a, heard);
+    while (first_phase_dequeued(a, slot_queue_advance(a)));
+    second_phase_store(a);
+    a->effects = NULL;
 }
 
-void adapter_start(struct adapter *l, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
+void adapter_start(struct adapter *a, uint32_t branch_timeout_ms, uint64_t now_us, uint64_t wall_ms,
                    struct effects *effects)
 {
-    l->branch_timeout_ms = branch_timeout_ms;
-    l->now_us = now_us;
-    l->wall_ms = wall_ms;
-    l->effects = effects;
-    TAILQ_CONCAT(&l->asked, effects, link);
-    l->has_new_log = l->ids.blind_noted_ms == 0 && l->config.floor == 0;
-    ids_start(l);
-    ownership_follow(l);
-    take_effects(l);
-    finish_restored(l);
-    if (l->kind->start != NULL)
-        l->kind->start(l);
-    step_ends(l);
+    a->branch_timeout_ms = branch_timeout_ms;
+    a->now_us = now_us;
+    a->wall_ms = wall_ms;
+    a->effects = effects;
+    TAILQ_CONCAT(&a->from_core, effects, link);
+    a->has_new_log = id_horizon_start(a) && a->config.floor == 0;
+    idempotency_start(a);
+    takeover_follow_map(a);
+    take_effects(a, false);
+    second_phase_start(a);
+    if (first_phase_backend(a)->start != NULL)
+        first_phase_backend(a)->start(a);
+    step_ends(a, false);
 }
 
-void adapter_step(struct adapter *l, const struct event *e, struct effects *effects)
+/* Once a PREPARED record is durable, the core acts on an abort that it has heard earlier. A group
+ * must release its branches in that case too (D9). */
+static bool brings_decision(const struct adapter *a, const struct event *e)
 {
-    l->now_us = e->now_us;
-    l->wall_ms = e->wall_ms;
-    l->effects = effects;
-    l->hears_decision = e->kind == EVENT_MESSAGE && e->msg->type == MSG_DECIDE;
-    if (!l->confirmed && !e->unconfirmed && l->kind->confirmed != NULL)
-        l->kind->confirmed(l);
-    l->confirmed = !e->unconfirmed;
-    if (!on_event(l, e))
-        adapter_tell_core(l, *e);
-    step_ends(l);
+    if (e->kind != EVENT_STORED || e->stored.kind != RECORD_PREPARED)
+        return e->kind == EVENT_MESSAGE && e->msg->type == MSG_DECIDE;
+    const struct transaction *t = transactions_find(a, &e->stored.txid);
+    return t != NULL && transaction_releases(t);
 }
 
-uint64_t adapter_deadline(const struct adapter *l)
+void adapter_step(struct adapter *a, const struct event *e, struct effects *effects)
 {
-    return timers_next(&l->timers);
+    a->now_us = e->now_us;
+    a->wall_ms = e->wall_ms;
+    a->effects = effects;
+    const bool heard = brings_decision(a, e);
+    if (!a->confirmed && !e->unconfirmed)
+        first_phase_backend(a)->confirmed(a);
+    a->confirmed = !e->unconfirmed;
+    if (!on_event(a, e))
+        context_tell_core(a, *e);
+    step_ends(a, heard);
 }
 
-/* ---- status ---- */
-
-void adapter_warning(struct writer *text, int *n, const char *format, ...)
+uint64_t adapter_deadline(const struct adapter *a)
 {
-    char line[3 * DETAIL_BYTES_MAX];
-    va_list args;
-    int at = snprintf(line, sizeof line, "database_warning.%d ", (*n)++);
-    va_start(args, format);
-    vsnprintf(line + at, sizeof line - (size_t)at, format, args);
-    va_end(args);
-    if (text->len + strlen(line) >= STATUS_BYTES)
-        return;
-    writer_raw(text, line, strlen(line));
-    writer_u8(text, '\n');
+    return timers_next(&a->timers);
 }
 
-void adapter_status(const struct adapter *l, struct writer *text)
+void adapter_stop(struct adapter *a)
 {
-    const struct recent_sum server = recent_total(&l->votes.server, l->now_us);
-    writer_format(text,
-                  "own_votes %" PRIu64 "\nown_votes_server_us %" PRIu64
-                  "\nown_votes_sync_us %" PRIu64 "\n",
-                  server.n, server.us, recent_total(&l->votes.sync, l->now_us).us);
-    writer_format(text, "breaker_open %d\nbreaker_refused %" PRIu64 "\n", breaker_is_open(l),
-                  l->breaker.refused);
-    refusals_status(&l->refusals, "bottleneck", l->now_us, text);
-    l->kind->status(l, text);
+    standby_health_leave(a);
+}
+
+bool adapter_has_handed_over(const struct adapter *a)
+{
+    return standby_health_has_left(a);
+}
+
+bool adapter_is_drained(const struct adapter *a)
+{
+    return drain_is_complete(a);
+}
+
+struct proof adapter_journal_key(const struct adapter *a, hlc_ts prepare_ts)
+{
+    return journal_row(a, prepare_ts);
+}
+
+const struct txid *adapter_txid_of(struct adapter *a, const struct sql_name *name)
+{
+    const struct piece *piece = transactions_piece(a, name);
+    return piece == NULL ? NULL : &piece->transaction->head.txid;
+}
+
+void adapter_status(const struct adapter *a, struct writer *text)
+{
+    struct status status = {.text = text};
+    voting_status(a, &status);
+    first_phase_backend(a)->status(a, &status);
 }

@@ -15,11 +15,11 @@ static bool read_foreign(struct bytes name, const uint8_t *own, struct txid *id)
 }
 
 /* The other cluster may share this server, so only the operator can end them. */
-void foreign_describe(const struct job *survey, const uint8_t *cluster, enum sql_dialect dialect,
+void foreign_describe(const struct job *scan, const uint8_t *cluster, enum sql_dialect dialect,
                       uint64_t wall_ms, struct writer *lines)
 {
     const bool xa = dialect == SQL_MARIADB;
-    for (struct reader r = reader_of(writer_view(&job_scan(survey)->names));
+    for (struct reader r = reader_of(writer_view(&job_scan(scan)->names));
          r.rest.len > 0 && !r.bad;) {
         struct txid id;
         const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);

@@ -111,8 +111,8 @@ struct mark_work {
     char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
 };
 
-/* JOB_SCAN, the recovery scan, lists the prepared transactions. Its other tasks have to see the same
- * server, so they share its connection. Each is skipped if its member is zero. */
+/* JOB_SCAN, the recovery scan, lists the prepared transactions. Its other tasks have to see the
+ * same server, so they share its connection. Each is skipped if its member is zero. */
 struct scan_job {
     struct journal_key prune_before; /* The participant's earlier rows are deleted. */
     struct id_page page;
@@ -187,7 +187,8 @@ static inline bool job_finishes(const struct job *job)
     return job->kind == JOB_COMMIT || job->kind == JOB_ROLLBACK;
 }
 
-/* These return the members of one kind, and stop the process if the job is of another. */
+/* These return the members of one kind, and stop the process if the job is of another. They
+ * evaluate their argument twice. */
 #define job_run(job)    (assert((job)->kind == JOB_RUN), &(job)->as.run)
 #define job_lookup(job) (assert((job)->kind == JOB_LOOKUP), &(job)->as.lookup)
 #define job_finish(job) (assert(job_finishes(job)), &(job)->as.finish)
@@ -240,7 +241,8 @@ void job_found(struct job *job, struct bytes name, bool here);
 bool job_next_found(struct reader *names, struct bytes *name, bool *here);
 
 /* Returns the results for the vote of a successful RUN, with the caller's reference. Unless the
- * proof is the journal key of the vote's timestamp, it follows as one more result, with this key. */
+ * proof is the journal key of the vote's timestamp, it follows as one more result, with this
+ * key. */
 #define JOB_PROOF_KEY "id"
 struct blob *job_results(const struct job *job, bool restamped);
 

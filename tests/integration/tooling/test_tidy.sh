@@ -46,6 +46,13 @@ plant_include 'the storage in a sink' tools/sinks/lag.c lib/storage/storage.h 'a
 plant_include 'a role in the shell' tools/cli/shell/run.c participant/node.h 'among tools, only'
 plant_include "the library's internals in a tool" tools/cli/data/kv.c clients/c/txn/txn.h 'tools reach libassent only'
 plant_include 'a relative path' lib/base/index.c ../wire/pack.h "write the header's path"
+adapter=participant/database/adapter
+plant 'a cycle in the adapter' 'slot_queue must not call row_queue' $adapter/queues/slot_queue.c \
+    "#include \"$adapter/queues/row_queue.h\""
+plant "another module's field" 'drain uses the fields of voting' $adapter/recovery/drain.c '#define RESULTS t->voting.results'
+plant 'a call without the header' 'journal.c:[0-9]+: declare a function' $adapter/state/journal.c 'void drain_init(struct adapter *a);'
+plant "the adapter's inside in the pool" 'pool.c:[0-9]+: only the adapter includes' participant/database/pool.c \
+    "#include \"$adapter/state/context.h\""
 plant 'a folder with too many files' 'lib/crowded: 46 source files' lib/crowded/0.c '/* Empty. */'
 for i in {1..45}; do cp "$copy/lib/crowded/0.c" "$copy/lib/crowded/$i.c"; done
 files+=(lib/crowded)

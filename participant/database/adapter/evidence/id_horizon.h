@@ -1,0 +1,19 @@
+/* The times that bound what the participant knows about ids. All are Unix times. */
+#ifndef PARTICIPANT_DATABASE_ADAPTER_EVIDENCE_ID_HORIZON_H
+#define PARTICIPANT_DATABASE_ADAPTER_EVIDENCE_ID_HORIZON_H
+
+#include "participant/database/adapter/state/context.h"
+
+void id_horizon_init(struct adapter *a);
+/* Returns false if the record is damaged. */
+bool id_horizon_restore(struct adapter *a, struct bytes body);
+/* Returns whether the log had no such record yet. */
+bool id_horizon_start(struct adapter *a);
+/* From now on, the absence of evidence proves nothing for ids that were used up to this time. */
+void id_horizon_raise(struct adapter *a, uint64_t ms);
+uint64_t id_horizon_ms(const struct adapter *a);
+/* Records that the participant's log may have evidence that is valid until this time. */
+void id_horizon_log_until(struct adapter *a, uint64_t ms);
+uint64_t id_horizon_logged_ms(const struct adapter *a);
+
+#endif

@@ -1,0 +1,270 @@
+#include "participant/database/adapter/protocol/first_phase.h"
+
+#include "lib/base/invariant.h"
+#include "participant/database/adapter/evidence/idempotency.h"
+#include "participant/database/adapter/evidence/restore_point.h"
+#include "participant/database/adapter/protocol/branch_lookup.h"
+#include "participant/database/adapter/protocol/database.h"
+#include "participant/database/adapter/protocol/lifecycle.h"
+#include "participant/database/adapter/protocol/second_phase.h"
+#include "participant/database/adapter/protocol/service.h"
+#include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/queues/execution.h"
+#include "participant/database/adapter/queues/intent.h"
+#include "participant/database/adapter/queues/row_queue.h"
+#include "participant/database/adapter/queues/slot_queue.h"
+#include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/queues/voting.h"
+#include "participant/database/adapter/recovery/drain.h"
+#include "participant/database/adapter/recovery/orphans.h"
+#include "participant/database/adapter/recovery/successor.h"
+#include "participant/database/adapter/state/ownership.h"
+
+#define EARLY_ABORTS 64u
+
+/* The latest aborts of unknown transactions. The core may still be about to prepare them. */
+struct first_phase {
+    struct txid early_abort[EARLY_ABORTS];
+    uint32_t early_aborts;
+};
+
+void first_phase_init(struct adapter *a)
+{
+    a->first_phase = xcalloc(1, sizeof *a->first_phase);
+}
+
+const struct backend_ops *first_phase_backend(const struct adapter *a)
+{
+    return a->config.dialect == SQL_SERVICE ? &service_ops : &database_ops;
+}
+
+bool first_phase_restore(struct adapter *a, const struct record *prepared)
+{
+    struct prepared_record r;
+    if (!prepared_record_decode(blob_bytes(prepared->body), &r))
+        return false;
+    struct transaction *intended = transactions_find(a, &r.head.txid);
+    if (MUTANT(SERVICE_INTENT_BEATS_VOTE) && intended != NULL)
+        return true;
+    struct transaction *t = transaction_new(a, &r, prepared->ts);
+    first_phase_backend(a)->read(a, t);
+    if (intended != NULL) {
+        intent_transfer(intended, t);
+        lifecycle_end(a, intended);
+    }
+    const bool good = voting_restore(t, r.results);
+    lifecycle_restore(a, t);
+    return good;
+}
+
+/* ---- the vote ---- */
+
+/* This is for a transaction that cannot have reached the server. */
+static void refuse(struct adapter *a, struct transaction *t)
+{
+    voting_refuse(a, t);
+    lifecycle_end(a, t);
+}
+
+static void refuse_and_roll_back(struct adapter *a, struct transaction *t)
+{
+    voting_refuse(a, t);
+    second_phase_unvoted(a, t);
+}
+
+void first_phase_vote(struct adapter *a, struct transaction *t)
+{
+    if (first_phase_backend(a)->votes != NULL)
+        first_phase_backend(a)->votes(a, t);
+    breaker_votes(a, t);
+    if (t->group && t->aborted) /* Its ids are no longer held. */
+        job_fail(t->job, ASSENT_CONFLICT, "its group has aborted");
+    if (t->aborted && vote_barrier_is_up(a))
+        job_fail(t->job, ASSENT_CONFLICT, "it was aborted while it waited for a point");
+    if (t->job->status != ASSENT_OK) {
+        refuse_and_roll_back(a, t);
+        return;
+    }
+    EACH_CLAIM (claim, t) {
+        const struct claim *holder = idempotency_holder(a, &claim->id);
+        INVARIANT(D8, holder != NULL && holder->transaction == t);
+    }
+    vote_barrier_pass(a, t);
+}
+
+static void check_ids_and_vote(struct adapter *a, struct transaction *t)
+{
+    if (!idempotency_check(a, t))
+        first_phase_vote(a, t);
+}
+
+/* ---- admission ---- */
+
+static bool admit(struct adapter *a, struct transaction *t)
+{
+    struct job *job = t->job;
+    if (txid_route(&t->head.txid) != 0 || t->record->record.kind != RECORD_PREPARED)
+        return job_fail(job, ASSENT_MALFORMED,
+                        "a database participant supports only two-phase commit");
+    if (!ownership_admits(a, t) || !restore_point_admits(a, job) || !successor_admits(a, job) ||
+        !slot_queue_admits(a, t))
+        return false;
+    for (uint32_t i = 0; i < EARLY_ABORTS && t->group; i++)
+        if (txid_equal(&a->first_phase->early_abort[i], &t->head.txid))
+            return job_fail(job, ASSENT_CONFLICT, "its group has aborted");
+    first_phase_backend(a)->admit(a, t);
+    EACH_PIECE (piece, t) {
+        const char *name = piece->name.text;
+        if (transactions_piece(a, &piece->name) != NULL)
+            return job_fail(job, ASSENT_SQL_FAILED, "another transaction is deciding %s", name);
+        if (job->status == ASSENT_OK && !orphans_yield(a, &piece->name))
+            return !drain_refuses(a, t) &&
+                   job_fail(job, ASSENT_SQL_FAILED, "%s has waited for longer than its timeout",
+                            name);
+    }
+    if (job->status != ASSENT_OK)
+        return false;
+    idempotency_refuse_rival(a, t);
+    drain_refuses(a, t);
+    return job->status == ASSENT_OK || job->branch; /* A branch is looked up, to be rolled back. */
+}
+
+static void assert_admissible(const struct adapter *a, struct transaction *t)
+{
+    INVARIANT(O1, ownership_is_owner(a));
+    successor_assert_ready(a);
+    EACH_PIECE (piece, t) {
+        INVARIANT(O4, !map_fences_name(context_map(a), a->config.self, &piece->id));
+        INVARIANT(D5, !orphans_include(a, &piece->name));
+        INVARIANT(D9, transactions_piece(a, &piece->name) == NULL);
+    }
+}
+
+void first_phase_prepare(struct adapter *a, struct effect *prepare)
+{
+    struct prepared_record r;
+    if (successor_defers(a, prepare) || breaker_defers(a, prepare))
+        return;
+    prepared_record_decode(blob_bytes(prepare->record.body), &r); /* The core has just made it. */
+    struct transaction *t = transaction_new(a, &r, prepare->record.ts);
+    first_phase_backend(a)->read(a, t);
+    if (lifecycle_defers(a, t, prepare)) {
+        transaction_free(t);
+        return;
+    }
+    t->record = prepare;
+    t->limit = (struct time_limit){a->now_us, MAX(a->now_us, prepare->deadline_us),
+                                   !a->traits->has_pool && t->participants.n > 1};
+    slot_queue_arrives(a, t);
+    if (!admit(a, t) || !breaker_admits(a, t)) {
+        voting_refuse(a, t);
+        transaction_free(t);
+        return;
+    }
+    assert_admissible(a, t);
+    lifecycle_begin(a, t);
+    const enum progress progress = first_phase_backend(a)->begin(a, t);
+    if (progress == PROGRESS_RAN)
+        check_ids_and_vote(a, t);
+    else if (progress == PROGRESS_REFUSED)
+        refuse(a, t);
+}
+
+/* ---- the ends of waits ---- */
+
+void first_phase_intent_stored(struct adapter *a, uint32_t id, assent_status status)
+{
+    struct transaction *t = intent_stored(a, id, status);
+    if (t != NULL && t->job->status != ASSENT_OK) {
+        refuse(a, t);
+    } else if (t != NULL) {
+        t->began_us = a->now_us; /* The time until now was that of the disk. */
+        slot_queue_join(a, t);
+    }
+}
+
+void first_phase_loaded(struct adapter *a, struct piece *piece, const struct record *outcome)
+{
+    if (branch_lookup_loaded(a, piece, outcome))
+        check_ids_and_vote(a, piece->transaction);
+}
+
+/* A service has an intent by now, and may have a reservation from an earlier call. */
+bool first_phase_dequeued(struct adapter *a, struct transaction *t)
+{
+    if (t == NULL)
+        return false;
+    if (t->state == TXN_WAITING)
+        refuse_and_roll_back(a, t);
+    return true;
+}
+
+static void run_ended(struct adapter *a, struct transaction *t)
+{
+    timer_clear(&a->timers, &t->timer);
+    slot_queue_ran(a, t);
+    if (MUTANT(SERVICE_RETRY_FORGETS_CALL))
+        t->piece[0].prepared = false;
+    t->piece[0].prepared |= t->job->prepared;
+    if (first_phase_backend(a)->retries != NULL && first_phase_backend(a)->retries(a, t))
+        return;
+    t->piece[0].proof = t->job->proof;
+    if (MUTANT(SQL_MAYBE_IS_PREPARED) && t->job->prepared)
+        t->job->status = ASSENT_OK;
+    if (t->job->status == ASSENT_CONFLICT)
+        row_queue_learn(a, t->job);
+    check_ids_and_vote(a, t);
+}
+
+void first_phase_job_ended(struct adapter *a, struct piece *piece)
+{
+    struct transaction *t = piece->transaction;
+    if (!t->job->branch)
+        run_ended(a, t);
+    else if (piece_answered(piece) && branch_lookup_ran(a, t))
+        check_ids_and_vote(a, t);
+}
+
+void first_phase_timer(struct adapter *a, struct transaction *t)
+{
+    switch (t->state) {
+    case TXN_QUEUED:
+        if (!row_queue_timer(a, t))
+            refuse(a, t);
+        break;
+    case TXN_WAITING:
+        first_phase_dequeued(a, slot_queue_timer(a, t));
+        break;
+    case TXN_AWAITING:
+        if (first_phase_backend(a)->resume(a, t))
+            check_ids_and_vote(a, t);
+        break;
+    default:
+        assert(t->state == TXN_RUNNING);
+        execution_timer(a, t);
+    }
+}
+
+void first_phase_aborted(struct adapter *a, const struct txid *txid)
+{
+    struct transaction *t = transactions_find(a, txid);
+    if (t == NULL) {
+        a->first_phase->early_abort[a->first_phase->early_aborts++ % EARLY_ABORTS] = *txid;
+        return;
+    }
+    t->aborted = true;
+    if (t->group) { /* Its members come back at once, so their ids have to be free. */
+        idempotency_release(a, t);
+        row_queue_set_undoing(a, t, t->state != TXN_FINISHED);
+    }
+    if (t->state == TXN_QUEUED) {
+        job_fail(t->job, ASSENT_CONFLICT, "it was aborted while it waited for a row");
+        refuse(a, t);
+    } else if (t->state == TXN_HELD) {
+        first_phase_vote(a, t);
+    } else if (t->state == TXN_WAITING || (t->state == TXN_AWAITING && !t->job->branch)) {
+        timer_set(&a->timers, &t->timer, a->now_us);
+    } else if (t->state == TXN_RUNNING) {
+        execution_abort(a, t);
+    }
+}

@@ -1,0 +1,198 @@
+#include "participant/database/adapter/protocol/inquiry.h"
+
+#include "participant/database/adapter/evidence/commit_report.h"
+#include "participant/database/adapter/evidence/heuristic.h"
+#include "participant/database/adapter/evidence/id_horizon.h"
+#include "participant/database/adapter/evidence/lost_commits.h"
+#include "participant/database/adapter/evidence/restore_point.h"
+#include "participant/database/adapter/recovery/orphans.h"
+#include "participant/database/adapter/recovery/successor.h"
+#include "participant/database/adapter/state/ownership.h"
+#include "participant/database/adapter/state/scan_schedule.h"
+
+/* Copies of each member's HTTP request can wait for the same commit. Only the newest are kept. */
+#define WAITING_MAX 128
+
+struct waiting_clients {
+    uint32_t arrived;
+    struct asker asker[];
+};
+
+static void await_end(struct transaction *t, const struct asker *asker)
+{
+    const uint32_t n = t->inquiry == NULL ? 0 : t->inquiry->arrived;
+    if (n < WAITING_MAX)
+        t->inquiry = xrealloc(t->inquiry, sizeof *t->inquiry + (n + 1) * sizeof *asker);
+    t->inquiry->asker[n % WAITING_MAX] = *asker;
+    t->inquiry->arrived = n + 1;
+}
+
+void inquiry_finished(struct adapter *a, struct transaction *t)
+{
+    for (uint32_t i = 0; t->inquiry != NULL && i < MIN(t->inquiry->arrived, WAITING_MAX); i++)
+        inquiry_commit(a, &t->head.txid, &t->inquiry->asker[i]);
+}
+
+void inquiry_forget(struct transaction *t)
+{
+    free(t->inquiry);
+}
+
+static bool may_lack_commits(const struct adapter *a)
+{
+    return successor_waits(a) || orphans_may_have_committed(a);
+}
+
+/* ---- commits ---- */
+
+static unsigned fact_if(bool holds, enum commit_fact fact)
+{
+    return holds ? fact : 0;
+}
+
+/* A participant has a predecessor only if a map has changed the cluster file, or the owner. */
+static bool may_be_inherited(const struct adapter *a, const struct txid *txid)
+{
+    const bool took_over = ownership_has_taken_over(a);
+    if (!ownership_covers(a, 0) || (successor_waits(a) && (took_over || a->has_new_log)))
+        return true;
+    return txid_ms(txid) <= ownership_get(a).inherited_ms &&
+           (took_over || context_map(a)->described != 0);
+}
+
+static unsigned facts_of_ended(const struct adapter *a, const struct txid *txid)
+{
+    const struct job *scan = scan_schedule_last(a);
+    if (lost_commits_may_include(a, txid) || txid_ms(txid) <= a->rollback.to_ms ||
+        restore_point_may_have_undone(a, txid))
+        return FACT_MAY_BE_LOST;
+    if (!may_be_inherited(a, txid))
+        return 0;
+    return FACT_MAY_BE_INHERITED |
+           fact_if(scan != NULL && scan->journaled && !may_lack_commits(a), FACT_JOURNAL_COMPLETE);
+}
+
+static unsigned facts_of_heuristic(const struct adapter *a, const struct txid *txid)
+{
+    const struct heuristic_outcome *d = heuristic_find(a, txid);
+    if (d == NULL)
+        return 0;
+    return FACT_HEURISTIC | fact_if(d->partial, FACT_PARTIAL) |
+           fact_if(d->fate == FATE_UNKNOWN && a->traits->has_journal, FACT_FATE_UNKNOWN);
+}
+
+static void report(struct adapter *a, const struct txid *txid, const struct asker *asker,
+                   unsigned facts, const char *error)
+{
+    facts |= facts_of_heuristic(a, txid) | fact_if(*asker->id.hash != '\0', FACT_HAS_ID);
+    switch (commit_report_of(facts)) {
+    case REPORT_APPLIED:
+        context_answer(a, asker, ASSENT_OK, NULL);
+        break;
+    case REPORT_NOT_APPLIED:
+        context_answer(a, asker, ASSENT_SQL_FAILED, NULL);
+        break;
+    case REPORT_UNKNOWN:
+        context_answer(a, asker, ASSENT_UNKNOWN, error);
+        break;
+    case REPORT_PENDING:
+        context_answer(a, asker, ASSENT_PENDING, "another participant had this transaction");
+        break;
+    case REPORT_AFTER_END:
+        await_end(transactions_find(a, txid), asker);
+        break;
+    case REPORT_AFTER_LOOKUP:
+        idempotency_ask(a, &(struct id_question){.asker = *asker, .txid = *txid});
+        break;
+    }
+}
+
+void inquiry_commit(struct adapter *a, const struct txid *txid, const struct asker *asker)
+{
+    const struct transaction *t = transactions_find(a, txid);
+    unsigned facts = FACT_UNFINISHED;
+    if (MUTANT(SQL_CLIENT_HURRIES))
+        t = NULL;
+    if (t == NULL)
+        facts = facts_of_ended(a, txid);
+    else if (t->state == TXN_FINISHED)
+        facts = FACT_FINISHED | fact_if(restore_point_undid(a, t), FACT_DISCARDED) |
+                fact_if(!idempotency_is_unharmed(t, &asker->id), FACT_MEMBER_HARMED);
+    report(a, txid, asker, facts, NULL);
+}
+
+static void report_lookup(struct adapter *a, const struct id_question *question,
+                          const struct job *found)
+{
+    const struct sql_evidence *evidence = &job_lookup(found)->evidence;
+    const bool good = found->status == ASSENT_OK;
+    const unsigned facts =
+        FACT_LOOKED_UP | fact_if(good && evidence->undone, FACT_MEMBER_HARMED) |
+        fact_if(good && found->journaled && evidence->state != SQL_ID_ABSENT, FACT_ID_IN_JOURNAL);
+    report(a, &question->txid, &question->asker, facts, good ? NULL : found->detail);
+}
+
+/* ---- ids ---- */
+
+static void send_evidence(struct adapter *a, const struct asker *asker,
+                          struct sql_evidence evidence)
+{
+    struct writer w = {0};
+    if (evidence.state == SQL_ID_ABSENT)
+        ownership_assert_lease(a, 0);
+    sql_evidence_write(&w, &evidence);
+    effect_send(a->effects, asker->from, context_reply_value(asker, &w));
+}
+
+void inquiry_id(struct adapter *a, const struct asker *asker)
+{
+    const struct claim *held = idempotency_holder(a, &asker->id);
+    if (MUTANT(SQL_UNDECIDED_ID_IS_ABSENT))
+        held = NULL;
+    if (held == NULL) {
+        const bool incomplete = ownership_has_taken_over(a) && may_lack_commits(a);
+        idempotency_ask(a, &(struct id_question){.asker = *asker, .incomplete = incomplete});
+        return;
+    }
+    const bool committed = held->transaction->outcome.kind == OUTCOME_COMMITTED;
+    send_evidence(a, asker,
+                  (struct sql_evidence){.state = committed ? SQL_ID_COMMITTED : SQL_ID_PENDING,
+                                        .writer = held->transaction->head.txid,
+                                        .same_body = strcmp(held->id.body, asker->id.body) == 0});
+}
+
+static struct sql_evidence evidence_of(const struct adapter *a, const struct id_question *question,
+                                       const struct job *found)
+{
+    struct sql_evidence evidence = job_lookup(found)->evidence;
+    if (evidence.state == SQL_ID_ABSENT && (question->incomplete || !ownership_covers(a, 0) ||
+                                            (found->journaled && lost_commits_check_is_due(a))))
+        return (struct sql_evidence){.state = SQL_ID_PENDING};
+    evidence.undone &= heuristic_count(a) > 0;
+    evidence.since_ms = id_horizon_ms(a);
+    return evidence;
+}
+
+void inquiry_looked_up(struct adapter *a, const struct id_question *question, struct job *found)
+{
+    if (txid_valid(&question->txid))
+        report_lookup(a, question, found);
+    else if (found->status != ASSENT_OK)
+        context_answer(a, &question->asker, ASSENT_PENDING, found->detail);
+    else
+        send_evidence(a, &question->asker, evidence_of(a, question, found));
+    job_free(found);
+}
+
+void inquiry_acknowledge(struct adapter *a, const struct txid *txid, const struct asker *asker)
+{
+    if (restore_point_acknowledge(a, txid, asker))
+        return;
+    const assent_status loss = lost_commits_acknowledge(a, txid);
+    if (loss == ASSENT_OVERLOADED) /* The client retries. */
+        context_answer(a, asker, loss, "the warning is still being saved");
+    else if (heuristic_acknowledge(a, txid) || loss == ASSENT_OK)
+        heuristic_confirm(a, asker);
+    else
+        context_answer(a, asker, ASSENT_NOT_FOUND, "there is no warning about this transaction");
+}

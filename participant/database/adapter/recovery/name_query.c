@@ -1,0 +1,108 @@
+#include "participant/database/adapter/recovery/name_query.h"
+
+struct name_query {
+    uint64_t named_ms;        /* The Unix time of the youngest name that a transaction has had. */
+    struct node_set released; /* These coordinators take no NAME_ASK. */
+};
+
+void name_query_init(struct adapter *a)
+{
+    a->name_query = xcalloc(1, sizeof *a->name_query);
+}
+
+void name_query_track(struct adapter *a, const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->pieces; i++)
+        a->name_query->named_ms = MAX(a->name_query->named_ms, txid_ms(&t->piece[i].id));
+}
+
+void name_query_forget(struct transaction *t)
+{
+    blob_unref(t->name_query.manifest);
+}
+
+/* The detail of a branch is its proof, a slash and its id, as far as a successor needs them. */
+static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
+{
+    struct writer w = {0};
+    EACH_PIECE (piece, t) {
+        char detail[MANIFEST_DETAIL_BYTES_MAX] = "";
+        const struct sql_id *id =
+            piece->claim == NULL || piece->has_id_row ? NULL : &piece->claim->id;
+        if (sql_is_branch(&piece->id))
+            snprintf(detail, sizeof detail, "%.*s-%s",
+                     piece->proof.kind == PROOF_JOURNAL_ROW ? 0
+                                                            : (int)strcspn(piece->proof.text, "/"),
+                     piece->proof.text, sql_id_attach((struct sql_key){"/"}, id).text);
+        manifest_write(&w, &(struct manifest_entry){t->head.txid, a->config.self, piece->id,
+                                                    bytes_of_text(detail)});
+    }
+    return writer_blob(&w);
+}
+
+void name_query_add_manifest(struct adapter *a, struct msg *vote)
+{
+    struct transaction *t = transactions_find(a, &vote->head.txid);
+    if (t == NULL || vote->vote.vote.kind != VOTE_PREPARED)
+        return;
+    if (t->name_query.manifest == NULL)
+        t->name_query.manifest = manifest_of(a, t);
+    vote->manifest = blob_ref(t->name_query.manifest);
+}
+
+/* The log has every committed name above its watermark, unless the disk was restored. */
+void name_query_bound(struct adapter *a, const struct event *e)
+{
+    uint64_t past_ms = participant_past_ms(context_core(a));
+    if (!a->confirmed)
+        return;
+    if (MUTANT(NAMES_BOUND_TOO_LOW))
+        past_ms = 0;
+    struct msg *m = msg_new(MSG_NAME_BOUND, NULL);
+    m->ping.token = e->msg->ping.token;
+    m->ping.wall_ms = MAX(MAX(a->name_query->named_ms, past_ms),
+                          a->rollback.to_ms + UINT64_C(2) * a->config.txid_skew_ms);
+    effect_send(a->effects, e->from, m);
+}
+
+struct inherited_commit name_query_read_entry(const struct manifest_entry *entry)
+{
+    const uint8_t *dash = memchr(entry->detail.data, '-', entry->detail.len);
+    const struct sql_id id = sql_id_of(entry->detail);
+    struct inherited_commit commit = {0};
+    if (dash != NULL)
+        snprintf(commit.number, sizeof commit.number, "%.*s", (int)(dash - entry->detail.data),
+                 (const char *)entry->detail.data);
+    if (*id.hash != '\0')
+        commit.row = sql_id_row(&id, entry->node, &entry->txid);
+    if (MUTANT(SUCCESSOR_WITHOUT_ID_ROW))
+        *commit.row.entry = '\0';
+    return commit;
+}
+
+void name_query_peer_up(struct adapter *a, const struct event_peer *peer)
+{
+    node_set_put(&a->name_query->released, peer->node,
+                 (peer->understands & UNDERSTANDS_NAMES) == 0);
+}
+
+void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
+{
+    const struct participant_config *config = participant_config_of(context_core(a));
+    for (int i = 0; i < config->coordinators; i++) {
+        struct msg *m = msg_new(MSG_NAME_ASK, NULL);
+        m->doubt_ask.body = name_ask_encode(node, id);
+        effect_send(a->effects, addr_node(config->coordinator[i]), m);
+    }
+}
+
+/* A released coordinator gets no question, and counts as having answered. */
+bool name_query_is_quorum(const struct adapter *a, const struct node_set *heard)
+{
+    const struct participant_config *config = participant_config_of(context_core(a));
+    int n = 0;
+    for (int i = 0; i < config->coordinators; i++)
+        n += node_set_has(heard, config->coordinator[i]) ||
+             node_set_has(&a->name_query->released, config->coordinator[i]);
+    return n > config->coordinators / 2;
+}

@@ -1,0 +1,27 @@
+/* The participant's side of coordinator/core/names.c. Each vote names its prepared transactions, so
+ * that a successor can ask the coordinators about those that it finds in the database (D10). */
+#ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_NAME_QUERY_H
+#define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_NAME_QUERY_H
+
+#include "lib/protocol/sql/manifest.h"
+#include "participant/database/adapter/state/transaction.h"
+
+/* What the vote for a committed name has told a successor. */
+struct inherited_commit {
+    char number[PROOF_TEXT_BYTES]; /* PostgreSQL's id of the branch that had the vote, or "". */
+    struct sql_id_row row;         /* The commit has to write this row, unless it is empty. */
+};
+
+void name_query_init(struct adapter *a);
+void name_query_track(struct adapter *a, const struct transaction *t);
+void name_query_forget(struct transaction *t);
+void name_query_add_manifest(struct adapter *a, struct msg *vote);
+struct inherited_commit name_query_read_entry(const struct manifest_entry *entry);
+/* Answers NAME_BOUND (rule N5 in coordinator/core/names.c). */
+void name_query_bound(struct adapter *a, const struct event *e);
+void name_query_peer_up(struct adapter *a, const struct event_peer *peer);
+/* Sends NAME_ASK to all coordinators. */
+void name_query_ask(struct adapter *a, node_id node, const struct txid *id);
+bool name_query_is_quorum(const struct adapter *a, const struct node_set *heard);
+
+#endif

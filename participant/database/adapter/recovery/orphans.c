@@ -1,0 +1,384 @@
+#include "participant/database/adapter/recovery/orphans.h"
+
+#include "lib/base/invariant.h"
+#include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/recovery/name_query.h"
+#include "participant/database/adapter/state/ownership.h"
+#include "participant/database/adapter/state/scan_schedule.h"
+#include "participant/database/adapter/state/transaction.h"
+
+#define PATIENCE_US      5000000u /* An inherited orphan without a verdict is then listed. */
+#define RECHECK_US       200000u
+#define LISTED_ASK_EVERY 10u /* This many scans lie between two questions about a listed one. */
+
+enum orphan_state { ORPHAN_WAITING, ORPHAN_LOOKING, ORPHAN_JUDGED, ORPHAN_LISTED };
+
+struct orphan {
+    UT_hash_handle hh;
+    uint64_t since_us;
+    uint64_t scan;   /* The number of the last scan that has found it. */
+    struct job *job; /* The running one, or NULL. */
+    struct timer timer;
+    char *why; /* The warning that it stays prepared, or NULL. */
+    enum orphan_state state;
+    bool has_verdict;
+    enum job_kind verdict; /* A branch is looked up before its commit. */
+    struct sql_name name;
+    node_id node;
+    struct txid id;
+    bool answered;  /* The server has carried out the verdict, or has refused it. */
+    bool misplaced; /* It is named for another database, so nothing here can commit it. */
+
+    bool inherited; /* Only the coordinators know its fate. The remaining fields are for that. */
+    struct node_set heard, unused_at; /* These coordinators have answered, or have said UNUSED. */
+    struct txid txid;                 /* The transaction that has it, if one is known. */
+    struct inherited_commit commit;
+    struct proof proof;
+};
+
+struct orphans {
+    struct orphan *by_name;
+    uint64_t scans;
+};
+
+void orphans_init(struct adapter *a)
+{
+    a->orphans = xcalloc(1, sizeof *a->orphans);
+}
+
+static struct orphan *find(const struct adapter *a, const struct sql_name *name)
+{
+    struct orphan *o;
+    HASH_FIND(hh, a->orphans->by_name, name->text, (unsigned)strlen(name->text), o);
+    return o;
+}
+
+static void drop(struct adapter *a, struct orphan *o)
+{
+    timer_clear(&a->timers, &o->timer);
+    HASH_DELETE(hh, a->orphans->by_name, o);
+    job_free(o->job);
+    free(o->why);
+    free(o);
+}
+
+void orphans_free(struct adapter *a)
+{
+    while (a->orphans->by_name != NULL)
+        drop(a, a->orphans->by_name);
+}
+
+static void warn_once(struct adapter *a, struct orphan *o, const char *why)
+{
+    char sentence[2 * DETAIL_BYTES_MAX];
+    if (o->why != NULL)
+        return;
+    snprintf(sentence, sizeof sentence, "'%s' stays prepared, with its locks: %s", o->name.text,
+             why);
+    o->why = xstrdup(sentence);
+    a->host.warn(a->host.arg, "database.left_prepared", sentence);
+}
+
+static void list(struct adapter *a, struct orphan *o, const char *why)
+{
+    char more[DETAIL_BYTES_MAX + 64];
+    snprintf(more, sizeof more, "%s; commit it or roll it back by hand", why);
+    o->state = ORPHAN_LISTED;
+    warn_once(a, o, more);
+}
+
+bool orphans_yield(struct adapter *a, const struct sql_name *name)
+{
+    struct orphan *o = find(a, name);
+    if (o == NULL)
+        return true;
+    bool yields = o->state == ORPHAN_WAITING;
+    if (MUTANT(SQL_JUDGED_IS_ADOPTED))
+        yields |= o->state == ORPHAN_JUDGED && o->job == NULL;
+    if (yields)
+        drop(a, o);
+    return yields;
+}
+
+bool orphans_include(const struct adapter *a, const struct sql_name *name)
+{
+    return find(a, name) != NULL;
+}
+
+static void carry_out(struct adapter *a, struct orphan *o, enum job_kind verdict)
+{
+    INVARIANT(D5, transactions_piece(a, &o->name) == NULL);
+    o->state = ORPHAN_JUDGED;
+    o->has_verdict = true;
+    o->verdict = verdict;
+    o->job = job_new(verdict, o->name);
+    o->job->branch = o->inherited && verdict != JOB_ROLLBACK && sql_is_branch(&o->id);
+    if (verdict == JOB_ROLLBACK)
+        job_finish(o->job)->cleans_up = o->inherited;
+    if (verdict == JOB_COMMIT) {
+        vote_barrier_expire(a, UINT64_MAX);
+        o->job->proof = o->proof;
+        job_finish(o->job)->row = o->commit.row;
+    }
+    context_submit(a, o->job, &o->timer, a->now_us + JOB_TIMEOUT_US);
+}
+
+bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct record *outcome)
+{
+    struct orphan *o = find(a, name);
+    if (o == NULL || o->state != ORPHAN_LOOKING)
+        return false;
+    bool committed = outcome != NULL && outcome->kind == RECORD_COMMITTED;
+    bool forgotten = outcome == NULL && txid_ms(&o->id) < hlc_to_ms(a->watermark);
+    if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
+        forgotten = false;
+    const bool lost = rollback_may_have_lost(&a->rollback, &o->id, a->config.txid_skew_ms);
+    if ((committed || forgotten || lost) && !ownership_covers(a, 0)) {
+        o->state = ORPHAN_WAITING;
+    } else if (!committed && lost) {
+        list(a, o, "the participant's disk was restored, so it may have lost its vote");
+    } else if (forgotten) {
+        list(a, o, "it is older than the retention time, so its outcome is not known");
+        o->inherited = true;
+        name_query_ask(a, o->node, &o->id);
+    } else if (committed && sql_is_branch(&o->id)) {
+        list(a, o,
+             "a branch with this name was already committed, so either the server was "
+             "restored or the name was reused");
+    } else {
+        INVARIANT(D5, outcome != NULL || txid_ms(&o->id) >= hlc_to_ms(a->watermark));
+        carry_out(a, o, committed ? JOB_COMMIT : JOB_ROLLBACK);
+    }
+    return true;
+}
+
+/* ---- inherited orphans ---- */
+
+static void list_inherited(struct adapter *a, struct orphan *o)
+{
+    char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    const bool is_peer = ownership_is_peer(a, o->node);
+    if (txid_valid(&o->txid)) {
+        snprintf(why, sizeof why,
+                 "the coordinators have no outcome for its transaction %s: see 'assent indoubt'",
+                 txid_text(&o->txid, txid));
+        o->state = ORPHAN_LISTED;
+        warn_once(a, o, why);
+    } else {
+        list(a, o,
+             is_peer ? "it belongs to a former owner, and the coordinators cannot tell whether "
+                       "it has committed. That participant finishes it if it returns"
+                     : "it belongs to a participant that is no longer in the cluster, and the "
+                       "coordinators cannot tell whether it has committed");
+    }
+}
+
+static void inherit(struct adapter *a, struct orphan *o)
+{
+    if (!o->inherited) { /* It may have been listed while its participant was down. */
+        free(o->why);
+        o->why = NULL;
+        o->state = ORPHAN_WAITING;
+        o->misplaced = false;
+        o->inherited = true;
+    }
+    if (o->state == ORPHAN_WAITING && !name_query_is_quorum(a, &o->heard))
+        o->since_us = a->now_us;
+    if (o->state == ORPHAN_WAITING && a->now_us - o->since_us >= PATIENCE_US)
+        list_inherited(a, o);
+    if (o->state == ORPHAN_WAITING)
+        scan_schedule_in(a, RECHECK_US);
+    else if (o->has_verdict || a->orphans->scans % LISTED_ASK_EVERY != 0)
+        return;
+    name_query_ask(a, o->node, &o->id);
+}
+
+/* PostgreSQL's number of the transaction shows whether this is still the one that had the vote. In
+ * MariaDB and MySQL, the journal's key keeps a name from being used twice. */
+static void commit_if_same(struct adapter *a, struct orphan *o, const struct proof *found)
+{
+    char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    if (MUTANT(SUCCESSOR_COMMITS_REUSED))
+        *o->commit.number = '\0';
+    const size_t len = strlen(o->commit.number);
+    if (len == 0 || (strncmp(found->text, o->commit.number, len) == 0 && found->text[len] == '/')) {
+        o->proof = *found;
+        carry_out(a, o, JOB_COMMIT);
+        return;
+    }
+    snprintf(
+        why, sizeof why,
+        "transaction %s has committed an earlier branch with this name, so the name was reused",
+        txid_text(&o->txid, txid));
+    list(a, o, why);
+}
+
+/* Without a lease, the name may be that of a later owner, which would miss its part. */
+bool orphans_hear(struct adapter *a, const struct event *e)
+{
+    struct name_answer answer;
+    if (e->msg->doubts.status != ASSENT_OK || !ownership_covers(a, 0) ||
+        !name_answer_decode(blob_bytes(e->msg->doubts.body), &answer))
+        return false;
+    const struct sql_name name =
+        sql_name_of(a->config.cluster, answer.entry.node, &answer.entry.id);
+    struct orphan *o = find(a, &name);
+    if (o == NULL || !o->inherited || o->has_verdict)
+        return false;
+    ownership_assert_lease(a, 0);
+    node_set_add(&o->heard, e->from.node);
+    if (answer.fate == NAME_UNUSED)
+        node_set_add(&o->unused_at, e->from.node);
+    if (answer.fate == NAME_UNDECIDED || answer.fate == NAME_COMMITTED)
+        o->txid = answer.entry.txid;
+    if (MUTANT(SUCCESSOR_ASKS_ONE))
+        answer.quorum = 1;
+    if (answer.fate == NAME_COMMITTED) {
+        o->commit = name_query_read_entry(&answer.entry);
+        carry_out(a, o, sql_is_branch(&o->id) ? JOB_LOOKUP : JOB_COMMIT);
+    } else if (answer.fate == NAME_UNUSED && node_set_count(&o->unused_at) >= answer.quorum) {
+        carry_out(a, o, JOB_ROLLBACK);
+    }
+    return o->has_verdict;
+}
+
+/* ---- jobs and scans ---- */
+
+static void report_finished(struct adapter *a, const struct orphan *o)
+{
+    char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
+    snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", o->name.text,
+             o->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
+             : o->inherited             ? "committed: it belongs to transaction "
+                            : "committed again: the server has been restored to an earlier state",
+             o->verdict == JOB_COMMIT && o->inherited ? txid_text(&o->txid, txid) : "");
+    a->host.warn(a->host.arg, "database.stray_finished", sentence);
+}
+
+void orphans_job_ended(struct adapter *a, struct job *job)
+{
+    struct orphan *o = find(a, &job->name);
+    const bool looks_up = job->kind == JOB_LOOKUP, succeeded = job->status == ASSENT_OK;
+    assert(o != NULL && o->job == job);
+    timer_clear(&a->timers, &o->timer);
+    o->job = NULL;
+    o->answered = job->status == ASSENT_SQL_FAILED || (succeeded && !looks_up);
+    if (!succeeded && !(looks_up && job_lookup(job)->absent))
+        warn_once(a, o, job->detail);
+    else if (!looks_up && job_finish(job)->fate != FATE_UNKNOWN)
+        report_finished(a, o);
+    if (job->kind == JOB_COMMIT && job->branch)
+        o->verdict = JOB_LOOKUP; /* Another branch may have this name next time. */
+    else if (looks_up && succeeded)
+        commit_if_same(a, o, &job->proof);
+    job_free(job);
+}
+
+static void list_misplaced(struct adapter *a, struct orphan *o, const char *owner)
+{
+    char why[DETAIL_BYTES_MAX];
+    snprintf(why, sizeof why,
+             "it was named for %s and has outlasted its timeout; unless %s uses this server, it "
+             "was prepared in the wrong database and no transaction includes it",
+             owner, owner);
+    o->misplaced = true;
+    list(a, o, why);
+}
+
+/* Nothing happens at the first sight, because a transaction may have ended during the scan. */
+static void seen(struct adapter *a, node_id node, const struct txid *id, bool here)
+{
+    const struct sql_name name = sql_name_of(a->config.cluster, node, id);
+    const bool own = node == a->config.self;
+    const char *owner = ownership_is_peer(a, node) ? NULL : a->host.node_name(a->host.arg, node);
+    struct piece *piece = own ? transactions_piece(a, &name) : NULL;
+    if (own ? piece != NULL
+            : !here || !ownership_is_owner(a) || (owner != NULL && !sql_is_branch(id)))
+        return;
+    const uint64_t wait_us =
+        sql_is_branch(id) &&
+                !(own && (map_fences_name(context_map(a), node, id) || context_is_draining(a)))
+            ? sql_branch_timeout_ms(id, a->branch_timeout_ms) * UINT64_C(1000)
+            : 0;
+    struct orphan *o = find(a, &name);
+    if (o == NULL) {
+        o = xmalloc(sizeof *o);
+        *o = (struct orphan){.name = name, .node = node, .id = *id, .since_us = a->now_us};
+        HASH_ADD(hh, a->orphans->by_name, name.text[0], (unsigned)strlen(name.text), o);
+    } else if (o->state == ORPHAN_JUDGED && o->job == NULL) {
+        carry_out(a, o, o->verdict);
+    } else if (!own) {
+        if (owner != NULL && a->now_us - o->since_us >= wait_us)
+            list_misplaced(a, o, owner);
+    } else if (o->state == ORPHAN_WAITING && a->confirmed &&
+               a->now_us - o->since_us >= MAX(wait_us, SCAN_INTERVAL_US)) {
+        o->state = ORPHAN_LOOKING;
+        effect_lookup(a->effects, id);
+    }
+    if ((own ? o->inherited : owner == NULL) && o->state != ORPHAN_JUDGED)
+        inherit(a, o);
+    o->scan = a->orphans->scans;
+}
+
+uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan)
+{
+    const uint64_t number = ++a->orphans->scans;
+    struct orphan *o, *next;
+    struct bytes name;
+    bool here;
+    uint32_t occupied = 0;
+    for (struct reader r = reader_of(writer_view(&scan->names));
+         job_next_found(&r, &name, &here);) {
+        node_id node;
+        struct txid id;
+        const bool named = sql_name_read(a->config.cluster, name, &node, &id);
+        if (named)
+            seen(a, node, &id, here);
+        occupied += !named || node != a->config.self;
+    }
+    HASH_ITER (hh, a->orphans->by_name, o, next) {
+        occupied += o->node == a->config.self && o->scan == number && o->since_us < a->now_us;
+        if (o->scan != number && o->state != ORPHAN_LOOKING && o->job == NULL)
+            drop(a, o);
+    }
+    return occupied;
+}
+
+/* ---- questions of other modules ---- */
+
+bool orphans_may_have_committed(const struct adapter *a)
+{
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next) {
+        const bool may_commit =
+            (o->inherited || o->state == ORPHAN_JUDGED) && o->verdict != JOB_ROLLBACK;
+        if (o->state == ORPHAN_LISTED ? !o->misplaced
+                                      : may_commit && (!o->answered || o->why != NULL))
+            return true;
+    }
+    return false;
+}
+
+bool orphans_await_commit(const struct adapter *a)
+{
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next)
+        if (o->inherited && o->state != ORPHAN_LISTED && !o->answered &&
+            (o->state == ORPHAN_WAITING || o->verdict != JOB_ROLLBACK))
+            return true;
+    return false;
+}
+
+uint32_t orphans_count(const struct adapter *a, bool for_move)
+{
+    uint32_t n = 0;
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next)
+        n += (o->node == a->config.self || o->inherited) &&
+             (!for_move || (o->why == NULL && (o->inherited || o->since_us < a->now_us)));
+    return n;
+}
+
+void orphans_status(const struct adapter *a, struct status *status)
+{
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next)
+        if (o->why != NULL)
+            context_warn(status, "%s", o->why);
+}

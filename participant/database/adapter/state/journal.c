@@ -1,0 +1,59 @@
+#include "participant/database/adapter/state/journal.h"
+
+#include "lib/base/invariant.h"
+
+#define KEEP_MS 60000u /* Rows that are no longer needed stay this long, for operators. */
+
+struct journal {
+    uint64_t newest_ms; /* The time of the latest prepare. */
+    uint64_t pruned_ms;
+};
+
+void journal_init(struct adapter *a)
+{
+    a->journal = xcalloc(1, sizeof *a->journal);
+}
+
+struct proof journal_row(const struct adapter *a, hlc_ts prepare_ts)
+{
+    struct proof row = {.kind = PROOF_JOURNAL_ROW};
+    snprintf(row.text, sizeof row.text, "%.40s%016" PRIx64, context_name(a, NULL).text, prepare_ts);
+    return row;
+}
+
+/* The key of a branch's row is its name. */
+uint64_t journal_key_ms(const struct piece *piece)
+{
+    return sql_is_branch(&piece->id) ? txid_ms(&piece->id)
+                                     : hlc_to_ms(piece->transaction->prepare_ts);
+}
+
+void journal_track(struct adapter *a, const struct transaction *t)
+{
+    a->journal->newest_ms = MAX(a->journal->newest_ms, hlc_to_ms(t->prepare_ts));
+}
+
+bool journal_may_lose(const struct adapter *a, const struct piece *piece)
+{
+    return journal_key_ms(piece) < a->journal->pruned_ms;
+}
+
+/* Transactions that are still to come have later timestamps. */
+void journal_prune(struct adapter *a, struct scan_job *scan, uint64_t needed_ms)
+{
+    const uint64_t old_ms = MAX(a->journal->newest_ms, KEEP_MS) - KEEP_MS;
+    uint64_t ms = MIN(old_ms, needed_ms);
+    EACH_TRANSACTION (t, a)
+        EACH_PIECE (piece, t)
+            ms = MIN(ms, journal_key_ms(piece));
+    if (MUTANT(SQL_JOURNAL_SWEPT_EARLY))
+        ms = old_ms;
+    if (ms <= a->journal->pruned_ms)
+        return;
+    a->journal->pruned_ms = ms;
+    const struct proof first = journal_row(a, hlc_from_ms(ms));
+    memcpy(scan->prune_before.text, first.text, sizeof first.text);
+    EACH_TRANSACTION (t, a)
+        EACH_PIECE (piece, t)
+            INVARIANT(D6, !journal_may_lose(a, piece));
+}

@@ -1,0 +1,18 @@
+/* The keys of the journal's rows for commits, and the time up to which those rows are deleted. */
+#ifndef PARTICIPANT_DATABASE_ADAPTER_STATE_JOURNAL_H
+#define PARTICIPANT_DATABASE_ADAPTER_STATE_JOURNAL_H
+
+#include "participant/database/adapter/state/transaction.h"
+
+void journal_init(struct adapter *a);
+/* Returns the row for statements that are prepared at this timestamp. The keys sort by it. */
+struct proof journal_row(const struct adapter *a, hlc_ts prepare_ts);
+/* Returns the Unix time by which the piece's row sorts. */
+uint64_t journal_key_ms(const struct piece *piece);
+void journal_track(struct adapter *a, const struct transaction *t);
+/* Returns whether a scan that is already running could delete the piece's row. */
+bool journal_may_lose(const struct adapter *a, const struct piece *piece);
+/* Makes the scan delete the rows before the Unix time `needed_ms` that no transaction needs. */
+void journal_prune(struct adapter *a, struct scan_job *scan, uint64_t needed_ms);
+
+#endif

@@ -1,0 +1,168 @@
+#include "participant/database/adapter/state/ownership.h"
+
+#include "lib/base/invariant.h"
+
+/* Blocks that were open during a takeover continue to prepare for this long. */
+#define TAKEOVER_US 2000000u
+
+struct ownership {
+    struct ownership_record record;
+    struct blob *notes;
+    struct peers peers;
+    bool is_candidate, is_leaving;
+    uint64_t began_us; /* When this start has last taken over, or 0. */
+};
+
+void ownership_init(struct adapter *a)
+{
+    a->ownership = xcalloc(1, sizeof *a->ownership);
+    a->ownership->record.term = a->config.standby ? 0 : FIRST_TERM;
+}
+
+void ownership_free(struct adapter *a)
+{
+    blob_unref(a->ownership->notes);
+}
+
+bool ownership_restore(struct adapter *a, struct bytes body)
+{
+    struct ownership_record *record = &a->ownership->record;
+    struct reader r = reader_of(body);
+    record->term = reader_u32(&r);
+    record->verified = reader_u8(&r) != 0;
+    record->inherited_ms = reader_u64(&r);
+    record->marker = reader_u16(&r);
+    ownership_save_notes(a, reader_bytes(&r, MEMBERS_BYTES_MAX));
+    return reader_done(&r) && record->marker <= NODES_MAX;
+}
+
+struct ownership_record ownership_get(const struct adapter *a)
+{
+    return a->ownership->record;
+}
+
+void ownership_store(struct adapter *a, struct ownership_record record)
+{
+    struct writer w = {0};
+    a->ownership->record = record;
+    writer_u32(&w, record.term);
+    writer_u8(&w, record.verified);
+    writer_u64(&w, record.inherited_ms);
+    writer_u16(&w, record.marker);
+    writer_bytes(&w, ownership_saved_notes(a));
+    context_note(a->effects, NOTE_OWNERSHIP, &w);
+}
+
+void ownership_save_notes(struct adapter *a, struct bytes notes)
+{
+    blob_unref(a->ownership->notes);
+    a->ownership->notes = notes.len == 0 ? NULL : blob_new(notes);
+}
+
+struct bytes ownership_saved_notes(const struct adapter *a)
+{
+    return blob_bytes(a->ownership->notes);
+}
+
+bool ownership_follow_map(struct adapter *a)
+{
+    struct ownership *o = a->ownership;
+    const struct map *map = context_map(a);
+    const struct map_candidate *self = map_candidate(map, a->config.self);
+    const uint32_t term = self != NULL ? self->term : a->config.standby ? 0 : FIRST_TERM;
+    o->is_candidate = self != NULL;
+    o->peers.n = 0;
+    EACH_CANDIDATE (each, map)
+        if (self != NULL && each != self && each->database == self->database)
+            o->peers.node[o->peers.n++] = each->node;
+    if (term == o->record.term)
+        return false;
+    o->record.term = term;
+    if (ownership_is_owner(a)) {
+        o->record.inherited_ms = a->wall_ms;
+        o->began_us = a->now_us;
+    }
+    return true;
+}
+
+void ownership_leave(struct adapter *a)
+{
+    a->ownership->is_leaving = true;
+}
+
+bool ownership_is_owner(const struct adapter *a)
+{
+    return a->ownership->record.term != 0;
+}
+
+bool ownership_is_candidate(const struct adapter *a)
+{
+    return a->ownership->is_candidate;
+}
+
+bool ownership_has_taken_over(const struct adapter *a)
+{
+    return a->ownership->record.term > FIRST_TERM;
+}
+
+bool ownership_is_taking_over(const struct adapter *a)
+{
+    return a->ownership->began_us != 0 && a->now_us - a->ownership->began_us < TAKEOVER_US;
+}
+
+struct peers ownership_peers(const struct adapter *a)
+{
+    return a->ownership->peers;
+}
+
+bool ownership_is_peer(const struct adapter *a, node_id node)
+{
+    for (uint32_t i = 0; i < a->ownership->peers.n; i++)
+        if (a->ownership->peers.node[i] == node)
+            return true;
+    return false;
+}
+
+/* Because of the fence, a former owner's late ROLLBACK never meets a name that can commit (O4). */
+bool ownership_admits(const struct adapter *a, struct transaction *t)
+{
+    if (MUTANT(STANDBY_VOTES))
+        return true;
+    if (!ownership_is_owner(a))
+        return job_fail(t->job, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
+    if (ownership_is_candidate(a) && t->head.epoch > context_map(a)->number)
+        return job_fail(t->job, ASSENT_MAP_CHANGED, "the participant lacks the transaction's map");
+    if (MUTANT(OWNER_VOTES_ON_FENCED))
+        return true;
+    EACH_PIECE (piece, t)
+        if (map_fences_name(context_map(a), a->config.self, &piece->id))
+            return job_fail(t->job, ASSENT_MAP_CHANGED,
+                            "%s dates from before a takeover: repeat the work with a new name",
+                            piece->name.text);
+    return true;
+}
+
+bool ownership_has_passed(const struct adapter *a, const struct transaction *t)
+{
+    if (MUTANT(STANDBY_REPORTS_MIXED))
+        return false;
+    return ownership_is_candidate(a) &&
+           (t->head.epoch < a->ownership->record.term || !ownership_covers(a, 0));
+}
+
+bool ownership_covers(const struct adapter *a, hlc_ts ts)
+{
+    if (!ownership_is_owner(a) || !ownership_is_candidate(a))
+        return ownership_is_owner(a);
+    if (MUTANT(OWNER_NEEDS_NO_LEASE))
+        return true;
+    if (MUTANT(OWNER_IGNORES_CEILING))
+        ts = 0;
+    return !a->ownership->is_leaving && point_is_leased(context_core(a), a->now_us, ts);
+}
+
+void ownership_assert_lease(const struct adapter *a, hlc_ts ts)
+{
+    INVARIANT(O6, ownership_is_owner(a));
+    INVARIANT(O6, !ownership_is_candidate(a) || point_is_leased(context_core(a), a->now_us, ts));
+}

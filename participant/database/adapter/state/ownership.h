@@ -1,0 +1,59 @@
+/* Whether this participant owns its database or is a standby (docs/internals/standbys.md). A
+ * participant without standbys is always the owner. */
+#ifndef PARTICIPANT_DATABASE_ADAPTER_STATE_OWNERSHIP_H
+#define PARTICIPANT_DATABASE_ADAPTER_STATE_OWNERSHIP_H
+
+#include "lib/protocol/sql/candidate.h"
+#include "participant/database/adapter/state/transaction.h"
+
+#define NOT_THE_OWNER "this participant is a standby, and another one owns the database"
+
+/* The durable part of the role. */
+struct ownership_record {
+    uint32_t term;         /* It is 0 for a standby. */
+    bool verified;         /* This participant is known to use the same database as the owner. */
+    node_id marker;        /* The other participant whose journal row has the restore mark, or 0. */
+    uint64_t inherited_ms; /* Other participants have voted for the database up to this time. */
+};
+
+/* The other participants that can own the database. */
+struct peers {
+    uint32_t n;
+    node_id node[SQL_STANDBYS_MAX];
+};
+
+void ownership_init(struct adapter *a);
+void ownership_free(struct adapter *a);
+/* Returns false if the record is damaged. */
+bool ownership_restore(struct adapter *a, struct bytes body);
+struct ownership_record ownership_get(const struct adapter *a);
+/* Replaces the record, and writes it to the log together with the saved notes. */
+void ownership_store(struct adapter *a, struct ownership_record record);
+/* A standby saves a copy of the owner's last notes. */
+void ownership_save_notes(struct adapter *a, struct bytes notes);
+struct bytes ownership_saved_notes(const struct adapter *a);
+
+/* Takes the peers and the term from the core's map. Returns whether the term has changed. */
+bool ownership_follow_map(struct adapter *a);
+/* Gives up the lease, because the participant is stopping. */
+void ownership_leave(struct adapter *a);
+
+bool ownership_is_owner(const struct adapter *a);
+/* Returns whether the map lists this participant as an owner with standbys, or as a standby. */
+bool ownership_is_candidate(const struct adapter *a);
+/* Returns whether it owns the database through a takeover. */
+bool ownership_has_taken_over(const struct adapter *a);
+/* Returns whether that takeover has only just happened. */
+bool ownership_is_taking_over(const struct adapter *a);
+struct peers ownership_peers(const struct adapter *a);
+bool ownership_is_peer(const struct adapter *a, node_id node);
+/* Returns false after failing the job of a new transaction. */
+bool ownership_admits(const struct adapter *a, struct transaction *t);
+/* Returns whether a successor may have finished the transaction. */
+bool ownership_has_passed(const struct adapter *a, const struct transaction *t);
+/* Returns whether no peer has committed yet, or ever will at a timestamp up to `ts`. */
+bool ownership_covers(const struct adapter *a, hlc_ts ts);
+/* Stops the process unless the participant owns the database under a lease that covers `ts`. */
+void ownership_assert_lease(const struct adapter *a, hlc_ts ts);
+
+#endif
