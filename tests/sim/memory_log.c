@@ -9,7 +9,14 @@ static assent_status look_up(void *arg, struct sqlite3 *db, const struct txid *t
     const bool is_name = turning->role.role == ROLE_COORDINATOR && txid_route(txid) != 0;
     if (!is_name && txid_ms(txid) < hlc_to_ms(turning->store.tip.node.watermark))
         return ASSENT_OK;
-    return turning->role.lookup(arg, db, txid, found, out);
+    const assent_status status = turning->role.lookup(arg, db, txid, found, out);
+    /* In the tables, new evidence of an id replaces the evidence that has expired. */
+    for (uint64_t seq = 1; *found && txid_route(txid) != 0 && seq <= turning->store.tip.seq;
+         seq++) {
+        const struct store_row *row = &store_pending_row(&turning->store.pending, seq)->row;
+        out->ts = txid_equal(&row->txid, txid) ? row->ts : out->ts;
+    }
+    return status;
 }
 
 void memory_log_open(struct memory_log *log, struct node_role *role, const struct store_role *store,

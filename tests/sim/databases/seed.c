@@ -214,6 +214,8 @@ static void recover(void)
     if (has(GATEWAYS))
         callers_ask_last();
     testbed_run_for(has(GATEWAYS | POINTS) ? 2 * SECOND_US : 0);
+    while (!bed.sim.failed && NOW_US < until_us && !outcomes_are_settled())
+        testbed_run_for(SECOND_US); /* A slow block or a late command has prepared something. */
 }
 
 static void report(struct run_result *result)
