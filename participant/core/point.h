@@ -7,6 +7,8 @@
 
 /* Returns a timestamp that is at least that of every commit that the core has heard of. */
 hlc_ts point_clock(const struct participant *p);
+/* Returns the least timestamp of a point. It may be above the clock until point_advance(). */
+hlc_ts point_minimum(const struct participant *p);
 uint32_t point_incarnation(const struct participant *p);
 /* Returns whether the participant has a lease at this time, with a ceiling that covers `ts`. */
 bool point_is_leased(const struct participant *p, uint64_t now_us, hlc_ts ts);

@@ -141,7 +141,7 @@ static void report(struct adapter *l, uint64_t token, struct asker asker)
     }
     effect_send(l->effects, asker.from,
                 hold_reply(asker, &(struct point_report){.token = token,
-                                                         .clock = point_clock(core_of(l)),
+                                                         .clock = point_minimum(core_of(l)),
                                                          .voted = writer_view(&voted),
                                                          .unvoted = writer_view(&unvoted)}));
     writer_free(&voted);
