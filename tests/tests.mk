@@ -188,9 +188,10 @@ tsan: deps-test-all ## long: every program that has threads, under the thread sa
 
 LONG_SEEDS ?= 50000
 SAMPLE_NUMBER = $(or $(SAMPLE),$(call shell-once,tests/sample))
-sim-long: $(SIM) ## long: the LONG_SEEDS=50000 simulator seeds after those of test-all, and a 25th as many long seeds
+sim-long: $(SIM) ## long: the LONG_SEEDS=50000 simulator seeds after those of test-all, then long seeds, and seeds with databases
 	$(SIM) --from $(SAMPLE_NUMBER)02001 --seeds $(LONG_SEEDS) --jobs $(JOBS)
 	$(SIM) --from $(SAMPLE_NUMBER)90001 --seeds $$(($(LONG_SEEDS) / 25)) --scale 10 --jobs $(JOBS)
+	$(SIM) --from $(SAMPLE_NUMBER)02001 --seeds $$(($(LONG_SEEDS) * 2 / 5)) --databases --jobs $(JOBS)
 
 model: ## long: all protocol models, including the large ones
 	BUILD=$(BUILD)/model tests/model/run small mutants large

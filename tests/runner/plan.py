@@ -107,10 +107,10 @@ def simulators(build: str, count: int) -> Iterator[Test]:
     """Each sample has seeds of its own. The tests' names count them from 1."""
     base = sample() * 100_000
     yield untimed(build, "sim/progress", f"{build}/tests/sim/progress/progress {count // 100} {base + 1}")
-    yield untimed(build, "sim/database", f"{build}/tests/sim/database/sim {count} {base + 1}")
-    yield untimed(build, "sim/replacement", f"{build}/tests/sim/replacement/sim {count // 4} {base + 1}")
+    yield untimed(build, "sim/databases",
+                  f"{build}/tests/sim/sim --databases --from {base + 1} --seeds {(count + 1) // 2} --quiet")
+    yield untimed(build, "sim/mutants", f"tests/mutants/databases {build}/planted/sim")
     yield untimed(build, "sim/overload", f"{build}/tests/sim/overload/overload {2 + count // 5000} {base + 1}")
-    yield untimed(build, "sim/points", f"{build}/tests/sim/points/sim {count // 4} {base + 1}")
     done = 0
     while done < count:
         size = min(SEEDS_PER_TEST if done else FIRST_SEEDS, count - done)
