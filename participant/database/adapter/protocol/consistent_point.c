@@ -40,7 +40,7 @@ static void report(struct adapter *a, uint64_t token, const struct asker *asker)
     effect_send(
         a->effects, asker->from,
         restore_point_reply(asker, &(struct point_report){.token = token,
-                                                          .clock = point_clock(context_core(a)),
+                                                          .clock = point_minimum(context_core(a)),
                                                           .voted = writer_view(&voted),
                                                           .unvoted = writer_view(&unvoted)}));
     writer_free(&voted);
