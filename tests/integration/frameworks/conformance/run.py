@@ -381,7 +381,7 @@ class Kills:
 
     def run(self, driver, traits, steps):
         """Returns the trials. Their branches time out while other drivers are tested."""
-        trials, earlier, saw_prepared = [], prepared(), False
+        trials, earlier = [], prepared()
         relay.hurried = True
         for number in itertools.count():
             self.arm(None)
@@ -394,19 +394,26 @@ class Kills:
             with suppress(Killed):
                 trial.run(steps)
             trial.earlier, trial.commits = set(), relay.commits
-            saw_prepared |= bool(prepared() - earlier)
+            trial.was_prepared = bool(prepared() - earlier)
             if not self.adapter.killed:
                 break
         self.arm(None)
-        if not saw_prepared or number <= len(trial.databases):
-            trial.faults.append(f"{number} kills have missed the prepared branches")
         return trials
 
     @staticmethod
-    def check(trial):
-        trial.await_branches()
-        trial.compare(trial.written if trial.commits and db.cancel(trial.commits[0][0]) else set(), "FOR UPDATE")
-        return trial.faults
+    def check(trials):
+        """A commit request that overlaps the prepares can finish the branches before run() has looked for them."""
+        for trial in trials:
+            trial.await_branches()
+            committed = bool(trial.commits and db.cancel(trial.commits[0][0]))
+            trial.was_prepared |= committed
+            trial.compare(trial.written if committed else set(), "FOR UPDATE")
+            if trial.faults:
+                return trial.faults
+        *killed, last = trials
+        if len(killed) <= len(last.databases) or not any(trial.was_prepared for trial in killed):
+            return [f"{len(killed)} kills have missed the prepared branches"]
+        return []
 
 
 def report(driver, name, faults):
@@ -459,7 +466,7 @@ def main(language, *command):
     stride = 1 if os.environ.get("SCENARIO") else min(int(os.environ.get("STRIDE", 4)), len(deadly) or 1)
     sampled = deadly[int(os.environ["SAMPLE"]) % stride::stride]
     for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in sampled]:
-        report(driver, name, next(filter(None, map(Kills.check, trials)), []))
+        report(driver, name, Kills.check(trials))
     return adapter.close() or tapped.close() or kills.adapter and kills.adapter.close()
 
 
