@@ -11,6 +11,7 @@
 
 #include "lib/base/number.h"
 #include "lib/wire/ops_codec.h"
+#include "tests/sim/rig.h"
 
 #define KEYS_EACH   6 /* of a placement */
 #define KEYS_MAX    (KEYS_EACH * WORKLOAD_KEYS_MAX)
@@ -40,12 +41,8 @@ struct image {
 };
 
 struct backups {
-    struct sim *sim;
-    const struct sim_config *config;
-    const struct oracle *oracle;
     struct client client;
     int keys;
-    bool stopping;
 
     struct sim_timer write_timer;
     assent_txn *txn; /* under way, or NULL */
@@ -68,16 +65,16 @@ struct key {
     char text[NAME_BYTES_MAX + 24];
 };
 
-static struct key key_in(const struct backups *b, int prefix, int number)
+static struct key key_in(int prefix, int number)
 {
     struct key key;
-    snprintf(key.text, sizeof key.text, "%skept/%d", b->config->workload.prefix[prefix], number);
+    snprintf(key.text, sizeof key.text, "%skept/%d", rig.config.workload.prefix[prefix], number);
     return key;
 }
 
-static struct key key_of(const struct backups *b, int key)
+static struct key key_of(int key)
 {
-    return key_in(b, key / KEYS_EACH, key % KEYS_EACH);
+    return key_in(key / KEYS_EACH, key % KEYS_EACH);
 }
 
 /* ---- writing ---- */
@@ -88,25 +85,25 @@ static void on_written(struct call *call)
     b->commit[b->commits - 1].txid = b->txn->txid; /* only now: it may have been placed anew */
     assent_txn_free(b->txn);
     b->txn = NULL;
-    sim_at(b->sim, &b->write_timer, b->sim->now_us + sim_below(b->sim, THINK_US));
+    sim_at(&rig.sim, &b->write_timer, rig.sim.now_us + sim_below(&rig.sim, THINK_US));
 }
 
 static void on_write(void *arg)
 {
     static const enum op_kind kinds[] = {OP_PUT, OP_DELETE, OP_ADD};
     struct backups *b = arg;
-    if (b->stopping)
+    if (rig.stopping)
         return;
     b->commit = xrealloc(b->commit, ++b->commits * sizeof *b->commit);
     struct commit *c = &b->commit[b->commits - 1];
-    *c = (struct commit){.writes = (int)sim_between(b->sim, 1, WRITES_MAX)};
+    *c = (struct commit){.writes = (int)sim_between(&rig.sim, 1, WRITES_MAX)};
     b->txn = txn_new(NULL, client_view(&b->client));
     for (int i = 0; i < c->writes; i++) {
         char value[WIDE_TEXT_BYTES];
-        c->write[i].kind = kinds[sim_below(b->sim, 3)];
-        c->write[i].key = (int)sim_below(b->sim, (uint64_t)b->keys);
+        c->write[i].kind = kinds[sim_below(&rig.sim, 3)];
+        c->write[i].key = (int)sim_below(&rig.sim, (uint64_t)b->keys);
         c->write[i].number = (int64_t)b->commits;
-        const struct key key = key_of(b, c->write[i].key);
+        const struct key key = key_of(c->write[i].key);
         number_text(c->write[i].number, value);
         if (c->write[i].kind == OP_PUT)
             assent_put(b->txn, key.text, strlen(key.text), value, strlen(value));
@@ -115,7 +112,7 @@ static void on_write(void *arg)
         else
             assent_add(b->txn, key.text, strlen(key.text), c->write[i].number, NULL);
     }
-    client_commit(&b->client, b->txn, b->config->workload.timeout_us, on_written, b);
+    client_commit(&b->client, b->txn, rig.config.workload.timeout_us, on_written, b);
 }
 
 /* ---- asking ---- */
@@ -129,7 +126,7 @@ static struct image *under_way(struct backups *b)
 static void ask(struct backups *b, struct op op, int first, const struct client_reading *how,
                 void (*done)(struct call *call))
 {
-    const struct key key = key_of(b, first), end = key_in(b, first / KEYS_EACH, KEYS_EACH);
+    const struct key key = key_of(first), end = key_in(first / KEYS_EACH, KEYS_EACH);
     op.key = bytes_of_text(key.text);
     op.end = bytes_of_text(end.text);
     client_read(&b->client, ops_encode(&op, 1), how, TIMEOUT_US, done, b);
@@ -141,7 +138,7 @@ static void on_answer(struct call *call)
     struct backups *b = call->arg;
     const struct read *r = &call->read;
     if (r->status == ASSENT_OK && r->config.stale_ms == PIN_MS_MAX &&
-        (b->sim->now_us - b->began_us) / 1000 < b->config->retention_ms / 2)
+        (rig.sim.now_us - b->began_us) / 1000 < rig.config.retention_ms / 2)
         b->pinned[r->answered] = b->client.roster.node[r->answered].incarnation;
     if (--b->awaited == 0)
         b->then(b);
@@ -153,7 +150,7 @@ static void ask_all(struct backups *b, enum op_kind kind, struct client_reading 
 {
     b->then = then;
     for (int first = 0; first < b->keys; first += KEYS_EACH) {
-        const struct key key = key_of(b, first);
+        const struct key key = key_of(first);
         const struct placement *at =
             cluster_place(client_view(&b->client)->cluster, bytes_of_text(key.text));
         for (how.replica = 1; how.replica <= at->replicas; how.replica++, b->awaited++)
@@ -176,18 +173,18 @@ static void on_page(struct call *call);
 static void after(struct backups *b, uint64_t us, void (*fire)(void *arg))
 {
     b->timer.fire = fire;
-    sim_at(b->sim, &b->timer, b->sim->now_us + us);
+    sim_at(&rig.sim, &b->timer, rig.sim.now_us + us);
 }
 
 static void rest(struct backups *b)
 {
     b->busy = false;
-    after(b, sim_below(b->sim, BETWEEN_US), on_due);
+    after(b, sim_below(&rig.sim, BETWEEN_US), on_due);
 }
 
 static void end(struct backups *b, bool whole)
 {
-    sim_say(b->sim, "the backup at %llu is %s", (unsigned long long)under_way(b)->ts,
+    sim_say(&rig.sim, "the backup at %llu is %s", (unsigned long long)under_way(b)->ts,
             whole ? "whole" : "given up");
     keep_for(b, 1, rest);
     b->images += whole;
@@ -198,9 +195,9 @@ static void ask_page(void *arg)
     struct backups *b = arg;
     const struct client_reading how = {.level = READ_SNAPSHOT,
                                        .at = under_way(b)->ts,
-                                       .replica = (int)sim_below(b->sim, REPLICAS_MAX)};
+                                       .replica = (int)sim_below(&rig.sim, REPLICAS_MAX)};
     const struct op op = {.kind = b->changes ? OP_READ_CHANGED : OP_READ_RANGE,
-                          .limit = (uint32_t)sim_between(b->sim, 1, KEYS_EACH),
+                          .limit = (uint32_t)sim_between(&rig.sim, 1, KEYS_EACH),
                           .version.ts = b->changes ? under_way(b)->since : 0};
     ask(b, op, b->next, &how, on_page);
 }
@@ -215,7 +212,7 @@ static void pass_over(struct backups *b)
 
 static bool is_next(const struct backups *b, struct bytes key)
 {
-    const struct key next = key_of(b, b->next);
+    const struct key next = key_of(b->next);
     return bytes_equal(key, bytes_of_text(next.text));
 }
 
@@ -243,10 +240,10 @@ static bool take_page(struct backups *b, const struct results *page)
 /* A restart, a new copy of a replica and a wrong clock may each end a pin. */
 static bool must_keep(const struct backups *b, node_id node)
 {
-    const struct sim_config *c = b->config;
+    const struct sim_config *c = &rig.config;
     return c->lease_ms == 0 && !c->does[NEMESIS_CLOCK_RATE] && !c->does[NEMESIS_CLOCK_JUMP] &&
            b->pinned[node] != 0 && b->pinned[node] == b->client.roster.node[node].incarnation &&
-           (b->sim->now_us - b->began_us) / 1000 < PIN_MS_MAX;
+           (rig.sim.now_us - b->began_us) / 1000 < PIN_MS_MAX;
 }
 
 static void page_refused(struct backups *b, const struct read *r)
@@ -256,9 +253,9 @@ static void page_refused(struct backups *b, const struct read *r)
         b->changes = false;
         ask_page(b);
     } else if (pruned && must_keep(b, r->answered)) {
-        sim_fail(b->sim, "backup", "node %u has pinned a snapshot, and says: %s", r->answered,
+        sim_fail(&rig.sim, "backup", "node %u has pinned a snapshot, and says: %s", r->answered,
                  r->detail);
-    } else if (pruned || b->stopping) {
+    } else if (pruned || rig.stopping) {
         end(b, false);
     } else {
         after(b, THINK_US, ask_page);
@@ -275,7 +272,7 @@ static void on_page(struct call *call)
     }
     if ((call->read.results != NULL && results_decode(call->read.results, &page) != ASSENT_OK) ||
         !take_page(b, &page))
-        sim_fail(b->sim, "backup", "a page is out of order, or has what nobody wrote");
+        sim_fail(&rig.sim, "backup", "a page is out of order, or has what nobody wrote");
     results_free(&page);
     if (b->next == b->keys)
         end(b, true);
@@ -286,8 +283,8 @@ static void on_page(struct call *call)
 /* Some take longer than the retention time, where the run is long enough for that. */
 static void begin_pages(struct backups *b)
 {
-    uint64_t slow_us = b->config->retention_ms * UINT64_C(1500);
-    bool slow = b->sim->now_us + slow_us < b->config->duration_us && sim_one_in(b->sim, 3);
+    uint64_t slow_us = rig.config.retention_ms * UINT64_C(1500);
+    bool slow = rig.sim.now_us + slow_us < rig.config.duration_us && sim_one_in(&rig.sim, 3);
     after(b, slow ? slow_us : 0, ask_page);
 }
 
@@ -295,17 +292,18 @@ static void begin_pages(struct backups *b)
 static void choose_time(struct backups *b)
 {
     struct image *image = under_way(b);
-    int base = sim_one_in(b->sim, 4) ? (int)sim_below(b->sim, (uint64_t)b->images + 1) : b->images;
+    int base =
+        sim_one_in(&rig.sim, 4) ? (int)sim_below(&rig.sim, (uint64_t)b->images + 1) : b->images;
     *image = base == 0 ? (struct image){0} : b->image[base - 1];
     image->since = image->ts;
     image->ts = client_now(&b->client);
     image->incremental = false;
     hlc_merge(&b->client.clock, image->ts + 1); /* no two share a pin */
-    b->began_us = b->sim->now_us;
+    b->began_us = rig.sim.now_us;
     b->next = 0;
     b->changes = image->since != 0;
     memset(b->pinned, 0, sizeof b->pinned);
-    sim_say(b->sim, "a backup begins at %llu, since %llu", (unsigned long long)image->ts,
+    sim_say(&rig.sim, "a backup begins at %llu, since %llu", (unsigned long long)image->ts,
             (unsigned long long)image->since);
     keep_for(b, PIN_MS_MAX, begin_pages);
 }
@@ -313,14 +311,14 @@ static void choose_time(struct backups *b)
 static void begin(struct backups *b)
 {
     b->busy = true;
-    sim_clear(b->sim, &b->timer);
+    sim_clear(&rig.sim, &b->timer);
     ask_all(b, OP_READ_CHANGED, (struct client_reading){.level = READ_EVENTUAL}, choose_time);
 }
 
 static void on_due(void *arg)
 {
     struct backups *b = arg;
-    if (!b->stopping && b->images < BACKUPS_MAX)
+    if (!rig.stopping && b->images < BACKUPS_MAX)
         begin(b);
 }
 
@@ -351,20 +349,20 @@ static void check_image(struct backups *b, const struct image *image)
             replay(&b->commit[i], value);
     for (int key = 0; key < b->keys; key++)
         if (image->value[key] != value[key])
-            sim_fail(b->sim, "backup",
+            sim_fail(&rig.sim, "backup",
                      "the one at %llu, since %llu, has %lld at %s; the commits up to there give "
                      "%lld (0: no such key)",
                      (unsigned long long)image->ts, (unsigned long long)image->since,
-                     (long long)image->value[key], key_of(b, key).text, (long long)value[key]);
+                     (long long)image->value[key], key_of(key).text, (long long)value[key]);
 }
 
 struct backups_stats backups_check(struct backups *b)
 {
     struct backups_stats stats = {0};
-    if (b == NULL || b->sim->failed)
+    if (b == NULL || rig.sim.failed)
         return stats;
     for (size_t i = 0; i < b->commits; i++) {
-        struct outcome outcome = oracle_outcome(b->oracle, &b->commit[i].txid);
+        struct outcome outcome = oracle_outcome(rig.oracle, &b->commit[i].txid);
         b->commit[i].ts = outcome.kind == OUTCOME_COMMITTED ? outcome.commit_ts : 0;
     }
     qsort(b->commit, b->commits, sizeof *b->commit, by_ts);
@@ -378,19 +376,18 @@ struct backups_stats backups_check(struct backups *b)
 
 /* ---- set-up ---- */
 
-struct backups *backups_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                            const struct sim_config *config, const struct oracle *oracle)
+struct backups *backups_start(void)
 {
-    if (!config->backups)
+    if (!rig.config.backups)
         return NULL;
     struct backups *b = xcalloc(1, sizeof *b);
-    b->sim = sim;
-    b->config = config;
-    b->oracle = oracle;
-    b->keys = KEYS_EACH * config->workload.prefixes;
+    b->keys = KEYS_EACH * rig.config.workload.prefixes;
     b->write_timer = (struct sim_timer){.fire = on_write, .arg = b};
     b->timer.arg = b;
-    client_init(&b->client, sim, net, cluster, &cluster->client[cluster->clients - 1], 0);
+    rig_add_client(&b->client, 0);
+    client_start(&b->client);
+    on_write(b);
+    rest(b);
     return b;
 }
 
@@ -398,27 +395,9 @@ void backups_free(struct backups *b)
 {
     if (b == NULL)
         return;
-    client_free(&b->client);
-    sim_clear(b->sim, &b->write_timer);
-    sim_clear(b->sim, &b->timer);
     assent_txn_free(b->txn);
     free(b->commit);
     free(b);
-}
-
-void backups_start(struct backups *b)
-{
-    if (b == NULL)
-        return;
-    client_start(&b->client);
-    on_write(b);
-    rest(b);
-}
-
-void backups_stop(struct backups *b)
-{
-    if (b != NULL)
-        b->stopping = true;
 }
 
 void backups_last(struct backups *b)

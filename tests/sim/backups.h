@@ -15,13 +15,9 @@ struct backups_stats {
     uint64_t incremental; /* of these: with pages of changes */
 };
 
-struct backups *backups_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                            const struct sim_config *config, const struct oracle *oracle);
+struct backups *backups_start(void);
 void backups_free(struct backups *b);
-void backups_start(struct backups *b);
-/* Nothing new begins; what is under way ends. */
-void backups_stop(struct backups *b);
-/* One more after backups_stop(), when old versions and deletions may be forgotten. */
+/* One more after the clients have stopped, when old versions and deletions may be forgotten. */
 void backups_last(struct backups *b);
 bool backups_idle(const struct backups *b);
 /* Fails the run at the first backup that differs. All transactions must be decided. */

@@ -134,7 +134,8 @@ static void call_finish(struct call *call)
         (call->pursuit.status == ASSENT_OK || call->pursuit.status == ASSENT_CONFLICT ||
          call->pursuit.status == ASSENT_CHECK_FAILED || call->pursuit.status == ASSENT_CHANGED))
         stray_send(c, call->commit, true);
-    call->done(call);
+    if (call->done != NULL)
+        call->done(call);
     call_free(call);
 }
 

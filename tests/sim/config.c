@@ -351,7 +351,7 @@ struct cluster *sim_config_cluster(const struct sim_config *c)
                               .clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT,
                               .txid_skew_ms = c->txid_skew_ms,
                               .lease_ms = c->lease_ms};
-    char datacenter[NET_DATACENTERS_MAX][NAME_BYTES_MAX + 1], why[512] = "";
+    char datacenter[NET_DATACENTERS_MAX][NAME_BYTES_MAX + 1];
     struct cluster_node node[2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX] = {0};
     struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 1] = {0};
     struct placement placement[WORKLOAD_KEYS_MAX + 1] = {0};
@@ -373,8 +373,34 @@ struct cluster *sim_config_cluster(const struct sim_config *c)
     add_clients(&cluster, 'b', c->backups);
     struct writer text = {0};
     cluster_text(&cluster, &text);
-    struct cluster *parsed = cluster_parse((char *)text.data, text.len, "sim", why, sizeof why);
-    writer_free(&text);
+    return sim_config_parse(writer_blob(&text));
+}
+
+struct draft *draft_of(const struct cluster *file)
+{
+    struct draft *d = xcalloc(1, sizeof *d);
+    d->file = *file;
+    d->file.placement =
+        memcpy(d->placement, file->placement, (size_t)file->placements * sizeof *d->placement);
+    d->file.client = memcpy(d->client, file->client, (size_t)file->clients * sizeof *d->client);
+    d->file.node = memcpy(d->node, file->node, (size_t)file->nodes * sizeof *d->node);
+    return d;
+}
+
+struct blob *draft_text(struct draft *d)
+{
+    struct writer text = {0};
+    cluster_text(&d->file, &text);
+    free(d);
+    return writer_blob(&text);
+}
+
+struct cluster *sim_config_parse(struct blob *text)
+{
+    char why[512] = "";
+    struct cluster *parsed =
+        cluster_parse((const char *)text->data, text->len, "sim", why, sizeof why);
+    blob_unref(text);
     if (parsed == NULL) {
         fprintf(stderr, "sim: the cluster file is refused: %s\n", why);
         abort();

@@ -78,4 +78,22 @@ struct cluster_node sim_config_spare(const struct sim_config *c, int spare);
 node_id sim_config_doomed(const struct sim_config *c);
 void sim_config_say(const struct sim_config *c, struct sim *sim);
 
+#define DRAFT_PREFIXES (2 * WORKLOAD_KEYS_MAX)
+#define DRAFT_NODES    (2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX)
+
+/* A cluster file that is being edited, with room for more entries. */
+struct draft {
+    struct cluster file;
+    struct placement placement[DRAFT_PREFIXES];
+    struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 2];
+    struct cluster_node node[DRAFT_NODES];
+    char prefix[32]; /* The text of a new prefix. */
+};
+
+struct draft *draft_of(const struct cluster *file);
+/* Frees the draft, and returns its text with the caller's reference. */
+struct blob *draft_text(struct draft *d);
+/* Parses a cluster file, and drops the reference to it. Aborts if the file is invalid. */
+struct cluster *sim_config_parse(struct blob *text);
+
 #endif

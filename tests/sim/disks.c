@@ -38,14 +38,6 @@ static struct disk_machine *machine_of(struct disks *d, const char *path)
     return m;
 }
 
-static const struct disk_machine *machine_named(const struct disks *d, const char *name)
-{
-    const struct disk_machine *m;
-    for (m = d->machines; m != NULL && strcmp(m->name, name) != 0; m = m->next)
-        continue;
-    return m;
-}
-
 struct disk_node *disks_find(struct disks *d, const char *path)
 {
     struct disk_node *n;
@@ -177,10 +169,9 @@ void disks_disarm(struct disks *d, const char *machine)
     machine_of(d, machine)->armed = false;
 }
 
-bool disks_fired(const struct disks *d, const char *machine)
+bool disks_fired(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
-    return m != NULL && m->fired;
+    return machine_of(d, machine)->fired;
 }
 
 void disks_mended(struct disks *d, const char *machine)
@@ -188,16 +179,14 @@ void disks_mended(struct disks *d, const char *machine)
     machine_of(d, machine)->unmended = false;
 }
 
-bool disks_unmended(const struct disks *d, const char *machine)
+bool disks_unmended(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
-    return m != NULL && m->unmended;
+    return machine_of(d, machine)->unmended;
 }
 
-bool disks_dead(const struct disks *d, const char *machine)
+bool disks_dead(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
-    return m != NULL && m->dead;
+    return machine_of(d, machine)->dead;
 }
 
 static uint64_t used_by(const struct disk_machine *m)
@@ -218,16 +207,14 @@ void disks_set_elsewhere(struct disks *d, const char *machine, bool elsewhere)
     machine_of(d, machine)->elsewhere = elsewhere;
 }
 
-uint64_t disks_used(const struct disks *d, const char *machine)
+uint64_t disks_used(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
-    return m == NULL ? 0 : used_by(m);
+    return used_by(machine_of(d, machine));
 }
 
-bool disks_limited(const struct disks *d, const char *machine)
+bool disks_limited(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
-    return m != NULL && m->room != UINT64_MAX;
+    return machine_of(d, machine)->room != UINT64_MAX;
 }
 
 /* ---- content ---- */
@@ -498,7 +485,6 @@ static void node_lose_power(struct disks *d, struct disk_node *n)
     for (uint32_t i = 0; i < n->pages; i++) {
         if (!n->page[i].dirty)
             continue;
-        d->stats.lost_writes++;
         page_lose(d, &n->page[i], file_mode == 3 ? prng_below(&d->prng, 3) : file_mode);
     }
     if (n->size != n->synced_size) {
@@ -639,11 +625,10 @@ static void node_copy(struct disk_node *to, const struct disk_node *from)
     }
 }
 
-struct disks_copy *disks_save(const struct disks *d, const char *machine)
+struct disks_copy *disks_save(struct disks *d, const char *machine)
 {
-    const struct disk_machine *m = machine_named(d, machine);
     struct disks_copy *copy = xcalloc(1, sizeof *copy);
-    for (const struct disk_node *n = m == NULL ? NULL : m->nodes; n != NULL; n = n->next) {
+    for (const struct disk_node *n = machine_of(d, machine)->nodes; n != NULL; n = n->next) {
         if (n->removed && !n->entry_synced)
             continue;
         copy->node = xrealloc(copy->node, (copy->n + 1) * sizeof *copy->node);

@@ -47,21 +47,21 @@ enum disks_fault {
 void disks_arm(struct disks *d, const char *machine, enum disks_fault fault, uint32_t n);
 void disks_disarm(struct disks *d, const char *machine);
 /* Whether the armed fault has happened since it was armed. */
-bool disks_fired(const struct disks *d, const char *machine);
+bool disks_fired(struct disks *d, const char *machine);
 /* A start has mended what faults may have left; and whether one has happened since, of which there
  * may be something. */
 void disks_mended(struct disks *d, const char *machine);
-bool disks_unmended(const struct disks *d, const char *machine);
-bool disks_dead(const struct disks *d, const char *machine);
+bool disks_unmended(struct disks *d, const char *machine);
+bool disks_dead(struct disks *d, const char *machine);
 /* Bytes that all files of the machine may have together; UINT64_MAX: no bound. A write that would
  * grow beyond fails with ENOSPC (SQLITE_FULL). */
 void disks_set_room(struct disks *d, const char *machine, uint64_t bytes);
 /* As btrfs and ZFS do: what is written over old data takes room, too, until it is durable. Without
  * it the write fails, having taken place in part or not. */
 void disks_set_elsewhere(struct disks *d, const char *machine, bool elsewhere);
-uint64_t disks_used(const struct disks *d, const char *machine);
+uint64_t disks_used(struct disks *d, const char *machine);
 /* Whether it has a limit. */
-bool disks_limited(const struct disks *d, const char *machine);
+bool disks_limited(struct disks *d, const char *machine);
 
 /* Flips one bit of synced data of one of the machine's files, chosen by the seed among bytes that
  * are not zero with all their neighbours; writes what was flipped into `what` (128 bytes). False if
@@ -75,13 +75,13 @@ void disks_lose(struct disks *d, const char *path);
 
 struct disks_stats {
     uint64_t reads, writes, syncs;
-    uint64_t lost_writes, torn_writes; /* at losses of power */
+    uint64_t torn_writes; /* at losses of power */
 };
 void disks_stats(const struct disks *d, struct disks_stats *out);
 
 /* A copy of one machine's synced and unsynced files, to come back to: for exhaustive worlds. */
 struct disks_copy;
-struct disks_copy *disks_save(const struct disks *d, const char *machine);
+struct disks_copy *disks_save(struct disks *d, const char *machine);
 void disks_load(struct disks *d, const char *machine, const struct disks_copy *copy);
 /* All files but that one, which stays as it is. */
 void disks_load_but(struct disks *d, const char *machine, const struct disks_copy *copy,

@@ -1,12 +1,13 @@
 #include "tests/sim/masters.h"
 
-#include <sqlite3.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/number.h"
 #include "participant/kv/replication/kv_made.h"
 #include "tests/sim/replicas.h"
+#include "tests/sim/rig.h"
 
 #define KEY_TEXT    16
 #define KEYS        6
@@ -34,14 +35,9 @@ struct done {
 };
 
 struct masters {
-    struct sim *sim;
-    const struct sim_config *config;
-    const struct oracle *oracle;
     struct writer_client writer[SIM_MASTERS];
     struct done *log;
     uint32_t n, room;
-    bool stopping;
-    struct net *net;
     struct sim_timer isolation;
     node_id isolated; /* its writes reach no other participant; 0: none is */
     bool prolonged;   /* because it was removed meanwhile */
@@ -49,9 +45,8 @@ struct masters {
 
 static void think(struct writer_client *w)
 {
-    struct sim *sim = w->all->sim;
-    if (!w->all->stopping)
-        sim_at(sim, &w->timer, sim->now_us + sim_below(sim, THINK_US));
+    if (!rig.stopping)
+        sim_at(&rig.sim, &w->timer, rig.sim.now_us + sim_below(&rig.sim, THINK_US));
 }
 
 /* ---- writing ---- */
@@ -64,8 +59,7 @@ static void key_of(int key, char out[KEY_TEXT])
 static void some_write(struct writer_client *w)
 {
     struct masters *all = w->all;
-    struct sim *sim = all->sim;
-    uint64_t which = sim_below(sim, 8);
+    uint64_t which = sim_below(&rig.sim, 8);
     struct done *d;
     char key[KEY_TEXT];
     if (all->n == all->room) {
@@ -74,10 +68,10 @@ static void some_write(struct writer_client *w)
     }
     d = &all->log[all->n];
     *d = (struct done){
-        .open = w, .index = all->n++, .op = w->txn->n, .key = (int)sim_below(sim, KEYS)};
+        .open = w, .index = all->n++, .op = w->txn->n, .key = (int)sim_below(&rig.sim, KEYS)};
     d->kind = which == 0 ? OP_DELETE : which <= 2 ? OP_PUT : OP_ADD;
-    d->number = 1 + (int64_t)sim_below(sim, 9);
-    snprintf(d->value, sizeof d->value, "%s%u", sim_one_in(sim, 4) ? "x" : "", d->index);
+    d->number = 1 + (int64_t)sim_below(&rig.sim, 9);
+    snprintf(d->value, sizeof d->value, "%s%u", sim_one_in(&rig.sim, 4) ? "x" : "", d->index);
     key_of(d->key, key);
     if (d->kind == OP_PUT)
         assent_put(w->txn, key, strlen(key), d->value, strlen(d->value));
@@ -103,7 +97,7 @@ static void on_written(struct call *call)
 {
     struct writer_client *w = call->arg;
     struct masters *all = w->all;
-    sim_say(all->sim, "%s ends %s at a master: %s", w->client.end.name,
+    sim_say(&rig.sim, "%s ends %s at a master: %s", w->client.end.name,
             sim_txid(&w->txn->txid).text, assent_status_name(call->pursuit.status));
     for (uint32_t i = 0; i < all->n; i++) {
         struct done *d = &all->log[i];
@@ -122,15 +116,14 @@ static void on_written(struct call *call)
 static void on_timer(void *arg)
 {
     struct writer_client *w = arg;
-    struct masters *all = w->all;
     char key[NAME_BYTES_MAX + 16];
-    if (all->stopping)
+    if (rig.stopping)
         return;
     w->txn = txn_new(NULL, client_view(&w->client));
-    for (uint64_t n = 1 + sim_below(all->sim, 3); n > 0; n--)
+    for (uint64_t n = 1 + sim_below(&rig.sim, 3); n > 0; n--)
         some_write(w);
-    if (sim_one_in(all->sim, 5)) {
-        snprintf(key, sizeof key, "%smixed", all->config->workload.prefix[0]);
+    if (sim_one_in(&rig.sim, 5)) {
+        snprintf(key, sizeof key, "%smixed", rig.config.workload.prefix[0]);
         assent_put(w->txn, key, strlen(key), "x", 1);
     }
     client_commit(&w->client, w->txn, TIMEOUT_US, on_written, w);
@@ -138,23 +131,22 @@ static void on_timer(void *arg)
 
 /* ---- a master that is removed, and returns late ---- */
 
-static const struct map_placement *masters_now(const struct masters *m)
+static const struct map_placement *masters_now(void)
 {
-    const struct chosen *chosen = oracle_chosen(m->oracle);
-    const struct cluster *file = chosen_file(chosen);
+    const struct cluster *file = rig_file();
     const struct placement *at = cluster_place(file, bytes_of_text("m/"));
-    return &chosen_newest(chosen)->placement[at - file->placement];
+    return &rig_map()->placement[at - file->placement];
 }
 
 static void isolate(struct masters *m, node_id node, bool cut)
 {
-    const struct net_end *master = net_end_of(m->net, node);
-    for (int i = 0; i < m->net->ends; i++)
-        if (m->net->end[i]->role == ROLE_PARTICIPANT && m->net->end[i] != master)
-            net_cut(m->net, master->index, i, cut);
+    const struct net_end *master = net_end_of(&rig.net, node);
+    for (int i = 0; i < rig.net.ends; i++)
+        if (rig.net.end[i]->role == ROLE_PARTICIPANT && rig.net.end[i] != master)
+            net_cut(&rig.net, master->index, i, cut);
     m->isolated = cut ? node : 0;
     m->prolonged = false;
-    sim_say(m->sim, "master %s is %s", master->name, cut ? "isolated" : "heard again");
+    sim_say(&rig.sim, "master %s is %s", master->name, cut ? "isolated" : "heard again");
 }
 
 /* Masters are isolated in turn. One that is removed meanwhile stays so for about the retention
@@ -162,39 +154,23 @@ static void isolate(struct masters *m, node_id node, bool cut)
 static void on_isolation(void *arg)
 {
     struct masters *m = arg;
-    const struct map_placement *now = masters_now(m);
-    uint64_t us = sim_below(m->sim, ISOLATED_US);
+    const struct map_placement *now = masters_now();
+    uint64_t us = sim_below(&rig.sim, ISOLATED_US);
     bool removed = false;
     for (int i = 0; i < now->replicas; i++)
         removed |= now->replica[i].node == m->isolated && now->replica[i].going;
     if (removed && !m->prolonged) {
         m->prolonged = true;
-        us = m->config->retention_ms * sim_between(m->sim, 500, 2000);
+        us = rig.config.retention_ms * sim_between(&rig.sim, 500, 2000);
     } else if (m->isolated != 0) {
         isolate(m, m->isolated, false);
         us /= 4;
-    } else if (m->stopping) {
+    } else if (rig.stopping) {
         return;
     } else {
-        isolate(m, now->replica[sim_below(m->sim, (uint64_t)now->replicas)].node, true);
+        isolate(m, now->replica[sim_below(&rig.sim, (uint64_t)now->replicas)].node, true);
     }
-    sim_at(m->sim, &m->isolation, m->sim->now_us + us);
-}
-
-/* The first column of the first row; 0: there is none. */
-static uint64_t query(const struct machine *at, const char *sql, uint64_t first, uint64_t second)
-{
-    sqlite3_stmt *s = NULL;
-    uint64_t left = 1, found = 0;
-    while (left > 0 && log_store_apply(at->start.store, UINT64_MAX, &left) == ASSENT_OK)
-        continue;
-    if (sqlite3_prepare_v2(log_store_db(at->start.store), sql, -1, &s, NULL) == SQLITE_OK) {
-        sqlite3_bind_int64(s, 1, (sqlite3_int64)first);
-        sqlite3_bind_int64(s, 2, (sqlite3_int64)second);
-        found = sqlite3_step(s) == SQLITE_ROW ? (uint64_t)sqlite3_column_int64(s, 0) : 0;
-    }
-    sqlite3_finalize(s);
-    return found;
+    sim_at(&rig.sim, &m->isolation, rig.sim.now_us + us);
 }
 
 /* Takes the writes out of the log that `master` says it refuses from `removed`. The oldest of them
@@ -202,26 +178,27 @@ static uint64_t query(const struct machine *at, const char *sql, uint64_t first,
 static void leave_out_refused(struct masters *m, const struct machine *master,
                               const struct machine *removed)
 {
-    static const char taken_sql[] = "SELECT number FROM kv_masters WHERE node = ?1";
-    static const char oldest_sql[] =
-        "SELECT min(ts) FROM kv_merges WHERE node = ?1 AND number > ?2";
-    static const char number_sql[] = "SELECT number FROM kv_merges WHERE node = ?1 AND ts = ?2";
     const node_id node = removed->self->id;
     char line[32];
     uint32_t n = 0;
     snprintf(line, sizeof line, "refused_master.%u", (unsigned)node);
     if (machine_status(master, line) != 1 || removed->state != MACHINE_RUNNING)
         return;
-    const uint64_t taken = query(master, taken_sql, node, 0);
-    const uint64_t oldest_ms = hlc_to_ms(query(removed, oldest_sql, node, taken));
+    const uint64_t taken =
+        replicas_query(master, 0, "SELECT number FROM kv_masters WHERE node = %u", node);
+    const uint64_t oldest_ms = hlc_to_ms(replicas_query(
+        removed, 0, "SELECT min(ts) FROM kv_merges WHERE node = %u AND number > %" PRIu64, node,
+        taken));
     if (oldest_ms > machine_status(master, "floor_ms"))
-        sim_fail(m->sim, "masters", "%s refuses writes of %s that are within the retention time",
+        sim_fail(&rig.sim, "masters", "%s refuses writes of %s that are within the retention time",
                  master->self->name, removed->self->name);
     for (uint32_t i = 0; i < m->n; i++)
         if (m->log[i].stamp.node != node ||
-            query(removed, number_sql, node, m->log[i].stamp.ts) <= taken)
+            replicas_query(removed, 0,
+                           "SELECT number FROM kv_merges WHERE node = %u AND ts = %" PRIu64, node,
+                           m->log[i].stamp.ts) <= taken)
             m->log[n++] = m->log[i];
-    sim_say(m->sim, "%u writes of %s are refused", m->n - n, removed->self->name);
+    sim_say(&rig.sim, "%u writes of %s are refused", m->n - n, removed->self->name);
     m->n = n;
 }
 
@@ -257,12 +234,13 @@ static uint32_t committed(struct masters *m, node_id lost)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < m->n; i++) {
-        struct outcome outcome = oracle_outcome(m->oracle, &m->log[i].txid);
+        struct outcome outcome = oracle_outcome(rig.oracle, &m->log[i].txid);
         m->log[i].stamp.ts = outcome.commit_ts;
         const node_id master = m->log[i].stamp.node;
-        const bool kept = master != lost && !oracle_may_be_lost(m->oracle, &m->log[i].txid, master);
+        const bool kept =
+            master != lost && !oracle_may_be_lost(rig.oracle, &m->log[i].txid, master);
         if (outcome.kind == OUTCOME_COMMITTED &&
-            (kept || oracle_was_taken(m->oracle, master, outcome.commit_ts)))
+            (kept || oracle_was_taken(rig.oracle, master, outcome.commit_ts)))
             m->log[n++] = m->log[i];
     }
     return m->n = n;
@@ -276,52 +254,47 @@ static void check_key(struct masters *m, int key, const struct machine *master)
     for (uint32_t i = 0; i < m->n; i++)
         if (m->log[i].key == key)
             replay(&v, &m->log[i]);
-    bool live = replicas_value(m->sim, master, bytes_of_text(name), found, sizeof found);
+    bool live = replicas_value(master, bytes_of_text(name), found, sizeof found);
     if (live != v.live || (live && strcmp(found, v.text) != 0))
-        sim_fail(m->sim, "masters", "%s has %s at %s; a replay of all writes gives %s",
+        sim_fail(&rig.sim, "masters", "%s has %s at %s; a replay of all writes gives %s",
                  master->self->name, live ? found : "nothing", name, v.live ? v.text : "nothing");
 }
 
-void masters_check(struct masters *m, const struct machine *machine, int machines)
+void masters_check(struct masters *m)
 {
     if (m == NULL)
         return;
-    const struct cluster *file = chosen_file(oracle_chosen(m->oracle));
+    const struct cluster *file = rig_file();
     const struct placement *at = cluster_place(file, bytes_of_text("m/"));
-    const node_id doomed = sim_config_doomed(m->config);
+    const node_id doomed = sim_config_doomed(&rig.config);
     if (committed(m, cluster_node(file, doomed) == NULL ? doomed : 0) > 0)
         qsort(m->log, m->n, sizeof *m->log, by_stamp);
-    for (int i = 0; i < machines; i++)
-        for (int k = 0; k < machines && machine[i].self->id == at->replica[0]; k++)
-            leave_out_refused(m, &machine[i], &machine[k]);
-    for (int i = 0; i < machines; i++)
-        for (int k = 0; k < at->replicas; k++)
-            for (int key = 0; key < KEYS && machine[i].self->id == at->replica[k]; key++)
-                check_key(m, key, &machine[i]);
-    sim_say(m->sim, "%u writes at masters are as a replay has them", m->n);
+    for (int i = 0; i < rig.machines; i++)
+        leave_out_refused(m, rig_machine(at->replica[0]), &rig.machine[i]);
+    for (int i = 0; i < at->replicas; i++)
+        for (int key = 0; key < KEYS; key++)
+            check_key(m, key, rig_machine(at->replica[i]));
+    sim_say(&rig.sim, "%u writes at masters are as a replay has them", m->n);
 }
 
 /* ---- set-up ---- */
 
-struct masters *masters_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                            const struct sim_config *config, const struct oracle *oracle)
+struct masters *masters_start(void)
 {
-    if (config->masters == 0)
+    if (rig.config.masters == 0)
         return NULL;
     struct masters *m = xcalloc(1, sizeof *m);
-    const int first = config->workload.clients + (config->order_every_us > 0 ? SIM_ADMINS : 0);
-    m->sim = sim;
-    m->config = config;
-    m->oracle = oracle;
-    m->net = net;
     m->isolation = (struct sim_timer){.fire = on_isolation, .arg = m};
-    for (int i = 0; i < config->masters; i++) {
+    for (int i = 0; i < rig.config.masters; i++) {
         struct writer_client *w = &m->writer[i];
         w->all = m;
         w->timer = (struct sim_timer){.fire = on_timer, .arg = w};
-        client_init(&w->client, sim, net, cluster, &cluster->client[first + i],
-                    i % cluster->datacenters);
+        rig_add_client(&w->client, i % rig.cluster->datacenters);
+        client_start(&w->client);
+        think(w);
     }
+    if (rig.config.first_masters > 0 && !rig.config.doomed && rig.config.fault_every_us > 0)
+        sim_at(&rig.sim, &m->isolation, rig.sim.now_us + sim_below(&rig.sim, ISOLATED_US));
     return m;
 }
 
@@ -329,36 +302,15 @@ void masters_free(struct masters *m)
 {
     if (m == NULL)
         return;
-    for (int i = 0; i < m->config->masters; i++) {
-        client_free(&m->writer[i].client);
-        sim_clear(m->sim, &m->writer[i].timer);
+    for (int i = 0; i < rig.config.masters; i++)
         assent_txn_free(m->writer[i].txn);
-    }
-    sim_clear(m->sim, &m->isolation);
     free(m->log);
     free(m);
 }
 
-void masters_start(struct masters *m)
-{
-    for (int i = 0; m != NULL && i < m->config->masters; i++) {
-        client_start(&m->writer[i].client);
-        think(&m->writer[i]);
-    }
-    if (m != NULL && m->config->first_masters > 0 && !m->config->doomed &&
-        m->config->fault_every_us > 0)
-        sim_at(m->sim, &m->isolation, m->sim->now_us + sim_below(m->sim, ISOLATED_US));
-}
-
-void masters_stop(struct masters *m)
-{
-    if (m != NULL)
-        m->stopping = true;
-}
-
 bool masters_idle(const struct masters *m)
 {
-    for (int i = 0; m != NULL && i < m->config->masters; i++)
+    for (int i = 0; m != NULL && i < rig.config.masters; i++)
         if (m->writer[i].txn != NULL)
             return false;
     return m == NULL || m->isolated == 0;

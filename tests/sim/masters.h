@@ -8,15 +8,11 @@
 
 struct masters;
 
-/* With config->masters > 0, else NULL; the functions below take NULL, too. */
-struct masters *masters_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                            const struct sim_config *config, const struct oracle *oracle);
+/* With rig.config.masters > 0, else NULL; the functions below take NULL, too. */
+struct masters *masters_start(void);
 void masters_free(struct masters *m);
-void masters_start(struct masters *m);
-/* No new writes; those under way end. */
-void masters_stop(struct masters *m);
 bool masters_idle(const struct masters *m);
 /* All is exchanged: looks at every master. */
-void masters_check(struct masters *m, const struct machine *machine, int machines);
+void masters_check(struct masters *m);
 
 #endif

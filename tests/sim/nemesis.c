@@ -50,7 +50,6 @@ struct nemesis {
     struct steps *steps;
     uint64_t keep_down;
     struct machine *lost; /* for good, until another one has its place */
-    bool has_lost; /* once: what was open then has one coordinator less, for as long as it is */
     bool stopped;
 };
 
@@ -629,8 +628,6 @@ static void on_watch(void *arg)
 
 /* ---- one harm after the other ---- */
 
-#define MISSED_US 15000000u /* until another one is there, and all is decided */
-
 static void kill_one(struct nemesis *n)
 {
     crash(n, some_machine(n), DISKS_LOSE_PROCESS);
@@ -851,10 +848,7 @@ void nemesis_stop(struct nemesis *n, uint64_t down)
 
 static struct machine *machine_of(const struct nemesis *n, node_id node)
 {
-    int i = 0;
-    while (n->machine[i].self->id != node)
-        i++;
-    return &n->machine[i];
+    return net_end_of(n->net, node)->arg;
 }
 
 static struct machine *some_coordinator(struct nemesis *n)
@@ -925,7 +919,6 @@ node_id nemesis_lose(struct nemesis *n)
     sim_say(n->sim, "%s is lost for good", m->self->name);
     machine_crash(m, DISKS_LOSE_POWER);
     n->lost = m;
-    n->has_lost = true;
     return m->self->id;
 }
 
@@ -943,11 +936,6 @@ void nemesis_replace(struct nemesis *n, struct bytes file)
     struct machine *m = n->lost;
     n->lost = NULL;
     arrive(n, m, file);
-}
-
-const struct machine *nemesis_machine(const struct nemesis *n, node_id node)
-{
-    return machine_of(n, node);
 }
 
 void nemesis_add(struct nemesis *n, node_id node, struct bytes file)
@@ -969,9 +957,8 @@ void nemesis_remove(struct nemesis *n, node_id node)
 
 void nemesis_kill(struct nemesis *n, node_id node)
 {
-    for (int i = 0; i < n->machines && !n->stopped; i++)
-        if (n->machine[i].self->id == node)
-            crash(n, &n->machine[i], DISKS_LOSE_PROCESS);
+    if (!n->stopped)
+        crash(n, machine_of(n, node), DISKS_LOSE_PROCESS);
 }
 
 void nemesis_interrupt(struct nemesis *n, node_id participant)

@@ -29,7 +29,6 @@ void nemesis_replace(struct nemesis *n, struct bytes file);
  * switched off for good. Nothing if it is so already. */
 void nemesis_add(struct nemesis *n, node_id node, struct bytes file);
 void nemesis_remove(struct nemesis *n, node_id node);
-const struct machine *nemesis_machine(const struct nemesis *n, node_id node);
 /* This node dies, and comes back after a while. */
 void nemesis_kill(struct nemesis *n, node_id node);
 /* The participant is lost for long enough to be dropped. */

@@ -109,7 +109,6 @@ static void inbox_empty(struct conn_side *s)
     struct packet *p;
     while ((p = STAILQ_FIRST(&s->inbox)) != NULL) {
         STAILQ_REMOVE_HEAD(&s->inbox, link);
-        s->conn->net->lost += p->kind == PACKET_MESSAGE;
         packet_free(p);
     }
     sim_clear(s->conn->net->sim, &s->arrival);
@@ -454,9 +453,8 @@ bool net_send(struct net_end *e, struct addr to, struct msg *m)
     if (s == NULL)
         return false;
     struct conn_side *other = &s->conn->side[s == &s->conn->side[0] ? 1 : 0];
-    if (s->conn->broken || other->end == NULL)
-        e->net->lost++; /* the sender does not know yet */
-    else
+    if (!s->conn->broken &&
+        other->end != NULL) /* Otherwise the sender does not know of the loss yet. */
         inbox_add(other, PACKET_MESSAGE, m);
     return true;
 }
@@ -514,7 +512,6 @@ static void side_reset(struct conn_side *s)
             keep--;
             continue;
         }
-        n->lost += p->kind == PACKET_MESSAGE;
         if (p->kind == PACKET_MESSAGE)
             sim_fault(n->sim, SIM_MESSAGES_LOST);
         STAILQ_REMOVE(&s->inbox, p, packet, link);

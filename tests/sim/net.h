@@ -71,7 +71,7 @@ struct net {
     uint32_t extra_us[NET_DATACENTERS_MAX]
                      [NET_DATACENTERS_MAX]; /* added to latency_us by a fault */
     struct sim_timer tick;
-    uint64_t messages, lost;
+    uint64_t messages;
 };
 
 void net_init(struct net *n, struct sim *sim);

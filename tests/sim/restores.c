@@ -7,11 +7,6 @@
 #define LOOK_US   100000u
 
 struct restores {
-    struct sim *sim;
-    const struct sim_config *config;
-    struct oracle *oracle;
-    struct machine *machine;
-    int machines;
     struct sim_timer timer;
     struct machine *copied, *restored;
     struct disks_copy *snapshot;
@@ -30,7 +25,7 @@ static bool runs(const struct machine *m)
 bool restores_pending(const struct restores *r)
 {
     const struct machine *m = r->restored;
-    if (m != NULL && cluster_node(chosen_file(oracle_chosen(r->oracle)), m->self->id) == NULL)
+    if (m != NULL && cluster_node(rig_file(), m->self->id) == NULL)
         return false; /* It was removed. */
     if (m == NULL || !runs(m))
         return m != NULL;
@@ -43,34 +38,34 @@ static bool may_strike(const struct restores *r, const struct machine *m)
 {
     /* A transaction that outlasts the retention time can then be stranded, and needs an admin. */
     const bool resolves =
-        r->config->order_every_us > 0 ||
-        r->config->retention_ms * UINT64_C(1000) > r->config->duration_us + RETURN_US;
+        rig.config.order_every_us > 0 ||
+        rig.config.retention_ms * UINT64_C(1000) > rig.config.duration_us + RETURN_US;
     if (machine_is_coordinator(m))
-        return r->config->coordinators > 1 && resolves && r->config->spares == 0 &&
+        return rig.config.coordinators > 1 && resolves && rig.config.spares == 0 &&
                !r->has_struck_coordinator;
-    if (r->config->doomed && r->config->first_masters == 1)
+    if (rig.config.doomed && rig.config.first_masters == 1)
         return false; /* Both masters could be lost. */
-    return m->self->id != sim_config_doomed(r->config);
+    return m->self->id != sim_config_doomed(&rig.config);
 }
 
 static void take_snapshot(struct restores *r)
 {
-    struct machine *m = &r->machine[sim_below(r->sim, (uint64_t)r->machines)];
+    struct machine *m = &rig.machine[sim_below(&rig.sim, (uint64_t)rig.machines)];
     if (!runs(m) || !may_strike(r, m) || disks_unmended(m->disks, m->dir))
         return;
-    sim_say(r->sim, "%s's disk is copied", m->self->name);
+    sim_say(&rig.sim, "%s's disk is copied", m->self->name);
     r->restored = NULL;
     r->copied = m;
     r->snapshot = disks_save(m->disks, m->dir);
-    r->map = chosen_held(oracle_chosen(r->oracle), m->self->id);
+    r->map = chosen_held(oracle_chosen(rig.oracle), m->self->id);
     r->seq = log_store_seq(m->start.store);
 }
 
 static bool peers_remember(const struct restores *r)
 {
     /* A node that knows none of the present coordinators would need a new cluster file. */
-    bool all = chosen_newest(oracle_chosen(r->oracle))->set.at <= r->map;
-    for (const struct machine *m = r->machine; all && m < r->machine + r->machines; m++) {
+    bool all = rig_map()->set.at <= r->map;
+    for (const struct machine *m = rig.machine; all && m < rig.machine + rig.machines; m++) {
         if (m == r->copied || m->absent)
             continue;
         struct marks *marks = marks_open(disks_disk(m->disks), m->dir, NULL);
@@ -83,33 +78,33 @@ static bool peers_remember(const struct restores *r)
 static void restore(struct restores *r)
 {
     struct machine *m = r->copied;
-    sim_say(r->sim, "%s's disk is restored", m->self->name);
-    sim_fault(r->sim, SIM_DISK_RESTORED);
+    sim_say(&rig.sim, "%s's disk is restored", m->self->name);
+    sim_fault(&rig.sim, SIM_DISK_RESTORED);
     disks_load(m->disks, m->dir, r->snapshot);
-    disks_crash(m->disks, m->dir, sim_one_in(r->sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
+    disks_crash(m->disks, m->dir, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
     disks_copy_free(r->snapshot);
     r->snapshot = NULL;
     r->restored = m;
-    r->lost_map = chosen_newest(oracle_chosen(r->oracle))->number;
+    r->lost_map = rig_map()->number;
     r->lost_incarnation = m->incarnation_max;
     r->has_struck_coordinator |= machine_is_coordinator(m);
-    m->restored_us = r->sim->now_us;
-    chosen_restored(oracle_chosen(r->oracle), m->self->id, r->map);
-    oracle_restored(r->oracle, m->self->id);
+    m->restored_us = rig.sim.now_us;
+    chosen_restored(oracle_chosen(rig.oracle), m->self->id, r->map);
+    oracle_restored(rig.oracle, m->self->id);
 }
 
 /* Every peer remembers a later mark, so none of them can have confirmed the node. */
 static void check_restored(const struct restores *r)
 {
     const struct machine *m = r->restored;
-    if (m == NULL || !runs(m) || r->config->spares > 0)
+    if (m == NULL || !runs(m) || rig.config.spares > 0)
         return;
     if (m->role.rollback(m->role.arg)->incarnation <= r->lost_incarnation && !m->driver.unconfirmed)
-        sim_fail(r->sim, "R3", "%s trusts its restored disk", m->self->name);
-    const struct map_born *born = map_born(chosen_newest(oracle_chosen(r->oracle)), m->self->id);
+        sim_fail(&rig.sim, "R3", "%s trusts its restored disk", m->self->name);
+    const struct map_born *born = map_born(rig_map(), m->self->id);
     if (machine_is_coordinator(m) && !restores_pending(r) &&
         (born == NULL || born->at <= r->lost_map))
-        sim_fail(r->sim, "R7", "%s has returned although no map readmits it", m->self->name);
+        sim_fail(&rig.sim, "R7", "%s has returned although no map readmits it", m->self->name);
 }
 
 static void on_timer(void *arg)
@@ -119,7 +114,7 @@ static void on_timer(void *arg)
     check_restored(r);
     if (r->snapshot == NULL && !restores_pending(r)) {
         take_snapshot(r);
-        wait_us = sim_below(r->sim, r->snapshot == NULL ? LOOK_US : r->config->duration_us / 2);
+        wait_us = sim_below(&rig.sim, r->snapshot == NULL ? LOOK_US : rig.config.duration_us / 2);
     } else if (r->snapshot != NULL && peers_remember(r)) {
         if (r->copied->state == MACHINE_DOWN)
             restore(r);
@@ -127,14 +122,14 @@ static void on_timer(void *arg)
             machine_crash(r->copied, DISKS_LOSE_PROCESS);
         wait_us = 1;
     }
-    sim_at(r->sim, &r->timer, r->sim->now_us + wait_us);
+    sim_at(&rig.sim, &r->timer, rig.sim.now_us + wait_us);
 }
 
-static bool has_complete_standby(const struct restores *r, const struct map *map, int placement)
+static bool has_complete_standby(const struct map *map, int placement)
 {
     char incomplete[32];
     snprintf(incomplete, sizeof incomplete, "incomplete.%d", placement);
-    for (const struct machine *m = r->machine; m < r->machine + r->machines; m++) {
+    for (const struct machine *m = rig.machine; m < rig.machine + rig.machines; m++) {
         const struct map_replica *own = map_replica(map, placement, m->self->id);
         if (own != NULL && own->member && own->state == REPLICA_FOLLOWING &&
             machine_status(m, incomplete) != 1)
@@ -143,29 +138,29 @@ static bool has_complete_standby(const struct restores *r, const struct map *map
     return false;
 }
 
-static bool has_last_copy(const struct restores *r, const struct machine *m)
+static bool has_last_copy(const struct machine *m)
 {
-    const struct map *map = chosen_newest(oracle_chosen(r->oracle));
+    const struct map *map = rig_map();
     for (int p = 0; p < map->placements; p++) {
         const struct map_replica *own = map_replica(map, p, m->self->id);
         int full = 0;
         for (int i = 0; i < map->placement[p].replicas; i++)
             full += map->placement[p].replica[i].state == REPLICA_FULL;
-        if (own != NULL && own->state == REPLICA_FULL && full == 1 &&
-            !has_complete_standby(r, map, p))
+        if (own != NULL && own->state == REPLICA_FULL && full == 1 && !has_complete_standby(map, p))
             return true;
     }
     return false;
 }
 
-void restores_check_marks(const struct restores *r)
+void restores_check_marks(void)
 {
-    const struct machine *first = r->machine, *peer = &r->machine[r->config->coordinators];
-    if (!r->config->restores || r->config->spares > 0)
+    const struct machine *first = rig.machine, *peer = &rig.machine[rig.config.coordinators];
+    if (!rig.config.restores || rig.config.spares > 0)
         return;
     struct marks *marks = marks_open(disks_disk(first->disks), first->dir, NULL);
     if (marks->peer[peer->self->id].incarnation == 0)
-        sim_fail(r->sim, "R1", "%s has stored no mark of %s", first->self->name, peer->self->name);
+        sim_fail(&rig.sim, "R1", "%s has stored no mark of %s", first->self->name,
+                 peer->self->name);
     marks_free(marks);
 }
 
@@ -178,20 +173,18 @@ static bool fail_over(struct restores *r, const struct map *map, int placement)
     const struct map_placement *p = &map->placement[placement];
     const struct map_replica *own = map_replica(map, placement, r->restored->self->id);
     const struct map_replica *primary = map_primary(p);
-    struct machine *successor = NULL, *coordinator = NULL;
+    struct machine *coordinator = NULL;
     int complete = 0;
     for (int i = 0; i < p->replicas; i++)
         complete += p->replica[i].member && p->replica[i].state > REPLICA_COPYING;
     if (own == NULL || !own->member || primary == NULL || primary == own ||
         complete > map_members(p) / 2)
         return false;
-    for (struct machine *m = r->machine; m < r->machine + r->machines; m++) {
-        if (runs(m) && m->self->id == primary->node)
-            successor = m;
+    const struct machine *successor = rig_machine(primary->node);
+    for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++)
         if (runs(m) && machine_is_coordinator(m) && coordinator == NULL)
             coordinator = m;
-    }
-    if (successor == NULL || coordinator == NULL)
+    if (!runs(successor) || coordinator == NULL)
         return false;
     struct writer to = {0}, prefixes = {0};
     writer_u16(&to, primary->node);
@@ -202,7 +195,7 @@ static bool fail_over(struct restores *r, const struct map *map, int placement)
                                               .cut = machine_status(successor, "follows_upto"),
                                               .to = writer_blob(&to),
                                               .prefixes = writer_blob(&prefixes)};
-    sim_say(r->sim, "a failover to %s is ordered", successor->self->name);
+    sim_say(&rig.sim, "a failover to %s is ordered", successor->self->name);
     driver_step(&coordinator->driver,
                 &(struct event){.kind = EVENT_MESSAGE, .client = &admin, .msg = request});
     msg_unref(request);
@@ -211,37 +204,35 @@ static bool fail_over(struct restores *r, const struct map *map, int placement)
 
 bool restores_accept_loss(struct restores *r)
 {
-    const struct map *map = chosen_newest(oracle_chosen(r->oracle));
+    const struct map *map = rig_map();
     if (!restores_pending(r) || !runs(r->restored))
         return false;
     for (int p = 0; p < map->placements; p++)
         if (fail_over(r, map, p))
             return true;
-    if (!has_last_copy(r, r->restored))
+    if (!has_last_copy(r->restored))
         return false;
     struct msg *request = msg_new(MSG_ACCEPT_LOSS, NULL);
-    sim_say(r->sim, "the loss of %s is accepted", r->restored->self->name);
-    sim_fault(r->sim, SIM_LOSS_ACCEPTED);
+    sim_say(&rig.sim, "the loss of %s is accepted", r->restored->self->name);
+    sim_fault(&rig.sim, SIM_LOSS_ACCEPTED);
     driver_step(&r->restored->driver,
                 &(struct event){.kind = EVENT_MESSAGE, .client = &admin, .msg = request});
     msg_unref(request);
     return true;
 }
 
-struct restores *restores_new(const struct sim_config *config, struct oracle *oracle,
-                              struct machine *machine, int machines)
+struct restores *restores_new(void)
 {
     struct restores *r = xmalloc(sizeof *r);
-    *r = (struct restores){machine->sim, config,   oracle,
-                           machine,      machines, .timer = {.fire = on_timer, .arg = r}};
-    if (config->restores)
-        sim_at(r->sim, &r->timer, sim_below(r->sim, config->duration_us / 3));
+    *r = (struct restores){.timer = {.fire = on_timer, .arg = r}};
+    if (rig.config.restores)
+        sim_at(&rig.sim, &r->timer, sim_below(&rig.sim, rig.config.duration_us / 3));
     return r;
 }
 
 void restores_stop(struct restores *r)
 {
-    sim_clear(r->sim, &r->timer);
+    sim_clear(&rig.sim, &r->timer);
 }
 
 void restores_free(struct restores *r)

@@ -3,14 +3,11 @@
 #ifndef TESTS_SIM_RESTORES_H
 #define TESTS_SIM_RESTORES_H
 
-#include "tests/sim/config.h"
-#include "tests/sim/machine.h"
-#include "tests/sim/oracle.h"
+#include "tests/sim/rig.h"
 
 struct restores;
 
-struct restores *restores_new(const struct sim_config *config, struct oracle *oracle,
-                              struct machine *machine, int machines);
+struct restores *restores_new(void);
 void restores_free(struct restores *r);
 /* No further disk is restored. */
 void restores_stop(struct restores *r);
@@ -20,6 +17,6 @@ bool restores_pending(const struct restores *r);
  * if a takeover cannot finish without it. Returns whether it has done so. */
 bool restores_accept_loss(struct restores *r);
 /* Call it at the end. The fault would never strike if no marks were stored. */
-void restores_check_marks(const struct restores *r);
+void restores_check_marks(void);
 
 #endif

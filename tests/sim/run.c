@@ -3,16 +3,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/failovers.h"
+#include "tests/sim/rescue/failovers.h"
 #include "tests/sim/masters.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/majority/primaries.h"
 #include "tests/sim/replicas.h"
 #include "tests/sim/rescue/rescues.h"
 #include "tests/sim/restores.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/rig.h"
 
-#define MACHINES_MAX 24
 #define SETTLE_US    UINT64_C(180000000)
 #define OPERATOR_US  UINT64_C(40000000) /* Then an operator looks at a restored node. */
 #define LOOK_US      100000u
@@ -30,14 +29,6 @@
 #define QUESTIONS      12 /* about old transactions, at the end */
 
 struct run {
-    struct sim sim;
-    struct sim_config config;
-    struct cluster *cluster;
-    struct net net;
-    struct disks *disks;
-    struct oracle *oracle;
-    int machines;
-    struct machine machine[MACHINES_MAX];
     struct cluster_node spare[SIM_SPARES];
     struct workload *workload;
     struct nemesis *nemesis;
@@ -50,80 +41,55 @@ struct run {
     uint64_t quiet_us; /* when the last write had ended */
 };
 
-static void set_latencies(struct run *r)
+static void set_latencies(void)
 {
-    for (int a = 0; a < r->config.datacenters; a++)
-        for (int b = 0; b < r->config.datacenters; b++)
-            r->net.latency_us[a][b] =
-                a == b ? 0 : r->config.one_way_us[a] + r->config.one_way_us[b];
-    r->net.jitter_us = r->config.jitter_us;
-    r->net.coded = r->config.coded;
-}
-
-static void add_machine(struct run *r, const struct cluster_node *self)
-{
-    struct machine *m = &r->machine[r->machines++];
-    machine_init(m, &r->sim, r->disks, &r->net, r->cluster, self);
-    m->watch = oracle_machine_watch(r->oracle);
-    m->roll_forced = r->config.roll;
-    m->suspicious = r->sim.seed % 11 == 3;
-    m->sync_us = r->config.sync_us;
-    m->apply_step = r->config.apply_step;
-    m->all_long = r->config.all_long;
-    m->places = r->config.places;
+    for (int a = 0; a < rig.config.datacenters; a++)
+        for (int b = 0; b < rig.config.datacenters; b++)
+            rig.net.latency_us[a][b] =
+                a == b ? 0 : rig.config.one_way_us[a] + rig.config.one_way_us[b];
+    rig.net.jitter_us = rig.config.jitter_us;
+    rig.net.coded = rig.config.coded;
 }
 
 static void begin(struct run *r)
 {
-    r->cluster = sim_config_cluster(&r->config);
-    r->disks = disks_new(r->sim.seed);
-    net_init(&r->net, &r->sim);
-    set_latencies(r);
-    r->oracle = oracle_new(&r->net, r->cluster);
-    for (int i = 0; i < r->cluster->nodes; i++)
-        add_machine(r, &r->cluster->node[i]);
-    for (int i = 0; i < r->config.spares; i++) {
-        r->spare[i] = sim_config_spare(&r->config, i);
-        add_machine(r, &r->spare[i]);
+    rig_open(sim_config_cluster(&rig.config));
+    set_latencies();
+    for (int i = 0; i < rig.config.spares; i++) {
+        r->spare[i] = sim_config_spare(&rig.config, i);
+        rig_add_machine(&r->spare[i]);
     }
-    r->workload = workload_new(&r->sim, &r->net, r->cluster, &r->config.workload, r->oracle);
-    r->nemesis =
-        nemesis_new(&r->sim, &r->net, r->disks, &r->config, r->machine, r->machines, r->workload);
-    r->orders = orders_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle, r->nemesis);
-    r->masters = masters_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
-    r->backups = backups_new(&r->sim, &r->net, r->cluster, &r->config, r->oracle);
-    r->restores = restores_new(&r->config, r->oracle, r->machine, r->machines);
+    for (int i = 0; i < rig.machines; i++)
+        rig.machine[i].suspicious = rig.sim.seed % 11 == 3;
+    r->workload = workload_new();
+    r->nemesis = nemesis_new(&rig.sim, &rig.net, rig.disks, &rig.config, rig.machine, rig.machines,
+                             r->workload);
+    r->restores = restores_new();
 }
 
-static void end(struct run *r)
+static void end(struct run *r, unsigned recent)
 {
+    nemesis_free(r->nemesis);
+    rig_close(recent);
     restores_free(r->restores);
     orders_free(r->orders);
     masters_free(r->masters);
     backups_free(r->backups);
-    nemesis_free(r->nemesis);
     workload_free(r->workload);
-    for (int i = 0; i < r->machines; i++)
-        machine_free(&r->machine[i]);
-    net_free(&r->net);
-    disks_free(r->disks);
-    oracle_free(r->oracle);
-    cluster_free(r->cluster);
-    sim_free(&r->sim);
 }
 
 /* Runs on until the time, or until `done` says so. */
 static bool run_until(struct run *r, uint64_t until_us, bool (*done)(const struct run *r))
 {
-    uint64_t look_us = r->sim.now_us;
-    while (!r->sim.failed) {
-        if (done != NULL && r->sim.now_us >= look_us) {
+    uint64_t look_us = rig.sim.now_us;
+    while (!rig.sim.failed) {
+        if (done != NULL && rig.sim.now_us >= look_us) {
             if (done(r))
                 return true;
-            look_us = r->sim.now_us + LOOK_US;
+            look_us = rig.sim.now_us + LOOK_US;
         }
         uint64_t stop_us = done != NULL && look_us < until_us ? look_us : until_us;
-        if (!sim_step(&r->sim, stop_us) && stop_us == until_us)
+        if (!sim_step(&rig.sim, stop_us) && stop_us == until_us)
             break;
     }
     return false;
@@ -145,24 +111,17 @@ static uint64_t open_work(const struct machine *m, bool all_are_here)
     if (all_are_here && kept != UINT64_MAX && kept + status_of(m, "uncopied") > 0)
         return 1;
     if (!machine_is_coordinator(m))
-        return status_of(m, "in_doubt") + status_of(m, "locking") + status_of(m, "preparing") +
-               status_of(m, "deciding") + status_of(m, "locks_held") +
-               status_of(m, "reads_waiting");
+        return rig_is_busy(m) + status_of(m, "locks_held") + status_of(m, "reads_waiting");
     return status_of(m, "leading") + status_of(m, "recovering") +
            (all_are_here ? status_of(m, "undecided") + status_of(m, "unsettled") +
                                status_of(m, "replicas_away")
                          : 0);
 }
 
-static const struct cluster *file_in_force(const struct run *r)
-{
-    return chosen_file(oracle_chosen(r->oracle));
-}
-
 /* Whether the cluster file in force has it; others may be there still, or already. */
-static bool is_part(const struct run *r, const struct machine *m)
+static bool is_part(const struct machine *m)
 {
-    return cluster_node(file_in_force(r), m->self->id) != NULL;
+    return cluster_node(rig_file(), m->self->id) != NULL;
 }
 
 /* A follower that was restarted may wait for some seconds until it is connected again. */
@@ -173,10 +132,10 @@ static bool is_behind(const struct machine *m, uint64_t ms_max)
 }
 
 /* No map waits for a deposed primary, which copies nothing until it learns that it is a standby. */
-static bool lacks_map(const struct run *r, const struct machine *m)
+static bool lacks_map(const struct machine *m)
 {
-    const struct chosen *chosen = oracle_chosen(r->oracle);
-    return r->config.majority && !machine_is_coordinator(m) &&
+    const struct chosen *chosen = oracle_chosen(rig.oracle);
+    return rig.config.majority && !machine_is_coordinator(m) &&
            chosen_held(chosen, m->self->id) != chosen_newest(chosen)->number;
 }
 
@@ -185,31 +144,30 @@ static bool settled(const struct run *r)
     if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters) ||
         !backups_idle(r->backups) || restores_pending(r->restores))
         return false;
-    for (int i = 0; i < r->machines; i++) {
-        const struct machine *m = &r->machine[i];
-        if ((r->down >> i & 1) == 0 && is_part(r, m) &&
+    for (int i = 0; i < rig.machines; i++) {
+        const struct machine *m = &rig.machine[i];
+        if ((r->down >> i & 1) == 0 && is_part(m) &&
             (open_work(m, r->down == 0) != 0 || !machine_storage_idle(m) ||
-             (r->down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(r, m)))))
+             (r->down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(m)))))
             return false;
     }
     if (r->down == 0 && !orders_reached(r->orders))
         return false;
-    return r->down != 0 || replicas_whole(chosen_newest(oracle_chosen(r->oracle)), file_in_force(r),
-                                          r->machine, r->machines);
+    return r->down != 0 || replicas_whole();
 }
 
 /* A random minority of the coordinators, at most F; nobody where they change, as all that are there
  * may be needed. */
 static uint64_t some_stay_away(struct run *r)
 {
-    uint64_t down = 0, f = ((uint64_t)r->config.coordinators - 1) / 2;
-    uint64_t count = sim_below(&r->sim, f + 1);
+    uint64_t down = 0, f = ((uint64_t)rig.config.coordinators - 1) / 2;
+    uint64_t count = sim_below(&rig.sim, f + 1);
     /* Who was away for longer than the retention may be needed: others may have forgotten. */
-    if (r->config.retention_ms * UINT64_C(1000) < r->config.duration_us + DECIDED_US ||
-        orders_need_all_coordinators(r->orders) || r->config.spares > 0 || r->config.restores)
+    if (rig.config.retention_ms * UINT64_C(1000) < rig.config.duration_us + DECIDED_US ||
+        orders_need_all_coordinators(r->orders) || rig.config.spares > 0 || rig.config.restores)
         return 0;
     while (count-- > 0)
-        down |= UINT64_C(1) << sim_below(&r->sim, (uint64_t)r->config.coordinators);
+        down |= UINT64_C(1) << sim_below(&rig.sim, (uint64_t)rig.config.coordinators);
     return down;
 }
 
@@ -221,16 +179,16 @@ static void say_what_is_open(struct run *r)
                                         "uncopied",   "rolled_back"};
     char text[700] = "";
     size_t at = 0;
-    for (int i = 0; i < r->machines; i++)
+    for (int i = 0; i < rig.machines; i++)
         for (size_t k = 0; k < sizeof names / sizeof names[0]; k++) {
-            uint64_t value = machine_status(&r->machine[i], names[k]);
-            if (is_part(r, &r->machine[i]) && value != 0 && value != UINT64_MAX &&
+            uint64_t value = machine_status(&rig.machine[i], names[k]);
+            if (is_part(&rig.machine[i]) && value != 0 && value != UINT64_MAX &&
                 at < sizeof text - 64)
-                at +=
-                    (size_t)snprintf(text + at, sizeof text - at, " %s %s %llu;",
-                                     r->machine[i].self->name, names[k], (unsigned long long)value);
+                at += (size_t)snprintf(text + at, sizeof text - at, " %s %s %llu;",
+                                       rig.machine[i].self->name, names[k],
+                                       (unsigned long long)value);
         }
-    sim_fail(&r->sim, "I9", "no end in sight %s:%s%s", r->down == 0 ? "" : "(some stay away)",
+    sim_fail(&rig.sim, "I9", "no end in sight %s:%s%s", r->down == 0 ? "" : "(some stay away)",
              !orders_reached(r->orders)    ? " the target is not reached;"
              : !workload_idle(r->workload) ? " clients wait;"
              : !orders_idle(r->orders)     ? " orders wait;"
@@ -241,7 +199,7 @@ static void say_what_is_open(struct run *r)
 static void await_time(struct run *r, uint64_t until_ms, uint64_t now_ms)
 {
     if (until_ms != UINT64_MAX && until_ms > now_ms)
-        run_until(r, r->sim.now_us + (until_ms - now_ms) * 1000, NULL);
+        run_until(r, rig.sim.now_us + (until_ms - now_ms) * 1000, NULL);
 }
 
 /* What one coordinator's clock shows for longer than the retention is believed: its watermark, and
@@ -250,15 +208,15 @@ static void await_time(struct run *r, uint64_t until_ms, uint64_t now_ms)
  * maps are as far ahead. */
 static void await_watermarks(struct run *r)
 {
-    const struct chosen *chosen = oracle_chosen(r->oracle);
+    const struct chosen *chosen = oracle_chosen(rig.oracle);
     if (!chosen_alone(chosen))
         return;
-    if (r->config.spares > 0)
+    if (rig.config.spares > 0)
         await_time(r, hlc_to_ms(chosen_newest(chosen)->ceiling),
-                   MACHINE_WALL_START_MS + r->sim.now_us / 1000);
-    for (int i = 0; i < r->machines; i++) {
-        const struct machine *m = &r->machine[i];
-        if (!is_part(r, m))
+                   MACHINE_WALL_START_MS + rig.sim.now_us / 1000);
+    for (int i = 0; i < rig.machines; i++) {
+        const struct machine *m = &rig.machine[i];
+        if (!is_part(m))
             continue;
         uint64_t until_ms =
             machine_status(m, machine_is_coordinator(m) ? "watermark_ms" : "floor_ms");
@@ -269,46 +227,43 @@ static void await_watermarks(struct run *r)
 /* Whether that took any time. */
 static bool awaited_watermarks(struct run *r)
 {
-    uint64_t from_us = r->sim.now_us;
+    uint64_t from_us = rig.sim.now_us;
     await_watermarks(r);
-    return r->sim.now_us > from_us;
+    return rig.sim.now_us > from_us;
 }
 
 static void settle(struct run *r)
 {
     r->down = some_stay_away(r);
     nemesis_stop(r->nemesis, r->down);
-    workload_stop(r->workload);
-    orders_stop(r->orders);
-    masters_stop(r->masters);
-    backups_stop(r->backups);
+    rig.stopping = true;
     restores_stop(r->restores);
-    sim_say(&r->sim, "faults stop; away: %llx", (unsigned long long)r->down);
-    if (restores_pending(r->restores) && !run_until(r, r->sim.now_us + OPERATOR_US, settled))
+    sim_say(&rig.sim, "faults stop; away: %llx", (unsigned long long)r->down);
+    if (restores_pending(r->restores) && !run_until(r, rig.sim.now_us + OPERATOR_US, settled))
         r->lossy = restores_accept_loss(r->restores);
-    bool ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    bool ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
     /* A new master takes what the others have in transactions, which need new ids. */
-    if (!ended && r->config.first_masters > 0 && awaited_watermarks(r))
-        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+    if (!ended && rig.config.first_masters > 0 && awaited_watermarks(r))
+        ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
     /* The first attempt may only connect. */
     for (int i = 0; i < 2 && !ended && orders_force_stranded(r->orders); i++)
-        ended = run_until(r, r->sim.now_us + SETTLE_US, settled);
+        ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
     if (!ended)
         say_what_is_open(r);
     if (r->down != 0) {
         r->down = 0;
         nemesis_release(r->nemesis);
-        if (!run_until(r, r->sim.now_us + SETTLE_US, settled))
+        if (!run_until(r, rig.sim.now_us + SETTLE_US, settled))
             say_what_is_open(r);
     }
-    oracle_check_settled(r->oracle);
+    oracle_check_settled(rig.oracle);
 }
 
 static bool followers_are_current(const struct run *r)
 {
-    const uint64_t quiet_ms = (r->sim.now_us - r->quiet_us) / 1000;
-    for (int i = 0; i < r->machines; i++)
-        if (is_part(r, &r->machine[i]) && is_behind(&r->machine[i], quiet_ms))
+    const uint64_t quiet_ms = (rig.sim.now_us - r->quiet_us) / 1000;
+    for (int i = 0; i < rig.machines; i++)
+        if (is_part(&rig.machine[i]) && is_behind(&rig.machine[i], quiet_ms))
             return false;
     return true;
 }
@@ -317,9 +272,9 @@ static bool followers_are_current(const struct run *r)
  * reads then check that claim. */
 static void await_followers(struct run *r)
 {
-    r->quiet_us = r->sim.now_us;
-    if (!run_until(r, r->sim.now_us + SETTLE_US, followers_are_current))
-        sim_fail(&r->sim, "I9", "a follower does not catch up");
+    r->quiet_us = rig.sim.now_us;
+    if (!run_until(r, rig.sim.now_us + SETTLE_US, followers_are_current))
+        sim_fail(&rig.sim, "I9", "a follower does not catch up");
 }
 
 static bool idle(const struct run *r)
@@ -330,44 +285,49 @@ static bool idle(const struct run *r)
 /* Later, when some or all is forgotten: whatever is answered must still be what was decided. */
 static void ask_again(struct run *r)
 {
-    bool drawn = r->config.later_us == 0;
-    uint64_t later_us = drawn ? sim_below(&r->sim, 2 * r->config.retention_ms * UINT64_C(1000))
-                              : r->config.later_us;
-    run_until(r, r->sim.now_us + later_us, NULL);
-    if (drawn && sim_one_in(&r->sim, 2)) {
+    bool drawn = rig.config.later_us == 0;
+    uint64_t later_us = drawn ? sim_below(&rig.sim, 2 * rig.config.retention_ms * UINT64_C(1000))
+                              : rig.config.later_us;
+    run_until(r, rig.sim.now_us + later_us, NULL);
+    if (drawn && sim_one_in(&rig.sim, 2)) {
         nemesis_restart_all(r->nemesis);
-        run_until(r, r->sim.now_us + RESTARTED_US, NULL);
+        run_until(r, rig.sim.now_us + RESTARTED_US, NULL);
     }
     if (!r->lossy)
         backups_last(r->backups);
     workload_ask_again(r->workload, QUESTIONS);
-    if (!run_until(r, r->sim.now_us + FINAL_US, idle))
-        sim_fail(&r->sim, "I9", "the questions at the end do not end");
+    if (!run_until(r, rig.sim.now_us + FINAL_US, idle))
+        sim_fail(&rig.sim, "I9", "the questions at the end do not end");
 }
 
 /* After the restarts of ask_again somebody may have been missed, and come back. */
 static void compare_replicas(struct run *r)
 {
-    if (!run_until(r, r->sim.now_us + SETTLE_US, settled))
+    if (!run_until(r, rig.sim.now_us + SETTLE_US, settled))
         say_what_is_open(r);
-    if (r->config.masters > 0)
-        run_until(r, r->sim.now_us + EXCHANGED_US, NULL);
-    if (r->config.followers ||
-        r->config.majority) /* they are behind, a while longer when they have just begun */
-        run_until(r, r->sim.now_us + FOLLOWED_US, NULL);
-    if (!r->sim.failed)
-        replicas_check(&r->sim, file_in_force(r), r->machine, r->machines);
-    if (!r->sim.failed && !r->lossy)
-        masters_check(r->masters, r->machine, r->machines);
+    if (rig.config.masters > 0)
+        run_until(r, rig.sim.now_us + EXCHANGED_US, NULL);
+    if (rig.config.followers ||
+        rig.config.majority) /* they are behind, a while longer when they have just begun */
+        run_until(r, rig.sim.now_us + FOLLOWED_US, NULL);
+    if (!rig.sim.failed)
+        replicas_check();
+    if (!rig.sim.failed && !r->lossy)
+        masters_check(r->masters);
+}
+
+static void report_verdict(const struct sim *sim, struct run_result *result)
+{
+    result->failed = sim->failed;
+    memcpy(result->check, sim->check, sizeof result->check);
+    memcpy(result->failure, sim->failure, sizeof result->failure);
 }
 
 void run_report(const struct sim *sim, const struct net *net, const struct oracle *oracle,
                 struct run_result *result)
 {
     memset(result, 0, sizeof *result);
-    result->failed = sim->failed;
-    memcpy(result->check, sim->check, sizeof result->check);
-    memcpy(result->failure, sim->failure, sizeof result->failure);
+    report_verdict(sim, result);
     result->hash = sim->hash;
     result->simulated_us = sim->now_us;
     result->events = sim->events;
@@ -376,79 +336,65 @@ void run_report(const struct sim *sim, const struct net *net, const struct oracl
     oracle_stats(oracle, &result->oracle);
 }
 
-/* Of a simulation and a configuration that are there; frees the run. */
-static void run_all(struct run *r, unsigned recent, struct run_result *result)
+/* Runs the configuration in rig.config, and closes the rig. */
+static void run_all(unsigned recent, struct run_result *result)
 {
-    sim_config_say(&r->config, &r->sim);
-    trace_moves(&r->sim);
+    struct run *r = xcalloc(1, sizeof *r);
+    sim_config_say(&rig.config, &rig.sim);
     begin(r);
     nemesis_start(r->nemesis);
     run_until(r, START_ALL_US, NULL);
     workload_start(r->workload);
-    orders_start(r->orders);
-    masters_start(r->masters);
-    backups_start(r->backups);
-    struct primaries *primaries =
-        primaries_new(&r->sim, &r->config, oracle_chosen(r->oracle), r->nemesis);
-    run_until(r, r->config.duration_us, NULL);
+    r->orders = orders_start(r->nemesis);
+    r->masters = masters_start();
+    r->backups = backups_start();
+    struct primaries *primaries = primaries_new(r->nemesis);
+    run_until(r, rig.config.duration_us, NULL);
     primaries_free(primaries);
     settle(r);
     await_followers(r);
     await_watermarks(r);
     if (!r->lossy)
-        workload_read_all(r->workload,
-                          &(struct view){.cluster = file_in_force(r),
-                                         .map = chosen_newest(oracle_chosen(r->oracle))});
-    if (!run_until(r, r->sim.now_us + FINAL_US, idle))
-        sim_fail(&r->sim, "I9", "the final reads do not end");
+        workload_read_all(r->workload);
+    if (!run_until(r, rig.sim.now_us + FINAL_US, idle))
+        sim_fail(&rig.sim, "I9", "the final reads do not end");
     ask_again(r);
-    if (!r->sim.failed && r->config.lease_ms > 0)
+    if (!rig.sim.failed && rig.config.lease_ms > 0)
         compare_replicas(r);
-    if (!r->sim.failed)
+    if (!rig.sim.failed)
         workload_check(r->workload);
-    restores_check_marks(r->restores);
+    restores_check_marks();
     const struct backups_stats backups = backups_check(r->backups);
-    run_report(&r->sim, &r->net, r->oracle, result);
+    run_report(&rig.sim, &rig.net, rig.oracle, result);
     result->backups = backups;
     workload_stats(r->workload, &result->workload);
     orders_stats(r->orders, &result->orders);
-    for (int i = 0; i < r->machines; i++)
-        result->starts += r->machine[i].starts;
-    if (r->sim.failed && recent > 0)
-        sim_show_recent(&r->sim, stderr, recent);
-    end(r);
+    for (int i = 0; i < rig.machines; i++)
+        result->starts += rig.machine[i].starts;
+    end(r, recent);
     free(r);
-}
-
-static void late_follower_seed(uint64_t seed, FILE *out, unsigned recent, struct run_result *result)
-{
-    struct run *r = xcalloc(1, sizeof *r);
-    struct run_result own;
-    sim_init(&r->sim, seed, out);
-    sim_config_late_follower(&r->config);
-    run_all(r, recent, &own);
-    if (own.failed)
-        *result = own;
 }
 
 void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_result *result)
 {
-    struct run *r = xcalloc(1, sizeof *r);
-    sim_init(&r->sim, seed, out);
-    sim_config_draw(&r->config, seed, scale);
-    run_all(r, recent, result);
-    if (!result->failed && seed % FAILOVER_SEEDS == 0)
-        failover_seed(seed, out, recent, result);
-    if (!result->failed && seed % RESCUE_SEEDS == 1)
+    rig_init(seed, out);
+    sim_config_draw(&rig.config, seed, scale);
+    run_all(recent, result);
+    if (!rig.sim.failed && seed % FAILOVER_SEEDS == 0)
+        failover_seed(seed, out, recent);
+    if (!rig.sim.failed && seed % RESCUE_SEEDS == 1)
         rescue_seed(seed, out, recent, result);
-    if (!result->failed && seed % LATE_SEEDS == 2)
-        late_follower_seed(seed, out, recent, result);
+    if (!rig.sim.failed && seed % LATE_SEEDS == 2) {
+        rig_init(seed, out);
+        sim_config_late_follower(&rig.config);
+        run_all(recent, &(struct run_result){0});
+    }
+    report_verdict(&rig.sim, result);
 }
 
 void run_calm(struct run_result *result)
 {
-    struct run *r = xcalloc(1, sizeof *r);
-    sim_init(&r->sim, 1, NULL);
-    sim_config_calm(&r->config);
-    run_all(r, 0, result);
+    rig_init(1, NULL);
+    sim_config_calm(&rig.config);
+    run_all(0, result);
 }

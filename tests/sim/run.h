@@ -5,7 +5,7 @@
 
 #include "tests/sim/backups.h"
 #include "tests/sim/config.h"
-#include "tests/sim/orders.h"
+#include "tests/sim/change/orders.h"
 
 struct database_stats {
     uint64_t takeovers, refusals, points, answers;

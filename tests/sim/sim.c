@@ -48,6 +48,13 @@ bool sim_step(struct sim *s, uint64_t until_us)
     return !s->failed;
 }
 
+void sim_run_for(struct sim *s, uint64_t us)
+{
+    const uint64_t until_us = s->now_us + us;
+    while (sim_step(s, until_us))
+        continue;
+}
+
 uint64_t sim_below(struct sim *s, uint64_t bound)
 {
     return prng_below(&s->prng, bound);

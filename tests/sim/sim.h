@@ -72,6 +72,7 @@ void sim_clear(struct sim *s, struct sim_timer *t);
 /* Moves on to the next event and runs it. False: there is none before `until_us`, which is then the
  * time; or a check has failed. */
 bool sim_step(struct sim *s, uint64_t until_us);
+void sim_run_for(struct sim *s, uint64_t us);
 
 /* Uniform in [0, bound); one in `n`; in [low, high]. */
 uint64_t sim_below(struct sim *s, uint64_t bound);

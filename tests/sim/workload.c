@@ -24,6 +24,7 @@
 #include "clients/c/txn/look.h"
 #include "chaos/check/watches.h"
 #include "lib/wire/ops_codec.h"
+#include "tests/sim/rig.h"
 
 #define MICROS_MAX       8
 #define LIST_TEXT_MAX    16384
@@ -68,17 +69,13 @@ struct worker {
 };
 
 struct workload {
-    struct sim *sim;
-    const struct cluster *cluster;
     struct workload_config config;
-    struct oracle *oracle;
     struct worker worker[WORKLOAD_CLIENTS_MAX];
     struct history *history[WORKLOAD_COUNTER + 1];
     struct watch_log watches;
     int64_t next_value;
     uint64_t begun; /* operations */
     bool funded;
-    bool stopping;
     bool reading_all;
     int final_tries;
     int asking_again; /* questions of workload_ask_again that are under way */
@@ -97,6 +94,8 @@ static const enum history_kind history_of[WORKS] = {
     [WORK_SET_ADD] = WORKLOAD_SET,
     [WORK_SET_READ] = WORKLOAD_SET,
     [WORK_INTERACTIVE] = WORKLOAD_LIST,
+    [WORK_READ_AT_LEVEL] = WORKLOAD_LIST,
+    [WORK_SNAPSHOT_ACCOUNTS] = WORKLOAD_BANK,
     [WORK_COUNTER_ADD] = WORKLOAD_COUNTER,
     [WORK_COUNTER_READ] = WORKLOAD_COUNTER,
 };
@@ -136,15 +135,17 @@ static void list_range(const struct workload *all, int prefix, struct key *from,
     end->len = (size_t)snprintf(end->text, sizeof end->text, "%slist0", all->config.prefix[prefix]);
 }
 
-static int64_t now_ns(const struct worker *w)
+static int64_t now_ns(void)
 {
-    return (int64_t)w->all->sim->now_us * 1000;
+    return (int64_t)rig.sim.now_us * 1000;
 }
 
 static struct history *history(const struct worker *w)
 {
     return w->all->history[history_of[w->work]];
 }
+
+static int64_t numbers[NUMBERS_MAX]; /* Holds a result until a history has copied it. */
 
 /* Numbers in a text, separated by blanks. */
 static uint32_t numbers_of(const char *text, size_t len, int64_t *out)
@@ -176,7 +177,7 @@ static void worker_clear(struct worker *w)
         w->list[i] = NULL;
         w->looked[i] = false;
     }
-    w->op = HISTORY_NEVER;
+    w->op = w->weak = HISTORY_NEVER;
     w->busy = false;
 }
 
@@ -196,20 +197,19 @@ static void on_asked(struct call *call)
 {
     struct worker *w = call->arg;
     assent_status status = call->pursuit.status;
-    sim_say(w->all->sim, "%s learns of %s: %s", w->client.end.name,
+    sim_say(&rig.sim, "%s learns of %s: %s", w->client.end.name,
             sim_txid(&call->pursuit.config.head.txid).text, assent_status_name(status));
     session_saw(w, call->pursuit.commit_ts);
     if (status == ASSENT_OK)
-        history_committed(history(w), w->op, now_ns(w), call->pursuit.commit_ts);
+        history_committed(history(w), w->op, now_ns(), call->pursuit.commit_ts);
     else if (!assent_maybe_committed(status))
-        history_aborted(history(w), w->op, now_ns(w));
+        history_aborted(history(w), w->op, now_ns());
     finish(w);
 }
 
 /* The numbers that a read of the committed transaction found. */
 static void note_entry(struct worker *w, uint32_t index, const assent_entry *e)
 {
-    static int64_t numbers[NUMBERS_MAX];
     uint32_t n = e->found ? numbers_of(e->value, e->value_len, numbers) : 0;
     if (w->work == WORK_REGISTER_READ && n == 0)
         numbers[n++] = HISTORY_NIL;
@@ -238,7 +238,6 @@ static void note_accounts(struct worker *w)
 
 static void note_set(struct worker *w)
 {
-    static int64_t found[NUMBERS_MAX];
     uint32_t n = 0;
     for (size_t e = 0; e < assent_txn_entries(w->txn); e++) {
         assent_entry entry;
@@ -246,9 +245,9 @@ static void note_set(struct worker *w)
         if (entry.truncated || n == NUMBERS_MAX)
             return; /* not the whole set: no result */
         if (entry.found)
-            n += numbers_of((const char *)entry.key + entry.key_len - 8, 8, &found[n]);
+            n += numbers_of((const char *)entry.key + entry.key_len - 8, 8, &numbers[n]);
     }
-    history_read(history(w), w->op, 0, found, n);
+    history_read(history(w), w->op, 0, numbers, n);
 }
 
 static void note_lists(struct worker *w)
@@ -312,10 +311,10 @@ static void on_commit(struct call *call)
     struct worker *w = call->arg;
     struct workload *all = w->all;
     assent_status status = call->pursuit.status;
-    sim_say(all->sim, "%s ends %s: %s", w->client.end.name, sim_txid(&w->txn->txid).text,
+    sim_say(&rig.sim, "%s ends %s: %s", w->client.end.name, sim_txid(&w->txn->txid).text,
             assent_status_name(status));
-    if (status == ASSENT_CLOCK_AHEAD && clocks_are_near(all->sim))
-        sim_fail(all->sim, "clocks", "%s is refused for a clock: %s", w->client.end.name,
+    if (status == ASSENT_CLOCK_AHEAD && clocks_are_near(&rig.sim))
+        sim_fail(&rig.sim, "clocks", "%s is refused for a clock: %s", w->client.end.name,
                  call->pursuit.detail);
     if (w->op == HISTORY_NEVER) { /* the funding */
         /* A check that fails: an attempt without an answer had committed. */
@@ -329,12 +328,12 @@ static void on_commit(struct call *call)
         if (assent_txn_read_status(w->txn) == ASSENT_OK)
             note_results(w);
         session_saw(w, call->pursuit.commit_ts);
-        history_ok(history(w), w->op, now_ns(w), call->pursuit.commit_ts);
+        history_ok(history(w), w->op, now_ns(), call->pursuit.commit_ts);
         all->stats.ok++;
         w->ok = true;
         finish(w);
     } else if (assent_maybe_committed(status)) {
-        history_info(history(w), w->op, now_ns(w));
+        history_info(history(w), w->op, now_ns());
         all->stats.unknown++;
         client_ask(&w->client, &w->txn->txid, ASK_TIMEOUT_US, on_asked, w);
     } else if (assent_retryable(status) && ++w->tries < TRIES_MAX &&
@@ -345,7 +344,7 @@ static void on_commit(struct call *call)
         w->txn = NULL;
         attempt(w);
     } else {
-        history_fail(history(w), w->op, now_ns(w));
+        history_fail(history(w), w->op, now_ns());
         all->stats.failed++;
         finish(w);
     }
@@ -489,7 +488,7 @@ static void attempt(struct worker *w)
         client_commit(&w->client, w->txn, timeout_us(w), on_commit, w);
         return;
     }
-    history_fail(history(w), w->op, now_ns(w));
+    history_fail(history(w), w->op, now_ns());
     finish(w);
 }
 
@@ -497,10 +496,9 @@ static void invoke(struct worker *w)
 {
     enum level level = w->work == WORK_READ_LIST_STRONGLY ? LEVEL_STRONG : LEVEL_TRANSACTION;
     w->op = history_invoke(history(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter,
-                           level, now_ns(w), w->micro, (uint32_t)w->n);
+                           level, now_ns(), w->micro, (uint32_t)w->n);
     history_session(history(w), w->op, (uint32_t)w->index);
     for (int i = 0; i < w->n; i++) {
-        static int64_t numbers[NUMBERS_MAX];
         if ((w->work != WORK_APPEND && w->work != WORK_INTERACTIVE) ||
             w->micro[i].kind != MICRO_READ)
             continue;
@@ -524,12 +522,8 @@ static char *value_of(struct blob *blob)
     char *text = NULL;
     if (blob == NULL || results_decode(blob, &results) != ASSENT_OK)
         return NULL;
-    if (results.n == 1 && results.result[0].found) {
-        struct bytes v = results.result[0].value;
-        text = xmalloc(v.len + 1);
-        memcpy(text, v.data, v.len);
-        text[v.len] = '\0';
-    }
+    if (results.n == 1 && results.result[0].found)
+        text = strndup((const char *)results.result[0].value.data, results.result[0].value.len);
     results_free(&results);
     return text;
 }
@@ -545,46 +539,37 @@ static void on_strong_read(struct call *call)
 {
     struct worker *w = call->arg;
     if (call->read.status != ASSENT_OK) {
-        history_fail(history(w), w->op, now_ns(w));
+        history_fail(history(w), w->op, now_ns());
         finish(w);
         return;
     }
-    static int64_t numbers[NUMBERS_MAX];
     char *text = value_of(call->read.results);
     uint32_t n = text == NULL ? 0 : numbers_of(text, strlen(text), numbers);
     free(text);
     session_saw(w, call->read.ts);
     history_read(history(w), w->op, 0, numbers, n);
-    history_ok(history(w), w->op, now_ns(w), 0);
+    history_ok(history(w), w->op, now_ns(), 0);
     finish(w);
 }
 
 /* ---- reading at other levels ---- */
 
-static struct history *lists(const struct worker *w)
-{
-    return w->all->history[WORKLOAD_LIST];
-}
-
 static void on_level_read(struct call *call)
 {
     struct worker *w = call->arg;
-    static int64_t numbers[NUMBERS_MAX];
-    uint32_t weak = w->weak;
-    w->weak = HISTORY_NEVER;
     if (call->read.status == ASSENT_OK) {
         char *text = value_of(call->read.results);
         uint32_t n = text == NULL ? 0 : numbers_of(text, strlen(text), numbers);
         free(text);
-        bool aged =
-            call->read.stale_us != STALE_UNKNOWN && lists(w)->weak[weak].level != READ_SNAPSHOT;
-        history_weak_found(lists(w), weak, 0, numbers, n);
-        history_weak_ok(lists(w), weak, now_ns(w), call->read.ts,
+        bool aged = call->read.stale_us != STALE_UNKNOWN &&
+                    history(w)->weak[w->weak].level != READ_SNAPSHOT;
+        history_weak_found(history(w), w->weak, 0, numbers, n);
+        history_weak_ok(history(w), w->weak, now_ns(), call->read.ts,
                         aged ? (int64_t)call->read.stale_us * 1000 : HISTORY_AGE_UNKNOWN);
         session_saw(w, call->read.ts);
         w->ok = true;
     } else {
-        history_weak_fail(lists(w), weak, now_ns(w));
+        history_weak_fail(history(w), w->weak, now_ns());
     }
     finish(w);
 }
@@ -592,10 +577,10 @@ static void on_level_read(struct call *call)
 static hlc_ts some_snapshot(struct worker *w)
 {
     hlc_ts now = client_now(&w->client);
-    if (sim_one_in(w->all->sim, 3)) /* clocks differ, and so this is asked for */
-        return now + hlc_from_ms(sim_below(w->all->sim, sim_one_in(w->all->sim, 2) ? 4000 : 500));
-    uint64_t most_ms = sim_one_in(w->all->sim, 6) ? 2 * w->all->cluster->retention_ms : 2000;
-    uint64_t back_ms = sim_one_in(w->all->sim, 3) ? 0 : sim_below(w->all->sim, most_ms);
+    if (sim_one_in(&rig.sim, 3)) /* clocks differ, and so this is asked for */
+        return now + hlc_from_ms(sim_below(&rig.sim, sim_one_in(&rig.sim, 2) ? 4000 : 500));
+    uint64_t most_ms = sim_one_in(&rig.sim, 6) ? 2 * rig.cluster->retention_ms : 2000;
+    uint64_t back_ms = sim_one_in(&rig.sim, 3) ? 0 : sim_below(&rig.sim, most_ms);
     return now - hlc_from_ms(back_ms);
 }
 
@@ -603,14 +588,14 @@ static hlc_ts some_snapshot(struct worker *w)
 static void move_token(struct worker *w)
 {
     struct workload *all = w->all;
-    const struct worker *from = &all->worker[sim_below(all->sim, (uint64_t)all->config.clients)];
-    if (sim_one_in(all->sim, 4)) {
+    const struct worker *from = &all->worker[sim_below(&rig.sim, (uint64_t)all->config.clients)];
+    if (sim_one_in(&rig.sim, 4)) {
         w->written = w->token;
-        w->writing = history_export(lists(w), (uint32_t)w->index, (uint32_t)w->index, now_ns(w));
-    } else if (from != w && from->written != 0 && sim_one_in(all->sim, 3)) {
+        w->writing = history_export(history(w), (uint32_t)w->index, (uint32_t)w->index, now_ns());
+    } else if (from != w && from->written != 0 && sim_one_in(&rig.sim, 3)) {
         session_saw(w, from->written);
         hlc_merge(&w->client.clock, from->written);
-        history_import(lists(w), (uint32_t)w->index, (uint32_t)w->index, from->writing, now_ns(w));
+        history_import(history(w), (uint32_t)w->index, (uint32_t)w->index, from->writing, now_ns());
     }
 }
 
@@ -627,17 +612,17 @@ static void read_at_level(struct worker *w)
         reading.replica = w->replica;
     else
         move_token(w);
-    reading.level = how.level = levels[w->all->reading_all ? 3 : sim_below(w->all->sim, 4)];
+    reading.level = how.level = levels[w->all->reading_all ? 3 : sim_below(&rig.sim, 4)];
     if (how.level == READ_SNAPSHOT)
         reading.at = how.asked = some_snapshot(w);
     if (how.level == READ_SESSION)
         reading.at = how.asked = w->token;
     if (how.level == READ_BOUNDED) {
-        reading.stale_ms = (uint32_t)sim_below(w->all->sim, sim_one_in(w->all->sim, 2) ? 5 : 500);
+        reading.stale_ms = (uint32_t)sim_below(&rig.sim, sim_one_in(&rig.sim, 2) ? 5 : 500);
         how.bound_ns = (int64_t)reading.stale_ms * 1000000;
     }
-    w->weak = history_weak_invoke(lists(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter,
-                                  &how, now_ns(w), w->micro, 1);
+    w->weak = history_weak_invoke(history(w), (uint32_t)w->index,
+                                  (uint32_t)w->client.end.datacenter, &how, now_ns(), w->micro, 1);
     client_read(&w->client, read_ops(&key), &reading, timeout_us(w), on_level_read, w);
 }
 
@@ -658,18 +643,17 @@ static void note_watch(struct worker *w, enum watch_seen_kind kind, hlc_ts ts)
                                                          .watcher = (uint32_t)w->index,
                                                          .ts = ts,
                                                          .feed = w->watch.feed,
-                                                         .at_ns = now_ns(w),
+                                                         .at_ns = now_ns(),
                                                          .keys = watched_lists(w)});
 }
 
 static void note_changes(struct worker *w, struct blob *blob)
 {
-    static int64_t numbers[NUMBERS_MAX];
     struct results results;
     if (blob == NULL)
         return;
     if (results_decode(blob, &results) != ASSENT_OK) {
-        sim_fail(w->all->sim, "watch", "an answer cannot be decoded");
+        sim_fail(&rig.sim, "watch", "an answer cannot be decoded");
         return;
     }
     for (uint32_t i = 0; i < results.n; i++) {
@@ -682,8 +666,8 @@ static void note_changes(struct worker *w, struct blob *blob)
                 break;
         }
         if (w->watch.feed && w->all->config.true_txids &&
-            oracle_outcome(w->all->oracle, &r->version.txid).commit_ts != r->version.ts)
-            sim_fail(w->all->sim, "T7", "a feed names a change by %s, which did not commit then",
+            oracle_outcome(rig.oracle, &r->version.txid).commit_ts != r->version.ts)
+            sim_fail(&rig.sim, "T7", "a feed names a change by %s, which did not commit then",
                      sim_txid(&r->version.txid).text);
         seen.n = numbers_of((const char *)r->value.data, r->value.len, numbers);
         seen.values = numbers;
@@ -700,7 +684,7 @@ static void on_watched(struct call *call)
     w->ok = r->status == ASSENT_OK || r->watch.since != w->watch.since;
     w->watch = r->watch;
     if (r->status == ASSENT_BEHIND || r->status == ASSENT_CLOCK_AHEAD) {
-        sim_say(w->all->sim, "%s begins to watch anew", w->client.end.name);
+        sim_say(&rig.sim, "%s begins to watch anew", w->client.end.name);
         w->all->stats.behind += r->status == ASSENT_BEHIND;
         w->watch.since = 0;
         w->ok = true;
@@ -720,13 +704,13 @@ static void watch(struct worker *w)
     struct workload *all = w->all;
     struct key key, end;
     struct op op = {.kind = OP_READ_KEY};
-    if (w->watch.since == 0 || sim_one_in(all->sim, 20)) {
-        w->watched = (int64_t)sim_below(all->sim, (uint64_t)all->config.lists);
-        if (sim_one_in(all->sim, 2))
+    if (w->watch.since == 0 || sim_one_in(&rig.sim, 20)) {
+        w->watched = (int64_t)sim_below(&rig.sim, (uint64_t)all->config.lists);
+        if (sim_one_in(&rig.sim, 2))
             w->watched = -1 - w->watched % all->config.prefixes;
-        w->watch = (struct read_watch){.on = true, .feed = sim_one_in(all->sim, 2)};
-        if (sim_one_in(all->sim, 2)) {
-            w->watch.since = client_now(&w->client) - hlc_from_ms(sim_below(all->sim, 500));
+        w->watch = (struct read_watch){.on = true, .feed = sim_one_in(&rig.sim, 2)};
+        if (sim_one_in(&rig.sim, 2)) {
+            w->watch.since = client_now(&w->client) - hlc_from_ms(sim_below(&rig.sim, 500));
             note_watch(w, WATCH_SEEN_FROM, w->watch.since);
         }
     }
@@ -738,13 +722,13 @@ static void watch(struct worker *w)
         op.end = bytes_of(end.text, end.len);
     }
     op.key = bytes_of(key.text, key.len);
-    uint64_t most_us = sim_one_in(all->sim, 3) ? timeout_us(w) : 200000;
-    w->watch.wait_ms = w->watch.feed ? (uint32_t)sim_below(all->sim, 300) : 0;
+    uint64_t most_us = sim_one_in(&rig.sim, 3) ? timeout_us(w) : 200000;
+    w->watch.wait_ms = w->watch.feed ? (uint32_t)sim_below(&rig.sim, 300) : 0;
     /* often at whatever replica, with a cursor of another one */
     struct client_reading reading = {
         .watch = w->watch,
-        .replica = sim_one_in(all->sim, 2) ? 1 + (int)sim_below(all->sim, REPLICAS_MAX) : 0};
-    client_read(&w->client, ops_encode(&op, 1), &reading, 1000 + sim_below(all->sim, most_us),
+        .replica = sim_one_in(&rig.sim, 2) ? 1 + (int)sim_below(&rig.sim, REPLICAS_MAX) : 0};
+    client_read(&w->client, ops_encode(&op, 1), &reading, 1000 + sim_below(&rig.sim, most_us),
                 on_watched, w);
 }
 
@@ -753,12 +737,10 @@ static void snapshot_account(struct worker *w);
 static void on_account(struct call *call)
 {
     struct worker *w = call->arg;
-    struct history *bank = w->all->history[WORKLOAD_BANK];
-    uint32_t weak = w->weak, accounts = (uint32_t)w->all->config.accounts;
+    uint32_t accounts = (uint32_t)w->all->config.accounts;
     char *text = call->read.status == ASSENT_OK ? value_of(call->read.results) : NULL;
     if (text == NULL) { /* not answered, or from before the funding */
-        w->weak = HISTORY_NEVER;
-        history_weak_fail(bank, weak, now_ns(w));
+        history_weak_fail(history(w), w->weak, now_ns());
         finish(w);
         return;
     }
@@ -768,9 +750,8 @@ static void on_account(struct call *call)
         snapshot_account(w);
         return;
     }
-    w->weak = HISTORY_NEVER;
-    history_weak_found(bank, weak, 0, w->balance, accounts);
-    history_weak_ok(bank, weak, now_ns(w), w->at, HISTORY_AGE_UNKNOWN);
+    history_weak_found(history(w), w->weak, 0, w->balance, accounts);
+    history_weak_ok(history(w), w->weak, now_ns(), w->at, HISTORY_AGE_UNKNOWN);
     w->ok = true;
     finish(w);
 }
@@ -789,8 +770,8 @@ static void snapshot_accounts(struct worker *w)
                                  .session = HISTORY_NO_SESSION,
                                  .asked = w->at = some_snapshot(w),
                                  .bound_ns = HISTORY_AGE_UNKNOWN};
-    w->weak = history_weak_invoke(w->all->history[WORKLOAD_BANK], (uint32_t)w->index,
-                                  (uint32_t)w->client.end.datacenter, &how, now_ns(w), w->micro, 1);
+    w->weak = history_weak_invoke(history(w), (uint32_t)w->index,
+                                  (uint32_t)w->client.end.datacenter, &how, now_ns(), w->micro, 1);
     snapshot_account(w);
 }
 
@@ -825,26 +806,25 @@ static void on_looked(struct call *call)
  */
 static void note_snapshot(struct worker *w)
 {
-    static int64_t numbers[NUMBERS_MAX];
     hlc_ts at = assent_txn_snapshot(w->txn);
     const struct weak_how how = {.level = READ_SNAPSHOT,
                                  .session = HISTORY_NO_SESSION,
                                  .asked = at,
                                  .bound_ns = HISTORY_AGE_UNKNOWN};
-    uint32_t weak =
-        history_weak_invoke(lists(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter, &how,
-                            now_ns(w), w->micro, (uint32_t)w->n);
+    w->weak =
+        history_weak_invoke(history(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter,
+                            &how, now_ns(), w->micro, (uint32_t)w->n);
     for (int i = 0; i < w->n; i++) {
         const char *text = w->list[i] == NULL ? "" : w->list[i];
-        history_weak_found(lists(w), weak, (uint32_t)i, numbers,
+        history_weak_found(history(w), w->weak, (uint32_t)i, numbers,
                            numbers_of(text, strlen(text), numbers));
     }
-    history_weak_ok(lists(w), weak, now_ns(w), at, HISTORY_AGE_UNKNOWN);
+    history_weak_ok(history(w), w->weak, now_ns(), at, HISTORY_AGE_UNKNOWN);
 }
 
 static void interactive_end(struct worker *w)
 {
-    if (w->micro[w->n - 1].kind == MICRO_READ && sim_one_in(w->all->sim, 3))
+    if (w->micro[w->n - 1].kind == MICRO_READ && sim_one_in(&rig.sim, 3))
         assent_txn_strict(w->txn);
     if (look_only(w->txn)) {
         note_snapshot(w);
@@ -870,17 +850,14 @@ static void note_look(struct worker *w, int i, const assent_entry *e)
                            : snprintf(text, sizeof text, "%s", old);
         if (len != (int)(found ? e->value_len : 0) ||
             (found && memcmp(e->value, text, e->value_len) != 0))
-            sim_fail(w->all->sim, "own writes",
-                     "%s sees \"%.*s\" where it has seen or written \"%s\"", w->client.end.name,
-                     found ? (int)e->value_len : 0, found ? (const char *)e->value : "", text);
+            sim_fail(&rig.sim, "own writes", "%s sees \"%.*s\" where it has seen or written \"%s\"",
+                     w->client.end.name, found ? (int)e->value_len : 0,
+                     found ? (const char *)e->value : "", text);
         return;
     }
     w->looked[i] = true;
-    if (found) {
-        w->list[i] = xmalloc(e->value_len + 1);
-        memcpy(w->list[i], e->value, e->value_len);
-        w->list[i][e->value_len] = '\0';
-    }
+    if (found)
+        w->list[i] = strndup(e->value, e->value_len);
     if (i + 1 < w->n && w->micro[i + 1].kind == MICRO_APPEND)
         build_append(w, i + 1);
 }
@@ -926,7 +903,7 @@ static void look_next(struct worker *w, assent_status status)
         return;
     }
     /* some again, after its own writes */
-    if (sim_one_in(w->all->sim, 8)) {
+    if (sim_one_in(&rig.sim, 8)) {
         look_at_list(w);
         return;
     }
@@ -970,53 +947,47 @@ static void look_at_list(struct worker *w)
 {
     struct key key = key_of(w->all, "list/", w->micro[w->step].key), end;
     struct op op = {.kind = OP_READ_KEY, .key = bytes_of(key.text, key.len)};
-    if (sim_one_in(w->all->sim, 3)) {
+    if (sim_one_in(&rig.sim, 3)) {
         list_range(w->all, (int)(w->micro[w->step].key % w->all->config.prefixes), &key, &end);
         op = (struct op){.kind = OP_READ_RANGE,
                          .key = bytes_of(key.text, key.len),
                          .end = bytes_of(end.text, end.len),
-                         .descending = sim_one_in(w->all->sim, 2)};
+                         .descending = sim_one_in(&rig.sim, 2)};
     }
     assent_status status = look_open(&w->look, w->txn, &op, client_now(&w->client));
     if (status == ASSENT_WRONG_PLACEMENT && w->txn->view->map->described != 0)
         finish(w); /* another cluster file has cut the range in two */
     else if (status != ASSENT_OK)
-        sim_fail(w->all->sim, "interactive", "a read is refused: %s", assent_error());
+        sim_fail(&rig.sim, "interactive", "a read is refused: %s", assent_error());
     else if (w->look.asks)
         look_ask_for(w);
     else
         look_next(w, ASSENT_OK);
 }
 
-static void begin_interactive(struct worker *w)
-{
-    w->txn = txn_new(NULL, client_view(&w->client));
-    look_at_list(w);
-}
-
 /* ---- choosing ---- */
 
-static int64_t some(struct worker *w, int keys)
+static int64_t some(int keys)
 {
     /* Some keys are hot. */
-    uint64_t bound = sim_one_in(w->all->sim, 2) ? (uint64_t)(keys + 2) / 3 : (uint64_t)keys;
-    return (int64_t)sim_below(w->all->sim, bound);
+    uint64_t bound = sim_one_in(&rig.sim, 2) ? (uint64_t)(keys + 2) / 3 : (uint64_t)keys;
+    return (int64_t)sim_below(&rig.sim, bound);
 }
 
 static void choose_lists(struct worker *w)
 {
     int lists = w->all->config.lists;
-    int want = 1 + (int)sim_below(w->all->sim, lists < 3 ? (uint64_t)lists : 3);
+    int want = 1 + (int)sim_below(&rig.sim, lists < 3 ? (uint64_t)lists : 3);
     uint32_t taken = 0;
     w->n = 0;
     while (want-- > 0) {
-        int64_t key = some(w, lists);
+        int64_t key = some(lists);
         if ((taken & 1u << key) != 0)
             continue;
         taken |= 1u << key;
         w->micro[w->n++] = (struct micro){.kind = MICRO_READ, .key = key};
-        bool appends = w->work == WORK_APPEND && (w->n == 1 || sim_one_in(w->all->sim, 2));
-        if (appends || (w->work == WORK_INTERACTIVE && sim_one_in(w->all->sim, 2)))
+        bool appends = w->work == WORK_APPEND && (w->n == 1 || sim_one_in(&rig.sim, 2));
+        if (appends || (w->work == WORK_INTERACTIVE && sim_one_in(&rig.sim, 2)))
             w->micro[w->n++] =
                 (struct micro){.kind = MICRO_APPEND, .key = key, .value = w->all->next_value++};
     }
@@ -1036,7 +1007,7 @@ static void choose_work(struct worker *w)
         return;
     for (int i = 0; i < WORKS; i++)
         total += weight[i];
-    uint64_t pick = sim_below(w->all->sim, total);
+    uint64_t pick = sim_below(&rig.sim, total);
     w->work = 0;
     while (pick >= weight[w->work])
         pick -= weight[w->work++];
@@ -1050,20 +1021,20 @@ static void choose(struct worker *w)
     switch (w->work) {
     case WORK_TRANSFER:
         m.kind = MICRO_TRANSFER;
-        m.key = some(w, all->config.accounts);
-        m.other = (m.key + 1 + (int64_t)sim_below(all->sim, (uint64_t)all->config.accounts - 1)) %
+        m.key = some(all->config.accounts);
+        m.other = (m.key + 1 + (int64_t)sim_below(&rig.sim, (uint64_t)all->config.accounts - 1)) %
                   all->config.accounts;
-        m.value = 1 + (int64_t)sim_below(all->sim, 40);
+        m.value = 1 + (int64_t)sim_below(&rig.sim, 40);
         break;
     case WORK_REGISTER_WRITE:
     case WORK_REGISTER_CAS:
         m.kind = w->work == WORK_REGISTER_CAS ? MICRO_CAS : MICRO_WRITE;
-        m.key = some(w, all->config.registers);
-        m.value = (int64_t)sim_below(all->sim, 5);
-        m.other = sim_one_in(all->sim, 6) ? HISTORY_NIL : (int64_t)sim_below(all->sim, 5);
+        m.key = some(all->config.registers);
+        m.value = (int64_t)sim_below(&rig.sim, 5);
+        m.other = sim_one_in(&rig.sim, 6) ? HISTORY_NIL : (int64_t)sim_below(&rig.sim, 5);
         break;
     case WORK_REGISTER_READ:
-        m.key = some(w, all->config.registers);
+        m.key = some(all->config.registers);
         break;
     case WORK_SET_ADD:
         m.kind = MICRO_ADD;
@@ -1071,15 +1042,15 @@ static void choose(struct worker *w)
         break;
     case WORK_COUNTER_ADD:
         m.kind = MICRO_ADD;
-        m.key = some(w, all->config.counters);
-        m.value = 1 + (int64_t)sim_below(all->sim, 3);
+        m.key = some(all->config.counters);
+        m.value = 1 + (int64_t)sim_below(&rig.sim, 3);
         break;
     case WORK_COUNTER_READ:
-        m.key = some(w, all->config.counters);
+        m.key = some(all->config.counters);
         break;
     case WORK_READ_LIST_STRONGLY:
     case WORK_READ_AT_LEVEL:
-        m.key = some(w, all->config.lists);
+        m.key = some(all->config.lists);
         break;
     case WORK_APPEND:
     case WORK_READ_LISTS:
@@ -1103,32 +1074,25 @@ static void begin(struct worker *w)
     w->tries = 0;
     w->priority_ms = 0;
     w->step = 0;
-    w->ranges = w->work == WORK_READ_LISTS && sim_one_in(w->all->sim, 3);
+    w->ranges = w->work == WORK_READ_LISTS && sim_one_in(&rig.sim, 3);
     if (w->work == WORK_APPEND) {
         read_list(w, 0, on_looked);
-        return;
-    }
-    if (w->work == WORK_READ_AT_LEVEL) {
+    } else if (w->work == WORK_READ_AT_LEVEL) {
         read_at_level(w);
-        return;
-    }
-    if (w->work == WORK_INTERACTIVE) {
-        begin_interactive(w);
-        return;
-    }
-    if (w->work == WORK_WATCH) {
+    } else if (w->work == WORK_INTERACTIVE) {
+        w->txn = txn_new(NULL, client_view(&w->client));
+        look_at_list(w);
+    } else if (w->work == WORK_WATCH) {
         watch(w);
-        return;
-    }
-    if (w->work == WORK_SNAPSHOT_ACCOUNTS) {
+    } else if (w->work == WORK_SNAPSHOT_ACCOUNTS) {
         snapshot_accounts(w);
-        return;
-    }
-    invoke(w);
-    if (w->work == WORK_READ_LIST_STRONGLY)
+    } else if (w->work == WORK_READ_LIST_STRONGLY) {
+        invoke(w);
         read_list(w, 0, on_strong_read);
-    else
+    } else {
+        invoke(w);
         attempt(w);
+    }
 }
 
 static void fund(struct worker *w)
@@ -1181,7 +1145,7 @@ static void on_think(void *arg)
 {
     struct worker *w = arg;
     struct workload *all = w->all;
-    if (all->stopping) /* what is read at the end, nobody may change any more */
+    if (rig.stopping) /* what is read at the end, nobody may change any more */
         return;
     if (!w->client.alive) {
         client_start(&w->client);
@@ -1209,15 +1173,15 @@ static void think(struct worker *w)
 {
     if (w->all->reading_all) {
         w->timer.fire = on_final;
-        sim_at(w->all->sim, &w->timer, w->all->sim->now_us + (w->ok ? 1000 : 300000));
+        sim_at(&rig.sim, &w->timer, rig.sim.now_us + (w->ok ? 1000 : 300000));
         return;
     }
     uint64_t think_us = only_watches(w) ? 0 : w->all->config.think_us;
-    uint64_t us = 100 + sim_below(w->all->sim, 2 * think_us + 1);
+    uint64_t us = 100 + sim_below(&rig.sim, 2 * think_us + 1);
     if (!w->all->funded)
         us += 10000;
     w->timer.fire = on_think;
-    sim_at(w->all->sim, &w->timer, w->all->sim->now_us + us);
+    sim_at(&rig.sim, &w->timer, rig.sim.now_us + us);
 }
 
 static void on_final(void *arg)
@@ -1230,7 +1194,7 @@ static void on_final(void *arg)
         return;
     }
     if (++w->all->final_tries > FINAL_TRIES_MAX) {
-        sim_fail(w->all->sim, "I9", "the final reads do not succeed, although nothing fails");
+        sim_fail(&rig.sim, "I9", "the final reads do not succeed, although nothing fails");
         return;
     }
     if (w->all->funded)
@@ -1241,14 +1205,11 @@ static void on_final(void *arg)
 
 /* ---- set-up ---- */
 
-struct workload *workload_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                              const struct workload_config *config, struct oracle *oracle)
+struct workload *workload_new(void)
 {
+    const struct workload_config *config = &rig.config.workload;
     struct workload *all = xcalloc(1, sizeof *all);
-    all->sim = sim;
-    all->cluster = cluster;
     all->config = *config;
-    all->oracle = oracle;
     all->next_value = 1;
     for (enum history_kind i = WORKLOAD_LIST; i <= WORKLOAD_COUNTER; i++)
         all->history[i] = history_new(i, (uint32_t)config->clients);
@@ -1258,10 +1219,10 @@ struct workload *workload_new(struct sim *sim, struct net *net, const struct clu
         w->index = i;
         w->op = w->weak = HISTORY_NEVER;
         w->timer = (struct sim_timer){.fire = on_think, .arg = w};
-        client_init(&w->client, sim, net, cluster, &cluster->client[i], i % cluster->datacenters);
-        if (sim->seed % 8 == 3 && i % 2 == 1) /* half of the clients have slow clocks */
-            w->client.wall_offset_ms = -(int64_t)(cluster->txid_skew_ms / 4 * 3);
-        w->client.watch = oracle_client_watch(oracle);
+        rig_add_client(&w->client, i % rig.cluster->datacenters);
+        if (rig.sim.seed % 8 == 3 && i % 2 == 1) /* half of the clients have slow clocks */
+            w->client.wall_offset_ms = -(int64_t)(rig.cluster->txid_skew_ms / 4 * 3);
+        w->client.watch = oracle_client_watch(rig.oracle);
         w->client.repeat_one_in = config->repeat_one_in;
     }
     return all;
@@ -1269,11 +1230,8 @@ struct workload *workload_new(struct sim *sim, struct net *net, const struct clu
 
 void workload_free(struct workload *all)
 {
-    for (int i = 0; i < all->config.clients; i++) {
-        client_free(&all->worker[i].client);
+    for (int i = 0; i < all->config.clients; i++)
         worker_clear(&all->worker[i]);
-        sim_clear(all->sim, &all->worker[i].timer);
-    }
     for (enum history_kind i = WORKLOAD_LIST; i <= WORKLOAD_COUNTER; i++)
         history_free(all->history[i]);
     watch_log_free(&all->watches);
@@ -1286,11 +1244,6 @@ void workload_start(struct workload *all)
         client_start(&all->worker[i].client);
         think(&all->worker[i]);
     }
-}
-
-void workload_stop(struct workload *all)
-{
-    all->stopping = true;
 }
 
 bool workload_idle(const struct workload *all)
@@ -1306,25 +1259,22 @@ void workload_kill_client(struct workload *all, int client, uint64_t back_after_
     struct worker *w = &all->worker[client];
     if (!w->client.alive)
         return;
-    sim_fault(all->sim, SIM_CLIENT_DIED);
-    sim_say(all->sim, "%s dies", w->client.end.name);
+    sim_fault(&rig.sim, SIM_CLIENT_DIED);
+    sim_say(&rig.sim, "%s dies", w->client.end.name);
     struct history *h = w->op == HISTORY_NEVER ? NULL : history(w);
     if (h != NULL && h->op[w->op].result == RESULT_OPEN) {
         if (w->txn != NULL)
             history_txid(h, w->op, &w->txn->txid);
-        history_info(h, w->op, now_ns(w));
+        history_info(h, w->op, now_ns());
     }
     if (w->weak != HISTORY_NEVER)
-        history_weak_fail(w->work == WORK_SNAPSHOT_ACCOUNTS ? all->history[WORKLOAD_BANK]
-                                                            : lists(w),
-                          w->weak, now_ns(w));
-    w->weak = HISTORY_NEVER;
+        history_weak_fail(history(w), w->weak, now_ns());
     client_die(&w->client);
     w->watch.node = 0;
     w->watch.cursor = (struct watch_cursor){0};
     worker_clear(w);
     w->timer.fire = on_think;
-    sim_at(all->sim, &w->timer, all->sim->now_us + back_after_us);
+    sim_at(&rig.sim, &w->timer, rig.sim.now_us + back_after_us);
 }
 
 static bool knows_a_coordinator(const struct cluster *known, const struct cluster *active)
@@ -1337,11 +1287,11 @@ static bool knows_a_coordinator(const struct cluster *known, const struct cluste
     return false;
 }
 
-void workload_read_all(struct workload *all, const struct view *active)
+void workload_read_all(struct workload *all)
 {
     struct worker *w = &all->worker[0];
-    if (!knows_a_coordinator(client_view(&w->client)->cluster, active->cluster))
-        client_tell(&w->client, active);
+    if (!knows_a_coordinator(client_view(&w->client)->cluster, rig_file()))
+        client_tell(&w->client, &(struct view){.map = rig_map()});
     all->reading_all = true;
     if (!w->client.alive)
         client_start(&w->client);
@@ -1359,9 +1309,9 @@ static void on_asked_again(struct call *call)
 void workload_ask_again(struct workload *all, int questions)
 {
     for (; questions > 0; questions--) {
-        const struct history *h = all->history[sim_below(all->sim, WORKLOAD_COUNTER + 1)];
-        struct worker *w = &all->worker[sim_below(all->sim, (uint64_t)all->config.clients)];
-        const struct operation *op = h->n == 0 ? NULL : &h->op[sim_below(all->sim, h->n)];
+        const struct history *h = all->history[sim_below(&rig.sim, WORKLOAD_COUNTER + 1)];
+        struct worker *w = &all->worker[sim_below(&rig.sim, (uint64_t)all->config.clients)];
+        const struct operation *op = h->n == 0 ? NULL : &h->op[sim_below(&rig.sim, h->n)];
         if (op == NULL || txid_ms(&op->txid) == 0)
             continue;
         if (!w->client.alive)
@@ -1378,26 +1328,26 @@ void workload_stats(const struct workload *all, struct workload_stats *out)
 
 /* ---- judging ---- */
 
-static void judge(struct workload *all, enum verdict verdict, const struct finding *f)
+static void judge(enum verdict verdict, const struct finding *f)
 {
     if (verdict == VERDICT_FAILED)
-        sim_fail(all->sim, anomaly_name(f->anomaly), "%s", f->text);
+        sim_fail(&rig.sim, anomaly_name(f->anomaly), "%s", f->text);
     else if (verdict == VERDICT_UNJUDGED)
-        sim_say(all->sim, "not judged: %.200s", f->text);
+        sim_say(&rig.sim, "not judged: %.200s", f->text);
 }
 
 /* Operations without an answer: the oracle knows what became of most. */
-static void resolve(struct workload *all, struct history *h)
+static void resolve(struct history *h)
 {
     for (uint32_t i = 0; i < h->n; i++) {
         const struct operation *op = &h->op[i];
         if (op->result != RESULT_INFO)
             continue;
-        struct outcome outcome = oracle_outcome(all->oracle, &op->txid);
+        struct outcome outcome = oracle_outcome(rig.oracle, &op->txid);
         if (outcome.kind == OUTCOME_COMMITTED)
-            history_committed(h, i, (int64_t)all->sim->now_us * 1000, outcome.commit_ts);
+            history_committed(h, i, (int64_t)rig.sim.now_us * 1000, outcome.commit_ts);
         else if (outcome.kind == OUTCOME_ABORTED)
-            history_aborted(h, i, (int64_t)all->sim->now_us * 1000);
+            history_aborted(h, i, (int64_t)rig.sim.now_us * 1000);
     }
 }
 
@@ -1405,27 +1355,26 @@ void workload_check(struct workload *all)
 {
     struct finding *f = xcalloc(1, sizeof *f);
     for (enum history_kind i = WORKLOAD_LIST; i <= WORKLOAD_COUNTER; i++) {
-        history_end(all->history[i], (int64_t)all->sim->now_us * 1000);
-        resolve(all, all->history[i]);
+        history_end(all->history[i], (int64_t)rig.sim.now_us * 1000);
+        resolve(all->history[i]);
     }
     int64_t initial[WORKLOAD_KEYS_MAX];
     for (int i = 0; i < all->config.accounts; i++)
         initial[i] = WORKLOAD_MONEY;
     const struct bank_terms bank = {
         .accounts = (uint32_t)all->config.accounts, .initial = initial, .bounded = true};
-    judge(all, check_cycles(all->history[WORKLOAD_LIST], f), f);
+    judge(check_cycles(all->history[WORKLOAD_LIST], f), f);
     for (enum history_kind i = WORKLOAD_LIST; i <= WORKLOAD_COUNTER; i++)
-        judge(all, check_timestamps(all->history[i], f), f);
-    judge(all, check_reads_fresh(all->history[WORKLOAD_LIST], f), f);
-    judge(all, check_levels(all->history[WORKLOAD_LIST], LEVELS_ALL, f), f);
-    judge(all,
-          check_level_accounts(all->history[WORKLOAD_BANK], (uint32_t)all->config.accounts, initial,
+        judge(check_timestamps(all->history[i], f), f);
+    judge(check_reads_fresh(all->history[WORKLOAD_LIST], f), f);
+    judge(check_levels(all->history[WORKLOAD_LIST], LEVELS_ALL, f), f);
+    judge(check_level_accounts(all->history[WORKLOAD_BANK], (uint32_t)all->config.accounts, initial,
                                f),
           f);
-    judge(all, check_watches(all->history[WORKLOAD_LIST], &all->watches, f), f);
-    judge(all, check_register(all->history[WORKLOAD_REGISTER], f), f);
-    judge(all, check_bank(all->history[WORKLOAD_BANK], &bank, f), f);
-    judge(all, check_set(all->history[WORKLOAD_SET], f), f);
-    judge(all, check_counter(all->history[WORKLOAD_COUNTER], f), f);
+    judge(check_watches(all->history[WORKLOAD_LIST], &all->watches, f), f);
+    judge(check_register(all->history[WORKLOAD_REGISTER], f), f);
+    judge(check_bank(all->history[WORKLOAD_BANK], &bank, f), f);
+    judge(check_set(all->history[WORKLOAD_SET], f), f);
+    judge(check_counter(all->history[WORKLOAD_COUNTER], f), f);
     free(f);
 }

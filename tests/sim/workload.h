@@ -49,21 +49,18 @@ struct workload_config {
 
 struct workload;
 
-struct workload *workload_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                              const struct workload_config *config, struct oracle *oracle);
+struct workload *workload_new(void);
 void workload_free(struct workload *w);
 
 /* Begins: the first client funds the accounts, then all go on. */
 void workload_start(struct workload *w);
-/* No new operations; those under way end. */
-void workload_stop(struct workload *w);
 bool workload_idle(const struct workload *w);
 /* A client process dies and comes back after a while. */
 void workload_kill_client(struct workload *w, int client, uint64_t back_after_us);
 /* All keys are read once more, through the first client; then workload_idle again. If that client
- * has missed the replacement of every coordinator, it gets the `active` view, as a program does
+ * has missed the replacement of every coordinator, it gets the active view, as a program does
  * when it is restarted. */
-void workload_read_all(struct workload *w, const struct view *active);
+void workload_read_all(struct workload *w);
 /* Asks for the outcomes of so many of the transactions, chosen by chance; then workload_idle again.
  * The oracle hears the answers. */
 void workload_ask_again(struct workload *w, int questions);

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/config.h"
-#include "tests/sim/machine.h"
+#include "tests/sim/rig.h"
 
 #define MACHINES_MAX 6
 #define CRASHES_MAX  2
@@ -30,13 +29,6 @@ static const struct variant variants[] = {
 #define VARIANTS (sizeof variants / sizeof variants[0])
 
 struct world {
-    struct sim sim;
-    struct net net;
-    struct disks *disks;
-    struct cluster *cluster;
-    struct oracle *oracle;
-    int machines;
-    struct machine machine[MACHINES_MAX];
     struct sim_timer restart[MACHINES_MAX];
     struct client client;
     assent_txn *txn;
@@ -56,62 +48,24 @@ static void on_restart(void *arg)
     machine_start(arg);
 }
 
-static void world_config(struct sim_config *c, int coordinators)
-{
-    memset(c, 0, sizeof *c);
-    c->coordinators = coordinators;
-    c->participants = 2;
-    c->datacenters = coordinators;
-    c->in_doubt_ms = 500;
-    c->txid_skew_ms = 60000;
-    c->retention_ms = 3600000;
-    c->workload.clients = 1;
-    c->workload.prefixes = 2;
-    strcpy(c->workload.prefix[0], "p1/");
-    strcpy(c->workload.prefix[1], "p2/");
-}
-
 static void world_begin(struct world *w, int coordinators, FILE *out)
 {
-    struct sim_config config;
-    memset(w, 0, sizeof *w);
-    sim_init(&w->sim, 1, out);
-    world_config(&config, coordinators);
-    w->cluster = sim_config_cluster(&config);
-    w->disks = disks_new(1);
-    net_init(&w->net, &w->sim);
-    for (int a = 0; a < coordinators; a++)
-        for (int b = 0; b < coordinators; b++)
-            w->net.latency_us[a][b] = a == b ? 0 : 10000;
-    w->oracle = oracle_new(&w->net, w->cluster);
-    for (int i = 0; i < w->cluster->nodes; i++) {
-        struct machine *m = &w->machine[w->machines++];
-        machine_init(m, &w->sim, w->disks, &w->net, w->cluster, &w->cluster->node[i]);
-        m->watch = oracle_machine_watch(w->oracle);
-        w->restart[i] = (struct sim_timer){.fire = on_restart, .arg = m};
-    }
-    for (int i = 0; i < w->machines; i++)
-        machine_start(&w->machine[i]);
-    client_init(&w->client, &w->sim, &w->net, w->cluster, &w->cluster->client[0], 0);
-    w->client.watch = oracle_client_watch(w->oracle);
-    client_start(&w->client);
-    while (sim_step(&w->sim, CONNECT_US))
-        continue;
-}
-
-static void world_end(struct world *w)
-{
-    client_free(&w->client);
-    assent_txn_free(w->txn);
-    for (int i = 0; i < w->machines; i++) {
-        sim_clear(&w->sim, &w->restart[i]);
-        machine_free(&w->machine[i]);
-    }
-    net_free(&w->net);
-    disks_free(w->disks);
-    oracle_free(w->oracle);
-    cluster_free(w->cluster);
-    sim_free(&w->sim);
+    rig_init(1, out);
+    rig.config =
+        (struct sim_config){.coordinators = coordinators,
+                            .participants = 2,
+                            .datacenters = coordinators,
+                            .in_doubt_ms = 500,
+                            .txid_skew_ms = 60000,
+                            .retention_ms = 3600000,
+                            .workload = {.clients = 1, .prefixes = 2, .prefix = {"p1/", "p2/"}}};
+    rig_open(sim_config_cluster(&rig.config));
+    rig_set_latencies(10000, 10000);
+    for (int i = 0; i < rig.machines; i++)
+        w->restart[i] = (struct sim_timer){.fire = on_restart, .arg = &rig.machine[i]};
+    rig_start_machines();
+    rig_start_client(&w->client, 0);
+    sim_run_for(&rig.sim, CONNECT_US);
 }
 
 static void on_committed(struct call *call)
@@ -123,7 +77,7 @@ static void on_committed(struct call *call)
 
 static void world_commit(struct world *w)
 {
-    w->base = w->sim.points;
+    w->base = rig.sim.points;
     w->txn = txn_new(NULL, client_view(&w->client));
     assent_put(w->txn, "p1/a", 4, "1", 1);
     assent_add(w->txn, "p2/b", 4, 1, NULL);
@@ -144,40 +98,40 @@ static bool open_at(const struct machine *m)
 
 static bool world_settled(const struct world *w)
 {
-    for (int i = 0; i < w->machines; i++)
-        if (open_at(&w->machine[i]))
+    for (int i = 0; i < rig.machines; i++)
+        if (open_at(&rig.machine[i]))
             return false;
     return w->answered;
 }
 
 static void crash_now(struct world *w, const struct crash *c, const struct variant *v)
 {
-    struct machine *m = &w->machine[c->machine];
-    sim_say(&w->sim, "%s crashes", m->self->name);
+    struct machine *m = &rig.machine[c->machine];
+    sim_say(&rig.sim, "%s crashes", m->self->name);
     machine_crash(m, v->loss);
-    sim_at(&w->sim, &w->restart[c->machine], w->sim.now_us + v->down_us);
+    sim_at(&rig.sim, &w->restart[c->machine], rig.sim.now_us + v->down_us);
 }
 
 /* With everything at rest, both keys have the transaction's effect, or neither. */
 static void check_effects(struct world *w)
 {
-    struct outcome outcome = oracle_outcome(w->oracle, &w->txn->txid);
+    struct outcome outcome = oracle_outcome(rig.oracle, &w->txn->txid);
     if (w->status == ASSENT_OK && outcome.kind != OUTCOME_COMMITTED)
-        sim_fail(&w->sim, "I1", "the client heard of a commit that nobody knows");
+        sim_fail(&rig.sim, "I1", "the client heard of a commit that nobody knows");
     if (w->status != ASSENT_OK && !assent_maybe_committed(w->status) &&
         outcome.kind == OUTCOME_COMMITTED)
-        sim_fail(&w->sim, "I1", "the client heard %s, and the transaction is committed",
+        sim_fail(&rig.sim, "I1", "the client heard %s, and the transaction is committed",
                  assent_status_name(w->status));
-    oracle_check_settled(w->oracle);
+    oracle_check_settled(rig.oracle);
 }
 
 static void note_points(const struct world *w, struct history_of_points *h)
 {
-    while (h->n < w->sim.points - w->base) {
-        int process = w->sim.last_point;
+    while (h->n < rig.sim.points - w->base) {
+        int process = rig.sim.last_point;
         if (h->n == sizeof h->machine / sizeof h->machine[0])
             return;
-        h->machine[h->n++] = process < w->machines ? process : -1;
+        h->machine[h->n++] = process < rig.machines ? process : -1;
     }
 }
 
@@ -191,33 +145,32 @@ static void world_run(int coordinators, const struct crash *crash, int crashes,
     points->n = 0;
     world_begin(w, coordinators, out);
     world_commit(w);
-    uint64_t until_us = w->sim.now_us + SETTLE_US;
-    while (!w->sim.failed && w->sim.now_us < until_us) {
+    uint64_t until_us = rig.sim.now_us + SETTLE_US;
+    while (!rig.sim.failed && rig.sim.now_us < until_us) {
         note_points(w, points);
-        while (next < crashes && w->sim.points - w->base >= crash[next].after)
+        while (next < crashes && rig.sim.points - w->base >= crash[next].after)
             crash_now(w, &crash[next++], v);
         if (next == crashes && world_settled(w))
             break;
-        sim_step(&w->sim, until_us);
+        sim_step(&rig.sim, until_us);
     }
     if (!world_settled(w))
-        sim_fail(&w->sim, "I9", "the world does not come to rest");
+        sim_fail(&rig.sim, "I9", "the world does not come to rest");
     check_effects(w);
     r->runs++;
     r->committed += w->status == ASSENT_OK;
     r->aborted += !assent_maybe_committed(w->status) && w->status != ASSENT_OK;
-    if (w->sim.failed) {
+    if (rig.sim.failed) {
         r->failed++;
         fprintf(stderr, "world fails: %d coordinators, variant %d:", coordinators,
                 (int)(v - variants));
         for (int i = 0; i < crashes; i++)
-            fprintf(stderr, " %s after %llu;", w->cluster->node[crash[i].machine].name,
+            fprintf(stderr, " %s after %llu;", rig.cluster->node[crash[i].machine].name,
                     (unsigned long long)crash[i].after);
-        fprintf(stderr, " %s: %s\n", w->sim.check, w->sim.failure);
-        if (r->failed == 1)
-            sim_show_recent(&w->sim, stderr, 80);
+        fprintf(stderr, " %s: %s\n", rig.sim.check, rig.sim.failure);
     }
-    world_end(w);
+    rig_close(r->failed == 1 ? 80 : 0);
+    assent_txn_free(w->txn);
     free(w);
 }
 

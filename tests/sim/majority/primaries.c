@@ -1,11 +1,11 @@
 #include "tests/sim/majority/primaries.h"
 
+#include "tests/sim/rig.h"
+
 #define LOOK_US     20000u
 #define TAKEOVER_US 4000000u /* A successor is awaited for this long. */
 
 struct primaries {
-    struct sim *sim;
-    const struct chosen *chosen;
     struct nemesis *nemesis;
     struct sim_timer timer;
     uint64_t id;   /* of the prefix that is being harmed */
@@ -16,13 +16,13 @@ struct primaries {
 static void later(struct primaries *p, void (*fire)(void *arg), uint64_t low_us, uint64_t high_us)
 {
     p->timer.fire = fire;
-    sim_at(p->sim, &p->timer, p->sim->now_us + sim_between(p->sim, low_us, high_us));
+    sim_at(&rig.sim, &p->timer, rig.sim.now_us + sim_between(&rig.sim, low_us, high_us));
 }
 
 /* The prefix that is being harmed, or NULL if it has no primary now. */
 static const struct map_placement *target(const struct primaries *p)
 {
-    const struct map *map = chosen_newest(p->chosen);
+    const struct map *map = rig_map();
     for (int i = 0; i < map->placements; i++)
         if (map->placement[i].majority.active && map->placement[i].majority.id == p->id)
             return &map->placement[i];
@@ -32,9 +32,9 @@ static const struct map_placement *target(const struct primaries *p)
 /* The standby copies nothing, or gets no writes or no outcomes, or does not reach some member. */
 static void hinder(struct primaries *p, const struct map_placement *m, node_id standby)
 {
-    const struct cluster *file = chosen_file(p->chosen);
-    const uint64_t us = sim_between(p->sim, 200000, 4000000);
-    switch (sim_below(p->sim, 6)) {
+    const struct cluster *file = rig_file();
+    const uint64_t us = sim_between(&rig.sim, 200000, 4000000);
+    switch (sim_below(&rig.sim, 6)) {
     case 0:
     case 1:
         for (int i = 0; i < m->replicas; i++)
@@ -42,12 +42,12 @@ static void hinder(struct primaries *p, const struct map_placement *m, node_id s
         break;
     case 2:
         for (int i = 0; i < file->coordinators; i++)
-            if (!sim_one_in(p->sim, 4))
+            if (!sim_one_in(&rig.sim, 4))
                 nemesis_cut(p->nemesis, file->coordinator[i], standby, us / 2);
         break;
     case 3:
-        nemesis_cut(p->nemesis, standby, m->replica[sim_below(p->sim, (uint64_t)m->replicas)].node,
-                    us);
+        nemesis_cut(p->nemesis, standby,
+                    m->replica[sim_below(&rig.sim, (uint64_t)m->replicas)].node, us);
         break;
     default:
         break;
@@ -68,13 +68,13 @@ static void on_look(void *arg)
 {
     struct primaries *p = arg;
     const struct map_placement *m = target(p);
-    if (m != NULL && m->majority.term == p->term && p->sim->now_us < p->until_us) {
+    if (m != NULL && m->majority.term == p->term && rig.sim.now_us < p->until_us) {
         later(p, on_look, LOOK_US, LOOK_US);
         return;
     }
-    if (m != NULL && sim_one_in(p->sim, 3))
+    if (m != NULL && sim_one_in(&rig.sim, 3))
         hinder_standbys(p, m);
-    if (sim_one_in(p->sim, 3))
+    if (sim_one_in(&rig.sim, 3))
         later(p, on_strike, 0, 400000);
     else
         later(p, on_round, 1000000, 6000000);
@@ -90,8 +90,8 @@ static void on_strike(void *arg)
         return;
     }
     p->term = m->majority.term;
-    p->until_us = p->sim->now_us + TAKEOVER_US;
-    if (sim_one_in(p->sim, 4))
+    p->until_us = rig.sim.now_us + TAKEOVER_US;
+    if (sim_one_in(&rig.sim, 4))
         nemesis_kill(p->nemesis, primary->node);
     else
         nemesis_interrupt(p->nemesis, primary->node);
@@ -101,8 +101,8 @@ static void on_strike(void *arg)
 static void on_round(void *arg)
 {
     struct primaries *p = arg;
-    const struct map *map = chosen_newest(p->chosen);
-    p->id = map->placement[sim_below(p->sim, (uint64_t)map->placements)].majority.id;
+    const struct map *map = rig_map();
+    p->id = map->placement[sim_below(&rig.sim, (uint64_t)map->placements)].majority.id;
     const struct map_placement *m = target(p);
     if (m == NULL) {
         later(p, on_round, 100000, 400000);
@@ -112,13 +112,12 @@ static void on_round(void *arg)
     later(p, on_strike, 0, 2000000);
 }
 
-struct primaries *primaries_new(struct sim *sim, const struct sim_config *config,
-                                const struct chosen *chosen, struct nemesis *nemesis)
+struct primaries *primaries_new(struct nemesis *nemesis)
 {
-    if (!config->majority || config->fault_every_us == 0)
+    if (!rig.config.majority || rig.config.fault_every_us == 0)
         return NULL;
     struct primaries *p = xmalloc(sizeof *p);
-    *p = (struct primaries){.sim = sim, .chosen = chosen, .nemesis = nemesis, .timer = {.arg = p}};
+    *p = (struct primaries){.nemesis = nemesis, .timer = {.arg = p}};
     later(p, on_round, 500000, 3000000);
     return p;
 }
@@ -126,6 +125,6 @@ struct primaries *primaries_new(struct sim *sim, const struct sim_config *config
 void primaries_free(struct primaries *p)
 {
     if (p != NULL)
-        sim_clear(p->sim, &p->timer);
+        sim_clear(&rig.sim, &p->timer);
     free(p);
 }

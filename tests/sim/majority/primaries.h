@@ -3,14 +3,12 @@
 #ifndef TESTS_SIM_MAJORITY_PRIMARIES_H
 #define TESTS_SIM_MAJORITY_PRIMARIES_H
 
-#include "tests/sim/chosen.h"
 #include "tests/sim/nemesis.h"
 
 struct primaries;
 
 /* Starts the faults. Returns NULL if the configuration has no majority prefix or no faults. */
-struct primaries *primaries_new(struct sim *sim, const struct sim_config *config,
-                                const struct chosen *chosen, struct nemesis *nemesis);
+struct primaries *primaries_new(struct nemesis *nemesis);
 /* Causes no further faults. The nemesis undoes those that remain. NULL is allowed. */
 void primaries_free(struct primaries *p);
 

@@ -1,6 +1,6 @@
 #include "tests/sim/progress/flood.h"
 
-#include "lib/cluster/write.h"
+#include "tests/sim/config.h"
 
 #define SECOND_US   UINT64_C(1000000)
 #define TIMEOUT_US  (5 * SECOND_US)
@@ -26,12 +26,6 @@ static void on_ended(struct call *call)
     assent_txn_free(call->txn);
 }
 
-static void pass(struct sim *sim, uint64_t us)
-{
-    for (const uint64_t until_us = sim->now_us + us; sim_step(sim, until_us);)
-        continue;
-}
-
 static void offer(struct flood *f, uint32_t seconds, uint32_t percent, const char *when)
 {
     struct sim *sim = f->client->sim;
@@ -41,7 +35,7 @@ static void offer(struct flood *f, uint32_t seconds, uint32_t percent, const cha
         assent_txn *t = txn_new(NULL, client_view(f->client));
         assent_put(t, key, (size_t)snprintf(key, sizeof key, FLOOD_PREFIX "%u", f->sent++), "v", 1);
         client_commit(f->client, t, TIMEOUT_US, on_ended, f);
-        pass(sim, INTERVAL_US);
+        sim_run_for(sim, INTERVAL_US);
     }
     if (100 * f->committed < percent * CAPACITY * seconds || (when != NULL && f->late >= f->early))
         sim_fail(
@@ -67,14 +61,9 @@ static int index_of_prefix(const struct cluster *cluster)
 static void order_move(struct client *client, node_id to)
 {
     const struct view *view = client_view(client);
-    struct cluster file = *view->cluster;
-    const size_t bytes = (size_t)file.placements * sizeof *file.placement;
-    struct writer text = {0};
-    file.placement = memcpy(xmalloc(bytes), file.placement, bytes);
-    file.placement[index_of_prefix(&file)].replica[0] = to;
-    cluster_text(&file, &text);
-    free(file.placement);
-    client_order(client, writer_blob(&text), view, TIMEOUT_US, on_ordered, NULL);
+    struct draft *d = draft_of(view->cluster);
+    d->placement[index_of_prefix(&d->file)].replica[0] = to;
+    client_order(client, draft_text(d), view, TIMEOUT_US, on_ordered, NULL);
 }
 
 static bool has_moved(const struct view *view, node_id to)
@@ -98,5 +87,5 @@ void flood_run(struct client *client, node_id to)
     if (!has_moved(client_view(client), to))
         sim_fail(client->sim, "overload", "the move does not end under load");
     offer(&f, 3, 80, "after the move");
-    pass(client->sim, TIMEOUT_US + 1);
+    sim_run_for(client->sim, TIMEOUT_US + 1);
 }

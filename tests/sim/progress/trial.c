@@ -6,9 +6,8 @@
 
 #include "lib/protocol/retry.h"
 #include "lib/wire/ops_codec.h"
-#include "tests/sim/config.h"
 #include "tests/sim/progress/flood.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/rig.h"
 
 #define SECOND_US    UINT64_C(1000000)
 #define ONE_WAY_US   50000u
@@ -46,12 +45,6 @@ struct site {
 
 struct world {
     const struct trial *trial;
-    struct sim sim;
-    struct net net;
-    struct disks *disks;
-    struct cluster *cluster;
-    struct oracle *oracle;
-    struct machine machine[2 * TRIAL_DATACENTERS_MAX];
     struct site site[TRIAL_DATACENTERS_MAX];
     assent_txn *doubt; /* the write of `one_in_doubt`, or NULL */
     uint64_t fault_us; /* when the fault begins */
@@ -59,28 +52,18 @@ struct world {
     bool stalled[NET_ENDS_MAX][NET_ENDS_MAX]; /* by packet loss */
 };
 
-static struct machine *coordinator_in(struct world *w, int datacenter)
+static struct machine *coordinator_in(int datacenter)
 {
-    return &w->machine[datacenter];
-}
-
-static struct machine *replica_in(struct world *w, int datacenter)
-{
-    return &w->machine[w->trial->datacenters + datacenter];
-}
-
-static const struct map *newest_map(const struct world *w)
-{
-    return chosen_newest(oracle_chosen(w->oracle));
+    return &rig.machine[datacenter];
 }
 
 /* The replicas of the prefix that the sites write. */
-static const struct map_placement *replicas_of(const struct world *w)
+static const struct map_placement *replicas_of(void)
 {
     int i = 0;
-    while (w->cluster->placement[i].replicas == 1)
+    while (rig.cluster->placement[i].replicas == 1)
         i++;
-    return &newest_map(w)->placement[i];
+    return &rig_map()->placement[i];
 }
 
 /* A cluster with a far datacenter needs this much more time to convert the prefix. */
@@ -93,7 +76,7 @@ static uint64_t converted_us(const struct world *w)
 
 static bool is_judged(const struct site *s)
 {
-    uint64_t now_us = s->world->sim.now_us;
+    uint64_t now_us = rig.sim.now_us;
     /* Clients next to a failed disk or a cut-off coordinator may be slower, but must not fail. */
     enum ailment ailment = s->world->trial->ailment[s->number];
     bool served = ailment == AILMENT_REPLICA_DISK_FULL ||
@@ -114,8 +97,8 @@ static size_t key_of(const struct site *s, uint32_t write, char key[32])
 static void note_write(struct site *s)
 {
     const struct world *w = s->world;
-    uint32_t ms = (uint32_t)((w->sim.now_us - s->began_us) / 1000);
-    struct samples *into = w->sim.now_us < w->fault_us             ? &s->calm
+    uint32_t ms = (uint32_t)((rig.sim.now_us - s->began_us) / 1000);
+    struct samples *into = rig.sim.now_us < w->fault_us            ? &s->calm
                            : s->began_us >= w->fault_us + ADAPT_US ? &s->adapted
                                                                    : NULL;
     s->longest_ms = MAX(s->longest_ms, ms);
@@ -127,45 +110,43 @@ static void note_write(struct site *s)
 static void on_written(struct call *call)
 {
     struct site *s = call->arg;
-    struct sim *sim = &s->world->sim;
     assent_status status = call->pursuit.status;
     uint64_t wait_us = 0;
     if (status == ASSENT_OK && hlc_to_ms(call->pursuit.commit_ts) > MACHINE_WALL_START_MS +
-                                                                        sim->now_us / 1000 +
+                                                                        rig.sim.now_us / 1000 +
                                                                         CLOCK_AHEAD_MS_DEFAULT)
-        sim_fail(sim, "time", "a commit in d%d has a timestamp in the future", s->number + 1);
+        sim_fail(&rig.sim, "time", "a commit in d%d has a timestamp in the future", s->number + 1);
     assent_txn_free(s->txn);
     s->txn = NULL;
-    if (status == ASSENT_OK || !retry_next(&s->retry, status, sim->now_us, &wait_us)) {
+    if (status == ASSENT_OK || !retry_next(&s->retry, status, rig.sim.now_us, &wait_us)) {
         /* A replica whose disk has filled up refuses writes until it is dropped. */
         const bool excused =
             status == ASSENT_DISK_FULL &&
-            (s->world->trial->refuses_writes || sim->now_us < s->world->fault_us + ADAPT_US);
+            (s->world->trial->refuses_writes || rig.sim.now_us < s->world->fault_us + ADAPT_US);
         if (is_judged(s) && status != ASSENT_OK && !excused)
-            sim_fail(sim, "progress", "a write in d%d ended with %s", s->number + 1,
+            sim_fail(&rig.sim, "progress", "a write in d%d ended with %s", s->number + 1,
                      assent_status_name(status));
         else if (is_judged(s))
             note_write(s);
         s->began_us = 0;
         s->writes++;
-        wait_us = sim_below(sim, THINK_US);
+        wait_us = sim_below(&rig.sim, THINK_US);
     }
-    sim_at(sim, &s->write, sim->now_us + wait_us);
+    sim_at(&rig.sim, &s->write, rig.sim.now_us + wait_us);
 }
 
 static void on_write(void *arg)
 {
     struct site *s = arg;
-    struct sim *sim = &s->world->sim;
     char key[32];
     if (s->began_us == 0) {
-        s->began_us = sim->now_us;
-        retry_begin(&s->retry, RETRY_SPARE_END, TIMEOUT_US / 1000, sim->now_us, 0,
-                    prng_u64(&sim->prng));
+        s->began_us = rig.sim.now_us;
+        retry_begin(&s->retry, RETRY_SPARE_END, TIMEOUT_US / 1000, rig.sim.now_us, 0,
+                    prng_u64(&rig.sim.prng));
     }
     s->txn = txn_new(NULL, client_view(&s->client));
     assent_put(s->txn, key, key_of(s, s->writes, key), "v", 1);
-    client_commit(&s->client, s->txn, s->retry.deadline_us - sim->now_us, on_written, s);
+    client_commit(&s->client, s->txn, s->retry.deadline_us - rig.sim.now_us, on_written, s);
 }
 
 /* Strong reads of a majority prefix go to the primary. One that every healthy site reaches is sure
@@ -182,11 +163,10 @@ static bool can_read(const struct site *s)
 static void on_read_done(struct call *call)
 {
     struct site *s = call->arg;
-    struct sim *sim = &s->world->sim;
     if (is_judged(s) && can_read(s) && call->read.status != ASSENT_OK)
-        sim_fail(sim, "progress", "a strong read in d%d ended with %s", s->number + 1,
+        sim_fail(&rig.sim, "progress", "a strong read in d%d ended with %s", s->number + 1,
                  assent_status_name(call->read.status));
-    sim_at(sim, &s->read, sim->now_us + sim_below(sim, 4 * THINK_US));
+    sim_at(&rig.sim, &s->read, rig.sim.now_us + sim_below(&rig.sim, 4 * THINK_US));
 }
 
 static void on_read(void *arg)
@@ -212,40 +192,40 @@ static void set_link(struct world *w, int a, int b, bool faulty, uint64_t since_
     bool cut = faulty && (t->cut[a][b] || isolates(t->ailment[a], true, since_us) ||
                           isolates(t->ailment[b], false, since_us));
     bool slow = t->ailment[a] == AILMENT_SLOW_LINKS || t->ailment[b] == AILMENT_SLOW_LINKS;
-    w->net.extra_us[a][b] = faulty && slow ? 400000 : 0;
+    rig.net.extra_us[a][b] = faulty && slow ? 400000 : 0;
     if (cut == w->cut[a][b])
         return;
     w->cut[a][b] = cut;
-    for (int from = 0; from < w->net.ends; from++)
-        for (int to = 0; to < w->net.ends; to++)
-            if (w->net.end[from]->datacenter == a && w->net.end[to]->datacenter == b)
-                net_cut(&w->net, from, to, cut);
+    for (int from = 0; from < rig.net.ends; from++)
+        for (int to = 0; to < rig.net.ends; to++)
+            if (rig.net.end[from]->datacenter == a && rig.net.end[to]->datacenter == b)
+                net_cut(&rig.net, from, to, cut);
 }
 
 /* A connection stalls for 0.6 s on average, and then works for 0.4 s. */
 static void lose_packets(struct world *w, bool faulty)
 {
-    for (int from = 0; from < w->net.ends; from++) {
-        for (int to = 0; to < w->net.ends; to++) {
-            int a = w->net.end[from]->datacenter, b = w->net.end[to]->datacenter;
+    for (int from = 0; from < rig.net.ends; from++) {
+        for (int to = 0; to < rig.net.ends; to++) {
+            int a = rig.net.end[from]->datacenter, b = rig.net.end[to]->datacenter;
             bool *stalled = &w->stalled[from][to];
             if (a == b || w->trial->ailment[b] != AILMENT_LOSES_PACKETS ||
-                !(faulty ? sim_one_in(&w->sim, *stalled ? 6 : 4) : *stalled))
+                !(faulty ? sim_one_in(&rig.sim, *stalled ? 6 : 4) : *stalled))
                 continue;
             *stalled = !*stalled;
-            net_cut(&w->net, from, to, *stalled);
+            net_cut(&rig.net, from, to, *stalled);
         }
     }
 }
 
 static void cut_off_coordinator(struct world *w, int datacenter, bool cut)
 {
-    const int own = coordinator_in(w, datacenter)->end.index;
+    const int own = coordinator_in(datacenter)->end.index;
     for (int other = 0; other < w->trial->datacenters; other++) {
         if (other == datacenter)
             continue;
-        net_cut(&w->net, own, coordinator_in(w, other)->end.index, cut);
-        net_cut(&w->net, coordinator_in(w, other)->end.index, own, cut);
+        net_cut(&rig.net, own, coordinator_in(other)->end.index, cut);
+        net_cut(&rig.net, coordinator_in(other)->end.index, own, cut);
     }
 }
 
@@ -263,8 +243,8 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
         machine_hang_disk(m, w->fault_us + FAULT_US);
     if (w->trial->ailment[m->self->datacenter] ==
         (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_FULL : AILMENT_REPLICA_DISK_FULL)) {
-        disks_set_elsewhere(w->disks, m->dir, w->trial->copy_on_write);
-        disks_set_room(w->disks, m->dir, faulty ? 0 : UINT64_MAX);
+        disks_set_elsewhere(rig.disks, m->dir, w->trial->copy_on_write);
+        disks_set_room(rig.disks, m->dir, faulty ? 0 : UINT64_MAX);
     }
     const int64_t offset_ms = ailment == AILMENT_CLOCK_JUMPS ? DAY_MS : 0;
     if (offset_ms != m->wall_offset_ms)
@@ -274,33 +254,26 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
                 (ailment == AILMENT_SLOW_REPLICA_DISK && !machine_is_coordinator(m));
     m->sync_us = slow ? 500000 : 500;
     if (paused)
-        machine_pause(m, w->sim.now_us + BEAT_US + 1);
+        machine_pause(m, rig.sim.now_us + BEAT_US + 1);
     if (paused != m->end.paused && m->state == MACHINE_RUNNING)
         net_pause(&m->end, paused);
-}
-
-static void run_for(struct world *w, uint64_t us)
-{
-    uint64_t until_us = w->sim.now_us + us;
-    while (sim_step(&w->sim, until_us))
-        continue;
 }
 
 /* Brings all links and machines into their state for this moment, and runs for a beat. */
 static void beat(struct world *w, bool faulty)
 {
-    uint64_t since_us = w->sim.now_us - w->fault_us;
+    uint64_t since_us = rig.sim.now_us - w->fault_us;
     for (int a = 0; a < w->trial->datacenters; a++) {
         for (int b = 0; b < w->trial->datacenters; b++)
             if (a != b)
                 set_link(w, a, b, faulty, since_us);
         if (w->trial->ailment[a] == AILMENT_COORDINATOR_CUT_OFF)
             cut_off_coordinator(w, a, faulty);
-        afflict(w, coordinator_in(w, a), faulty, since_us);
-        afflict(w, replica_in(w, a), faulty, since_us);
+        afflict(w, coordinator_in(a), faulty, since_us);
+        afflict(w, rig_participant(a + 1), faulty, since_us);
     }
     lose_packets(w, faulty);
-    run_for(w, BEAT_US);
+    sim_run_for(&rig.sim, BEAT_US);
 }
 
 /* ---- the requirements ---- */
@@ -358,17 +331,17 @@ static void judge(struct world *w, struct site *s, struct trial_result *r)
     for (int other = 0; other < t->datacenters; other++)
         if (t->ailment[other] == AILMENT_LOSES_PACKETS)
             tail_ms = percentile(&s->adapted, 90);
-    uint32_t waiting_ms = s->began_us == 0 ? 0 : (uint32_t)((w->sim.now_us - s->began_us) / 1000);
+    uint32_t waiting_ms = s->began_us == 0 ? 0 : (uint32_t)((rig.sim.now_us - s->began_us) / 1000);
     r->healthy++;
     r->calm_ms = MAX(r->calm_ms, calm_ms);
     r->p50_ms = MAX(r->p50_ms, p50_ms);
     r->p99_ms = MAX(r->p99_ms, p99_ms);
     r->longest_ms = MAX(r->longest_ms, MAX(s->longest_ms, waiting_ms));
     if (r->longest_ms > t->longest_ms)
-        sim_fail(&w->sim, "progress", "a write in d%d took %u ms", s->number + 1, r->longest_ms);
+        sim_fail(&rig.sim, "progress", "a write in d%d took %u ms", s->number + 1, r->longest_ms);
     if (!t->any_latency && (p50_ms > calm_ms * 12 / 10 + detour_ms ||
                             tail_ms > 3 * percentile(&s->calm, 99) + detour_ms))
-        sim_fail(&w->sim, "latency", "in d%d, p50 is %u ms and p99 %u ms; p50 was %u ms",
+        sim_fail(&rig.sim, "latency", "in d%d, p50 is %u ms and p99 %u ms; p50 was %u ms",
                  s->number + 1, p50_ms, p99_ms, calm_ms);
 }
 
@@ -399,28 +372,22 @@ static void begin(struct world *w)
     if (t->flooded)
         memcpy(config.workload.prefix[config.workload.prefixes++], FLOOD_PREFIX,
                sizeof FLOOD_PREFIX);
-    w->cluster = sim_config_cluster(&config);
-    w->cluster->slow_replica_ms = t->slow_replica_ms;
-    w->cluster->client[0].admin |= t->flooded;
-    for (int i = 0; t->min_replicas != 0 && i < w->cluster->placements; i++)
-        w->cluster->placement[i].least = t->min_replicas;
-    w->disks = disks_new(t->seed);
-    net_init(&w->net, &w->sim);
-    w->net.jitter_us = LOCAL_US;
-    w->net.coded = t->seed % 4 == 0;
+    rig.cluster = sim_config_cluster(&config);
+    rig.cluster->slow_replica_ms = t->slow_replica_ms;
+    rig.cluster->client[0].admin |= t->flooded;
+    for (int i = 0; t->min_replicas != 0 && i < rig.cluster->placements; i++)
+        rig.cluster->placement[i].least = t->min_replicas;
+    rig.net.jitter_us = LOCAL_US;
+    rig.net.coded = t->seed % 4 == 0;
     for (int a = 0; a < t->datacenters; a++)
         for (int b = 0; b < t->datacenters; b++)
-            w->net.latency_us[a][b] = one_way_us(t, a, b);
-    w->oracle = oracle_new(&w->net, w->cluster);
-    for (int i = 0; i < w->cluster->nodes; i++) {
-        machine_init(&w->machine[i], &w->sim, w->disks, &w->net, w->cluster, &w->cluster->node[i]);
-        w->machine[i].watch = oracle_machine_watch(w->oracle);
-        w->machine[i].steady = true;
-        w->machine[i].places = t->flooded ? FLOOD_PLACES : 0;
-    }
-    for (int i = 0; i < w->cluster->nodes; i++) {
-        machine_start(&w->machine[i]);
-        run_for(w, sim_below(&w->sim, BEAT_US));
+            rig.net.latency_us[a][b] = one_way_us(t, a, b);
+    rig_open(rig.cluster);
+    for (int i = 0; i < rig.machines; i++) {
+        rig.machine[i].steady = true;
+        rig.machine[i].places = t->flooded ? FLOOD_PLACES : 0;
+        machine_start(&rig.machine[i]);
+        sim_run_for(&rig.sim, sim_below(&rig.sim, BEAT_US));
     }
     for (int i = 0; i < t->datacenters; i++) {
         struct site *s = &w->site[i];
@@ -429,35 +396,11 @@ static void begin(struct world *w)
                            .healthy = is_healthy(t, i),
                            .write = {.fire = on_write, .arg = s},
                            .read = {.fire = on_read, .arg = s}};
-        client_init(&s->client, &w->sim, &w->net, w->cluster, &w->cluster->client[i], i);
-        s->client.watch = oracle_client_watch(w->oracle);
-        client_start(&s->client);
-        sim_at(&w->sim, &s->write, 2 * SECOND_US);
-        sim_at(&w->sim, &s->read, 2 * SECOND_US);
+        rig_start_client(&s->client, i);
+        sim_at(&rig.sim, &s->write, 2 * SECOND_US);
+        sim_at(&rig.sim, &s->read, 2 * SECOND_US);
     }
-    w->fault_us = FAULT_AT_US + converted_us(w) + sim_below(&w->sim, SECOND_US);
-}
-
-static void end(struct world *w)
-{
-    for (int i = 0; i < w->trial->datacenters; i++) {
-        client_free(&w->site[i].client);
-        assent_txn_free(w->site[i].txn);
-    }
-    assent_txn_free(w->doubt);
-    for (int i = 0; i < w->cluster->nodes; i++)
-        machine_free(&w->machine[i]);
-    net_free(&w->net);
-    disks_free(w->disks);
-    oracle_free(w->oracle);
-    cluster_free(w->cluster);
-    sim_free(&w->sim);
-    free(w);
-}
-
-static void on_doubt_ended(struct call *call)
-{
-    (void)call;
+    w->fault_us = FAULT_AT_US + converted_us(w) + sim_below(&rig.sim, SECOND_US);
 }
 
 /* No position passes a transaction in doubt, but the commits after it must be settled. */
@@ -470,31 +413,31 @@ static void stay_in_doubt(struct world *w)
     key[0] = 'p';
     assent_put(w->doubt, key, strlen(key), "v", 1);
     beat(w, true);
-    client_commit(&w->site[0].client, w->doubt, FAULT_US, on_doubt_ended, w);
-    while (w->sim.now_us < w->fault_us + ADAPT_US && !w->sim.failed)
+    client_commit(&w->site[0].client, w->doubt, FAULT_US, NULL, w);
+    while (rig.sim.now_us < w->fault_us + ADAPT_US && !rig.sim.failed)
         beat(w, true);
-    const uint64_t doubt_ms = machine_status(replica_in(w, 0), "in_doubt_oldest_ms");
-    const uint64_t uncopied = machine_status(replica_in(w, 0), "uncopied");
+    const uint64_t doubt_ms = machine_status(rig_participant(1), "in_doubt_oldest_ms");
+    const uint64_t uncopied = machine_status(rig_participant(1), "uncopied");
     if (doubt_ms < ADAPT_US / 2000 || doubt_ms == UINT64_MAX)
-        sim_fail(&w->sim, "trial", "the transaction did not stay in doubt");
+        sim_fail(&rig.sim, "trial", "the transaction did not stay in doubt");
     if (uncopied > w->site[0].writes)
-        sim_fail(&w->sim, "progress", "%llu commits wait behind the transaction in doubt",
+        sim_fail(&rig.sim, "progress", "%llu commits wait behind the transaction in doubt",
                  (unsigned long long)uncopied);
 }
 
 static void heal(struct world *w)
 {
-    uint64_t from_us = w->sim.now_us;
-    uint32_t number = newest_map(w)->number;
-    sim_say(&w->sim, "the fault ends");
+    uint64_t from_us = rig.sim.now_us;
+    uint32_t number = rig_map()->number;
+    sim_say(&rig.sim, "the fault ends");
     do {
         beat(w, false);
-        uint32_t ms = (uint32_t)((w->sim.now_us - from_us) / 1000);
-        if (ms < w->trial->stays_out_ms && newest_map(w)->number != number)
-            sim_fail(&w->sim, "return", "a replica began to return after only %u ms", ms);
-    } while (!w->sim.failed && map_away(newest_map(w)) > 0 && w->sim.now_us < from_us + HEAL_US);
-    if (map_away(newest_map(w)) > 0)
-        sim_fail(&w->sim, "return", "a replica did not return after the fault");
+        uint32_t ms = (uint32_t)((rig.sim.now_us - from_us) / 1000);
+        if (ms < w->trial->stays_out_ms && rig_map()->number != number)
+            sim_fail(&rig.sim, "return", "a replica began to return after only %u ms", ms);
+    } while (!rig.sim.failed && map_away(rig_map()) > 0 && rig.sim.now_us < from_us + HEAL_US);
+    if (map_away(rig_map()) > 0)
+        sim_fail(&rig.sim, "return", "a replica did not return after the fault");
 }
 
 void trial_run(const struct trial *trial, FILE *trace, struct trial_result *result)
@@ -502,39 +445,42 @@ void trial_run(const struct trial *trial, FILE *trace, struct trial_result *resu
     struct world *w = xcalloc(1, sizeof *w);
     *result = (struct trial_result){0};
     w->trial = trial;
-    sim_init(&w->sim, trial->seed, trace);
-    trace_moves(&w->sim);
+    rig_init(trial->seed, trace);
     begin(w);
-    run_for(w, w->fault_us - w->sim.now_us);
-    sim_say(&w->sim, "the fault begins");
+    sim_run_for(&rig.sim, w->fault_us - rig.sim.now_us);
+    sim_say(&rig.sim, "the fault begins");
     for (int a = 0; a < trial->datacenters; a++)
         for (int b = 0; b < trial->datacenters; b++)
             if (trial->cut[a][b])
-                sim_say(&w->sim, "the link from d%d to d%d is cut", a + 1, b + 1);
-    const uint32_t term = replicas_of(w)->majority.term;
+                sim_say(&rig.sim, "the link from d%d to d%d is cut", a + 1, b + 1);
+    const uint32_t term = replicas_of()->majority.term;
     if (trial->majority && term == 0)
-        sim_fail(&w->sim, "mode", "the prefix did not become a majority prefix");
+        sim_fail(&rig.sim, "mode", "the prefix did not become a majority prefix");
     if (trial->one_in_doubt)
         stay_in_doubt(w);
     if (trial->flooded)
-        flood_run(&w->site[0].client, replica_in(w, 2)->self->id);
-    while (!w->sim.failed && w->sim.now_us < w->fault_us + FAULT_US) {
+        flood_run(&w->site[0].client, rig_participant(3)->self->id);
+    while (!rig.sim.failed && rig.sim.now_us < w->fault_us + FAULT_US) {
         beat(w, true);
-        if (trial->keeps_primary && replicas_of(w)->majority.term != term)
-            sim_fail(&w->sim, "drop", "the primary was replaced without need");
-        if (trial->keeps_replicas && map_away(newest_map(w)) > 0)
-            sim_fail(&w->sim, "drop", "a replica was dropped without need");
-        if (trial->ends_at_drop && map_away(newest_map(w)) > 0)
+        if (trial->keeps_primary && replicas_of()->majority.term != term)
+            sim_fail(&rig.sim, "drop", "the primary was replaced without need");
+        if (trial->keeps_replicas && map_away(rig_map()) > 0)
+            sim_fail(&rig.sim, "drop", "a replica was dropped without need");
+        if (trial->ends_at_drop && map_away(rig_map()) > 0)
             break;
     }
-    result->maps = newest_map(w)->number - 1;
+    result->maps = rig_map()->number - 1;
     if (trial->one_map && result->maps != 1)
-        sim_fail(&w->sim, "maps", "%u maps were chosen instead of one", result->maps);
+        sim_fail(&rig.sim, "maps", "%u maps were chosen instead of one", result->maps);
     for (int i = 0; i < trial->datacenters; i++)
         if (w->site[i].healthy && !trial->ends_at_drop)
             judge(w, &w->site[i], result);
     heal(w);
-    if (w->sim.failed)
-        snprintf(result->failure, sizeof result->failure, "%s: %s", w->sim.check, w->sim.failure);
-    end(w);
+    if (rig.sim.failed)
+        snprintf(result->failure, sizeof result->failure, "%s: %s", rig.sim.check, rig.sim.failure);
+    rig_close(0);
+    for (int i = 0; i < trial->datacenters; i++)
+        assent_txn_free(w->site[i].txn);
+    assent_txn_free(w->doubt);
+    free(w);
 }

@@ -9,14 +9,12 @@
 #include <string.h>
 
 #include "lib/cluster/plan.h"
-#include "lib/cluster/write.h"
 #include "lib/wire/ops_codec.h"
 #include "tests/sim/rescue/ledger.h"
 #include "tests/sim/replicas.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/rig.h"
 
 #define PARTICIPANTS  3
-#define MACHINES_MAX  (5 + PARTICIPANTS)
 #define TXNS          120
 #define ATTEMPTS_MAX  (8 * TXNS) /* A client repeats a transaction under a new id. */
 #define PREFIX_BYTES  3
@@ -34,13 +32,6 @@ struct attempt {
 };
 
 struct disaster {
-    struct sim sim;
-    struct sim_config config;
-    struct net net;
-    struct disks *disks;
-    struct cluster *cluster;
-    int machines;
-    struct machine machine[MACHINES_MAX];
     struct nemesis *nemesis;
     struct ledger ledger;
     struct sim_operator operator;
@@ -63,24 +54,12 @@ struct disaster {
     struct map *rescue; /* once it is in force */
 };
 
-static struct machine *participant(struct disaster *d, int i)
-{
-    return &d->machine[d->config.coordinators + i];
-}
-
-static void pass(struct disaster *d, uint64_t us)
-{
-    const uint64_t until_us = d->sim.now_us + us;
-    while (sim_step(&d->sim, until_us))
-        continue;
-}
-
 /* ---- the load ---- */
 
 /* The key of a transaction, or that of the counter for a negative number. */
-static struct bytes key_of(const struct disaster *d, int prefix, int txn, char *text)
+static struct bytes key_of(int prefix, int txn, char *text)
 {
-    const char *name = d->config.workload.prefix[prefix];
+    const char *name = rig.config.workload.prefix[prefix];
     int n = txn < 0 ? snprintf(text, KEY_BYTES, "%.3ssum", name)
                     : snprintf(text, KEY_BYTES, "%.3s%03d", name, txn);
     return bytes_of(text, (size_t)n);
@@ -99,20 +78,20 @@ static void on_write(void *arg)
     char text[KEY_BYTES];
     const int number = d->txns++;
     assent_txn *txn = d->txn[number] = txn_new(NULL, client_view(&d->client));
-    d->prefixes[number] = 7u & ~(1u << sim_below(&d->sim, PARTICIPANTS + 1));
-    if (d->replicated && sim_one_in(&d->sim, 2))
+    d->prefixes[number] = 7u & ~(1u << sim_below(&rig.sim, PARTICIPANTS + 1));
+    if (d->replicated && sim_one_in(&rig.sim, 2))
         d->prefixes[number] |= 1u << PARTICIPANTS;
-    for (int i = 0; i < d->config.workload.prefixes; i++) {
+    for (int i = 0; i < rig.config.workload.prefixes; i++) {
         if ((d->prefixes[number] >> i & 1) == 0)
             continue;
-        struct bytes key = key_of(d, i, number, text);
+        struct bytes key = key_of(i, number, text);
         assent_put(txn, key.data, key.len, "x", 1);
-        key = key_of(d, i, -1, text);
+        key = key_of(i, -1, text);
         assent_add(txn, key.data, key.len, 1, NULL);
     }
     client_commit(&d->client, txn, TIMEOUT_US, on_committed, d);
     if (d->txns < TXNS)
-        sim_at(&d->sim, &d->write, d->sim.now_us + sim_below(&d->sim, 40000));
+        sim_at(&rig.sim, &d->write, rig.sim.now_us + sim_below(&rig.sim, 40000));
 }
 
 /* The key tells which transaction it is: its client may be using another id by now. */
@@ -138,12 +117,12 @@ static void on_begun(void *arg, const struct ledger_entry *entry, struct blob *e
 
 static void force(struct disaster *d, const struct txid *txid)
 {
-    const uint64_t asked_us = d->sim.now_us;
+    const uint64_t asked_us = rig.sim.now_us;
     struct findings f = operator_look(&d->operator, txid);
     const struct evidence *e = f.txn;
     enum outcome_kind outcome = evidence_advice(e);
-    if (outcome == OUTCOME_NONE || sim_one_in(&d->sim, 3))
-        outcome = sim_one_in(&d->sim, 2) ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
+    if (outcome == OUTCOME_NONE || sim_one_in(&rig.sim, 3))
+        outcome = sim_one_in(&rig.sim, 2) ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
     bool goes_on = operator_may_force(&d->operator, e, outcome);
     if (goes_on)
         ledger_check_force(&d->ledger, e, outcome, asked_us);
@@ -151,14 +130,15 @@ static void force(struct disaster *d, const struct txid *txid)
         const node_id node = e->part[i].node;
         if (e->part[i].account.state != DOUBT_PREPARED)
             continue;
-        sim_say(&d->sim, "the operator forces %s to %s at %s", sim_txid(txid).text,
-                outcome == OUTCOME_COMMITTED ? "commit" : "abort", net_end_of(&d->net, node)->name);
+        sim_say(&rig.sim, "the operator forces %s to %s at %s", sim_txid(txid).text,
+                outcome == OUTCOME_COMMITTED ? "commit" : "abort",
+                net_end_of(&rig.net, node)->name);
         goes_on = operator_force(&d->operator, e, outcome, node);
         if (goes_on && ledger_entry(&d->ledger, txid)->part[node].settled.kind != outcome)
-            sim_fail(&d->sim, "durable", "%s is confirmed as forced before that is durable",
+            sim_fail(&rig.sim, "durable", "%s is confirmed as forced before that is durable",
                      sim_txid(txid).text);
         if (goes_on)
-            sim_fault(&d->sim, SIM_OUTCOME_FORCED);
+            sim_fault(&rig.sim, SIM_OUTCOME_FORCED);
     }
     findings_free(&f);
 }
@@ -168,7 +148,7 @@ static uint32_t force_all(struct disaster *d)
 {
     struct findings f = operator_list(&d->operator, DOUBT_IN_DOUBT);
     const uint32_t n = f.n;
-    for (uint32_t i = 0; i < n && !d->sim.failed; i++)
+    for (uint32_t i = 0; i < n && !rig.sim.failed; i++)
         if (!evidence_is_decidable(&f.txn[i]))
             force(d, &f.txn[i].head.txid);
     findings_free(&f);
@@ -178,19 +158,16 @@ static uint32_t force_all(struct disaster *d)
 /* The cluster file in which every coordinator that will be lost has a new key. */
 static void write_next_file(struct disaster *d)
 {
-    struct cluster file = *d->cluster;
-    struct cluster_node node[MACHINES_MAX];
-    struct writer text = {0};
-    char why[DETAIL_BYTES_MAX];
-    file.node = memcpy(node, d->cluster->node, (size_t)file.nodes * sizeof *node);
-    for (int i = 0; i < d->config.coordinators; i++) {
+    struct draft *draft = draft_of(rig.cluster);
+    struct cluster_node *node = draft->node;
+    for (int i = 0; i < rig.config.coordinators; i++) {
         node[i].replaced = (d->lost >> i & 1) != 0;
         node[i].key[0][0] ^= node[i].replaced ? 0xc0 : 0;
     }
-    cluster_text(&file, &text);
-    d->next = cluster_parse((const char *)text.data, text.len, "next", why, sizeof why);
-    d->order = (struct rescue_order){
-        d->cluster, d->next, writer_blob(&text), d->replicated, ledger_check_rescue, &d->ledger};
+    struct blob *text = draft_text(draft);
+    d->next = sim_config_parse(blob_ref(text));
+    d->order = (struct rescue_order){rig.cluster,         d->next,   text, d->replicated,
+                                     ledger_check_rescue, &d->ledger};
 }
 
 /* While all is well, the nodes themselves must refuse both commands. The simulator makes one
@@ -198,7 +175,7 @@ static void write_next_file(struct disaster *d)
 static void act_too_early(struct disaster *d)
 {
     char why[DETAIL_BYTES_MAX];
-    struct map *m = cluster_plan_rescue(d->cluster, client_view(&d->client)->map, d->next, NULL,
+    struct map *m = cluster_plan_rescue(rig.cluster, client_view(&d->client)->map, d->next, NULL,
                                         client_wall_ms(&d->client), why, sizeof why);
     m->text = blob_ref(d->order.text);
     operator_send(&d->operator, MSG_RESCUE, map_encode(m, true), 0);
@@ -212,15 +189,15 @@ static void act_too_early(struct disaster *d)
     for (int i = 0; i < d->attempts; i++)
         obeyed |= d->attempt[i].entry->forced;
     if (obeyed)
-        sim_fail(&d->sim, "force", "a node obeys the operator although it hears a majority");
+        sim_fail(&rig.sim, "force", "a node obeys the operator although it hears a majority");
 }
 
 /* One attempt at the steps of the manual. True if the rescue is in force. */
 static bool try_rescue(struct disaster *d)
 {
     force_all(d);
-    if (d->sim.now_us < d->gone_us)
-        pass(d, d->gone_us - d->sim.now_us);
+    if (rig.sim.now_us < d->gone_us)
+        sim_run_for(&rig.sim, d->gone_us - rig.sim.now_us);
     struct map *m = operator_run_rescue(&d->operator, & d->order);
     if (m == NULL)
         return false;
@@ -231,12 +208,10 @@ static bool try_rescue(struct disaster *d)
 
 /* ---- the end ---- */
 
-static bool is_quiet(struct disaster *d)
+static bool is_quiet(void)
 {
-    static const char *const work[] = {"in_doubt", "locking", "preparing", "deciding",
-                                       "locks_held"};
-    for (int i = 0; i < d->machines; i++) {
-        const struct machine *m = &d->machine[i];
+    for (int i = 0; i < rig.machines; i++) {
+        const struct machine *m = &rig.machine[i];
         if (m->state != MACHINE_RUNNING || !machine_storage_idle(m))
             return false;
         if (machine_is_coordinator(m) && machine_status(m, "replicas_away") != 0)
@@ -244,9 +219,8 @@ static bool is_quiet(struct disaster *d)
         if (machine_status(m, "kept") != UINT64_MAX &&
             machine_status(m, "kept") + machine_status(m, "uncopied") > 0)
             return false;
-        for (size_t k = 0; !machine_is_coordinator(m) && k < sizeof work / sizeof *work; k++)
-            if (machine_status(m, work[k]) != 0)
-                return false;
+        if (!machine_is_coordinator(m) && (rig_is_busy(m) || machine_status(m, "locks_held") != 0))
+            return false;
     }
     return true;
 }
@@ -254,9 +228,9 @@ static bool is_quiet(struct disaster *d)
 /* Whether the coordinators have told the participants all that they can tell. */
 static bool all_are_told(struct disaster *d)
 {
-    for (int i = 0; i < d->config.coordinators; i++)
-        if (machine_status(&d->machine[i], "unsettled") !=
-            machine_status(&d->machine[i], "unaddressed"))
+    for (int i = 0; i < rig.config.coordinators; i++)
+        if (machine_status(&rig.machine[i], "unsettled") !=
+            machine_status(&rig.machine[i], "unaddressed"))
             return false;
     for (const struct ledger_entry *t = d->ledger.entries; t != NULL; t = t->hh.next)
         for (node_id id = 1; id < OPERATOR_NODES_MAX; id++)
@@ -268,14 +242,14 @@ static bool all_are_told(struct disaster *d)
 static void settle(struct disaster *d, bool rescues)
 {
     int round = 0;
-    for (; round < CALM_ROUNDS && !d->sim.failed; round++) {
-        pass(d, ROUND_US);
+    for (; round < CALM_ROUNDS && !rig.sim.failed; round++) {
+        sim_run_for(&rig.sim, ROUND_US);
         bool in_force = !rescues || try_rescue(d);
-        if (in_force && is_quiet(d) && all_are_told(d))
+        if (in_force && is_quiet() && all_are_told(d))
             break;
     }
     if (round == CALM_ROUNDS)
-        sim_fail(&d->sim, "I9", "the cluster does not recover after %s",
+        sim_fail(&rig.sim, "I9", "the cluster does not recover after %s",
                  rescues ? "a rescue" : "its coordinators have returned");
 }
 
@@ -290,18 +264,18 @@ static void check_progress(struct disaster *d)
     d->status = ASSENT_UNKNOWN;
     for (int round = 0; round < FAULTY_ROUNDS && d->status != ASSENT_OK; round++) {
         assent_txn *txn = txn_new(NULL, client_view(&d->client));
-        for (int i = 0; i < d->config.workload.prefixes; i++) {
-            struct bytes key = key_of(d, i, -1, text);
+        for (int i = 0; i < rig.config.workload.prefixes; i++) {
+            struct bytes key = key_of(i, -1, text);
             assent_put(txn, key.data, key.len, "0", 1);
         }
         d->busy = true;
         client_commit(&d->client, txn, TIMEOUT_US, on_committed, d);
-        while (d->busy && !d->sim.failed)
-            pass(d, ROUND_US);
+        while (d->busy && !rig.sim.failed)
+            sim_run_for(&rig.sim, ROUND_US);
         assent_txn_free(txn);
     }
     if (d->status != ASSENT_OK)
-        sim_fail(&d->sim, "I9", "nothing commits any more: %s", assent_status_name(d->status));
+        sim_fail(&rig.sim, "I9", "nothing commits any more: %s", assent_status_name(d->status));
 }
 
 /* A participant has exactly what its records say. A replica may have been copied from the other
@@ -322,14 +296,14 @@ static void check_data(struct disaster *d, int prefix, const struct machine *m)
         commits[a->txn] += committed;
         sum += committed;
     }
-    for (int i = 0; i < d->txns && !d->sim.failed; i++)
-        if (!split[i] && replicas_value(&d->sim, m, key_of(d, prefix, i, text), value,
-                                        sizeof value) != (commits[i] > 0))
-            sim_fail(&d->sim, "data", "%s %s %s", m->self->name, commits[i] > 0 ? "lacks" : "has",
+    for (int i = 0; i < d->txns && !rig.sim.failed; i++)
+        if (!split[i] &&
+            replicas_value(m, key_of(prefix, i, text), value, sizeof value) != (commits[i] > 0))
+            sim_fail(&rig.sim, "data", "%s %s %s", m->self->name, commits[i] > 0 ? "lacks" : "has",
                      text);
-    bool has = replicas_value(&d->sim, m, key_of(d, prefix, -1, text), value, sizeof value);
+    bool has = replicas_value(m, key_of(prefix, -1, text), value, sizeof value);
     if (!any_split && (has ? strtol(value, NULL, 10) : 0) != sum)
-        sim_fail(&d->sim, "data", "%s at %s is not %d", text, m->self->name, sum);
+        sim_fail(&rig.sim, "data", "%s at %s is not %d", text, m->self->name, sum);
 }
 
 static void check_end(struct disaster *d)
@@ -338,16 +312,16 @@ static void check_end(struct disaster *d)
     struct findings mixed = operator_list(&d->operator, DOUBT_MIXED);
     ledger_check_end(&d->ledger, &forced, &mixed);
     for (uint32_t i = 0; i < mixed.n; i++)
-        sim_fault(&d->sim, SIM_OUTCOME_MIXED);
+        sim_fault(&rig.sim, SIM_OUTCOME_MIXED);
     findings_free(&forced);
     findings_free(&mixed);
     for (int i = 0; i < PARTICIPANTS; i++)
-        check_data(d, i, participant(d, i));
-    if (d->config.majority)
-        pass(d, COPIED_US);
-    for (int i = 0; i < 2 + d->config.majority && d->replicated; i++)
-        check_data(d, PARTICIPANTS, participant(d, i));
-    if (!d->sim.failed)
+        check_data(d, i, rig_participant(1 + i));
+    if (rig.config.majority)
+        sim_run_for(&rig.sim, COPIED_US);
+    for (int i = 0; i < 2 + rig.config.majority && d->replicated; i++)
+        check_data(d, PARTICIPANTS, rig_participant(1 + i));
+    if (!rig.sim.failed)
         check_progress(d);
 }
 
@@ -355,160 +329,136 @@ static void check_end(struct disaster *d)
 
 static void lose_majority(struct disaster *d)
 {
-    sim_fault(&d->sim, SIM_MAJORITY_LOST);
-    d->gone_us = d->sim.now_us + d->net.silent_us + ROUND_US;
-    for (int i = 0; i < d->config.coordinators; i++)
+    sim_fault(&rig.sim, SIM_MAJORITY_LOST);
+    d->gone_us = rig.sim.now_us + rig.net.silent_us + ROUND_US;
+    for (int i = 0; i < rig.config.coordinators; i++)
         if ((d->lost >> i & 1) != 0) {
-            machine_crash(&d->machine[i], DISKS_LOSE_POWER);
-            nemesis_remove(d->nemesis, d->machine[i].self->id);
+            machine_crash(&rig.machine[i], DISKS_LOSE_POWER);
+            nemesis_remove(d->nemesis, rig.machine[i].self->id);
         }
 }
 
 /* It is cut off a moment before or after the coordinators, so it knows less or more than others. */
 static void lose_participant(struct disaster *d)
 {
-    if (sim_one_in(&d->sim, 2))
-        nemesis_remove(d->nemesis, participant(d, (int)sim_below(&d->sim, PARTICIPANTS))->self->id);
+    if (sim_one_in(&rig.sim, 2))
+        nemesis_remove(d->nemesis,
+                       rig_participant(1 + (int)sim_below(&rig.sim, PARTICIPANTS))->self->id);
 }
 
 static void run(struct disaster *d)
 {
-    const bool rescues = !sim_one_in(&d->sim, 3);
-    pass(d, WARM_UP_US);
+    const bool rescues = !sim_one_in(&rig.sim, 3);
+    sim_run_for(&rig.sim, WARM_UP_US);
     on_write(d);
-    if (d->config.coordinators > 1 && sim_one_in(&d->sim, 4))
+    if (rig.config.coordinators > 1 && sim_one_in(&rig.sim, 4))
         act_too_early(d);
     nemesis_start(d->nemesis);
-    pass(d, sim_below(&d->sim, 1500000));
+    sim_run_for(&rig.sim, sim_below(&rig.sim, 1500000));
     lose_participant(d);
-    pass(d, sim_below(&d->sim, sim_one_in(&d->sim, 4) ? 2000000 : 100000));
+    sim_run_for(&rig.sim, sim_below(&rig.sim, sim_one_in(&rig.sim, 4) ? 2000000 : 100000));
     lose_majority(d);
-    pass(d, sim_below(&d->sim, 200000));
+    sim_run_for(&rig.sim, sim_below(&rig.sim, 200000));
     lose_participant(d);
-    pass(d, sim_below(&d->sim, 3000000));
-    sim_clear(&d->sim, &d->write);
-    for (int i = 0; rescues && i < d->config.coordinators; i++) /* only those that are absent */
-        nemesis_add(d->nemesis, d->machine[i].self->id, blob_bytes(d->order.text));
-    const int rounds = (int)sim_between(&d->sim, 1, FAULTY_ROUNDS);
-    for (int i = 0; i < rounds && !d->sim.failed; i++) {
+    sim_run_for(&rig.sim, sim_below(&rig.sim, 3000000));
+    sim_clear(&rig.sim, &d->write);
+    for (int i = 0; rescues && i < rig.config.coordinators; i++) /* only those that are absent */
+        nemesis_add(d->nemesis, rig.machine[i].self->id, blob_bytes(d->order.text));
+    const int rounds = (int)sim_between(&rig.sim, 1, FAULTY_ROUNDS);
+    for (int i = 0; i < rounds && !rig.sim.failed; i++) {
         if (rescues ? try_rescue(d) : force_all(d) == 0)
             break;
-        pass(d, ROUND_US);
+        sim_run_for(&rig.sim, ROUND_US);
     }
-    sim_say(&d->sim, "all nodes that are not replaced return");
-    for (int i = 0; i < d->machines; i++)
-        d->machine[i].absent = false;
-    pass(d, sim_below(&d->sim, 4000000));
-    sim_say(&d->sim, "faults stop");
+    sim_say(&rig.sim, "all nodes that are not replaced return");
+    for (int i = 0; i < rig.machines; i++)
+        rig.machine[i].absent = false;
+    sim_run_for(&rig.sim, sim_below(&rig.sim, 4000000));
+    sim_say(&rig.sim, "faults stop");
     nemesis_stop(d->nemesis, 0);
     settle(d, rescues);
     if (rescues)
-        sim_fault(&d->sim, SIM_RESCUED);
-    if (sim_one_in(&d->sim, 2)) {
+        sim_fault(&rig.sim, SIM_RESCUED);
+    if (sim_one_in(&rig.sim, 2)) {
         nemesis_restart_all(d->nemesis);
         settle(d, rescues);
     }
-    if (!d->sim.failed)
+    if (!rig.sim.failed)
         check_end(d);
 }
 
 static void draw(struct disaster *d)
 {
     static const int coordinators[] = {1, 3, 3, 5};
-    struct sim *sim = &d->sim;
-    struct sim_config *c = &d->config;
-    *c = (struct sim_config){.coordinators = coordinators[sim_below(sim, 4)],
+    struct sim_config *c = &rig.config;
+    *c = (struct sim_config){.coordinators = coordinators[sim_below(&rig.sim, 4)],
                              .participants = PARTICIPANTS,
                              .datacenters = 3,
                              .txid_skew_ms = 60000,
                              .retention_ms = 3600000,
                              .lease_ms = 1200};
-    c->in_doubt_ms = (uint32_t)sim_between(sim, 200, 1500);
-    c->sync_us = (uint32_t)sim_between(sim, 50, 5000);
-    c->fault_every_us = sim_one_in(sim, 5) ? 0 : sim_between(sim, 200000, 2000000);
+    c->in_doubt_ms = (uint32_t)sim_between(&rig.sim, 200, 1500);
+    c->sync_us = (uint32_t)sim_between(&rig.sim, 50, 5000);
+    c->fault_every_us = sim_one_in(&rig.sim, 5) ? 0 : sim_between(&rig.sim, 200000, 2000000);
     for (int i = 0; i < NEMESIS_KINDS; i++)
-        c->does[i] = sim_one_in(sim, 4);
+        c->does[i] = sim_one_in(&rig.sim, 4);
     c->does[NEMESIS_KILL_AT_STEP] = true;
     /* These need a workload, a coordinator, or more than F right clocks. */
     c->does[NEMESIS_KILL_CLIENT] = c->does[NEMESIS_CUT_OFF_AT_STEP] = false;
     c->does[NEMESIS_CLOCK_JUMP] = false;
-    d->replicated = sim_one_in(sim, 3);
+    d->replicated = sim_one_in(&rig.sim, 3);
     c->workload = (struct workload_config){.clients = 2,
                                            .prefixes = PARTICIPANTS + d->replicated,
                                            .prefix = {"p1/", "p2/", "p3/", "r2/"}};
-    c->majority = d->replicated && sim->seed % 2 == 0;
+    c->majority = d->replicated && rig.sim.seed % 2 == 0;
     if (c->majority)
         strcpy(c->workload.prefix[PARTICIPANTS], "q3/");
     while (__builtin_popcount(d->lost) <= c->coordinators / 2)
-        d->lost = (unsigned)sim_below(sim, UINT64_C(1) << c->coordinators);
+        d->lost = (unsigned)sim_below(&rig.sim, UINT64_C(1) << c->coordinators);
 }
 
 static void begin(struct disaster *d)
 {
     draw(d);
-    sim_config_say(&d->config, &d->sim);
-    trace_moves(&d->sim);
-    d->cluster = sim_config_cluster(&d->config);
+    sim_config_say(&rig.config, &rig.sim);
+    rig_open(sim_config_cluster(&rig.config));
     write_next_file(d);
-    d->disks = disks_new(d->sim.seed);
-    net_init(&d->net, &d->sim);
-    d->net.coded = sim_one_in(&d->sim, 4);
-    for (int a = 0; a < 3; a++)
-        for (int b = 0; b < 3; b++)
-            d->net.latency_us[a][b] = a == b ? 0 : (uint32_t)sim_between(&d->sim, 500, 60000);
-    d->ledger = (struct ledger){.sim = &d->sim, .begun = on_begun, .arg = d};
-    for (int i = 0; i < d->cluster->nodes; i++) {
-        struct machine *m = &d->machine[d->machines++];
-        machine_init(m, &d->sim, d->disks, &d->net, d->cluster, &d->cluster->node[i]);
-        m->watch = ledger_machine_watch(&d->ledger);
-        m->sync_us = d->config.sync_us;
-    }
-    d->nemesis = nemesis_new(&d->sim, &d->net, d->disks, &d->config, d->machine, d->machines, NULL);
-    for (int i = 0; i < d->machines; i++)
-        machine_start(&d->machine[i]);
+    rig.net.coded = sim_one_in(&rig.sim, 4);
+    rig_set_latencies(500, 60000);
+    d->ledger = (struct ledger){.sim = &rig.sim, .begun = on_begun, .arg = d};
+    for (int i = 0; i < rig.machines; i++)
+        rig.machine[i].watch = ledger_machine_watch(&d->ledger);
+    d->nemesis =
+        nemesis_new(&rig.sim, &rig.net, rig.disks, &rig.config, rig.machine, rig.machines, NULL);
+    rig_start_machines();
     d->write = (struct sim_timer){.fire = on_write, .arg = d};
-    client_init(&d->client, &d->sim, &d->net, d->cluster, &d->cluster->client[0],
-                (int)sim_below(&d->sim, 3));
+    rig_add_client(&d->client, (int)sim_below(&rig.sim, 3));
     d->client.watch = ledger_client_watch(&d->ledger);
     client_start(&d->client);
-    operator_init(&d->operator, & d->net, d->cluster, &d->cluster->client[1]);
+    operator_init(&d->operator, & rig.net, rig.cluster, &rig.cluster->client[1]);
 }
 
-static void end(struct disaster *d)
+static void end(struct disaster *d, unsigned recent)
 {
     operator_free(&d->operator);
-    client_free(&d->client);
-    sim_clear(&d->sim, &d->write);
     nemesis_free(d->nemesis);
+    rig_close(recent);
     for (int i = 0; i < d->txns; i++)
         assent_txn_free(d->txn[i]);
-    for (int i = 0; i < d->machines; i++)
-        machine_free(&d->machine[i]);
-    net_free(&d->net);
-    disks_free(d->disks);
     ledger_free(&d->ledger);
     map_free(d->rescue);
     blob_unref(d->order.text);
     cluster_free(d->next);
-    cluster_free(d->cluster);
-    sim_free(&d->sim);
 }
 
 void rescue_seed(uint64_t seed, FILE *out, unsigned recent, struct run_result *result)
 {
     struct disaster *d = xcalloc(1, sizeof *d);
-    sim_init(&d->sim, seed, out);
+    rig_init(seed, out);
     begin(d);
     run(d);
     for (int i = 0; i < SIM_FAULTS; i++)
-        result->faults[i] += d->sim.faults[i];
-    if (d->sim.failed) {
-        result->failed = true;
-        memcpy(result->check, d->sim.check, sizeof result->check);
-        memcpy(result->failure, d->sim.failure, sizeof result->failure);
-        if (recent > 0)
-            sim_show_recent(&d->sim, stderr, recent);
-    }
-    end(d);
+        result->faults[i] += rig.sim.faults[i];
+    end(d, recent);
     free(d);
 }

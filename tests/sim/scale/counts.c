@@ -18,8 +18,7 @@
 #endif
 
 #include "tests/sim/scale/layout.h"
-#include "tests/sim/client.h"
-#include "tests/sim/machine.h"
+#include "tests/sim/rig.h"
 
 #define ONE_WAY_US   40000u   /* between any two datacenters */
 #define WINDOW_US    3000000u /* whole rounds of everything that nodes repeat */
@@ -39,19 +38,9 @@ struct counts {
 
 struct world {
     struct layout layout;
-    struct cluster *cluster;
-    struct sim sim;
-    struct net net;
-    struct disks *disks;
-    struct machine *machine; /* by node id, less one */
     struct client client;
     struct counts counts;
 };
-
-static struct machine *participant(struct world *w, int number)
-{
-    return &w->machine[w->layout.coordinators + number - 1];
-}
 
 static void on_sent(void *arg, struct machine *m, struct addr to, const struct msg *msg)
 {
@@ -72,49 +61,27 @@ static void on_durable(void *arg, struct machine *m, const struct record *record
         record->kind != RECORD_CEILING && record->kind != RECORD_WATERMARK;
 }
 
-static void run_for(struct world *w, uint64_t us)
+static void run_for(uint64_t us)
 {
-    uint64_t until_us = w->sim.now_us + us;
-    while (sim_step(&w->sim, until_us))
-        continue;
-    if (w->sim.failed)
-        errx(1, "%s: %s", w->sim.check, w->sim.failure);
+    sim_run_for(&rig.sim, us);
+    if (rig.sim.failed)
+        errx(1, "%s: %s", rig.sim.check, rig.sim.failure);
 }
 
 static void world_begin(struct world *w)
 {
-    w->cluster = layout_cluster(&w->layout);
-    w->machine = xcalloc((size_t)w->cluster->nodes, sizeof *w->machine);
-    w->disks = disks_new(1);
-    sim_init(&w->sim, 1, NULL);
-    net_init(&w->net, &w->sim);
-    w->net.coded = true;
-    for (int a = 0; a < w->layout.datacenters; a++)
-        for (int b = 0; b < w->layout.datacenters; b++)
-            w->net.latency_us[a][b] = a == b ? 0 : ONE_WAY_US;
-    for (int i = 0; i < w->cluster->nodes; i++) {
-        struct machine *m = &w->machine[i];
-        machine_init(m, &w->sim, w->disks, &w->net, w->cluster, &w->cluster->node[i]);
+    rig_init(1, NULL);
+    rig_open(sim_config_parse(layout_text(&w->layout)));
+    rig.net.coded = true;
+    rig_set_latencies(ONE_WAY_US, ONE_WAY_US);
+    for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++) {
         m->watch = (struct machine_watch){.arg = w, .sent = on_sent, .durable = on_durable};
         m->dials_few = true;
     }
-    for (int i = 0; i < w->cluster->nodes; i++)
-        machine_start(&w->machine[i]);
-    client_init(&w->client, &w->sim, &w->net, w->cluster, &w->cluster->client[0], 0);
+    rig_start_machines();
+    rig_add_client(&w->client, 0);
     client_start(&w->client);
-    run_for(w, WINDOW_US);
-}
-
-static void world_end(struct world *w)
-{
-    client_free(&w->client);
-    for (int i = 0; i < w->cluster->nodes; i++)
-        machine_free(&w->machine[i]);
-    net_free(&w->net);
-    disks_free(w->disks);
-    sim_free(&w->sim);
-    cluster_free(w->cluster);
-    free(w->machine);
+    run_for(WINDOW_US);
 }
 
 /* ---- transactions ---- */
@@ -141,46 +108,45 @@ __attribute__((noipa)) static void begin_transfer(struct world *w, int account)
     client_commit(&w->client, txn, PATIENCE_US, on_committed, w);
 }
 
-static int connections_of(const struct world *w, const struct net_end *end)
+static int connections_of(const struct net_end *end)
 {
     int n = 0;
-    for (node_id node = 1; node <= w->cluster->nodes; node++)
+    for (node_id node = 1; node <= rig.cluster->nodes; node++)
         n += net_peer(end, node) != NULL;
     return n;
 }
 
-static uint64_t connections_made(const struct world *w)
+static uint64_t connections_made(void)
 {
     uint64_t ends = 0;
-    for (int i = 0; i < w->net.ends; i++)
-        ends += w->net.end[i]->last_conn;
+    for (int i = 0; i < rig.net.ends; i++)
+        ends += rig.net.end[i]->last_conn;
     return ends / 2;
 }
 
 static void say_rest(const struct world *w, const char *who, const struct machine *m)
 {
     printf("%s_messages %.0f\n%s_connections %d\n", who,
-           (double)w->counts.messages[m->self->id] * 1e6 / WINDOW_US, who,
-           connections_of(w, &m->end));
+           (double)w->counts.messages[m->self->id] * 1e6 / WINDOW_US, who, connections_of(&m->end));
 }
 
 static void count_load(struct world *w)
 {
     w->counts = (struct counts){0};
     CALLGRIND_START_INSTRUMENTATION;
-    run_for(w, WINDOW_US);
+    run_for(WINDOW_US);
     CALLGRIND_DUMP_STATS;
-    say_rest(w, "c1", &w->machine[0]);
-    say_rest(w, "p1", participant(w, 1));
-    say_rest(w, "p2", participant(w, 2));
+    say_rest(w, "c1", &rig.machine[0]);
+    say_rest(w, "p1", rig_participant(1));
+    say_rest(w, "p2", rig_participant(2));
 
-    uint64_t connections = connections_made(w);
+    uint64_t connections = connections_made();
     w->counts = (struct counts){0};
     for (int i = 0; i < TRANSACTIONS; i++) {
         begin_transfer(w, i);
-        run_for(w, APART_US);
+        run_for(APART_US);
     }
-    run_for(w, WINDOW_US - TRANSACTIONS * APART_US);
+    run_for(WINDOW_US - TRANSACTIONS * APART_US);
     CALLGRIND_DUMP_STATS;
     CALLGRIND_STOP_INSTRUMENTATION;
     if (w->counts.committed != TRANSACTIONS)
@@ -188,8 +154,8 @@ static void count_load(struct world *w)
     printf("transactions %d\nmessages %.1f\nrecords %.1f\nconnections_made %d\nclient_connections "
            "%d\n",
            TRANSACTIONS, (double)w->counts.of_transactions / TRANSACTIONS,
-           (double)w->counts.records / TRANSACTIONS, (int)(connections_made(w) - connections),
-           connections_of(w, &w->client.end));
+           (double)w->counts.records / TRANSACTIONS, (int)(connections_made() - connections),
+           connections_of(&w->client.end));
 }
 
 /* ---- losses ---- */
@@ -198,61 +164,61 @@ static void count_load(struct world *w)
 static void check_leases(struct world *w, int lost, uint64_t map)
 {
     for (int i = 1; i <= WATCHED && i <= w->layout.participants; i++)
-        if (i != lost && machine_status(&w->machine[0], "map") == map &&
-            machine_status(participant(w, i), "has_lease") != 1)
+        if (i != lost && machine_status(&rig.machine[0], "map") == map &&
+            machine_status(rig_participant(i), "has_lease") != 1)
             errx(1, "p%d has no lease after p%d was lost", i, lost);
 }
 
 /* A participant has just been lost: how long a write to a prefix that it shares takes. */
 static void count_drop(struct world *w, const char *name, int lost)
 {
-    uint64_t since_us = w->sim.now_us, map = machine_status(&w->machine[0], "map");
+    uint64_t since_us = rig.sim.now_us, map = machine_status(&rig.machine[0], "map");
     assent_txn *txn = txn_new(NULL, client_view(&w->client));
     w->counts = (struct counts){0};
     add(txn, 'r', (lost - 1) % (w->layout.participants / 3) + 1, 0, 1);
     client_commit(&w->client, txn, PATIENCE_US, on_committed, w);
     while (w->counts.committed == 0) {
-        if (w->sim.now_us - since_us > PATIENCE_US)
+        if (rig.sim.now_us - since_us > PATIENCE_US)
             errx(1, "nothing is written without p%d", lost);
-        run_for(w, LOOK_US);
+        run_for(LOOK_US);
         check_leases(w, lost, map);
     }
-    printf("%s_ms %d\n", name, (int)((w->sim.now_us - since_us) / 1000));
-    run_for(w, WINDOW_US);
-    if (machine_status(&w->machine[0], "replicas_away") != 1)
+    printf("%s_ms %d\n", name, (int)((rig.sim.now_us - since_us) / 1000));
+    run_for(WINDOW_US);
+    if (machine_status(&rig.machine[0], "replicas_away") != 1)
         errx(1, "others than p%d were dropped", lost);
     printf("%s_map_bytes %d\n", name, (int)w->counts.map_bytes / w->layout.participants);
 }
 
 static void await_return(struct world *w)
 {
-    uint64_t since_us = w->sim.now_us;
-    while (machine_status(&w->machine[0], "replicas_away") != 0) {
-        if (w->sim.now_us - since_us > PATIENCE_US)
+    uint64_t since_us = rig.sim.now_us;
+    while (machine_status(&rig.machine[0], "replicas_away") != 0) {
+        if (rig.sim.now_us - since_us > PATIENCE_US)
             errx(1, "a replica does not come back");
-        run_for(w, LOOK_US);
+        run_for(LOOK_US);
     }
     client_ask_map(&w->client);
-    run_for(w, WINDOW_US);
+    run_for(WINDOW_US);
 }
 
 static void lose_power(struct world *w, const char *name, int number)
 {
-    machine_crash(participant(w, number), DISKS_LOSE_POWER);
+    machine_crash(rig_participant(number), DISKS_LOSE_POWER);
     count_drop(w, name, number);
-    machine_start(participant(w, number));
+    machine_start(rig_participant(number));
     await_return(w);
 }
 
 /* Where there are rolls p1 is a caller, and p2 and p3 are its members. */
 static void count_losses(struct world *w)
 {
-    int cut_off = participant(w, 3)->end.index;
+    int cut_off = rig_participant(3)->end.index;
     lose_power(w, "member", 2);
     lose_power(w, "caller", 1);
     for (int i = 0; i < w->layout.coordinators; i++) {
-        net_cut(&w->net, i, cut_off, true);
-        net_cut(&w->net, cut_off, i, true);
+        net_cut(&rig.net, i, cut_off, true);
+        net_cut(&rig.net, cut_off, i, true);
     }
     count_drop(w, "cut", 3);
 }
@@ -266,6 +232,6 @@ int main(int argc, char **argv)
         errx(64, "usage: counts load|losses PARTICIPANTS DATACENTERS COORDINATORS");
     world_begin(&w);
     (load ? count_load : count_losses)(&w);
-    world_end(&w);
+    rig_close(0);
     return 0;
 }

@@ -21,7 +21,7 @@
 #include "lib/system/process.h"
 #include "lib/system/test_clock.h"
 #include "tests/sim/scale/layout.h"
-#include "tests/sim/disks.h"
+#include "tests/sim/config.h"
 
 #define OUTSIDE 2 /* participants */
 
@@ -220,7 +220,6 @@ int main(int argc, char **argv)
 {
     static struct guest guest[NODES_MAX];
     struct layout layout;
-    struct writer text = {0};
     if (argc != 6 || !layout_parse(&layout, argv + 3))
         errx(64, "usage: crowd DIR PORT PARTICIPANTS DATACENTERS COORDINATORS");
     layout.port = (uint16_t)atoi(argv[2]);
@@ -232,11 +231,11 @@ int main(int argc, char **argv)
     umask(077);
     process_signals();
     logger_open("crowd", LOGGER_ERROR);
-    const struct cluster *cluster = layout_cluster(&layout);
+    struct blob *text = layout_text(&layout);
+    write_file("cluster.yaml", blob_bytes(text));
+    const struct cluster *cluster = sim_config_parse(text);
     const struct disk *disk = disks_disk(disks_new(1));
     int first = layout.coordinators + OUTSIDE;
-    layout_text(&layout, &text);
-    write_file("cluster.yaml", writer_view(&text));
     write_key("app.key", 0);
     for (int i = 0; i < first; i++)
         make_directory(cluster, &cluster->node[i]);

@@ -48,24 +48,20 @@ static void add_prefix(struct cluster *c, const struct layout *l, char text[PREF
         p->replica[p->replicas++] = (node_id)(l->coordinators + first + i * (l->participants / 3));
 }
 
-void layout_text(const struct layout *l, struct writer *text)
+struct blob *layout_text(const struct layout *l)
 {
     char datacenter[DATACENTERS_MAX][NAME_BYTES_MAX + 1], prefix[2 * NODES_MAX][PREFIX_BYTES];
     struct cluster_client app = {.name = "app", .keys = 1, .admin = true};
     struct cluster c = {.id = {0x5c},
                         .name = "scale",
-                        .epoch = 1,
                         .datacenters = l->datacenters,
                         .datacenter = datacenter,
                         .node = xcalloc(NODES_MAX, sizeof *c.node),
                         .clients = 1,
                         .client = &app,
-                        .placement = xcalloc(2 * NODES_MAX, sizeof *c.placement),
-                        .in_doubt_timeout_ms = IN_DOUBT_TIMEOUT_MS,
-                        .retention_ms = RETENTION_MS_DEFAULT,
-                        .clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT,
-                        .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                        .lease_ms = LEASE_MS_NEW};
+                        .placement = xcalloc(2 * NODES_MAX, sizeof *c.placement)};
+    struct writer text = {0};
+    cluster_set_defaults(&c);
     memcpy(app.key[0], layout_keys(0).public, NOISE_KEY_BYTES);
     for (int i = 0; i < l->datacenters; i++)
         snprintf(datacenter[i], sizeof datacenter[i], "d%d", i + 1);
@@ -77,19 +73,8 @@ void layout_text(const struct layout *l, struct writer *text)
     }
     for (int i = 0; i < l->participants / 3; i++)
         add_prefix(&c, l, prefix[c.placements], i + 1, 3);
-    cluster_text(&c, text);
+    cluster_text(&c, &text);
     free(c.node);
     free(c.placement);
-}
-
-struct cluster *layout_cluster(const struct layout *l)
-{
-    struct writer text = {0};
-    char why[512];
-    layout_text(l, &text);
-    struct cluster *c = cluster_parse((char *)text.data, text.len, "scale", why, sizeof why);
-    writer_free(&text);
-    if (c == NULL)
-        errx(1, "%s", why);
-    return c;
+    return writer_blob(&text);
 }

@@ -14,10 +14,8 @@ struct layout {
 
 /* From three words in this order. False: there is no such cluster. */
 bool layout_parse(struct layout *l, char *const word[3]);
-/* Appends the cluster file. */
-void layout_text(const struct layout *l, struct writer *text);
-/* The same, parsed; the caller's. Ends the process if it is refused. */
-struct cluster *layout_cluster(const struct layout *l);
+/* Returns the cluster file, with the caller's reference. */
+struct blob *layout_text(const struct layout *l);
 /* Of a node, or with 0 of the client. No secret: the same in every run. */
 struct noise_keypair layout_keys(node_id node);
 

@@ -1,24 +1,20 @@
 /* One turn of an admin: asks for the map, looks at it for a while, orders a changed file, waits
  * for the answer. Two may do so at the same time, and the coordinator that was asked may die. */
-#include "tests/sim/orders.h"
+#include "tests/sim/change/orders.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/protocol/doubt.h"
-#include "lib/cluster/write.h"
 #include "tests/sim/change/targets.h"
+#include "tests/sim/rig.h"
 
-#define PREFIXES_MAX    (2 * WORKLOAD_KEYS_MAX)
-#define NAMED_MAX       (WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 2) /* clients */
-#define PREFIX_BYTES    32
-#define NODES_NAMED_MAX (2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX)
-#define LOOK_US         1000000u
-#define SUCCESSOR       0xcc /* begins its key */
-#define STRIKE_US       200000u
-#define AMBUSH_US       500u
-#define CARE_US         300000u
-#define OFF_US          8000000u
+#define LOOK_US   1000000u
+#define SUCCESSOR 0xcc /* begins its key */
+#define STRIKE_US 200000u
+#define AMBUSH_US 500u
+#define CARE_US   300000u
+#define OFF_US    8000000u
 
 struct admin {
     struct orders *all;
@@ -36,59 +32,27 @@ struct spare {
 };
 
 struct orders {
-    struct sim *sim;
-    uint64_t every_us;
-    uint32_t retention_ms; /* at the beginning */
-    bool faults;
-    bool majority; /* Prefixes may be written at a majority. */
-    struct oracle *oracle;
     struct nemesis *nemesis;
     struct admin admin[SIM_ADMINS];
-    bool stopping;
     node_id lost; /* a coordinator whose place another one shall take; 0: none */
     uint8_t successors;
-    bool masters;       /* they are what is changed */
-    node_id doomed;     /* a master that shall be lost for good; 0: none */
-    bool master_lost;   /* it is, and the file in force still has that node */
-    node_id first_ones; /* coordinators at the beginning: their ids go up to it */
-    int spares;
+    node_id doomed;   /* a master that shall be lost for good; 0: none */
+    bool master_lost; /* it is, and the file in force still has that node */
     struct spare spare[SIM_SPARES];
-    struct sim_timer care;               /* of the machines of coordinators that come and go */
-    uint64_t off_at_us[NODES_NAMED_MAX]; /* by id: when it is switched off; 0: not known yet */
+    struct sim_timer care;           /* of the machines of coordinators that come and go */
+    uint64_t off_at_us[DRAFT_NODES]; /* by id: when it is switched off; 0: not known yet */
     struct sim_timer ambush; /* Waits until the coordinators are no longer those of `ambush_set`. */
     uint32_t ambush_set;
     uint64_t ambush_until_us;
     struct orders_stats stats;
-    bool plans; /* The operators submit targets. */
     struct targets targets;
 };
 
 /* ---- the file ---- */
 
-/* The next one, with what it names. */
-struct draft {
-    struct sim *sim;
-    struct cluster file;
-    struct placement placement[PREFIXES_MAX];
-    struct cluster_client client[NAMED_MAX];
-    struct cluster_node node[NODES_NAMED_MAX];
-    char prefix[PREFIX_BYTES];
-};
-
-static void draft_begin(struct draft *d, struct sim *sim, const struct cluster *now)
-{
-    *d = (struct draft){.sim = sim, .file = *now};
-    memcpy(d->placement, now->placement, (size_t)now->placements * sizeof *d->placement);
-    memcpy(d->client, now->client, (size_t)now->clients * sizeof *d->client);
-    memcpy(d->node, now->node, (size_t)now->nodes * sizeof *d->node);
-    d->file.node = d->node;
-    d->file.placement = d->placement;
-    d->file.client = d->client;
-}
-
 static struct placement *some_placement(struct draft *d)
 {
-    return &d->placement[sim_below(d->sim, (uint64_t)d->file.placements)];
+    return &d->placement[sim_below(&rig.sim, (uint64_t)d->file.placements)];
 }
 
 static int place_in(const node_id *list, int n, node_id node)
@@ -119,16 +83,16 @@ static void drop(node_id *list, int *n, node_id node)
 
 static void add_replica(struct draft *d, struct placement *p)
 {
-    const struct cluster_node *node = &d->file.node[sim_below(d->sim, (uint64_t)d->file.nodes)];
+    const struct cluster_node *node = &d->file.node[sim_below(&rig.sim, (uint64_t)d->file.nodes)];
     if (node->role != ROLE_PARTICIPANT || holds(p, node->id) || p->replicas == REPLICAS_MAX)
         return;
     p->replica[p->replicas++] = node->id;
     drop(p->follower, &p->followers, node->id);
 }
 
-static void remove_replica(struct draft *d, struct placement *p)
+static void remove_replica(struct placement *p)
 {
-    uint64_t which = sim_below(d->sim, (uint64_t)p->replicas);
+    uint64_t which = sim_below(&rig.sim, (uint64_t)p->replicas);
     if (p->replicas == 1)
         return;
     p->replica[which] = p->replica[--p->replicas];
@@ -139,7 +103,7 @@ static void remove_replica(struct draft *d, struct placement *p)
 /* One more or fewer, or one that was a participant. */
 static void change_followers(struct draft *d, struct placement *p)
 {
-    const struct cluster_node *node = &d->file.node[sim_below(d->sim, (uint64_t)d->file.nodes)];
+    const struct cluster_node *node = &d->file.node[sim_below(&rig.sim, (uint64_t)d->file.nodes)];
     if (node->role != ROLE_PARTICIPANT)
         return;
     if (follows(p, node->id)) {
@@ -163,11 +127,11 @@ static bool has_followers(const struct cluster *c)
 
 static void change_replicas(struct draft *d, struct placement *p)
 {
-    uint64_t how = sim_below(d->sim, 4);
+    uint64_t how = sim_below(&rig.sim, 4);
     if (how != 0)
         add_replica(d, p);
     if (how != 1)
-        remove_replica(d, p);
+        remove_replica(p);
 }
 
 /* Of the whole lists, of one half of them, of what is one key or range of the workload, or of
@@ -175,7 +139,7 @@ static void change_replicas(struct draft *d, struct placement *p)
 static void split_off(struct draft *d, const struct placement *from)
 {
     static const char *const parts[] = {"list/", "list/00", "list/001", "account/", "set/", "x"};
-    const char *part = parts[sim_below(d->sim, sizeof parts / sizeof parts[0])];
+    const char *part = parts[sim_below(&rig.sim, sizeof parts / sizeof parts[0])];
     struct placement *p = &d->placement[d->file.placements];
     int len = snprintf(d->prefix, sizeof d->prefix, "%.*s%s", (int)from->prefix.len,
                        (const char *)from->prefix.data, part);
@@ -183,12 +147,12 @@ static void split_off(struct draft *d, const struct placement *from)
     for (int i = 0; i < d->file.placements; i++)
         if (bytes_equal(d->placement[i].prefix, prefix))
             return;
-    if (from->parent >= 0 || d->file.placements == PREFIXES_MAX)
+    if (from->parent >= 0 || d->file.placements == DRAFT_PREFIXES)
         return;
     *p = *from;
     p->prefix = prefix;
     d->file.placements++;
-    if (sim_one_in(d->sim, 2))
+    if (sim_one_in(&rig.sim, 2))
         change_replicas(d, p);
 }
 
@@ -207,7 +171,7 @@ static void take_out(struct draft *d)
     }
     bool same = p->replicas == into->replicas &&
                 memcmp(p->replica, into->replica, (size_t)p->replicas * sizeof *p->replica) == 0;
-    if (!same && !sim_one_in(d->sim, 8)) {
+    if (!same && !sim_one_in(&rig.sim, 8)) {
         memcpy(p->replica, into->replica, sizeof p->replica);
         p->replicas = into->replicas;
         p->least = into->least;
@@ -231,8 +195,8 @@ static void change_client(struct draft *d)
 /* The retention stays at least what the run was planned with. */
 static void change_times(struct draft *d, uint32_t retention_ms)
 {
-    d->file.lease_ms = (uint32_t)sim_between(d->sim, LEASE_MS_NEW, 4 * LEASE_MS_NEW);
-    d->file.retention_ms = (uint32_t)sim_between(d->sim, retention_ms, 2 * retention_ms);
+    d->file.lease_ms = (uint32_t)sim_between(&rig.sim, LEASE_MS_NEW, 4 * LEASE_MS_NEW);
+    d->file.retention_ms = (uint32_t)sim_between(&rig.sim, retention_ms, 2 * retention_ms);
 }
 
 /* Keeps the order of preference among the replicas that remain, and puts new ones last. A prefix
@@ -254,32 +218,27 @@ static void rank_replicas(struct placement *p)
 /* Changes the mode, the preferred primary, or the members. */
 static void change_majority(struct draft *d, struct placement *p)
 {
-    const uint64_t how = sim_below(d->sim, 5);
+    const uint64_t how = sim_below(&rig.sim, 5);
     if (!p->majority || how == 0) {
         p->majority = !p->majority;
     } else if (how == 1) {
         const node_id first = p->ranked[0];
-        node_id *other = &p->ranked[sim_between(d->sim, 1, (uint64_t)p->replicas - 1)];
+        node_id *other = &p->ranked[sim_between(&rig.sim, 1, (uint64_t)p->replicas - 1)];
         p->ranked[0] = *other;
         *other = first;
     } else {
         for (int i = 0; i < 3; i++)
             add_replica(d, p);
-        while (p->replicas > MAJORITY_MIN && !sim_one_in(d->sim, 3))
-            remove_replica(d, p);
+        while (p->replicas > MAJORITY_MIN && !sim_one_in(&rig.sim, 3))
+            remove_replica(p);
     }
 }
 
 static struct blob *draft_end(struct draft *d)
 {
-    struct writer text = {0};
     for (int i = 0; i < d->file.placements; i++)
         rank_replicas(&d->placement[i]);
-    cluster_text(&d->file, &text);
-    struct blob *blob = blob_new(writer_view(&text));
-    writer_free(&text);
-    free(d);
-    return blob;
+    return draft_text(d);
 }
 
 /* Whether the file gives the lost one's place to its latest successor. */
@@ -291,8 +250,7 @@ static bool succeeds(const struct orders *o, const struct cluster *c)
 
 static struct blob *file_with_successor(const struct orders *o, const struct cluster *now)
 {
-    struct draft *d = xmalloc(sizeof *d);
-    draft_begin(d, o->sim, now);
+    struct draft *d = draft_of(now);
     struct cluster_node *node = d->node;
     while (node->id != o->lost)
         node++;
@@ -304,21 +262,19 @@ static struct blob *file_with_successor(const struct orders *o, const struct clu
     return draft_end(d);
 }
 
-static struct blob *changed_file(const struct orders *o, const struct cluster *now)
+static struct blob *changed_file(const struct cluster *now)
 {
-    struct sim *sim = o->sim;
-    struct draft *d = xmalloc(sizeof *d);
-    draft_begin(d, sim, now);
+    struct draft *d = draft_of(now);
     struct placement *p = some_placement(d);
-    if (o->majority && !sim_one_in(sim, 3)) {
+    if (rig.config.majority && !sim_one_in(&rig.sim, 3)) {
         change_majority(d, p);
         return draft_end(d);
     }
-    if (has_followers(now) && sim_one_in(sim, 3)) {
+    if (has_followers(now) && sim_one_in(&rig.sim, 3)) {
         change_followers(d, p);
         return draft_end(d);
     }
-    switch (sim_below(sim, 8)) {
+    switch (sim_below(&rig.sim, 8)) {
     case 0:
     case 1:
         split_off(d, p);
@@ -328,11 +284,11 @@ static struct blob *changed_file(const struct orders *o, const struct cluster *n
         take_out(d);
         break;
     case 4:
-        p->least = (int)sim_between(sim, 1, (uint64_t)p->replicas);
+        p->least = (int)sim_between(&rig.sim, 1, (uint64_t)p->replicas);
         break;
     case 5:
         change_client(d);
-        change_times(d, o->retention_ms);
+        change_times(d, rig.config.retention_ms);
         break;
     default:
         change_replicas(d, p);
@@ -377,10 +333,9 @@ static void place_part(struct draft *d, const struct placement *p, const struct 
  * other runs those that go are there still, and tell the rest. */
 static struct blob *file_with_masters(const struct orders *o, const struct view *view)
 {
-    struct draft *d = xmalloc(sizeof *d);
-    draft_begin(d, o->sim, view->cluster);
+    struct draft *d = draft_of(view->cluster);
     struct placement *p = &d->placement[masters_at(view->cluster)];
-    uint64_t how = sim_below(o->sim, 4);
+    uint64_t how = sim_below(&rig.sim, 4);
     if (o->master_lost && !holds(p, o->doomed)) {
         d->file.nodes--;
     } else if (o->master_lost) {
@@ -391,9 +346,9 @@ static struct blob *file_with_masters(const struct orders *o, const struct view 
     } else {
         add_master(d, p, view);
         if (how == 1 && o->doomed == 0)
-            remove_replica(d, p);
+            remove_replica(p);
     }
-    place_part(d, p, view->cluster, sim_one_in(o->sim, 3));
+    place_part(d, p, view->cluster, sim_one_in(&rig.sim, 3));
     return draft_end(d);
 }
 
@@ -401,13 +356,9 @@ static struct blob *file_with_masters(const struct orders *o, const struct view 
  * first map, which stays until every participant has asked for a lease. */
 static void lose_master(struct orders *o)
 {
-    static const char *const busy[] = {"in_doubt", "locking", "preparing", "deciding"};
-    const struct machine *m = nemesis_machine(o->nemesis, o->doomed);
-    if (chosen_newest(oracle_chosen(o->oracle))->number == 1)
+    const struct machine *m = rig_machine(o->doomed);
+    if (rig_map()->number == 1 || m->absent || rig_is_busy(m))
         return;
-    for (size_t i = 0; i < sizeof busy / sizeof busy[0]; i++)
-        if (m->absent || machine_status(m, busy[i]) != 0)
-            return;
     nemesis_remove(o->nemesis, o->doomed);
     o->master_lost = true;
 }
@@ -418,7 +369,7 @@ static void take_out_coordinator(struct draft *d)
 {
     int at;
     do
-        at = (int)sim_below(d->sim, (uint64_t)d->file.nodes);
+        at = (int)sim_below(&rig.sim, (uint64_t)d->file.nodes);
     while (d->node[at].role != ROLE_COORDINATOR);
     d->file.nodes--;
     memmove(&d->node[at], &d->node[at + 1], (size_t)(d->file.nodes - at) * sizeof *d->node);
@@ -428,28 +379,28 @@ static void take_out_coordinator(struct draft *d)
 static void on_ambush(void *arg)
 {
     struct orders *o = arg;
-    const struct map *map = chosen_newest(oracle_chosen(o->oracle));
+    const struct map *map = rig_map();
     if (map->set.at != o->ambush_set) {
-        node_id late = (node_id)sim_between(o->sim, 1, o->first_ones);
+        node_id late = (node_id)sim_between(&rig.sim, 1, (node_id)rig.config.coordinators);
         if (late == map->driver)
-            late = (node_id)(late % o->first_ones + 1);
+            late = (node_id)(late % (node_id)rig.config.coordinators + 1);
         if (late != map->driver)
             nemesis_hold_back(o->nemesis, late);
-    } else if (o->sim->now_us < o->ambush_until_us) {
-        sim_at(o->sim, &o->ambush, o->sim->now_us + AMBUSH_US);
+    } else if (rig.sim.now_us < o->ambush_until_us) {
+        sim_at(&rig.sim, &o->ambush, rig.sim.now_us + AMBUSH_US);
     }
 }
 
 /* Most changes of the coordinators leave one of them behind. */
 static void leave_one_behind(struct orders *o)
 {
-    uint64_t how = sim_below(o->sim, 4);
+    uint64_t how = sim_below(&rig.sim, 4);
     if (how == 0)
         nemesis_keep_away(o->nemesis);
     if (how < 2)
         return;
-    o->ambush_set = chosen_newest(oracle_chosen(o->oracle))->set.at;
-    o->ambush_until_us = o->sim->now_us + LOOK_US;
+    o->ambush_set = rig_map()->set.at;
+    o->ambush_until_us = rig.sim.now_us + LOOK_US;
     on_ambush(o);
 }
 
@@ -458,56 +409,55 @@ static struct blob *file_with_others(struct orders *o, const struct cluster *now
 {
     /* who orders may know of them before anybody has noted that they are there */
     bool may_grow = !o->spare[0].was_there && cluster_node(now, o->spare[0].entry.id) == NULL;
-    bool grows = may_grow && (now->coordinators == 1 || sim_one_in(o->sim, 2));
+    bool grows = may_grow && (now->coordinators == 1 || sim_one_in(&rig.sim, 2));
     if (!grows && now->coordinators == 1)
-        return changed_file(o, now);
-    struct draft *d = xmalloc(sizeof *d);
-    draft_begin(d, o->sim, now);
+        return changed_file(now);
+    struct draft *d = draft_of(now);
     for (int i = 0; i < 2; i++)
         if (grows)
             d->node[d->file.nodes++] = o->spare[i].entry;
         else
             take_out_coordinator(d);
     struct blob *text = draft_end(d);
-    if (o->faults)
+    if (rig.config.fault_every_us > 0)
         leave_one_behind(o);
-    bool at_once = grows && sim_one_in(o->sim, 2);
-    for (int i = 0; i < o->spares && at_once; i++)
+    bool at_once = grows && sim_one_in(&rig.sim, 2);
+    for (int i = 0; i < rig.config.spares && at_once; i++)
         nemesis_add(o->nemesis, o->spare[i].entry.id, blob_bytes(text));
     return text;
 }
 
-static bool has_file(const struct orders *o, const struct view *view, node_id coordinator)
+static bool has_file(const struct view *view, node_id coordinator)
 {
-    uint64_t map = machine_status(nemesis_machine(o->nemesis, coordinator), "map");
+    uint64_t map = machine_status(rig_machine(coordinator), "map");
     return map != UINT64_MAX && map >= view->map->described;
 }
 
 /* A coordinator that lacks the new file cannot pass it on, not even to itself. */
-static bool knows_somebody(const struct orders *o, const struct net_end *e, const struct view *view)
+static bool knows_somebody(const struct net_end *e, const struct view *view)
 {
     const struct cluster *file = view->cluster, *known = e->cluster;
-    const struct chosen *chosen = oracle_chosen(o->oracle);
+    const struct chosen *chosen = oracle_chosen(rig.oracle);
     if (e->node != 0 && e->role == ROLE_PARTICIPANT) /* A restart forgets what is not durable. */
         known = chosen_file_of(chosen, chosen_held(chosen, e->node));
     for (int i = 0; e->up && i < file->coordinators; i++)
         if (cluster_node(known, file->coordinator[i]) != NULL &&
-            has_file(o, view, file->coordinator[i]))
+            has_file(view, file->coordinator[i]))
             return true;
     return false;
 }
 
 /* Who has heard of none of the present coordinators could not find them without the others: nodes
  * are waited for, programs are started with the new file. */
-static bool all_know_somebody(const struct orders *o, const struct view *view)
+static bool all_know_somebody(const struct view *view)
 {
-    const struct net *net = o->admin[0].client.end.net;
+    const struct net *net = &rig.net;
     for (int i = 0; i < net->ends; i++)
         if (cluster_node(view->cluster, net->end[i]->node) != NULL &&
-            !knows_somebody(o, net->end[i], view))
+            !knows_somebody(net->end[i], view))
             return false;
     for (int i = 0; i < net->ends; i++)
-        if (net->end[i]->node == 0 && !knows_somebody(o, net->end[i], view))
+        if (net->end[i]->node == 0 && !knows_somebody(net->end[i], view))
             client_tell(net->end[i]->arg, view);
     return true;
 }
@@ -519,12 +469,12 @@ static void switch_off(struct orders *o, const struct view *view, node_id node)
     uint64_t *at_us = &o->off_at_us[node];
     int know = 0;
     for (int i = 0; i < file->coordinators; i++)
-        know += has_file(o, view, file->coordinator[i]);
-    if (know <= file->coordinators / 2 || !all_know_somebody(o, view))
+        know += has_file(view, file->coordinator[i]);
+    if (know <= file->coordinators / 2 || !all_know_somebody(view))
         return;
     if (*at_us == 0)
-        *at_us = o->sim->now_us + (sim_one_in(o->sim, 2) ? 0 : sim_below(o->sim, OFF_US));
-    if (*at_us <= o->sim->now_us)
+        *at_us = rig.sim.now_us + (sim_one_in(&rig.sim, 2) ? 0 : sim_below(&rig.sim, OFF_US));
+    if (*at_us <= rig.sim.now_us)
         nemesis_remove(o->nemesis, node);
 }
 
@@ -538,7 +488,7 @@ static void on_care(void *arg)
         view = other->map->number > view->map->number ? other : view;
         client_ask_map(&o->admin[i].client);
     }
-    for (int i = 0; i < o->spares; i++) {
+    for (int i = 0; i < rig.config.spares; i++) {
         struct spare *s = &o->spare[i];
         if (cluster_node(view->cluster, s->entry.id) != NULL) {
             s->was_there = true;
@@ -547,10 +497,10 @@ static void on_care(void *arg)
             switch_off(o, view, s->entry.id);
         }
     }
-    for (node_id node = 1; node <= o->first_ones; node++)
+    for (node_id node = 1; node <= (node_id)rig.config.coordinators; node++)
         if (cluster_node(view->cluster, node) == NULL)
             switch_off(o, view, node);
-    sim_at(o->sim, &o->care, o->sim->now_us + CARE_US);
+    sim_at(&rig.sim, &o->care, rig.sim.now_us + CARE_US);
 }
 
 /* ---- targets ---- */
@@ -558,7 +508,7 @@ static void on_care(void *arg)
 /* Each prefix of the participant moves to another one if it has no other replica. */
 static void remove_participant(struct draft *d)
 {
-    const int at = (int)sim_below(d->sim, (uint64_t)d->file.nodes);
+    const int at = (int)sim_below(&rig.sim, (uint64_t)d->file.nodes);
     const node_id id = d->node[at].id;
     int participants = 0;
     for (int i = 0; i < d->file.nodes; i++)
@@ -575,21 +525,20 @@ static void remove_participant(struct draft *d)
 }
 
 /* Makes several changes, without regard to the order in which they are possible. */
-static struct blob *distant_file(const struct orders *o, const struct cluster *now)
+static struct blob *distant_file(const struct cluster *now)
 {
-    struct draft *d = xmalloc(sizeof *d);
-    draft_begin(d, o->sim, now);
+    struct draft *d = draft_of(now);
     for (int i = d->file.placements; i-- > 0;)
-        if (d->placement[i].parent >= 0 && sim_one_in(o->sim, 2))
+        if (d->placement[i].parent >= 0 && sim_one_in(&rig.sim, 2))
             d->placement[i] = d->placement[--d->file.placements];
     const struct placement *from = some_placement(d);
     for (int i = 0; i < 4 && !from->majority && from->followers == 0; i++)
         from = some_placement(d);
-    if (!sim_one_in(o->sim, 4))
+    if (!sim_one_in(&rig.sim, 4))
         split_off(d, from);
-    if (sim_one_in(o->sim, 2))
+    if (sim_one_in(&rig.sim, 2))
         change_replicas(d, some_placement(d));
-    if (sim_one_in(o->sim, 6))
+    if (sim_one_in(&rig.sim, 6))
         remove_participant(d);
     return draft_end(d);
 }
@@ -601,19 +550,20 @@ static struct blob *next_target(struct orders *o, const struct view *view)
     struct observed observed = {0};
     struct writer cancellation = {0};
     const bool has = target_read(blob_bytes(view->map->text), &pending);
-    const struct cluster *base = has && !sim_one_in(o->sim, 4) ? pending.file : view->cluster;
-    if (o->lost == 0 && sim_one_in(o->sim, has ? 4 : 10))
+    const struct cluster *base = has && !sim_one_in(&rig.sim, 4) ? pending.file : view->cluster;
+    if (o->lost == 0 && sim_one_in(&rig.sim, has ? 4 : 10))
         origin_write_cancellation(view, &cancellation);
-    struct blob *wanted = o->lost != 0                             ? file_with_successor(o, base)
-                          : cancellation.len > 0                   ? writer_blob(&cancellation)
-                          : o->spares > 0 && sim_one_in(o->sim, 4) ? file_with_others(o, base)
-                          : sim_one_in(o->sim, 4)                  ? changed_file(o, base)
-                                                                   : distant_file(o, base);
+    struct blob *wanted = o->lost != 0           ? file_with_successor(o, base)
+                          : cancellation.len > 0 ? writer_blob(&cancellation)
+                          : rig.config.spares > 0 && sim_one_in(&rig.sim, 4)
+                              ? file_with_others(o, base)
+                          : sim_one_in(&rig.sim, 4) ? changed_file(base)
+                                                    : distant_file(base);
     for (int i = 0; i < view->cluster->nodes; i++) {
         const node_id id = view->cluster->node[i].id;
-        const bool up = nemesis_machine(o->nemesis, id)->end.up;
+        const bool up = rig_machine(id)->end.up;
         node_set_add(up ? &observed.heard : &observed.failed, id);
-        node_set_put(&observed.informed, id, has_file(o, view, id));
+        node_set_put(&observed.informed, id, has_file(view, id));
     }
     target_free(&pending);
     return targets_submit(&o->targets, view, wanted, &observed);
@@ -621,7 +571,7 @@ static struct blob *next_target(struct orders *o, const struct view *view)
 
 bool orders_reached(struct orders *o)
 {
-    return o == NULL || !o->plans || targets_check(&o->targets);
+    return o == NULL || !rig.config.targets || targets_check(&o->targets);
 }
 
 /* ---- turns ---- */
@@ -634,9 +584,9 @@ static bool orders_miss_somebody(const struct orders *o)
 
 static void next_turn(struct admin *a)
 {
-    if (!a->all->stopping || orders_miss_somebody(a->all))
-        sim_at(a->all->sim, &a->turn,
-               a->all->sim->now_us + sim_below(a->all->sim, 2 * SIM_ADMINS * a->all->every_us));
+    if (!rig.stopping || orders_miss_somebody(a->all))
+        sim_at(&rig.sim, &a->turn,
+               rig.sim.now_us + sim_below(&rig.sim, 2 * SIM_ADMINS * rig.config.order_every_us));
 }
 
 static void on_ordered(struct call *call)
@@ -645,11 +595,11 @@ static void on_ordered(struct call *call)
     struct orders *all = a->all;
     assent_status status = call->order.status;
     a->call = NULL;
-    sim_clear(all->sim, &a->strike);
-    sim_say(all->sim, "%s's order ends %s, map %u: %.150s", a->client.end.name,
+    sim_clear(&rig.sim, &a->strike);
+    sim_say(&rig.sim, "%s's order ends %s, map %u: %.150s", a->client.end.name,
             assent_status_name(status), call->order.number, call->order.detail);
     if (status == ASSENT_OK)
-        chosen_ordered(oracle_chosen(all->oracle), call->order.number, call->text);
+        chosen_ordered(oracle_chosen(rig.oracle), call->order.number, call->text);
     all->stats.accepted += status == ASSENT_OK;
     all->stats.unknown += assent_maybe_committed(status) || status == ASSENT_NOT_SENT;
     all->stats.refused +=
@@ -667,7 +617,6 @@ static void on_strike(void *arg)
 static void on_order(void *arg)
 {
     struct admin *a = arg;
-    struct sim *sim = a->all->sim;
     const struct view *view = client_view(&a->client);
     struct orders *all = a->all;
     bool missed = all->lost != 0;
@@ -678,27 +627,26 @@ static void on_order(void *arg)
         return;
     }
     all->master_lost &= cluster_node(view->cluster, all->doomed) != NULL;
-    if (all->stopping && !orders_miss_somebody(all))
+    if (rig.stopping && !orders_miss_somebody(all))
         return;
-    struct blob *text = all->plans     ? next_target(all, view)
-                        : missed       ? file_with_successor(all, view->cluster)
-                        : all->masters ? file_with_masters(all, view)
-                        : all->spares > 0 && sim_one_in(sim, 3)
+    struct blob *text = rig.config.targets             ? next_target(all, view)
+                        : missed                       ? file_with_successor(all, view->cluster)
+                        : rig.config.first_masters > 0 ? file_with_masters(all, view)
+                        : rig.config.spares > 0 && sim_one_in(&rig.sim, 3)
                             ? file_with_others(all, view->cluster)
-                            : changed_file(all, view->cluster);
-    a->call =
-        client_order(&a->client, text, view, sim_between(sim, 500000, 15000000), on_ordered, a);
-    if (a->all->faults && sim_one_in(sim, 5))
-        sim_at(sim, &a->strike, sim->now_us + sim_below(sim, STRIKE_US));
+                            : changed_file(view->cluster);
+    a->call = client_order(&a->client, text, view, sim_between(&rig.sim, 500000, 15000000),
+                           on_ordered, a);
+    if (rig.config.fault_every_us > 0 && sim_one_in(&rig.sim, 5))
+        sim_at(&rig.sim, &a->strike, rig.sim.now_us + sim_below(&rig.sim, STRIKE_US));
 }
 
 static void begin(struct admin *a)
 {
-    struct sim *sim = a->all->sim;
     if (a->call != NULL)
         return;
     client_ask_map(&a->client);
-    sim_at(sim, &a->order, sim->now_us + sim_below(sim, LOOK_US));
+    sim_at(&rig.sim, &a->order, rig.sim.now_us + sim_below(&rig.sim, LOOK_US));
 }
 
 /* A cluster of three survives the permanent loss of one coordinator at a time, so the previous
@@ -708,7 +656,7 @@ static bool replacement_is_complete(const struct orders *o)
     for (int a = 0; o->successors > 0 && a < SIM_ADMINS; a++) {
         const struct view *view = client_view(&o->admin[a].client);
         for (int i = 0; i < view->cluster->coordinators; i++)
-            if (!has_file(o, view, view->cluster->coordinator[i]))
+            if (!has_file(view, view->cluster->coordinator[i]))
                 return false;
     }
     return true;
@@ -718,13 +666,13 @@ static void on_turn(void *arg)
 {
     struct admin *a = arg;
     struct admin *other = &a->all->admin[SIM_ADMINS - 1 - (a - a->all->admin)];
-    bool both = sim_one_in(a->all->sim, 4);
-    if (a->all->faults && a->all->lost == 0 && !a->all->stopping && sim_one_in(a->all->sim, 6) &&
-        replacement_is_complete(a->all)) {
+    bool both = sim_one_in(&rig.sim, 4);
+    if (rig.config.fault_every_us > 0 && a->all->lost == 0 && !rig.stopping &&
+        sim_one_in(&rig.sim, 6) && replacement_is_complete(a->all)) {
         a->all->lost = nemesis_lose(a->all->nemesis);
         a->all->successors = (uint8_t)(a->all->successors + (a->all->lost != 0));
     }
-    if (a->all->doomed != 0 && !a->all->stopping && sim_one_in(a->all->sim, 2))
+    if (a->all->doomed != 0 && !rig.stopping && sim_one_in(&rig.sim, 2))
         lose_master(a->all);
     begin(a);
     if (both)
@@ -733,72 +681,38 @@ static void on_turn(void *arg)
 
 /* ---- set-up ---- */
 
-struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                          const struct sim_config *config, struct oracle *oracle,
-                          struct nemesis *nemesis)
+struct orders *orders_start(struct nemesis *nemesis)
 {
-    if (config->order_every_us == 0)
+    if (rig.config.order_every_us == 0)
         return NULL;
     struct orders *o = xcalloc(1, sizeof *o);
-    o->sim = sim;
-    o->every_us = config->order_every_us;
-    o->faults = config->fault_every_us > 0;
-    o->majority = config->majority;
-    o->retention_ms = config->retention_ms;
-    o->oracle = oracle;
     o->nemesis = nemesis;
-    o->first_ones = (node_id)config->coordinators;
-    o->spares = config->spares;
-    o->masters = config->first_masters > 0;
-    o->plans = config->targets;
-    o->targets = (struct targets){.sim = sim, .chosen = oracle_chosen(oracle)};
-    o->doomed = sim_config_doomed(config);
+    o->targets = (struct targets){.sim = &rig.sim, .chosen = oracle_chosen(rig.oracle)};
+    o->doomed = sim_config_doomed(&rig.config);
     o->ambush = (struct sim_timer){.fire = on_ambush, .arg = o};
     o->care = (struct sim_timer){.fire = on_care, .arg = o};
-    for (int i = 0; i < o->spares; i++)
-        o->spare[i].entry = sim_config_spare(config, i);
+    for (int i = 0; i < rig.config.spares; i++)
+        o->spare[i].entry = sim_config_spare(&rig.config, i);
     for (int i = 0; i < SIM_ADMINS; i++) {
         struct admin *a = &o->admin[i];
         a->all = o;
         a->turn = (struct sim_timer){.fire = on_turn, .arg = a};
         a->order = (struct sim_timer){.fire = on_order, .arg = a};
         a->strike = (struct sim_timer){.fire = on_strike, .arg = a};
-        client_init(&a->client, sim, net, cluster, &cluster->client[config->workload.clients + i],
-                    i % cluster->datacenters);
+        rig_add_client(&a->client, i % rig.cluster->datacenters);
+        client_start(&a->client);
+        next_turn(a);
     }
+    if (rig.config.spares > 0)
+        sim_at(&rig.sim, &o->care, rig.sim.now_us + CARE_US);
     return o;
 }
 
 void orders_free(struct orders *o)
 {
-    if (o == NULL)
-        return;
-    for (int i = 0; i < SIM_ADMINS; i++) {
-        client_free(&o->admin[i].client);
-        sim_clear(o->sim, &o->admin[i].turn);
-        sim_clear(o->sim, &o->admin[i].order);
-        sim_clear(o->sim, &o->admin[i].strike);
-    }
-    sim_clear(o->sim, &o->care);
-    sim_clear(o->sim, &o->ambush);
-    writer_free(&o->targets.ordered);
-    free(o);
-}
-
-void orders_start(struct orders *o)
-{
-    for (int i = 0; o != NULL && i < SIM_ADMINS; i++) {
-        client_start(&o->admin[i].client);
-        next_turn(&o->admin[i]);
-    }
-    if (o != NULL && o->spares > 0)
-        sim_at(o->sim, &o->care, o->sim->now_us + CARE_US);
-}
-
-void orders_stop(struct orders *o)
-{
     if (o != NULL)
-        o->stopping = true;
+        writer_free(&o->targets.ordered);
+    free(o);
 }
 
 static void force(void *arg, node_id participant, const struct txid *txid,
@@ -814,7 +728,7 @@ static void force(void *arg, node_id participant, const struct txid *txid,
 
 bool orders_force_stranded(struct orders *o)
 {
-    return o != NULL && oracle_stranded(o->oracle, force, &o->admin[0].client) > 0;
+    return o != NULL && oracle_stranded(rig.oracle, force, &o->admin[0].client) > 0;
 }
 
 bool orders_need_all_coordinators(const struct orders *o)

@@ -1,8 +1,8 @@
 /* People who change the cluster while it works: now and then one of them orders another cluster
  * file (docs/internals/reconfiguration.md, "Online changes"), made from the one that is in force as
  * far as they know. */
-#ifndef TESTS_SIM_ORDERS_H
-#define TESTS_SIM_ORDERS_H
+#ifndef TESTS_SIM_CHANGE_ORDERS_H
+#define TESTS_SIM_CHANGE_ORDERS_H
 
 #include "tests/sim/config.h"
 #include "tests/sim/nemesis.h"
@@ -10,17 +10,12 @@
 
 struct orders;
 
-/* With config->order_every_us > 0, else NULL; the functions below take NULL, too. */
-struct orders *orders_new(struct sim *sim, struct net *net, const struct cluster *cluster,
-                          const struct sim_config *config, struct oracle *oracle,
-                          struct nemesis *nemesis);
+/* With rig.config.order_every_us > 0, else NULL; the functions below take NULL, too. */
+struct orders *orders_start(struct nemesis *nemesis);
 void orders_free(struct orders *o);
-void orders_start(struct orders *o);
 /* Whether a replacement is under way. Until all coordinators know the successor, the cluster
  * tolerates no further loss. */
 bool orders_need_all_coordinators(const struct orders *o);
-/* No new ones, once nobody is missed; those under way end. */
-void orders_stop(struct orders *o);
 /* An operator forces what the coordinators can never decide. False: there is no such thing. */
 bool orders_force_stranded(struct orders *o);
 bool orders_idle(const struct orders *o);
