@@ -40,6 +40,11 @@ void maria_find_fate(struct mariadb *m, struct job *job)
         maria_number(maria_query(m, job, "SELECT 1 FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                                  m->c.setup->journal.text, job->proof.text)) != 0;
     job_finish(job)->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
+    /* The job has written the row of its id, which a successor would take for proof of a commit. */
+    const char *id_row = job_finish(job)->row.entry;
+    if (!has_row && job->status == ASSENT_OK && *id_row != '\0' &&
+        !maria_command(m, "DELETE FROM %s WHERE entry = '%s'", m->c.setup->journal.text, id_row))
+        maria_fail(m, job, false);
 }
 
 static void find_room(struct mariadb *m, struct job *job)

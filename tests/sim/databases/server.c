@@ -292,7 +292,7 @@ static enum fate find_fate(struct server_model *s, const struct job *job)
     return fate == FATE_UNKNOWN && presumes_abort ? FATE_ROLLED_BACK : fate;
 }
 
-/* MariaDB's driver writes the row of the id before it knows whether the commit succeeds. */
+/* MariaDB's driver also leaves the row of the id if the fate is unknown. */
 static void finish(struct server_model *s, struct job *job)
 {
     struct finish_job *result = job_finish(job);
@@ -303,7 +303,7 @@ static void finish(struct server_model *s, struct job *job)
         result->fate = find_fate(s, job);
     const bool records =
         s->flavour == SERVER_POSTGRESQL && job->branch && commits && result->fate == FATE_COMMITTED;
-    if (records || s->flavour == SERVER_MARIADB)
+    if (records || (s->flavour == SERVER_MARIADB && result->fate != FATE_ROLLED_BACK))
         insert_row(s, result->row);
     if (records) {
         insert_row(s, row_of(job->name.text, "", job->name.text));
