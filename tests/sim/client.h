@@ -31,7 +31,8 @@ struct call {
     struct msg *commit;    /* as it left; NULL: it has not */
     node_id home;
     struct sim_timer timer;
-    /* Once, unless the client dies first. May start calls. The call is freed after it. May be NULL. */
+    /* Once, unless the client dies first. May start calls. The call is freed after it.
+     * It may be NULL. */
     void (*done)(struct call *call);
     void *arg;
 };

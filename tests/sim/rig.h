@@ -1,5 +1,5 @@
-/* The test rig is the simulated cluster on which every kind of run works. Only one exists at a time,
- * because SQLite knows the simulated disks by name. */
+/* The test rig is the simulated cluster on which every kind of run works. Only one exists at a
+ * time, because SQLite knows the simulated disks by name. */
 #ifndef TESTS_SIM_RIG_H
 #define TESTS_SIM_RIG_H
 
