@@ -77,7 +77,7 @@ static bool refuses(struct adapter *a, uint32_t limit_ms, const struct asker *as
     const char *why = defect(a);
     EACH_TRANSACTION (t, a) {
         const bool decided = t->outcome.kind != OUTCOME_NONE;
-        if (!may_commit(t) || (decided && second_phase_failures(t) == 0) ||
+        if (why != NULL || !may_commit(t) || (decided && second_phase_failures(t) == 0) ||
             a->now_us - t->prepared_us < limit_ms * UINT64_C(1000))
             continue;
         snprintf(text, sizeof text, "transaction %s %s", txid_text(&t->head.txid, txid),
