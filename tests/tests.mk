@@ -26,7 +26,7 @@ deps-dev: ## setup: install the formatter, the linters, the fuzzer and the debug
 
 # ---- test programs ----
 
-$(call library,tests/lib,,$(wildcard tests/lib/*.c) tests/sim/disks.c tests/sim/disks_vfs.c)
+$(call library,tests/lib,,$(wildcard tests/lib/*.c) tests/sim/disks.c tests/sim/disks_vfs.c tests/sim/databases/server.c)
 
 # Every program links lib/base, and so gets this object.
 ifeq ($(VARIANT),tsan)

@@ -14,6 +14,7 @@
 #include "participant/core/core.h"
 #include "participant/core/record.h"
 #include "tests/lib/say.h"
+#include "tests/lib/world_database.h"
 
 #define COORDINATORS  3
 #define PARTICIPANTS  3
@@ -60,6 +61,7 @@ struct node {
     bool stalled;     /* its disk stores nothing by itself */
     struct coordinator *coordinator;
     struct participant *participant;
+    struct world_database *database; /* It is NULL except for a database participant. */
     TAILQ_HEAD(, fake_claim) claims;
     TAILQ_HEAD(, stored_job) jobs;
     TAILQ_HEAD(, disk_row) disk;
@@ -346,6 +348,8 @@ static void step(struct world *w, struct node *n, struct event *e)
     e->wall_ms = wall_ms(w, n->clock_ms);
     if (n->coordinator != NULL)
         coordinator_step(n->coordinator, e, &effects);
+    else if (n->database != NULL)
+        world_database_step(n->database, e, &effects);
     else
         participant_step(n->participant, e, &effects);
     run_effects(w, n, &effects);
@@ -488,6 +492,14 @@ static void remember_last(struct world *w, const struct packet *p)
     msg_ref(w->last.msg);
 }
 
+static bool serve_one(struct world *w, struct node *n)
+{
+    if (n->database == NULL || !world_database_serve(n->database))
+        return false;
+    step(w, n, &(struct event){.kind = EVENT_TICK});
+    return true;
+}
+
 /* Everything that can happen without time passing. */
 static void settle(struct world *w)
 {
@@ -495,7 +507,7 @@ static void settle(struct world *w)
         struct packet *p = TAILQ_FIRST(&w->packets);
         bool moved = false;
         for (int i = 0; i < NODES && !moved; i++)
-            moved = !w->node[i].stalled && store_one(w, &w->node[i]);
+            moved = (!w->node[i].stalled && store_one(w, &w->node[i])) || serve_one(w, &w->node[i]);
         if (!moved && p == NULL)
             return;
         if (moved)
@@ -599,6 +611,27 @@ static void coordinator_boot(struct world *w, struct node *n)
     }
 }
 
+/* Only the newest DATABASE record of each id counts. */
+static bool is_replaced(const struct disk_row *row)
+{
+    for (const struct disk_row *later = row; (later = TAILQ_NEXT(later, link)) != NULL;)
+        if (later->record.kind == RECORD_DATABASE &&
+            txid_equal(&later->record.txid, &row->record.txid))
+            return true;
+    return false;
+}
+
+static void adapter_boot(struct world *w, struct node *n, struct effects *effects)
+{
+    const struct disk_row *row;
+    world_database_open(n->database, n->participant);
+    TAILQ_FOREACH (row, &n->disk, link)
+        if (!is_replaced(row) && disk_find(n, &row->record.txid) == NULL)
+            adapter_restore(n->database->adapter, &row->record);
+    adapter_start(n->database->adapter, SQL_BRANCH_MS_DEFAULT, w->now_us, wall_ms(w, n->clock_ms),
+                  effects);
+}
+
 static void node_boot(struct world *w, struct node *n)
 {
     struct effects effects;
@@ -613,6 +646,8 @@ static void node_boot(struct world *w, struct node *n)
     } else {
         participant_boot(w, n);
         participant_start(n->participant, w->now_us, wall, &effects);
+        if (n->database != NULL)
+            adapter_boot(w, n, &effects);
     }
     run_effects(w, n, &effects);
     peers_event(w, n->index, EVENT_PEER_UP);
@@ -632,6 +667,7 @@ static void node_crash(struct world *w, struct node *n)
 {
     n->up = false;
     jobs_free(n);
+    world_database_crash(n->database);
     coordinator_free(n->coordinator);
     participant_free(n->participant);
     n->coordinator = NULL;
@@ -662,6 +698,7 @@ void world_free(struct world *w)
     for (int i = 0; i < NODES; i++) {
         struct node *n = &w->node[i];
         jobs_free(n);
+        world_database_free(n->database);
         coordinator_free(n->coordinator);
         participant_free(n->participant);
         while ((row = TAILQ_FIRST(&n->disk)) != NULL) {
@@ -718,7 +755,9 @@ static void command_commit(struct world *w, char *word[WORDS])
     struct blob *ops[PARTICIPANTS];
     for (int k = 3; k < WORDS && word[k] != NULL; k++) {
         participants.id[n] = id_of(node_index(word[k]));
-        ops[n++] = blob_new(bytes_of_text(word[k] + 3));
+        const struct world_database *d = w->node[node_index(word[k])].database;
+        ops[n++] = d != NULL ? world_database_op(d, OP_BRANCH, &d->branch)
+                             : blob_new(bytes_of_text(word[k] + 3));
     }
     participants.n = (uint16_t)n;
     struct tx_head *head = head_of(w, word[1], home, n == 1 ? participants.id[0] : 0);
@@ -754,6 +793,26 @@ static void command_read(struct world *w, char *word[WORDS])
     m->read.ops = blob_new(bytes_of_text(word[2]));
     *p = (struct packet){.from = -1, .to = node_index(word[1]), .msg = m};
     TAILQ_INSERT_TAIL(&w->packets, p, link);
+}
+
+/* confirm t1 p1: the client asks whether the database has applied its part. */
+static void command_confirm(struct world *w, char *word[WORDS])
+{
+    struct packet *p = xcalloc(1, sizeof *p);
+    *p = (struct packet){.from = -1, .to = node_index(word[2]), .msg = msg_new(MSG_READ, NULL)};
+    p->msg->read.ops =
+        world_database_op(w->node[p->to].database, OP_FINISHED, &head_of(w, word[1], 0, 0)->txid);
+    TAILQ_INSERT_TAIL(&w->packets, p, link);
+}
+
+/* database p1 postgresql, or branch p1 prepare. */
+static void command_database(struct world *w, char *word[WORDS])
+{
+    struct node *n = w->node + node_index(word[1]);
+    if (strcmp(word[0], "database") == 0)
+        n->database = world_database_new(word[1], n->id, word[2], &w->trace);
+    else
+        world_database_act(n->database, word[2], wall_ms(w, w->client_clock_ms));
 }
 
 /* watch p1 key now: from now on; ... since: after the position of the last answer; ... next: the
@@ -890,6 +949,8 @@ static uint64_t next_deadline(const struct world *w)
         uint64_t at = !n->up                   ? UINT64_MAX
                       : n->coordinator != NULL ? coordinator_deadline(n->coordinator)
                                                : participant_deadline(n->participant);
+        if (n->up && n->database != NULL && adapter_deadline(n->database->adapter) < at)
+            at = adapter_deadline(n->database->adapter);
         next = at < next ? at : next;
     }
     return next;
@@ -1020,6 +1081,10 @@ void world_command(struct world *w, const char *line, struct writer *trace)
         command_cluster(w, word);
     else if (strcmp(word[0], "commit") == 0)
         command_commit(w, word);
+    else if (strcmp(word[0], "database") == 0 || strcmp(word[0], "branch") == 0)
+        command_database(w, word);
+    else if (strcmp(word[0], "confirm") == 0)
+        command_confirm(w, word);
     else if (strcmp(word[0], "future") == 0)
         command_future(w, word);
     else if (strcmp(word[0], "outcome") == 0)
