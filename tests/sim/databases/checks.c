@@ -233,7 +233,7 @@ void checks_stepped(const struct process *p, const struct event *e, const struct
     const struct effect *effect;
     if (s != NULL && s->received_us == 0) {
         s->received_us = NOW_US;
-        s->patience_us = e->msg->prepare.time_left_ms * UINT64_C(750);
+        s->patience_us = e->msg->prepare.time_left_ms * UINT64_C(700);
         s->start = p->machine->starts;
         s->drain = world.drains;
     }

@@ -76,7 +76,7 @@ struct share {
     struct attempt *attempt;
     struct part *part[3]; /* The list ends with NULL. */
     uint64_t received_us, voted_us, settled_us;
-    uint64_t patience_us;  /* This is three quarters of the time that its PREPARE had left. */
+    uint64_t patience_us;  /* After this long, one more lookup would miss the vote's deadline. */
     uint64_t start, drain; /* These count the starts and the drains when its PREPARE arrived. */
     enum share_kind kind;
     enum vote_kind vote;
