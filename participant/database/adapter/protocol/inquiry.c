@@ -50,14 +50,15 @@ static unsigned fact_if(bool holds, enum commit_fact fact)
     return holds ? fact : 0;
 }
 
-/* A participant has a predecessor only if a map has changed the cluster file, or the owner. */
+/* A participant has a predecessor only if a map has changed the cluster file, or the owner. One
+ * that still waits may not have received that map. */
 static bool may_be_inherited(const struct adapter *a, const struct txid *txid)
 {
     const bool took_over = ownership_has_taken_over(a);
     if (!ownership_covers(a, 0) || (successor_waits(a) && (took_over || a->has_new_log)))
         return true;
     return txid_ms(txid) <= ownership_get(a).inherited_ms &&
-           (took_over || context_map(a)->described != 0);
+           (took_over || successor_waits(a) || context_map(a)->described != 0);
 }
 
 static unsigned facts_of_ended(const struct adapter *a, const struct txid *txid)
