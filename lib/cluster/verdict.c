@@ -38,11 +38,19 @@ static node_id reporter_of(const struct outcome_facts *f, enum part_report repor
     return 0;
 }
 
+/* The time in a branch's name precedes its transaction, which may have begun between this loss and
+ * a later one that took its receipt. */
+static bool may_follow(const struct outcome_facts *f, const struct loss *loss)
+{
+    return f->is_branch && txid_ms(&f->txid) + f->later_ms >= loss->to_ms &&
+           loss->to_ms < f->losses->loss[f->losses->n - 1].to_ms;
+}
+
 /* A restored disk has discarded its prefix, although the time of its snapshot is not exact. */
 static enum harm harm_to_keys(const struct outcome_facts *f, const struct loss *loss)
 {
     bool sure = (loss->exact || loss->cause == LOSS_RESTORE) && f->source != SOURCE_COPY &&
-                loss_spans(loss, &f->txid, f->commit_ts);
+                loss_spans(loss, &f->txid, f->commit_ts) && !may_follow(f, loss);
     if (MUTANT(VERDICT_POSSIBLE_IS_MIXED))
         sure = true;
     if (MUTANT(VERDICT_ANY_PREFIX))

@@ -25,6 +25,7 @@ struct outcome_facts {
         SOURCE_COPY,     /* A receipt whose txid and timestamp may be those of a restore. */
         SOURCE_EVIDENCE, /* The receipt is lost, but a database or a service has the commit. */
     } source;            /* Where the decision comes from. */
+    bool is_branch;      /* `txid` is the id of a branch, and not that of its transaction. */
     bool forced;         /* An operator has forced the opposite outcome at some participant. */
     struct participants parts;
     enum part_report report[PARTICIPANTS_MAX];

@@ -36,6 +36,7 @@ static int first_wrong_row(void)
     const struct losses_recorded *earlier = LOSS(LOSS_RESTORE, true, 3000, 4000);
     const struct losses_recorded *later = LOSS(LOSS_RESTORE, true, 6000, 7000);
     const struct losses_recorded *failover = LOSS(LOSS_FAILOVER, true, 4000, 6000);
+    const struct losses_recorded two = {2, (struct loss[]){*restore->loss, *later->loss}};
     const struct {
         enum verdict_kind kind;
         struct outcome_facts facts; /* The decision is a commit unless the row names another. */
@@ -58,6 +59,9 @@ static int first_wrong_row(void)
         {VERDICT_KEYS_MAY_BE_LOST, {.losses = rescue, .source = SOURCE_EVIDENCE, A_KEY}},
         {VERDICT_KEYS_MAY_BE_LOST, {.losses = restore, .source = SOURCE_COPY, A_KEY}},
         {VERDICT_KEYS_MAY_BE_LOST, {.losses = later, .later_ms = 1000, A_KEY}},
+        {VERDICT_KEYS_MAY_BE_LOST, {.losses = &two, .is_branch = true, .later_ms = 1500, A_KEY}},
+        {VERDICT_MIXED, {.losses = &two, .is_branch = true, .later_ms = 500, A_KEY}},
+        {VERDICT_MIXED, {.losses = restore, .is_branch = true, .later_ms = 1500, A_KEY}},
         {VERDICT_PART_MAY_BE_LOST, {PART(REPORT_UNSURE), .losses = none}},
         {VERDICT_KEYS_MAY_BE_LOST, {.losses = restore}},
         {VERDICT_KEYS_MAY_BE_LOST, {.losses = vague, .keys = KEYS_NONE}},

@@ -136,6 +136,7 @@ struct outcome_facts inquiry_facts(const struct inquiry *q, const struct id_requ
     assert(q->evidence.state == SQL_ID_COMMITTED);
     facts.source = SOURCE_EVIDENCE;
     facts.txid = q->evidence.writer;
+    facts.is_branch = sql_is_branch(&facts.txid);
     facts.later_ms = sql_branch_timeout_ms(&facts.txid, COMMIT_MS);
     for (size_t i = 0; i < all->n; i++)
         if (loss_may_cover(&all->loss[i], r->receipt_key) &&
