@@ -366,64 +366,20 @@ static void on_follow(void *arg)
 /* The role knows nothing of machines: this one is being opened. */
 static struct machine *opening;
 
-static int ear_create(void *arg, struct sqlite3 *db)
-{
-    struct machine *m = arg;
-    return m->store_role.create(m->store_role.arg, db);
-}
-
-static int ear_load(void *arg, struct sqlite3 *db)
-{
-    struct machine *m = arg;
-    return m->store_role.load(m->store_role.arg, db);
-}
-
 static int ear_replay(void *arg, const struct record *record)
 {
-    struct machine *m = arg;
+    struct machine *m = opening;
     if (m->watch.replayed != NULL)
         m->watch.replayed(m->watch.arg, m, record);
-    return m->store_role.replay(m->store_role.arg, record);
-}
-
-static int ear_apply(void *arg, const struct record *record)
-{
-    struct machine *m = arg;
-    return m->store_role.apply(m->store_role.arg, record);
-}
-
-static int ear_flush(void *arg, const struct store_step *step, bool *more)
-{
-    struct machine *m = arg;
-    return m->store_role.flush(m->store_role.arg, step, more);
-}
-
-static void ear_applied(void *arg, uint64_t seq)
-{
-    struct machine *m = arg;
-    m->store_role.applied(m->store_role.arg, seq);
-}
-
-static int ear_prune(void *arg, bool *more)
-{
-    struct machine *m = arg;
-    return m->store_role.prune(m->store_role.arg, more);
-}
-
-static int ear_connect(void *arg, struct sqlite3 *db)
-{
-    struct machine *m = arg;
-    return m->store_role.connect(m->store_role.arg, db);
+    return m->store_role.replay(arg, record);
 }
 
 static struct store_role ear(void *arg)
 {
     (void)arg;
-    return (struct store_role){opening,     ear_create,
-                               ear_load,    ear_replay,
-                               ear_apply,   opening->store_role.flush == NULL ? NULL : ear_flush,
-                               ear_applied, opening->store_role.prune == NULL ? NULL : ear_prune,
-                               ear_connect, opening->store_role.bodies};
+    struct store_role role = opening->store_role;
+    role.replay = ear_replay;
+    return role;
 }
 
 /* ---- life and death ---- */

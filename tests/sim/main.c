@@ -122,13 +122,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 struct totals {
     uint64_t seeds, failed;
-    uint64_t simulated_us, messages, starts;
-    uint64_t faults[SIM_FAULTS];
-    struct oracle_stats oracle;
-    struct workload_stats workload;
-    struct orders_stats orders;
-    struct backups_stats backups;
-    struct database_stats databases;
+    struct run_counts counts;
     uint64_t first_failed;
 };
 
@@ -139,56 +133,18 @@ static double now_s(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-static void add(struct totals *t, uint64_t seed, const struct run_result *r)
+static void add_counters(void *all, const void *own, size_t bytes)
 {
-    t->seeds++;
-    if (r->failed && t->failed++ == 0)
-        t->first_failed = seed;
-    t->simulated_us += r->simulated_us;
-    t->messages += r->messages;
-    t->starts += r->starts;
-    for (int i = 0; i < SIM_FAULTS; i++)
-        t->faults[i] += r->faults[i];
-    t->oracle.transactions += r->oracle.transactions;
-    t->oracle.committed += r->oracle.committed;
-    t->oracle.aborted += r->oracle.aborted;
-    t->oracle.recovered += r->oracle.recovered;
-    t->oracle.one_phase += r->oracle.one_phase;
-    t->oracle.maps.maps += r->oracle.maps.maps;
-    t->oracle.maps.dropped += r->oracle.maps.dropped;
-    t->oracle.maps.returned += r->oracle.maps.returned;
-    t->oracle.maps.takeovers += r->oracle.maps.takeovers;
-    t->oracle.maps.conversions += r->oracle.maps.conversions;
-    t->oracle.maps.members += r->oracle.maps.members;
-    t->oracle.maps.sets += r->oracle.maps.sets;
-    t->oracle.maps.listed += r->oracle.maps.listed;
-    t->workload.ok += r->workload.ok;
-    t->workload.failed += r->workload.failed;
-    t->workload.unknown += r->workload.unknown;
-    t->workload.told += r->workload.told;
-    t->workload.behind += r->workload.behind;
-    t->backups.checked += r->backups.checked;
-    t->backups.incremental += r->backups.incremental;
-    t->orders.accepted += r->orders.accepted;
-    t->orders.steps += r->orders.steps;
-    t->orders.refused += r->orders.refused;
-    t->orders.unknown += r->orders.unknown;
-    t->databases.takeovers += r->databases.takeovers;
-    t->databases.refusals += r->databases.refusals;
-    t->databases.points += r->databases.points;
-    t->databases.answers += r->databases.answers;
-    t->databases.combined += r->databases.combined;
+    for (size_t i = 0; i < bytes / sizeof(uint64_t); i++)
+        ((uint64_t *)all)[i] += ((const uint64_t *)own)[i];
 }
 
 static void seeds_merge(void *all, const void *own)
 {
     struct totals *t = all;
     const struct totals *other = own;
-    uint64_t *to = (uint64_t *)t;
-    const uint64_t *from = (const uint64_t *)other;
     uint64_t first = t->failed > 0 ? t->first_failed : other->first_failed;
-    for (size_t i = 0; i < sizeof *t / sizeof *to; i++)
-        to[i] += from[i];
+    add_counters(t, other, sizeof *t);
     t->first_failed = first;
 }
 
@@ -197,13 +153,13 @@ static void progress(const struct totals *t, double began, FILE *out)
     double seconds = now_s() - began;
     uint64_t faults = 0;
     for (int i = 0; i < SIM_FAULTS; i++)
-        faults += t->faults[i];
+        faults += t->counts.faults[i];
     fprintf(out,
             "%llu seeds, %.1f a second, %.0f s simulated (%.0f times real time), %llu faults, "
             "%llu failed",
-            (unsigned long long)t->seeds, (double)t->seeds / seconds, (double)t->simulated_us / 1e6,
-            (double)t->simulated_us / 1e6 / seconds, (unsigned long long)faults,
-            (unsigned long long)t->failed);
+            (unsigned long long)t->seeds, (double)t->seeds / seconds,
+            (double)t->counts.simulated_us / 1e6, (double)t->counts.simulated_us / 1e6 / seconds,
+            (unsigned long long)faults, (unsigned long long)t->failed);
 }
 
 static void failed(uint64_t seed, const struct options *o, const struct run_result *r)
@@ -257,7 +213,7 @@ static void seeds_share(const struct options *o, int job, void *own)
             database_seed(seed_now, NULL, &r);
         else
             run_seed(seed_now, o->scale, NULL, o->seeds > 100 ? 30 : 60, &r);
-        add(t, seed_now, &r);
+        seeds_merge(t, &(struct totals){1, r.failed, r.counts, seed_now});
         if (r.failed)
             failed(seed_now, o, &r);
         if (job == 0 && !o->quiet && now_s() - shown > 1) {
@@ -314,10 +270,7 @@ static void worlds_share(const struct options *o, int job, void *own)
 
 static void worlds_merge(void *all, const void *own)
 {
-    uint64_t *to = all;
-    const uint64_t *from = own;
-    for (size_t i = 0; i < 2 * sizeof(struct worlds_result) / sizeof *to; i++)
-        to[i] += from[i];
+    add_counters(all, own, 2 * sizeof(struct worlds_result));
 }
 
 static int run_worlds(const struct options *o)
@@ -347,8 +300,8 @@ static int run_one(const struct options *o)
     else
         run_seed(o->seed, o->scale, stdout, 0, &r);
     printf("trace hash %016llx, %llu events, %llu messages, %.3f s simulated\n",
-           (unsigned long long)r.hash, (unsigned long long)r.events, (unsigned long long)r.messages,
-           (double)r.simulated_us / 1e6);
+           (unsigned long long)r.hash, (unsigned long long)r.counts.events,
+           (unsigned long long)r.counts.messages, (double)r.counts.simulated_us / 1e6);
     fflush(stdout); /* before what stderr says of it */
     if (r.failed)
         failed(o->seed, o, &r);
@@ -362,51 +315,53 @@ static int run_the_calm(void)
     if (r.failed)
         fprintf(stderr, "%s: %s\n", r.check, r.failure);
     printf("%llu committed of %llu transactions, %llu messages, %.3f s simulated\n",
-           (unsigned long long)r.oracle.committed, (unsigned long long)r.oracle.transactions,
-           (unsigned long long)r.messages, (double)r.simulated_us / 1e6);
+           (unsigned long long)r.counts.oracle.committed,
+           (unsigned long long)r.counts.oracle.transactions, (unsigned long long)r.counts.messages,
+           (double)r.counts.simulated_us / 1e6);
     return r.failed;
 }
 
 static void summary(const struct totals *t, double began)
 {
+    const struct run_counts *c = &t->counts;
     int kinds = 0;
     progress(t, began, stdout);
     printf("\ntransactions: %llu (%llu committed, %llu aborted, %llu in one phase), %llu proposals "
            "of recovery\n",
-           (unsigned long long)t->oracle.transactions, (unsigned long long)t->oracle.committed,
-           (unsigned long long)t->oracle.aborted, (unsigned long long)t->oracle.one_phase,
-           (unsigned long long)t->oracle.recovered);
+           (unsigned long long)c->oracle.transactions, (unsigned long long)c->oracle.committed,
+           (unsigned long long)c->oracle.aborted, (unsigned long long)c->oracle.one_phase,
+           (unsigned long long)c->oracle.recovered);
     printf("%llu maps: %llu replicas dropped, %llu full again, %llu transactions decided by maps\n",
-           (unsigned long long)t->oracle.maps.maps, (unsigned long long)t->oracle.maps.dropped,
-           (unsigned long long)t->oracle.maps.returned, (unsigned long long)t->oracle.maps.listed);
+           (unsigned long long)c->oracle.maps.maps, (unsigned long long)c->oracle.maps.dropped,
+           (unsigned long long)c->oracle.maps.returned, (unsigned long long)c->oracle.maps.listed);
     printf(
         "%llu cluster files ordered: %llu came into force, %llu with other coordinators; %llu were "
         "refused\n",
-        (unsigned long long)(t->orders.accepted + t->orders.refused + t->orders.unknown),
-        (unsigned long long)t->orders.accepted, (unsigned long long)t->oracle.maps.sets,
-        (unsigned long long)t->orders.refused);
+        (unsigned long long)(c->orders.accepted + c->orders.refused + c->orders.unknown),
+        (unsigned long long)c->orders.accepted, (unsigned long long)c->oracle.maps.sets,
+        (unsigned long long)c->orders.refused);
     printf("the coordinators took %llu steps toward targets\n",
-           (unsigned long long)t->orders.steps);
+           (unsigned long long)c->orders.steps);
     printf("majority prefixes: %llu takeovers, %llu conversions, %llu changes of members\n",
-           (unsigned long long)t->oracle.maps.takeovers,
-           (unsigned long long)t->oracle.maps.conversions,
-           (unsigned long long)t->oracle.maps.members);
+           (unsigned long long)c->oracle.maps.takeovers,
+           (unsigned long long)c->oracle.maps.conversions,
+           (unsigned long long)c->oracle.maps.members);
     printf("client operations: %llu ok, %llu failed, %llu without an answer\n",
-           (unsigned long long)t->workload.ok, (unsigned long long)t->workload.failed,
-           (unsigned long long)t->workload.unknown);
+           (unsigned long long)c->workload.ok, (unsigned long long)c->workload.failed,
+           (unsigned long long)c->workload.unknown);
     printf("backups: %llu checked, %llu of them incremental\n",
-           (unsigned long long)t->backups.checked, (unsigned long long)t->backups.incremental);
+           (unsigned long long)c->backups.checked, (unsigned long long)c->backups.incremental);
     printf("watches: told of changes %llu times, behind %llu times\n",
-           (unsigned long long)t->workload.told, (unsigned long long)t->workload.behind);
+           (unsigned long long)c->workload.told, (unsigned long long)c->workload.behind);
     printf("databases: %" PRIu64 " takeovers, %" PRIu64 " refusals for overload, %" PRIu64
            " points, %" PRIu64 " answers of gateways\n",
-           t->databases.takeovers, t->databases.refusals, t->databases.points,
-           t->databases.answers);
+           c->databases.takeovers, c->databases.refusals, c->databases.points,
+           c->databases.answers);
     printf("%" PRIu64 " seeds combined a takeover, a torn write, overload and a point\n",
-           t->databases.combined);
+           c->databases.combined);
     for (int i = 0; i < SIM_FAULTS; i++) {
-        printf("%-24s %llu\n", sim_fault_name((enum sim_fault)i), (unsigned long long)t->faults[i]);
-        kinds += t->faults[i] > 0;
+        printf("%-24s %llu\n", sim_fault_name((enum sim_fault)i), (unsigned long long)c->faults[i]);
+        kinds += c->faults[i] > 0;
     }
     printf("%d of %d kinds of faults\n", kinds, (int)SIM_FAULTS);
     if (t->failed > 0)

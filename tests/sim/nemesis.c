@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/steps.h"
+#include "tests/sim/rig.h"
 
 #define WATCH_US     50000u
 #define HARMS_MAX    64
@@ -22,7 +23,6 @@ enum damage { DAMAGE_NONE, DAMAGE_BIT, DAMAGE_OLD_COPY, DAMAGE_WAL_LOST };
 
 struct harm {
     struct sim_timer timer;
-    struct nemesis *nemesis;
     bool active;
     void (*undo)(struct harm *h);
     struct machine *machine;
@@ -31,13 +31,7 @@ struct harm {
     int left; /* of a storm */
 };
 
-struct nemesis {
-    struct sim *sim;
-    struct net *net;
-    struct disks *disks;
-    const struct sim_config *config;
-    struct machine *machine;
-    int machines;
+static struct nemesis {
     struct workload *workload;
     struct sim_timer next;
     struct sim_timer watch;
@@ -47,22 +41,21 @@ struct nemesis {
     enum damage damage[MACHINES_MAX]; /* done before the next start */
     struct disks_copy *before_damage[MACHINES_MAX];
     struct disks_copy *old[MACHINES_MAX]; /* of some earlier start */
-    struct steps *steps;
     uint64_t keep_down;
     struct machine *lost; /* for good, until another one has its place */
     bool stopped;
-};
+} nemesis;
 
-static struct harm *harm_new(struct nemesis *n, uint64_t for_us, void (*undo)(struct harm *h))
+static struct harm *harm_new(uint64_t for_us, void (*undo)(struct harm *h))
 {
     for (int i = 0; i < HARMS_MAX; i++) {
-        struct harm *h = &n->harm[i];
+        struct harm *h = &nemesis.harm[i];
         if (h->active)
             continue;
         memset(h->cut, 0, sizeof h->cut);
         h->active = true;
         h->undo = undo;
-        sim_at(n->sim, &h->timer, n->sim->now_us + for_us);
+        sim_at(&rig.sim, &h->timer, rig.sim.now_us + for_us);
         return h;
     }
     return NULL;
@@ -75,99 +68,99 @@ static void on_undo(void *arg)
     h->undo(h);
 }
 
-static struct machine *some_machine(struct nemesis *n)
+static struct machine *some_machine(void)
 {
     struct machine *m;
     do
-        m = &n->machine[sim_below(n->sim, (uint64_t)n->machines)];
+        m = &rig.machine[sim_below(&rig.sim, (uint64_t)rig.machines)];
     while (m->absent);
     return m;
 }
 
 /* Those that are there. */
-static int coordinators(struct nemesis *n, struct machine **out)
+static int coordinators(struct machine **out)
 {
     int all = 0;
-    for (int i = 0; i < n->machines; i++)
-        if (machine_is_coordinator(&n->machine[i]) && !n->machine[i].absent)
-            out[all++] = &n->machine[i];
+    for (int i = 0; i < rig.machines; i++)
+        if (machine_is_coordinator(&rig.machine[i]) && !rig.machine[i].absent)
+            out[all++] = &rig.machine[i];
     return all;
 }
 
-static uint64_t a_while(struct nemesis *n)
+static uint64_t a_while(void)
 {
-    return sim_one_in(n->sim, 4) ? sim_between(n->sim, 1000000, 12000000)
-                                 : sim_between(n->sim, 1000, 1000000);
+    return sim_one_in(&rig.sim, 4) ? sim_between(&rig.sim, 1000000, 12000000)
+                                   : sim_between(&rig.sim, 1000, 1000000);
 }
 
 /* ---- processes ---- */
 
-static void start_later(struct nemesis *n, const struct machine *m, uint64_t us)
+static void start_later(const struct machine *m, uint64_t us)
 {
-    n->start_at_us[m - n->machine] = n->sim->now_us + us;
+    nemesis.start_at_us[m - rig.machine] = rig.sim.now_us + us;
 }
 
 /* Of what the machine has sent last, some is lost with it. */
-static void lose_messages(struct nemesis *n, struct machine *m)
+static void lose_messages(struct machine *m)
 {
-    while (net_reset(n->net, &m->end))
+    while (net_reset(&rig.net, &m->end))
         continue;
 }
 
-static void crash(struct nemesis *n, struct machine *m, enum disks_loss loss)
+static void crash(struct machine *m, enum disks_loss loss)
 {
     if (m->absent)
         return; /* since it was chosen */
-    sim_say(n->sim, "%s %s", m->self->name, loss == DISKS_LOSE_POWER ? "loses power" : "is killed");
-    sim_fault(n->sim, loss == DISKS_LOSE_POWER ? SIM_POWER_LOST : SIM_PROCESS_KILLED);
-    if (sim_one_in(n->sim, 2))
-        lose_messages(n, m);
+    sim_say(&rig.sim, "%s %s", m->self->name,
+            loss == DISKS_LOSE_POWER ? "loses power" : "is killed");
+    sim_fault(&rig.sim, loss == DISKS_LOSE_POWER ? SIM_POWER_LOST : SIM_PROCESS_KILLED);
+    if (sim_one_in(&rig.sim, 2))
+        lose_messages(m);
     machine_crash(m, loss);
-    start_later(n, m, a_while(n));
+    start_later(m, a_while());
 }
 
 /* Whoever has taken a step dies before it can take another one. */
-static void kill_at_step(struct nemesis *n, struct machine *m)
+static void kill_at_step(struct machine *m)
 {
-    sim_fault(n->sim, SIM_KILLED_AT_A_STEP);
-    if (!sim_one_in(n->sim, 4))
-        lose_messages(n, m);
-    crash(n, m, sim_one_in(n->sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
-    if (sim_one_in(n->sim, 2))
-        start_later(n, m, sim_below(n->sim, 20000));
+    sim_fault(&rig.sim, SIM_KILLED_AT_A_STEP);
+    if (!sim_one_in(&rig.sim, 4))
+        lose_messages(m);
+    crash(m, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
+    if (sim_one_in(&rig.sim, 2))
+        start_later(m, sim_below(&rig.sim, 20000));
 }
 
-static void all_lose_power(struct nemesis *n)
+static void all_lose_power(void)
 {
-    sim_fault(n->sim, SIM_ALL_POWER_LOST);
-    uint64_t back = a_while(n);
-    for (int i = 0; i < n->machines; i++) {
-        machine_crash(&n->machine[i], DISKS_LOSE_POWER);
-        start_later(n, &n->machine[i], back + sim_below(n->sim, 100000));
+    sim_fault(&rig.sim, SIM_ALL_POWER_LOST);
+    uint64_t back = a_while();
+    for (int i = 0; i < rig.machines; i++) {
+        machine_crash(&rig.machine[i], DISKS_LOSE_POWER);
+        start_later(&rig.machine[i], back + sim_below(&rig.sim, 100000));
     }
 }
 
 static void undo_storm(struct harm *h)
 {
-    struct nemesis *n = h->nemesis;
-    if (sim_one_in(n->sim, 2))
-        lose_messages(n, h->machine);
-    machine_crash(h->machine, sim_one_in(n->sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
-    start_later(n, h->machine, sim_below(n->sim, 50000));
-    if (--h->left > 0 && !n->stopped) {
+    if (sim_one_in(&rig.sim, 2))
+        lose_messages(h->machine);
+    machine_crash(h->machine, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
+    start_later(h->machine, sim_below(&rig.sim, 50000));
+    if (--h->left > 0 && !nemesis.stopped) {
         h->active = true;
-        sim_at(n->sim, &h->timer, n->sim->now_us + sim_between(n->sim, 1000, 400000));
+        sim_at(&rig.sim, &h->timer, rig.sim.now_us + sim_between(&rig.sim, 1000, 400000));
     }
 }
 
-static void storm(struct nemesis *n)
+static void storm(void)
 {
-    struct harm *h = harm_new(n, 0, undo_storm);
+    struct harm *h = harm_new(0, undo_storm);
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_RESTART_STORM);
-    h->machine = some_machine(n);
-    h->left = (int)sim_between(n->sim, 3, 8);
+    sim_fault(&rig.sim, SIM_RESTART_STORM);
+    h->machine = some_machine();
+    h->left = (int)sim_between(&rig.sim, 3, 8);
 }
 
 static void undo_pause(struct harm *h)
@@ -176,98 +169,98 @@ static void undo_pause(struct harm *h)
     net_pause(&h->machine->end, false);
 }
 
-static void pause_for(struct nemesis *n, struct machine *m, uint64_t us)
+static void pause_for(struct machine *m, uint64_t us)
 {
-    struct harm *h = m->end.paused ? NULL : harm_new(n, us, undo_pause);
+    struct harm *h = m->end.paused ? NULL : harm_new(us, undo_pause);
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_PAUSED);
-    sim_say(n->sim, "%s pauses", m->self->name);
+    sim_fault(&rig.sim, SIM_PAUSED);
+    sim_say(&rig.sim, "%s pauses", m->self->name);
     h->machine = m;
-    machine_pause(m, n->sim->now_us + us);
+    machine_pause(m, rig.sim.now_us + us);
     net_pause(&m->end, true);
 }
 
-static void pause_machine(struct nemesis *n)
+static void pause_machine(void)
 {
-    struct machine *m = some_machine(n);
-    pause_for(n, m, a_while(n));
+    struct machine *m = some_machine();
+    pause_for(m, a_while());
 }
 
 /* Participants as they come, and at most F coordinators, or the only one: against more wrong clocks
  * nothing but time helps. Where coordinators come and go it is the first one. */
-static struct machine *some_clock(struct nemesis *n)
+static struct machine *some_clock(void)
 {
-    int f = n->config->spares > 0 ? 1 : (n->config->coordinators - 1) / 2;
+    int f = rig.config.spares > 0 ? 1 : (rig.config.coordinators - 1) / 2;
     struct machine *m;
     do
-        m = some_machine(n);
-    while (machine_is_coordinator(m) && m - n->machine >= (f > 0 ? f : 1));
+        m = some_machine();
+    while (machine_is_coordinator(m) && m - rig.machine >= (f > 0 ? f : 1));
     return m;
 }
 
-static void clock_rate(struct nemesis *n)
+static void clock_rate(void)
 {
-    struct machine *m = some_clock(n);
-    int32_t ppm = (int32_t)sim_between(n->sim, 1, n->config->lease_ms > 0 ? LEASE_PPM : 100000);
-    bool slow = sim_one_in(n->sim, 2);
-    sim_fault(n->sim, slow ? SIM_CLOCK_SLOW : SIM_CLOCK_FAST);
+    struct machine *m = some_clock();
+    int32_t ppm = (int32_t)sim_between(&rig.sim, 1, rig.config.lease_ms > 0 ? LEASE_PPM : 100000);
+    bool slow = sim_one_in(&rig.sim, 2);
+    sim_fault(&rig.sim, slow ? SIM_CLOCK_SLOW : SIM_CLOCK_FAST);
     machine_set_rate(m, slow ? -ppm : ppm);
 }
 
-static void clock_jump(struct nemesis *n)
+static void clock_jump(void)
 {
-    struct machine *m = some_clock(n);
-    int64_t ms = (int64_t)sim_between(n->sim, 1, sim_one_in(n->sim, 4) ? 600000 : 6000);
-    bool back = sim_one_in(n->sim, 2);
-    sim_fault(n->sim, back ? SIM_CLOCK_JUMPED_BACK : SIM_CLOCK_JUMPED_AHEAD);
+    struct machine *m = some_clock();
+    int64_t ms = (int64_t)sim_between(&rig.sim, 1, sim_one_in(&rig.sim, 4) ? 600000 : 6000);
+    bool back = sim_one_in(&rig.sim, 2);
+    sim_fault(&rig.sim, back ? SIM_CLOCK_JUMPED_BACK : SIM_CLOCK_JUMPED_AHEAD);
     m->wall_offset_ms += back ? -ms : ms;
     if (ms % 2 == 1) {
-        sim_fault(n->sim, SIM_JUMP_WITH_SLOW_PINGS);
+        sim_fault(&rig.sim, SIM_JUMP_WITH_SLOW_PINGS);
         machine_slow_pings(m);
     }
-    sim_say(n->sim, "%s's clock is off by %lld ms", m->self->name, (long long)m->wall_offset_ms);
+    sim_say(&rig.sim, "%s's clock is off by %lld ms", m->self->name, (long long)m->wall_offset_ms);
 }
 
-static void all_clocks_move(struct nemesis *n, int64_t by_ms)
+static void all_clocks_move(int64_t by_ms)
 {
-    sim_say(n->sim, "all clocks move by %lld ms", (long long)by_ms);
-    for (int i = 0; i < n->machines; i++)
-        n->machine[i].wall_offset_ms += by_ms;
+    sim_say(&rig.sim, "all clocks move by %lld ms", (long long)by_ms);
+    for (int i = 0; i < rig.machines; i++)
+        rig.machine[i].wall_offset_ms += by_ms;
 }
 
 /* Less than txid-skew by what programs may put on top: they read at timestamps to come. */
-static int64_t all_ahead_ms(const struct nemesis *n)
+static int64_t all_ahead_ms(void)
 {
-    return (int64_t)n->config->txid_skew_ms - CLOCK_AHEAD_MS_DEFAULT - 500;
+    return (int64_t)rig.config.txid_skew_ms - CLOCK_AHEAD_MS_DEFAULT - 500;
 }
 
 static void undo_all_clocks(struct harm *h)
 {
-    all_clocks_move(h->nemesis, -all_ahead_ms(h->nemesis));
+    (void)h;
+    all_clocks_move(-all_ahead_ms());
 }
 
 /* In one seed of eight all clocks are ahead from the beginning, by less than txid-skew, and are set
  * right in mid-run: what clients have heard by then must be no reason to refuse them, which
  * on_commit (workload.c) checks. */
-static void all_clocks_ahead(struct nemesis *n)
+static void all_clocks_ahead(void)
 {
-    if (n->sim->seed % 8 != 5 || n->config->fault_every_us == 0 || all_ahead_ms(n) <= 0 ||
-        harm_new(n, n->config->duration_us / 2, undo_all_clocks) == NULL)
+    if (rig.sim.seed % 8 != 5 || rig.config.fault_every_us == 0 || all_ahead_ms() <= 0 ||
+        harm_new(rig.config.duration_us / 2, undo_all_clocks) == NULL)
         return;
-    sim_fault(n->sim, SIM_ALL_CLOCKS_AHEAD);
-    all_clocks_move(n, all_ahead_ms(n));
+    sim_fault(&rig.sim, SIM_ALL_CLOCKS_AHEAD);
+    all_clocks_move(all_ahead_ms());
 }
 
 /* ---- links ---- */
 
 static void undo_cut(struct harm *h)
 {
-    struct net *net = h->nemesis->net;
-    for (int a = 0; a < net->ends; a++)
-        for (int b = 0; b < net->ends; b++)
+    for (int a = 0; a < rig.net.ends; a++)
+        for (int b = 0; b < rig.net.ends; b++)
             if (h->cut[a][b] != 0)
-                net_cut(net, a, b, false);
+                net_cut(&rig.net, a, b, false);
 }
 
 static void cut(struct harm *h, int from, int to)
@@ -275,20 +268,20 @@ static void cut(struct harm *h, int from, int to)
     if (h->cut[from][to] != 0 || from == to)
         return;
     h->cut[from][to] = 1;
-    net_cut(h->nemesis->net, from, to, true);
+    net_cut(&rig.net, from, to, true);
 }
 
-static void cut_link(struct nemesis *n)
+static void cut_link(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_cut);
+    struct harm *h = harm_new(a_while(), undo_cut);
     if (h == NULL)
         return;
-    int a = (int)sim_below(n->sim, (uint64_t)n->net->ends);
-    int b = (int)sim_below(n->sim, (uint64_t)n->net->ends);
-    bool both = sim_one_in(n->sim, 2);
-    sim_fault(n->sim, both ? SIM_LINK_CUT : SIM_LINK_CUT_ONE_WAY);
-    sim_say(n->sim, "cut %s %s %s", n->net->end[a]->name, both ? "and" : "to",
-            n->net->end[b]->name);
+    int a = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
+    int b = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
+    bool both = sim_one_in(&rig.sim, 2);
+    sim_fault(&rig.sim, both ? SIM_LINK_CUT : SIM_LINK_CUT_ONE_WAY);
+    sim_say(&rig.sim, "cut %s %s %s", rig.net.end[a]->name, both ? "and" : "to",
+            rig.net.end[b]->name);
     cut(h, a, b);
     if (both)
         cut(h, b, a);
@@ -297,49 +290,48 @@ static void cut_link(struct nemesis *n)
 /* Cuts between the ends of which `in` is true and the others. */
 static void cut_groups(struct harm *h, const bool *in)
 {
-    struct net *net = h->nemesis->net;
-    for (int a = 0; a < net->ends; a++)
-        for (int b = 0; b < net->ends; b++)
+    for (int a = 0; a < rig.net.ends; a++)
+        for (int b = 0; b < rig.net.ends; b++)
             if (in[a] != in[b])
                 cut(h, a, b);
 }
 
-static void isolate(struct nemesis *n)
+static void isolate(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_cut);
-    int dc = (int)sim_below(n->sim, (uint64_t)n->config->datacenters);
+    struct harm *h = harm_new(a_while(), undo_cut);
+    int dc = (int)sim_below(&rig.sim, (uint64_t)rig.config.datacenters);
     bool in[NET_ENDS_MAX];
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_DATACENTER_ISOLATED);
-    sim_say(n->sim, "datacenter %d is isolated", dc + 1);
-    for (int i = 0; i < n->net->ends; i++)
-        in[i] = n->net->end[i]->datacenter == dc;
+    sim_fault(&rig.sim, SIM_DATACENTER_ISOLATED);
+    sim_say(&rig.sim, "datacenter %d is isolated", dc + 1);
+    for (int i = 0; i < rig.net.ends; i++)
+        in[i] = rig.net.end[i]->datacenter == dc;
     cut_groups(h, in);
 }
 
-static void split(struct nemesis *n)
+static void split(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_cut);
+    struct harm *h = harm_new(a_while(), undo_cut);
     bool in[NET_ENDS_MAX];
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_SPLIT);
-    sim_say(n->sim, "the network splits");
-    for (int i = 0; i < n->net->ends; i++)
-        in[i] = sim_one_in(n->sim, 2);
+    sim_fault(&rig.sim, SIM_SPLIT);
+    sim_say(&rig.sim, "the network splits");
+    for (int i = 0; i < rig.net.ends; i++)
+        in[i] = sim_one_in(&rig.sim, 2);
     cut_groups(h, in);
 }
 
 /* Every end sees only its neighbours in a circle: majorities that overlap and differ. */
-static void ring(struct nemesis *n)
+static void ring(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_cut);
-    int ends = n->net->ends, reach = 1 + ends / 4;
+    struct harm *h = harm_new(a_while(), undo_cut);
+    int ends = rig.net.ends, reach = 1 + ends / 4;
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_RING);
-    sim_say(n->sim, "the network is a ring");
+    sim_fault(&rig.sim, SIM_RING);
+    sim_say(&rig.sim, "the network is a ring");
     for (int a = 0; a < ends; a++)
         for (int b = 0; b < ends; b++) {
             int distance = abs(a - b);
@@ -350,123 +342,121 @@ static void ring(struct nemesis *n)
 }
 
 /* Long enough for a watermark to pass what was under way, if it is close behind. */
-static uint64_t a_long_while(struct nemesis *n)
+static uint64_t a_long_while(void)
 {
-    uint64_t retention_us = n->config->retention_ms * UINT64_C(1000);
-    if (retention_us > LONG_US / 2 || sim_one_in(n->sim, 2))
-        return a_while(n);
-    return sim_between(n->sim, retention_us, 3 * retention_us / 2 + LONG_US / 4);
+    uint64_t retention_us = rig.config.retention_ms * UINT64_C(1000);
+    if (retention_us > LONG_US / 2 || sim_one_in(&rig.sim, 2))
+        return a_while();
+    return sim_between(&rig.sim, retention_us, 3 * retention_us / 2 + LONG_US / 4);
 }
 
 /* One participant, and F coordinators with it, lose all links to the other coordinators; the other
  * participants see everybody. `busy` is among the others, if it is a coordinator. */
-static void cut_off(struct nemesis *n, const struct machine *participant,
-                    const struct machine *busy)
+static void cut_off(const struct machine *participant, const struct machine *busy)
 {
-    struct harm *h = harm_new(n, a_long_while(n), undo_cut);
+    struct harm *h = harm_new(a_long_while(), undo_cut);
     struct machine *coordinator[MACHINES_MAX];
-    int all = coordinators(n, coordinator), f = (all - 1) / 2;
+    int all = coordinators(coordinator), f = (all - 1) / 2;
     bool with[MACHINES_MAX] = {false};
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_CUT_OFF_AT_A_STEP);
-    sim_say(n->sim, "%s is cut off", participant->self->name);
+    sim_fault(&rig.sim, SIM_CUT_OFF_AT_A_STEP);
+    sim_say(&rig.sim, "%s is cut off", participant->self->name);
     for (int k = 0; k < f; k++) {
-        const struct machine *m = coordinator[sim_below(n->sim, (uint64_t)all)];
-        with[m - n->machine] = m != busy;
+        const struct machine *m = coordinator[sim_below(&rig.sim, (uint64_t)all)];
+        with[m - rig.machine] = m != busy;
     }
     for (int i = 0; i < all; i++)
-        for (int k = 0; k < n->machines && !with[coordinator[i] - n->machine]; k++) {
-            if (&n->machine[k] != participant && !with[k])
+        for (int k = 0; k < rig.machines && !with[coordinator[i] - rig.machine]; k++) {
+            if (&rig.machine[k] != participant && !with[k])
                 continue;
-            cut(h, coordinator[i]->end.index, n->machine[k].end.index);
-            cut(h, n->machine[k].end.index, coordinator[i]->end.index);
+            cut(h, coordinator[i]->end.index, rig.machine[k].end.index);
+            cut(h, rig.machine[k].end.index, coordinator[i]->end.index);
         }
 }
 
-static void on_step(void *arg, int purpose, struct machine *m, struct machine *other)
+static void on_step(int purpose, struct machine *m, struct machine *other)
 {
-    struct nemesis *n = arg;
     if (purpose == PURPOSE_KILL) {
-        kill_at_step(n, m);
+        kill_at_step(m);
         return;
     }
     const struct machine *participant = other != NULL && machine_is_coordinator(m) ? other : m;
     while (machine_is_coordinator(participant))
-        participant = some_machine(n);
-    cut_off(n, participant, participant == m ? other : m);
+        participant = some_machine();
+    cut_off(participant, participant == m ? other : m);
 }
 
 /* All links of one end, one by one, and then open again in another order. */
-static void clog_links(struct nemesis *n)
+static void clog_links(void)
 {
-    int e = (int)sim_below(n->sim, (uint64_t)n->net->ends);
-    sim_fault(n->sim, SIM_CLOGGED);
-    sim_say(n->sim, "the links of %s clog", n->net->end[e]->name);
-    for (int i = 0; i < n->net->ends; i++) {
-        if (i == e || !sim_one_in(n->sim, 2))
+    int e = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
+    sim_fault(&rig.sim, SIM_CLOGGED);
+    sim_say(&rig.sim, "the links of %s clog", rig.net.end[e]->name);
+    for (int i = 0; i < rig.net.ends; i++) {
+        if (i == e || !sim_one_in(&rig.sim, 2))
             continue;
-        struct harm *h = harm_new(n, a_while(n), undo_cut);
+        struct harm *h = harm_new(a_while(), undo_cut);
         if (h == NULL)
             return;
-        cut(h, sim_one_in(n->sim, 2) ? e : i, sim_one_in(n->sim, 2) ? i : e);
+        cut(h, sim_one_in(&rig.sim, 2) ? e : i, sim_one_in(&rig.sim, 2) ? i : e);
     }
 }
 
 static void undo_slow(struct harm *h)
 {
-    net_slow(h->nemesis->net, h->from, h->to, 0);
+    net_slow(&rig.net, h->from, h->to, 0);
 }
 
-static void slow_link(struct nemesis *n)
+static void slow_link(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_slow);
+    struct harm *h = harm_new(a_while(), undo_slow);
     if (h == NULL)
         return;
-    sim_fault(n->sim, SIM_LINK_SLOW);
-    h->from = (int)sim_below(n->sim, (uint64_t)n->net->ends);
-    h->to = (int)sim_below(n->sim, (uint64_t)n->net->ends);
-    net_slow(n->net, h->from, h->to, (uint8_t)sim_between(n->sim, 1, 5));
+    sim_fault(&rig.sim, SIM_LINK_SLOW);
+    h->from = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
+    h->to = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
+    net_slow(&rig.net, h->from, h->to, (uint8_t)sim_between(&rig.sim, 1, 5));
 }
 
 /* ---- disks ---- */
 
-static void disk_error(struct nemesis *n)
+static void disk_error(void)
 {
     static const enum disks_fault faults[] = {DISKS_FAULT_WRITE_ERROR, DISKS_FAULT_SYNC_ERROR,
                                               DISKS_FAULT_READ_ERROR};
     static const enum sim_fault names[] = {SIM_DISK_WRITE_ERROR, SIM_DISK_SYNC_ERROR,
                                            SIM_DISK_READ_ERROR};
-    struct machine *m = some_machine(n);
-    uint64_t which = sim_below(n->sim, 3);
-    sim_fault(n->sim, names[which]);
-    sim_say(n->sim, "%s's disk will fail", m->self->name);
+    struct machine *m = some_machine();
+    uint64_t which = sim_below(&rig.sim, 3);
+    sim_fault(&rig.sim, names[which]);
+    sim_say(&rig.sim, "%s's disk will fail", m->self->name);
     m->disk_trouble = true;
-    disks_arm(n->disks, m->dir, faults[which], (uint32_t)sim_between(n->sim, 1, 60));
+    disks_arm(rig.disks, m->dir, faults[which], (uint32_t)sim_between(&rig.sim, 1, 60));
 }
 
 static void undo_full(struct harm *h)
 {
-    disks_set_room(h->nemesis->disks, h->machine->dir, UINT64_MAX);
+    disks_set_room(rig.disks, h->machine->dir, UINT64_MAX);
 }
 
-static void disk_full(struct nemesis *n)
+static void disk_full(void)
 {
-    struct harm *h = harm_new(n, a_while(n), undo_full);
+    struct harm *h = harm_new(a_while(), undo_full);
     if (h == NULL)
         return;
-    h->machine = some_machine(n);
-    sim_fault(n->sim, SIM_DISK_FULL);
-    sim_say(n->sim, "%s's disk is full", h->machine->self->name);
+    h->machine = some_machine();
+    sim_fault(&rig.sim, SIM_DISK_FULL);
+    sim_say(&rig.sim, "%s's disk is full", h->machine->self->name);
     h->machine->disk_trouble = true;
-    disks_set_elsewhere(n->disks, h->machine->dir, sim_one_in(n->sim, 3));
-    disks_set_room(n->disks, h->machine->dir,
-                   disks_used(n->disks, h->machine->dir) + sim_below(n->sim, 65536));
+    disks_set_elsewhere(rig.disks, h->machine->dir, sim_one_in(&rig.sim, 3));
+    disks_set_room(rig.disks, h->machine->dir,
+                   disks_used(rig.disks, h->machine->dir) + sim_below(&rig.sim, 65536));
 }
 
 static void undo_slow_disk(struct harm *h)
 {
-    h->machine->sync_us = h->nemesis->config->sync_us;
+    h->machine->sync_us = rig.config.sync_us;
 }
 
 static void undo_hung_disk(struct harm *h)
@@ -475,85 +465,85 @@ static void undo_hung_disk(struct harm *h)
 }
 
 /* Often long enough for a replica to be dropped, also one that is next to a hung coordinator. */
-static void hang_disk(struct nemesis *n)
+static void hang_disk(void)
 {
-    uint64_t us = sim_between(n->sim, 500000, 9000000);
-    struct harm *h = harm_new(n, us, undo_hung_disk);
+    uint64_t us = sim_between(&rig.sim, 500000, 9000000);
+    struct harm *h = harm_new(us, undo_hung_disk);
     if (h == NULL)
         return;
-    h->machine = some_machine(n);
-    sim_fault(n->sim, SIM_DISK_HUNG);
-    sim_say(n->sim, "%s's disk hangs for %llu ms", h->machine->self->name,
+    h->machine = some_machine();
+    sim_fault(&rig.sim, SIM_DISK_HUNG);
+    sim_say(&rig.sim, "%s's disk hangs for %llu ms", h->machine->self->name,
             (unsigned long long)us / 1000);
-    machine_hang_disk(h->machine, n->sim->now_us + us);
+    machine_hang_disk(h->machine, rig.sim.now_us + us);
 }
 
-static void slow_disk(struct nemesis *n)
+static void slow_disk(void)
 {
-    if (sim_one_in(n->sim, 3)) {
-        hang_disk(n);
+    if (sim_one_in(&rig.sim, 3)) {
+        hang_disk();
         return;
     }
-    struct harm *h = harm_new(n, a_while(n), undo_slow_disk);
+    struct harm *h = harm_new(a_while(), undo_slow_disk);
     if (h == NULL)
         return;
-    h->machine = some_machine(n);
-    sim_fault(n->sim, SIM_DISK_SLOW);
-    h->machine->sync_us = (uint32_t)sim_between(n->sim, 20000, 300000);
+    h->machine = some_machine();
+    sim_fault(&rig.sim, SIM_DISK_SLOW);
+    h->machine->sync_us = (uint32_t)sim_between(&rig.sim, 20000, 300000);
 }
 
 /* The node must serve what it acknowledged, or refuse to start. If it refuses, the operator puts
  * the disk back as it was, and the run goes on. */
-static void damage(struct nemesis *n)
+static void damage(void)
 {
     static const enum damage kinds[] = {DAMAGE_BIT, DAMAGE_BIT, DAMAGE_OLD_COPY, DAMAGE_WAL_LOST};
-    struct machine *m = some_machine(n);
+    struct machine *m = some_machine();
     if (m->state != MACHINE_RUNNING)
         return;
-    n->damage[m - n->machine] = kinds[sim_below(n->sim, 4)];
-    if (sim_one_in(n->sim, 2))
+    nemesis.damage[m - rig.machine] = kinds[sim_below(&rig.sim, 4)];
+    if (sim_one_in(&rig.sim, 2))
         machine_stop(m); /* everything is in the database, nothing in its log */
     else
-        crash(n, m, DISKS_LOSE_PROCESS);
+        crash(m, DISKS_LOSE_PROCESS);
 }
 
 /* A start looks at all pages, but not while it lacks the room to copy the write-ahead log. */
-static bool flip_bit(struct nemesis *n, struct machine *m)
+static bool flip_bit(struct machine *m)
 {
     char what[128] = "";
-    if (disks_limited(n->disks, m->dir) || !disks_flip(n->disks, m->dir, what))
+    if (disks_limited(rig.disks, m->dir) || !disks_flip(rig.disks, m->dir, what))
         return false;
-    sim_fault(n->sim, SIM_BIT_FLIPPED);
-    sim_say(n->sim, "%s: bit flipped: %.120s", m->self->name, what);
+    sim_fault(&rig.sim, SIM_BIT_FLIPPED);
+    sim_say(&rig.sim, "%s: bit flipped: %.120s", m->self->name, what);
     m->damaged = true;
     return true;
 }
 
 /* The database is of an earlier time than its tail. */
-static bool put_old_copy(struct nemesis *n, struct machine *m)
+static bool put_old_copy(struct machine *m)
 {
     char tail[64];
-    struct disks_copy *old = n->old[m - n->machine];
+    struct disks_copy *old = nemesis.old[m - rig.machine];
     if (old == NULL)
         return false;
     snprintf(tail, sizeof tail, "%s/node.db.tail", m->dir);
-    disks_load_but(n->disks, m->dir, old, tail);
-    sim_fault(n->sim, SIM_OLD_COPY_PUT_BACK);
-    sim_say(n->sim, "%s: an old copy of its database is put back", m->self->name);
+    disks_load_but(rig.disks, m->dir, old, tail);
+    sim_fault(&rig.sim, SIM_OLD_COPY_PUT_BACK);
+    sim_say(&rig.sim, "%s: an old copy of its database is put back", m->self->name);
     m->damaged = true;
     return true;
 }
 
 /* The tail has all that the database lacks without it, unless a full disk was in the way, or the
  * process has ended in a checkpoint, which only a fault of the disk brings about here. */
-static bool lose_wal(struct nemesis *n, struct machine *m)
+static bool lose_wal(struct machine *m)
 {
     char wal[64];
     snprintf(wal, sizeof wal, "%s/node.db-wal", m->dir);
-    disks_lose(n->disks, wal);
-    sim_fault(n->sim, SIM_WRITE_AHEAD_LOG_LOST);
-    sim_say(n->sim, "%s: its write-ahead log is lost", m->self->name);
-    m->damaged = m->disk_trouble || m->needs_wal || disks_unmended(n->disks, m->dir);
+    disks_lose(rig.disks, wal);
+    sim_fault(&rig.sim, SIM_WRITE_AHEAD_LOG_LOST);
+    sim_say(&rig.sim, "%s: its write-ahead log is lost", m->self->name);
+    m->damaged = m->disk_trouble || m->needs_wal || disks_unmended(rig.disks, m->dir);
     return true;
 }
 
@@ -563,44 +553,44 @@ static void drop_copy(struct disks_copy **copy)
     *copy = NULL;
 }
 
-static void before_start(struct nemesis *n, struct machine *m)
+static void before_start(struct machine *m)
 {
-    static bool (*const damages[])(struct nemesis * n, struct machine * m) = {
+    static bool (*const damages[])(struct machine * m) = {
         [DAMAGE_BIT] = flip_bit,
         [DAMAGE_OLD_COPY] = put_old_copy,
         [DAMAGE_WAL_LOST] = lose_wal,
     };
-    int i = (int)(m - n->machine);
-    enum damage kind = n->damage[i];
-    n->damage[i] = DAMAGE_NONE;
+    int i = (int)(m - rig.machine);
+    enum damage kind = nemesis.damage[i];
+    nemesis.damage[i] = DAMAGE_NONE;
     if (kind != DAMAGE_NONE) {
-        n->before_damage[i] = disks_save(n->disks, m->dir);
-        if (!damages[kind](n, m))
-            drop_copy(&n->before_damage[i]);
-    } else if (n->config->does[NEMESIS_DAMAGE] && sim_one_in(n->sim, 3)) {
-        drop_copy(&n->old[i]);
-        n->old[i] = disks_save(n->disks, m->dir);
+        nemesis.before_damage[i] = disks_save(rig.disks, m->dir);
+        if (!damages[kind](m))
+            drop_copy(&nemesis.before_damage[i]);
+    } else if (rig.config.does[NEMESIS_DAMAGE] && sim_one_in(&rig.sim, 3)) {
+        drop_copy(&nemesis.old[i]);
+        nemesis.old[i] = disks_save(rig.disks, m->dir);
     }
 }
 
-static void put_back(struct nemesis *n, struct machine *m)
+static void put_back(struct machine *m)
 {
-    int i = (int)(m - n->machine);
-    if (n->before_damage[i] == NULL)
+    int i = (int)(m - rig.machine);
+    if (nemesis.before_damage[i] == NULL)
         return;
-    sim_say(n->sim, "%s's disk is put back", m->self->name);
-    disks_load(n->disks, m->dir, n->before_damage[i]);
-    drop_copy(&n->before_damage[i]);
+    sim_say(&rig.sim, "%s's disk is put back", m->self->name);
+    disks_load(rig.disks, m->dir, nemesis.before_damage[i]);
+    drop_copy(&nemesis.before_damage[i]);
     m->damaged = false;
     m->state = MACHINE_DOWN;
 }
 
 /* It has looked at all of its files: what it did not find harms nobody any more. */
-static void after_start(struct nemesis *n, struct machine *m)
+static void after_start(struct machine *m)
 {
     if (m->state != MACHINE_RUNNING)
         return;
-    drop_copy(&n->before_damage[m - n->machine]);
+    drop_copy(&nemesis.before_damage[m - rig.machine]);
     m->damaged = false;
 }
 
@@ -608,83 +598,83 @@ static void after_start(struct nemesis *n, struct machine *m)
 
 static void on_watch(void *arg)
 {
-    struct nemesis *n = arg;
-    for (int i = 0; i < n->machines; i++) {
-        struct machine *m = &n->machine[i];
-        if ((n->keep_down >> i & 1) != 0 || m == n->lost || m->absent)
+    (void)arg;
+    for (int i = 0; i < rig.machines; i++) {
+        struct machine *m = &rig.machine[i];
+        if ((nemesis.keep_down >> i & 1) != 0 || m == nemesis.lost || m->absent)
             continue;
         if (m->state == MACHINE_REFUSED)
-            put_back(n, m);
-        if (m->state == MACHINE_DOWN && n->start_at_us[i] <= n->sim->now_us) {
-            before_start(n, m);
+            put_back(m);
+        if (m->state == MACHINE_DOWN && nemesis.start_at_us[i] <= rig.sim.now_us) {
+            before_start(m);
             machine_start(m);
-            after_start(n, m);
-            if (n->start_at_us[i] == 0 || m->state == MACHINE_DOWN)
-                start_later(n, m, sim_below(n->sim, 500000));
+            after_start(m);
+            if (nemesis.start_at_us[i] == 0 || m->state == MACHINE_DOWN)
+                start_later(m, sim_below(&rig.sim, 500000));
         }
     }
-    sim_at(n->sim, &n->watch, n->sim->now_us + WATCH_US);
+    sim_at(&rig.sim, &nemesis.watch, rig.sim.now_us + WATCH_US);
 }
 
 /* ---- one harm after the other ---- */
 
-static void kill_one(struct nemesis *n)
+static void kill_one(void)
 {
-    crash(n, some_machine(n), DISKS_LOSE_PROCESS);
+    crash(some_machine(), DISKS_LOSE_PROCESS);
 }
 
-static void power_off_one(struct nemesis *n)
+static void power_off_one(void)
 {
-    crash(n, some_machine(n), DISKS_LOSE_POWER);
+    crash(some_machine(), DISKS_LOSE_POWER);
 }
 
-static void power_off_in_a_write(struct nemesis *n)
+static void power_off_in_a_write(void)
 {
-    disks_arm(n->disks, some_machine(n)->dir, DISKS_FAULT_POWER,
-              (uint32_t)sim_between(n->sim, 1, 40));
+    disks_arm(rig.disks, some_machine()->dir, DISKS_FAULT_POWER,
+              (uint32_t)sim_between(&rig.sim, 1, 40));
 }
 
-static void power_off_in_a_commit(struct nemesis *n)
+static void power_off_in_a_commit(void)
 {
-    disks_arm(n->disks, some_machine(n)->dir, DISKS_FAULT_POWER_IN_A_COMMIT,
-              (uint32_t)sim_between(n->sim, 1, 4));
+    disks_arm(rig.disks, some_machine()->dir, DISKS_FAULT_POWER_IN_A_COMMIT,
+              (uint32_t)sim_between(&rig.sim, 1, 4));
 }
 
-static void stop_one(struct nemesis *n)
+static void stop_one(void)
 {
-    sim_fault(n->sim, SIM_STOPPED_CLEANLY);
-    machine_stop(some_machine(n));
+    sim_fault(&rig.sim, SIM_STOPPED_CLEANLY);
+    machine_stop(some_machine());
 }
 
-static void reset_one(struct nemesis *n)
+static void reset_one(void)
 {
-    net_reset(n->net, NULL);
+    net_reset(&rig.net, NULL);
 }
 
-static void replace_one(struct nemesis *n)
+static void replace_one(void)
 {
-    net_replace(n->net, n->net->end[sim_below(n->sim, (uint64_t)n->net->ends)]);
+    net_replace(&rig.net, rig.net.end[sim_below(&rig.sim, (uint64_t)rig.net.ends)]);
 }
 
-static void kill_client(struct nemesis *n)
+static void kill_client(void)
 {
-    int client = (int)sim_below(n->sim, (uint64_t)n->config->workload.clients);
-    workload_kill_client(n->workload, client, a_while(n));
+    int client = (int)sim_below(&rig.sim, (uint64_t)rig.config.workload.clients);
+    workload_kill_client(nemesis.workload, client, a_while());
 }
 
-static void await_kill(struct nemesis *n)
+static void await_kill(void)
 {
-    steps_await(n->steps, STEP_MESSAGE, PURPOSE_KILL);
-    if (sim_one_in(n->sim, 2))
-        steps_await(n->steps, STEP_RECORD, PURPOSE_KILL);
+    steps_await(STEP_MESSAGE, PURPOSE_KILL);
+    if (sim_one_in(&rig.sim, 2))
+        steps_await(STEP_RECORD, PURPOSE_KILL);
 }
 
-static void await_cut_off(struct nemesis *n)
+static void await_cut_off(void)
 {
-    steps_await(n->steps, STEP_MESSAGE, PURPOSE_CUT_OFF);
+    steps_await(STEP_MESSAGE, PURPOSE_CUT_OFF);
 }
 
-static void (*const harms[NEMESIS_KINDS])(struct nemesis *n) = {
+static void (*const harms[NEMESIS_KINDS])(void) = {
     [NEMESIS_KILL] = kill_one,
     [NEMESIS_POWER] = power_off_one,
     [NEMESIS_POWER_IN_A_WRITE] = power_off_in_a_write,
@@ -714,29 +704,30 @@ static void (*const harms[NEMESIS_KINDS])(struct nemesis *n) = {
 
 static void on_next(void *arg)
 {
-    struct nemesis *n = arg;
+    (void)arg;
     enum nemesis_kind kind;
     do
-        kind = (enum nemesis_kind)sim_below(n->sim, NEMESIS_KINDS);
-    while (!n->config->does[kind]);
-    harms[kind](n);
-    sim_at(n->sim, &n->next, n->sim->now_us + sim_below(n->sim, 2 * n->config->fault_every_us));
+        kind = (enum nemesis_kind)sim_below(&rig.sim, NEMESIS_KINDS);
+    while (!rig.config.does[kind]);
+    harms[kind]();
+    sim_at(&rig.sim, &nemesis.next,
+           rig.sim.now_us + sim_below(&rig.sim, 2 * rig.config.fault_every_us));
 }
 
 /* The participant dies, or stands still, or sees no coordinator any more, or is only not heard by
  * them. */
-void nemesis_lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64_t us)
+void nemesis_lose_for(struct machine *m, uint64_t how, uint64_t us)
 {
-    sim_say(n->sim, "%s is lost for %llu ms", m->self->name, (unsigned long long)us / 1000);
+    sim_say(&rig.sim, "%s is lost for %llu ms", m->self->name, (unsigned long long)us / 1000);
     if (how == 0) {
-        crash(n, m, DISKS_LOSE_POWER);
-        start_later(n, m, us);
+        crash(m, DISKS_LOSE_POWER);
+        start_later(m, us);
     } else if (how == 1) {
-        pause_for(n, m, us);
+        pause_for(m, us);
     } else {
-        struct harm *h = harm_new(n, us, undo_cut);
+        struct harm *h = harm_new(us, undo_cut);
         struct machine *coordinator[MACHINES_MAX];
-        int all = coordinators(n, coordinator);
+        int all = coordinators(coordinator);
         for (int i = 0; h != NULL && i < all; i++) {
             cut(h, m->end.index, coordinator[i]->end.index);
             if (how == 2)
@@ -748,243 +739,216 @@ void nemesis_lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64
 /* With leases: now and then one participant is lost for long enough to be dropped. */
 static void on_loss(void *arg)
 {
-    struct nemesis *n = arg;
-    uint64_t how = sim_below(n->sim, 4), us = sim_between(n->sim, 1300000, 5000000);
+    (void)arg;
+    uint64_t how = sim_below(&rig.sim, 4), us = sim_between(&rig.sim, 1300000, 5000000);
     struct machine *m;
     do
-        m = some_machine(n);
+        m = some_machine();
     while (machine_is_coordinator(m));
-    sim_at(n->sim, &n->loss, n->sim->now_us + sim_between(n->sim, 2000000, 15000000));
-    nemesis_lose_for(n, m, how, us);
+    sim_at(&rig.sim, &nemesis.loss, rig.sim.now_us + sim_between(&rig.sim, 2000000, 15000000));
+    nemesis_lose_for(m, how, us);
 }
 
-struct nemesis *nemesis_new(struct sim *sim, struct net *net, struct disks *disks,
-                            const struct sim_config *config, struct machine *machine, int machines,
-                            struct workload *workload)
+void nemesis_init(struct workload *workload)
 {
-    struct nemesis *n = xcalloc(1, sizeof *n);
-    n->sim = sim;
-    n->net = net;
-    n->disks = disks;
-    n->config = config;
-    n->machine = machine;
-    n->machines = machines;
-    n->workload = workload;
-    n->next = (struct sim_timer){.fire = on_next, .arg = n};
-    n->watch = (struct sim_timer){.fire = on_watch, .arg = n};
-    n->loss = (struct sim_timer){.fire = on_loss, .arg = n};
-    n->steps = steps_new(sim, machine, machines, on_step, n);
-    for (int i = 0; i < HARMS_MAX; i++) {
-        n->harm[i].nemesis = n;
-        n->harm[i].timer = (struct sim_timer){.fire = on_undo, .arg = &n->harm[i]};
-    }
-    return n;
-}
-
-static void stop_timers(struct nemesis *n)
-{
-    sim_clear(n->sim, &n->next);
-    sim_clear(n->sim, &n->loss);
-    steps_clear(n->steps);
+    nemesis = (struct nemesis){.workload = workload};
+    nemesis.next = (struct sim_timer){.fire = on_next};
+    nemesis.watch = (struct sim_timer){.fire = on_watch};
+    nemesis.loss = (struct sim_timer){.fire = on_loss};
+    steps_watch(on_step);
     for (int i = 0; i < HARMS_MAX; i++)
-        sim_clear(n->sim, &n->harm[i].timer);
+        nemesis.harm[i].timer = (struct sim_timer){.fire = on_undo, .arg = &nemesis.harm[i]};
 }
 
-void nemesis_free(struct nemesis *n)
+void nemesis_free(void)
 {
-    stop_timers(n);
-    sim_clear(n->sim, &n->watch);
-    for (int i = 0; i < n->machines; i++) {
-        disks_copy_free(n->before_damage[i]);
-        disks_copy_free(n->old[i]);
+    for (int i = 0; i < rig.machines; i++) {
+        disks_copy_free(nemesis.before_damage[i]);
+        disks_copy_free(nemesis.old[i]);
     }
-    steps_free(n->steps);
-    free(n);
 }
 
-void nemesis_start(struct nemesis *n)
+void nemesis_start(void)
 {
-    all_clocks_ahead(n);
-    sim_at(n->sim, &n->watch, n->sim->now_us);
-    if (n->config->fault_every_us > 0)
-        sim_at(n->sim, &n->next, n->sim->now_us + 500000);
-    if (n->config->fault_every_us > 0 && n->config->lease_ms > 0)
-        sim_at(n->sim, &n->loss, n->sim->now_us + 500000);
+    all_clocks_ahead();
+    sim_at(&rig.sim, &nemesis.watch, rig.sim.now_us);
+    if (rig.config.fault_every_us > 0)
+        sim_at(&rig.sim, &nemesis.next, rig.sim.now_us + 500000);
+    if (rig.config.fault_every_us > 0 && rig.config.lease_ms > 0)
+        sim_at(&rig.sim, &nemesis.loss, rig.sim.now_us + 500000);
 }
 
 /* The followers miss the last writes, although they are only a moment behind when all else has
  * settled. The final reads must wait for them. */
-static void stall_followers(struct nemesis *n)
+static void stall_followers(void)
 {
-    struct harm *h = harm_new(n, STALL_US, undo_cut);
-    for (int a = 0; a < n->machines; a++)
-        for (int b = 0; b < n->machines; b++)
-            if (!machine_is_coordinator(&n->machine[a]) && !machine_is_coordinator(&n->machine[b]))
-                cut(h, n->machine[a].end.index, n->machine[b].end.index);
+    struct harm *h = harm_new(STALL_US, undo_cut);
+    for (int a = 0; a < rig.machines; a++)
+        for (int b = 0; b < rig.machines; b++)
+            if (!machine_is_coordinator(&rig.machine[a]) &&
+                !machine_is_coordinator(&rig.machine[b]))
+                cut(h, rig.machine[a].end.index, rig.machine[b].end.index);
 }
 
-void nemesis_stop(struct nemesis *n, uint64_t down)
+void nemesis_stop(uint64_t down)
 {
-    stop_timers(n);
-    n->stopped = true;
-    n->keep_down = down;
+    sim_clear(&rig.sim, &nemesis.next);
+    sim_clear(&rig.sim, &nemesis.loss);
+    steps_clear();
+    nemesis.stopped = true;
+    nemesis.keep_down = down;
     for (int i = 0; i < HARMS_MAX; i++)
-        if (n->harm[i].active) {
-            n->harm[i].active = false;
-            n->harm[i].undo(&n->harm[i]);
+        if (nemesis.harm[i].active) {
+            sim_clear(&rig.sim, &nemesis.harm[i].timer);
+            nemesis.harm[i].active = false;
+            nemesis.harm[i].undo(&nemesis.harm[i]);
         }
-    for (int i = 0; i < n->machines; i++) {
-        struct machine *m = &n->machine[i];
-        disks_disarm(n->disks, m->dir);
-        disks_set_room(n->disks, m->dir, UINT64_MAX);
+    for (int i = 0; i < rig.machines; i++) {
+        struct machine *m = &rig.machine[i];
+        disks_disarm(rig.disks, m->dir);
+        disks_set_room(rig.disks, m->dir, UINT64_MAX);
         machine_right_clock(m);
-        n->start_at_us[i] = n->sim->now_us + sim_below(n->sim, 200000);
+        nemesis.start_at_us[i] = rig.sim.now_us + sim_below(&rig.sim, 200000);
         if ((down >> i & 1) != 0)
             machine_crash(m, DISKS_LOSE_POWER);
     }
-    if (n->config->stalls_followers)
-        stall_followers(n);
+    if (rig.config.stalls_followers)
+        stall_followers();
 }
 
-static struct machine *machine_of(const struct nemesis *n, node_id node)
-{
-    return net_end_of(n->net, node)->arg;
-}
-
-static struct machine *some_coordinator(struct nemesis *n)
+static struct machine *some_coordinator(void)
 {
     struct machine *coordinator[MACHINES_MAX];
-    int all = coordinators(n, coordinator);
-    return coordinator[sim_below(n->sim, (uint64_t)all)];
+    int all = coordinators(coordinator);
+    return coordinator[sim_below(&rig.sim, (uint64_t)all)];
 }
 
-void nemesis_keep_away(struct nemesis *n)
+void nemesis_keep_away(void)
 {
-    if (n->stopped)
+    if (nemesis.stopped)
         return;
-    struct machine *m = some_coordinator(n);
-    sim_fault(n->sim, SIM_COORDINATOR_HELD_BACK);
-    crash(n, m, DISKS_LOSE_PROCESS);
-    start_later(n, m, sim_between(n->sim, 1000000, 8000000));
+    struct machine *m = some_coordinator();
+    sim_fault(&rig.sim, SIM_COORDINATOR_HELD_BACK);
+    crash(m, DISKS_LOSE_PROCESS);
+    start_later(m, sim_between(&rig.sim, 1000000, 8000000));
 }
 
 /* A leader that is silent for over half a second has its transactions recovered by others. */
 static void pause_other_coordinator(struct harm *h)
 {
-    struct nemesis *n = h->nemesis;
-    struct machine *m = some_coordinator(n);
-    if (!n->stopped && m != h->machine)
-        pause_for(n, m, sim_between(n->sim, 600000, 1400000));
+    struct machine *m = some_coordinator();
+    if (!nemesis.stopped && m != h->machine)
+        pause_for(m, sim_between(&rig.sim, 600000, 1400000));
 }
 
 /* It cannot vote, so the other participants of its transactions stay in doubt. */
 static void stall_participant(struct harm *h)
 {
-    struct nemesis *n = h->nemesis;
-    struct harm *stall = n->stopped ? NULL : harm_new(n, STALL_US, undo_slow_disk);
+    (void)h;
+    struct harm *stall = nemesis.stopped ? NULL : harm_new(STALL_US, undo_slow_disk);
     if (stall == NULL)
         return;
     do
-        stall->machine = some_machine(n);
+        stall->machine = some_machine();
     while (machine_is_coordinator(stall->machine));
     stall->machine->sync_us = STALL_US;
 }
 
-void nemesis_hold_back(struct nemesis *n, node_id coordinator)
+void nemesis_hold_back(node_id coordinator)
 {
-    struct machine *m = machine_of(n, coordinator);
-    struct harm *h = n->stopped ? NULL : harm_new(n, 2 * STALL_US, undo_slow_disk);
+    struct machine *m = rig_machine(coordinator);
+    struct harm *h = nemesis.stopped ? NULL : harm_new(2 * STALL_US, undo_slow_disk);
     if (h == NULL)
         return;
     h->machine = m;
     m->sync_us = 2 * STALL_US;
-    sim_fault(n->sim, SIM_COORDINATOR_HELD_BACK);
-    sim_say(n->sim, "%s's disk stalls", m->self->name);
-    harm_new(n, sim_between(n->sim, 200000, 1000000), stall_participant);
+    sim_fault(&rig.sim, SIM_COORDINATOR_HELD_BACK);
+    sim_say(&rig.sim, "%s's disk stalls", m->self->name);
+    harm_new(sim_between(&rig.sim, 200000, 1000000), stall_participant);
     for (int i = 0; i < 4; i++) {
-        h = harm_new(n, sim_between(n->sim, 1000000, STALL_US), pause_other_coordinator);
+        h = harm_new(sim_between(&rig.sim, 1000000, STALL_US), pause_other_coordinator);
         if (h != NULL)
             h->machine = m;
     }
 }
 
-node_id nemesis_lose(struct nemesis *n)
+node_id nemesis_lose(void)
 {
-    if (n->stopped || n->lost != NULL || n->config->coordinators < 3 || n->config->spares > 0 ||
-        n->config->restores)
+    if (nemesis.stopped || nemesis.lost != NULL || rig.config.coordinators < 3 ||
+        rig.config.spares > 0 || rig.config.restores)
         return 0;
-    struct machine *m = &n->machine[sim_below(n->sim, (uint64_t)n->config->coordinators)];
+    struct machine *m = &rig.machine[sim_below(&rig.sim, (uint64_t)rig.config.coordinators)];
     if (m->state != MACHINE_RUNNING || m->dying)
         return 0;
-    sim_say(n->sim, "%s is lost for good", m->self->name);
+    sim_say(&rig.sim, "%s is lost for good", m->self->name);
     machine_crash(m, DISKS_LOSE_POWER);
-    n->lost = m;
+    nemesis.lost = m;
     return m->self->id;
 }
 
-static void arrive(struct nemesis *n, struct machine *m, struct bytes file)
+static void arrive(struct machine *m, struct bytes file)
 {
-    int i = (int)(m - n->machine);
-    drop_copy(&n->before_damage[i]);
-    drop_copy(&n->old[i]);
+    int i = (int)(m - rig.machine);
+    drop_copy(&nemesis.before_damage[i]);
+    drop_copy(&nemesis.old[i]);
     machine_arrive(m, file);
-    start_later(n, m, sim_below(n->sim, 2000000));
+    start_later(m, sim_below(&rig.sim, 2000000));
 }
 
-void nemesis_replace(struct nemesis *n, struct bytes file)
+void nemesis_replace(struct bytes file)
 {
-    struct machine *m = n->lost;
-    n->lost = NULL;
-    arrive(n, m, file);
+    struct machine *m = nemesis.lost;
+    nemesis.lost = NULL;
+    arrive(m, file);
 }
 
-void nemesis_add(struct nemesis *n, node_id node, struct bytes file)
+void nemesis_add(node_id node, struct bytes file)
 {
-    struct machine *m = machine_of(n, node);
+    struct machine *m = rig_machine(node);
     if (m->absent)
-        arrive(n, m, file);
+        arrive(m, file);
 }
 
-void nemesis_remove(struct nemesis *n, node_id node)
+void nemesis_remove(node_id node)
 {
-    struct machine *m = machine_of(n, node);
+    struct machine *m = rig_machine(node);
     if (m->absent)
         return;
-    sim_say(n->sim, "%s is switched off for good", m->self->name);
+    sim_say(&rig.sim, "%s is switched off for good", m->self->name);
     machine_crash(m, DISKS_LOSE_PROCESS);
     m->absent = true;
 }
 
-void nemesis_kill(struct nemesis *n, node_id node)
+void nemesis_kill(node_id node)
 {
-    if (!n->stopped)
-        crash(n, machine_of(n, node), DISKS_LOSE_PROCESS);
+    if (!nemesis.stopped)
+        crash(rig_machine(node), DISKS_LOSE_PROCESS);
 }
 
-void nemesis_interrupt(struct nemesis *n, node_id participant)
+void nemesis_interrupt(node_id participant)
 {
-    const uint64_t how = sim_below(n->sim, 4);
-    nemesis_lose_for(n, machine_of(n, participant), how, sim_between(n->sim, 1300000, 5000000));
+    const uint64_t how = sim_below(&rig.sim, 4);
+    nemesis_lose_for(rig_machine(participant), how, sim_between(&rig.sim, 1300000, 5000000));
 }
 
-void nemesis_cut(struct nemesis *n, node_id from, node_id to, uint64_t us)
+void nemesis_cut(node_id from, node_id to, uint64_t us)
 {
-    struct harm *h = harm_new(n, us, undo_cut);
-    const struct machine *a = machine_of(n, from), *b = machine_of(n, to);
+    struct harm *h = harm_new(us, undo_cut);
+    const struct machine *a = rig_machine(from), *b = rig_machine(to);
     if (h == NULL)
         return;
-    sim_say(n->sim, "cut %s to %s for %llu ms", a->self->name, b->self->name,
+    sim_say(&rig.sim, "cut %s to %s for %llu ms", a->self->name, b->self->name,
             (unsigned long long)us / 1000);
     cut(h, a->end.index, b->end.index);
 }
 
-void nemesis_restart_all(struct nemesis *n)
+void nemesis_restart_all(void)
 {
-    for (int i = 0; i < n->machines; i++)
-        machine_crash(&n->machine[i], DISKS_LOSE_PROCESS);
+    for (int i = 0; i < rig.machines; i++)
+        machine_crash(&rig.machine[i], DISKS_LOSE_PROCESS);
 }
 
-void nemesis_release(struct nemesis *n)
+void nemesis_release(void)
 {
-    n->keep_down = 0;
+    nemesis.keep_down = 0;
 }

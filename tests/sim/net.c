@@ -400,11 +400,6 @@ void net_init(struct net *n, struct sim *sim)
     sim_at(sim, &n->tick, TICK_US);
 }
 
-void net_free(struct net *n)
-{
-    sim_clear(n->sim, &n->tick);
-}
-
 void net_add(struct net *n, struct net_end *e)
 {
     e->net = n;

@@ -37,7 +37,7 @@ void rig_close(unsigned recent)
     sim_free(&rig.sim);
 }
 
-void rig_add_machine(const struct cluster_node *self)
+struct machine *rig_add_machine(const struct cluster_node *self)
 {
     struct machine *m = &rig.machine[rig.machines++];
     machine_init(m, &rig.sim, rig.disks, &rig.net, rig.cluster, self);
@@ -48,6 +48,7 @@ void rig_add_machine(const struct cluster_node *self)
     m->places = rig.config.places;
     if (rig.config.sync_us != 0)
         m->sync_us = rig.config.sync_us;
+    return m;
 }
 
 void rig_start_machines(void)

@@ -27,7 +27,7 @@ void rig_open(struct cluster *cluster);
 void rig_close(unsigned recent);
 
 /* The machine is down, follows rig.config, and reports to the oracle. */
-void rig_add_machine(const struct cluster_node *self);
+struct machine *rig_add_machine(const struct cluster_node *self);
 void rig_start_machines(void);
 /* Initializes the next client of the cluster file. */
 void rig_add_client(struct client *c, int datacenter);

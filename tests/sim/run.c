@@ -31,7 +31,6 @@
 struct run {
     struct cluster_node spare[SIM_SPARES];
     struct workload *workload;
-    struct nemesis *nemesis;
     struct orders *orders;
     struct masters *masters;
     struct backups *backups;
@@ -62,15 +61,14 @@ static void begin(struct run *r)
     for (int i = 0; i < rig.machines; i++)
         rig.machine[i].suspicious = rig.sim.seed % 11 == 3;
     r->workload = workload_new();
-    r->nemesis = nemesis_new(&rig.sim, &rig.net, rig.disks, &rig.config, rig.machine, rig.machines,
-                             r->workload);
+    nemesis_init(r->workload);
     r->restores = restores_new();
 }
 
 static void end(struct run *r, unsigned recent)
 {
-    nemesis_free(r->nemesis);
     rig_close(recent);
+    nemesis_free();
     restores_free(r->restores);
     orders_free(r->orders);
     masters_free(r->masters);
@@ -235,7 +233,7 @@ static bool awaited_watermarks(struct run *r)
 static void settle(struct run *r)
 {
     r->down = some_stay_away(r);
-    nemesis_stop(r->nemesis, r->down);
+    nemesis_stop(r->down);
     rig.stopping = true;
     restores_stop(r->restores);
     sim_say(&rig.sim, "faults stop; away: %llx", (unsigned long long)r->down);
@@ -252,7 +250,7 @@ static void settle(struct run *r)
         say_what_is_open(r);
     if (r->down != 0) {
         r->down = 0;
-        nemesis_release(r->nemesis);
+        nemesis_release();
         if (!run_until(r, rig.sim.now_us + SETTLE_US, settled))
             say_what_is_open(r);
     }
@@ -290,7 +288,7 @@ static void ask_again(struct run *r)
                               : rig.config.later_us;
     run_until(r, rig.sim.now_us + later_us, NULL);
     if (drawn && sim_one_in(&rig.sim, 2)) {
-        nemesis_restart_all(r->nemesis);
+        nemesis_restart_all();
         run_until(r, rig.sim.now_us + RESTARTED_US, NULL);
     }
     if (!r->lossy)
@@ -316,24 +314,23 @@ static void compare_replicas(struct run *r)
         masters_check(r->masters);
 }
 
-static void report_verdict(const struct sim *sim, struct run_result *result)
+static void report_verdict(struct run_result *result)
 {
-    result->failed = sim->failed;
-    memcpy(result->check, sim->check, sizeof result->check);
-    memcpy(result->failure, sim->failure, sizeof result->failure);
+    result->failed = rig.sim.failed;
+    memcpy(result->check, rig.sim.check, sizeof result->check);
+    memcpy(result->failure, rig.sim.failure, sizeof result->failure);
 }
 
-void run_report(const struct sim *sim, const struct net *net, const struct oracle *oracle,
-                struct run_result *result)
+void run_report(struct run_result *result)
 {
     memset(result, 0, sizeof *result);
-    report_verdict(sim, result);
-    result->hash = sim->hash;
-    result->simulated_us = sim->now_us;
-    result->events = sim->events;
-    result->messages = net->messages;
-    memcpy(result->faults, sim->faults, sizeof result->faults);
-    oracle_stats(oracle, &result->oracle);
+    report_verdict(result);
+    result->hash = rig.sim.hash;
+    result->counts.simulated_us = rig.sim.now_us;
+    result->counts.events = rig.sim.events;
+    result->counts.messages = rig.net.messages;
+    memcpy(result->counts.faults, rig.sim.faults, sizeof result->counts.faults);
+    oracle_stats(rig.oracle, &result->counts.oracle);
 }
 
 /* Runs the configuration in rig.config, and closes the rig. */
@@ -342,13 +339,13 @@ static void run_all(unsigned recent, struct run_result *result)
     struct run *r = xcalloc(1, sizeof *r);
     sim_config_say(&rig.config, &rig.sim);
     begin(r);
-    nemesis_start(r->nemesis);
+    nemesis_start();
     run_until(r, START_ALL_US, NULL);
     workload_start(r->workload);
-    r->orders = orders_start(r->nemesis);
+    r->orders = orders_start();
     r->masters = masters_start();
     r->backups = backups_start();
-    struct primaries *primaries = primaries_new(r->nemesis);
+    struct primaries *primaries = primaries_new();
     run_until(r, rig.config.duration_us, NULL);
     primaries_free(primaries);
     settle(r);
@@ -365,12 +362,12 @@ static void run_all(unsigned recent, struct run_result *result)
         workload_check(r->workload);
     restores_check_marks();
     const struct backups_stats backups = backups_check(r->backups);
-    run_report(&rig.sim, &rig.net, rig.oracle, result);
-    result->backups = backups;
-    workload_stats(r->workload, &result->workload);
-    orders_stats(r->orders, &result->orders);
+    run_report(result);
+    result->counts.backups = backups;
+    workload_stats(r->workload, &result->counts.workload);
+    orders_stats(r->orders, &result->counts.orders);
     for (int i = 0; i < rig.machines; i++)
-        result->starts += rig.machine[i].starts;
+        result->counts.starts += rig.machine[i].starts;
     end(r, recent);
     free(r);
 }
@@ -389,7 +386,7 @@ void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_r
         sim_config_late_follower(&rig.config);
         run_all(recent, &(struct run_result){0});
     }
-    report_verdict(&rig.sim, result);
+    report_verdict(result);
 }
 
 void run_calm(struct run_result *result)

@@ -12,11 +12,8 @@ struct database_stats {
     uint64_t combined; /* These seeds had a takeover, a torn write, overload and a point. */
 };
 
-struct run_result {
-    bool failed;
-    char check[64];
-    char failure[1024];
-    uint64_t hash; /* of the trace */
+/* Every member consists of 64-bit counters, so the counts of two runs can be added word by word. */
+struct run_counts {
     uint64_t simulated_us;
     uint64_t events, messages;
     uint64_t faults[SIM_FAULTS];
@@ -28,12 +25,19 @@ struct run_result {
     uint64_t starts;
 };
 
+struct run_result {
+    bool failed;
+    char check[64];
+    char failure[1024];
+    uint64_t hash; /* of the trace */
+    struct run_counts counts;
+};
+
 /* `out`: the whole trace goes there, or NULL. On failure the last `recent` lines of the trace go to
  * stderr. */
 void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_result *result);
 /* Begins a result with the verdict and the counts that every run has. */
-void run_report(const struct sim *sim, const struct net *net, const struct oracle *oracle,
-                struct run_result *result);
+void run_report(struct run_result *result);
 /* The run of sim_config_calm. */
 void run_calm(struct run_result *result);
 

@@ -32,7 +32,6 @@ struct spare {
 };
 
 struct orders {
-    struct nemesis *nemesis;
     struct admin admin[SIM_ADMINS];
     node_id lost; /* a coordinator whose place another one shall take; 0: none */
     uint8_t successors;
@@ -359,7 +358,7 @@ static void lose_master(struct orders *o)
     const struct machine *m = rig_machine(o->doomed);
     if (rig_map()->number == 1 || m->absent || rig_is_busy(m))
         return;
-    nemesis_remove(o->nemesis, o->doomed);
+    nemesis_remove(o->doomed);
     o->master_lost = true;
 }
 
@@ -385,7 +384,7 @@ static void on_ambush(void *arg)
         if (late == map->driver)
             late = (node_id)(late % (node_id)rig.config.coordinators + 1);
         if (late != map->driver)
-            nemesis_hold_back(o->nemesis, late);
+            nemesis_hold_back(late);
     } else if (rig.sim.now_us < o->ambush_until_us) {
         sim_at(&rig.sim, &o->ambush, rig.sim.now_us + AMBUSH_US);
     }
@@ -396,7 +395,7 @@ static void leave_one_behind(struct orders *o)
 {
     uint64_t how = sim_below(&rig.sim, 4);
     if (how == 0)
-        nemesis_keep_away(o->nemesis);
+        nemesis_keep_away();
     if (how < 2)
         return;
     o->ambush_set = rig_map()->set.at;
@@ -423,7 +422,7 @@ static struct blob *file_with_others(struct orders *o, const struct cluster *now
         leave_one_behind(o);
     bool at_once = grows && sim_one_in(&rig.sim, 2);
     for (int i = 0; i < rig.config.spares && at_once; i++)
-        nemesis_add(o->nemesis, o->spare[i].entry.id, blob_bytes(text));
+        nemesis_add(o->spare[i].entry.id, blob_bytes(text));
     return text;
 }
 
@@ -475,7 +474,7 @@ static void switch_off(struct orders *o, const struct view *view, node_id node)
     if (*at_us == 0)
         *at_us = rig.sim.now_us + (sim_one_in(&rig.sim, 2) ? 0 : sim_below(&rig.sim, OFF_US));
     if (*at_us <= rig.sim.now_us)
-        nemesis_remove(o->nemesis, node);
+        nemesis_remove(node);
 }
 
 /* By the file that is in force, as far as the admins know. */
@@ -492,7 +491,7 @@ static void on_care(void *arg)
         struct spare *s = &o->spare[i];
         if (cluster_node(view->cluster, s->entry.id) != NULL) {
             s->was_there = true;
-            nemesis_add(o->nemesis, s->entry.id, blob_bytes(view->map->text));
+            nemesis_add(s->entry.id, blob_bytes(view->map->text));
         } else if (s->was_there) {
             switch_off(o, view, s->entry.id);
         }
@@ -611,7 +610,7 @@ static void on_strike(void *arg)
 {
     struct admin *a = arg;
     if (a->call->order.asked != 0)
-        nemesis_kill(a->all->nemesis, a->call->order.asked);
+        nemesis_kill(a->call->order.asked);
 }
 
 static void on_order(void *arg)
@@ -621,7 +620,7 @@ static void on_order(void *arg)
     struct orders *all = a->all;
     bool missed = all->lost != 0;
     if (missed && succeeds(all, view->cluster)) {
-        nemesis_replace(all->nemesis, blob_bytes(view->map->text));
+        nemesis_replace(blob_bytes(view->map->text));
         all->lost = 0;
         next_turn(a);
         return;
@@ -669,7 +668,7 @@ static void on_turn(void *arg)
     bool both = sim_one_in(&rig.sim, 4);
     if (rig.config.fault_every_us > 0 && a->all->lost == 0 && !rig.stopping &&
         sim_one_in(&rig.sim, 6) && replacement_is_complete(a->all)) {
-        a->all->lost = nemesis_lose(a->all->nemesis);
+        a->all->lost = nemesis_lose();
         a->all->successors = (uint8_t)(a->all->successors + (a->all->lost != 0));
     }
     if (a->all->doomed != 0 && !rig.stopping && sim_one_in(&rig.sim, 2))
@@ -681,12 +680,11 @@ static void on_turn(void *arg)
 
 /* ---- set-up ---- */
 
-struct orders *orders_start(struct nemesis *nemesis)
+struct orders *orders_start(void)
 {
     if (rig.config.order_every_us == 0)
         return NULL;
     struct orders *o = xcalloc(1, sizeof *o);
-    o->nemesis = nemesis;
     o->targets = (struct targets){.sim = &rig.sim, .chosen = oracle_chosen(rig.oracle)};
     o->doomed = sim_config_doomed(&rig.config);
     o->ambush = (struct sim_timer){.fire = on_ambush, .arg = o};

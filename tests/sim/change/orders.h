@@ -11,7 +11,7 @@
 struct orders;
 
 /* With rig.config.order_every_us > 0, else NULL; the functions below take NULL, too. */
-struct orders *orders_start(struct nemesis *nemesis);
+struct orders *orders_start(void);
 void orders_free(struct orders *o);
 /* Whether a replacement is under way. Until all coordinators know the successor, the cluster
  * tolerates no further loss. */

@@ -12,11 +12,11 @@ struct sql_id application_id(int caller, const char *body)
 
 node_id application_owner(struct client *c)
 {
-    const struct chosen *chosen = oracle_chosen(world.oracle);
-    const struct machine *m = &bed.machine[1 + below(bed.layout.coordinators)];
+    const struct chosen *chosen = oracle_chosen(rig.oracle);
+    const struct machine *m = rig_machine((node_id)(1 + below(bed.layout.coordinators)));
     const uint32_t number =
         fault(1) ? chosen_held(chosen, m->self->id) : chosen_newest(chosen)->number;
-    if (number > client_view(c)->map->number && bed.net.cut[m->end.index][c->end.index] == 0)
+    if (number > client_view(c)->map->number && rig.net.cut[m->end.index][c->end.index] == 0)
         client_tell(c, &(struct view){.map = chosen_map(chosen, number)});
     return view_successor(client_view(c), FIRST_OWNER);
 }
@@ -39,7 +39,7 @@ static void name_part(struct part *part, node_id owner, struct txid id)
     part->id = id;
     part->node = part->side == SHOP ? SHOP_NODE : owner;
     part->txn =
-        server_txn(&bed.server[part->side], sql_name_of(bed.cluster->id, part->node, &id).text);
+        server_txn(&bed.server[part->side], sql_name_of(rig.cluster->id, part->node, &id).text);
     part->txn->arg = part;
 }
 
@@ -115,7 +115,7 @@ void application_send(struct attempt *a, struct client *c, void (*done)(struct c
             continue;
         if (s->kind != BRANCH)
             name_part(s->part[0], owner, a->txid);
-        sim_say(&bed.sim, "%s has %s", sim_txid(&a->txid).text, s->part[0]->txn->name.text);
+        sim_say(&rig.sim, "%s has %s", sim_txid(&a->txid).text, s->part[0]->txn->name.text);
         a->ops[a->participants.n] = encode(s, side);
         a->participants.id[a->participants.n++] = s->part[0]->node;
     }

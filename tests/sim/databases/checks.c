@@ -15,7 +15,7 @@ struct share *share_of(const struct txid *txid, node_id node)
 
 enum outcome_kind outcome_of(const struct share *s)
 {
-    return oracle_decision(world.oracle, &s->attempt->txid);
+    return oracle_decision(rig.oracle, &s->attempt->txid);
 }
 
 bool all_parts_are(const struct share *s, enum server_state state)
@@ -116,7 +116,7 @@ void checks_changed(struct server_txn *txn, enum server_state from)
     struct part *p = txn->arg;
     if (p == NULL)
         return;
-    sim_say(&bed.sim, "%s is %s%s", txn->name.text, states[txn->state],
+    sim_say(&rig.sim, "%s is %s%s", txn->name.text, states[txn->state],
             p->by_hand ? " (by hand)" : "");
     p->lost |= txn->state == IS_ABSENT;
     p->position = p->position == 0 ? txn->position : p->position;
@@ -222,7 +222,7 @@ static void on_replayed(void *oracle, struct machine *m, const struct record *r)
 
 struct machine_watch checks_watch(void)
 {
-    return (struct machine_watch){world.oracle, oracle_machine_watch(world.oracle).started, on_sent,
+    return (struct machine_watch){rig.oracle, oracle_machine_watch(rig.oracle).started, on_sent,
                                   on_durable, on_replayed};
 }
 
@@ -262,7 +262,7 @@ void checks_warned(const char *event, const char *sentence)
         strcmp(event, "database.diverged") == 0 || strcmp(event, "service.abandoned") == 0;
     const bool lost = strcmp(event, "database.lost_commits") == 0;
     char txid[TXID_TEXT_BYTES];
-    sim_say(&bed.sim, "%s warns: %s", by->machine->end.name, sentence);
+    sim_say(&rig.sim, "%s warns: %s", by->machine->end.name, sentence);
     require(by->side == LEDGER || !(lost || diverged), NULL,
             "an intact database is reported as damaged");
     world.loss_reported |= lost;

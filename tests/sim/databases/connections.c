@@ -20,7 +20,7 @@ static LIST_HEAD(, command) commands;
 static void command_free(struct command *c)
 {
     LIST_REMOVE(c, link);
-    sim_clear(&bed.sim, &c->timer);
+    sim_clear(&rig.sim, &c->timer);
     if (c->detached)
         job_free(c->job);
     free(c);
@@ -48,13 +48,13 @@ static void detach(struct command *c, bool may_arrive)
     if (job_finishes(job))
         *job_finish(c->job) = *job_finish(job);
     if (!c->timer.timer.set)
-        sim_at(&bed.sim, &c->timer, NOW_US + below(has(FLAKY) ? 2 * SECOND_US : 10000));
+        sim_at(&rig.sim, &c->timer, NOW_US + below(has(FLAKY) ? 2 * SECOND_US : 10000));
 }
 
 static void give_back(const struct command *c)
 {
     const struct job *job = c->job;
-    sim_say(&bed.sim, "%s: %s %s: %s", c->process->machine->end.name, job_name(job->kind),
+    sim_say(&rig.sim, "%s: %s %s: %s", c->process->machine->end.name, job_name(job->kind),
             job->name.text, assent_status_name(job->status));
     if (job->kind == JOB_SCAN && c->process->side == LEDGER) {
         world.scan_works = job->status == ASSENT_OK;
@@ -166,7 +166,7 @@ static void on_timer(void *arg)
         const uint64_t work_us = has(OVERLOAD) && c->job->kind == JOB_RUN ? 30000 : 0;
         c->executed = execute(c);
         c->waited_us += LOCK_POLL_US;
-        sim_at(&bed.sim, &c->timer, NOW_US + (c->executed ? work_us + delay_us() : LOCK_POLL_US));
+        sim_at(&rig.sim, &c->timer, NOW_US + (c->executed ? work_us + delay_us() : LOCK_POLL_US));
     }
 }
 
@@ -194,7 +194,7 @@ void connections_submit(struct job *job)
         else if (job->kind == JOB_COMMIT && !has(ONE_OWNER) && fault(4))
             us = below(400000);
     }
-    sim_at(&bed.sim, &c->timer, NOW_US + us);
+    sim_at(&rig.sim, &c->timer, NOW_US + us);
 }
 
 void connections_cut(struct job *job)

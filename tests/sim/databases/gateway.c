@@ -177,7 +177,7 @@ void gateway_step(void *request)
     require(r->result.of != ID_NEW || m->state != ID_READING || !m->request.has_branch ||
                 m->request.may_have_copies || ids.disasters > 0,
             NULL, "a block keeps its rows locked while the gateway reads its receipt");
-    sim_say(&bed.sim, "%s: id %d, verb %d: %s in state %d leads to state %d, answer %d, verdict %d",
+    sim_say(&rig.sim, "%s: id %d, verb %d: %s in state %d leads to state %d, answer %d, verdict %d",
             r->gateway->end.name, r->payment->id, m->request.verb,
             assent_status_name(r->result.status), r->result.of, m->state, m->answer,
             m->verdict.kind);

@@ -57,7 +57,7 @@ void keys_follow(const struct part *part)
     if (part->side == SHOP && state == IS_COMMITTED)
         keys_write(p,
                    &(struct id_result){.txid = a->txid,
-                                       .ts = oracle_outcome(world.oracle, &a->txid).commit_ts,
+                                       .ts = oracle_outcome(rig.oracle, &a->txid).commit_ts,
                                        .databases = keys_databases(p, a->participants.id[LEDGER])},
                    true);
 }
@@ -111,11 +111,11 @@ bool keys_losses_known(const struct client *gateway)
 /* The first coordinator to adopt the map is often cut off before it can tell any other. */
 void keys_observe(const struct machine *m)
 {
-    const struct map *map = chosen_newest(oracle_chosen(world.oracle));
+    const struct map *map = rig_map();
     struct disaster *d = &ids.disaster[ids.disasters];
     if (d->order == NULL || !contains(map->history, d->order->data, d->order->len))
         return;
-    sim_say(&bed.sim, "disaster %d discards: %.*s", d->kind, (int)d->order->len, d->order->data);
+    sim_say(&rig.sim, "disaster %d discards: %.*s", d->kind, (int)d->order->len, d->order->data);
     d->map = map->number;
     ids.disasters++;
     ids.recovered_ms = WALL_MS;
@@ -125,7 +125,7 @@ void keys_observe(const struct machine *m)
             testbed_after(1 + below(one_in(2) ? 20000 : SECOND_US), callers_repeat, p);
     }
     if (fault(2))
-        nemesis_lose_for(world.nemesis, &bed.machine[m->self->id], 2 * below(2), SECOND_US);
+        nemesis_lose_for(rig_machine(m->self->id), 2 * below(2), SECOND_US);
 }
 
 /* The transactions in doubt are decided first. If that takes too long, the keys return unharmed. */
@@ -139,8 +139,7 @@ static void order_disaster(void *disaster)
         loss_write(&text, prefix + !d->receipts, d->receipts + d->keys, d->from_ms);
         d->order = writer_blob(&text);
         if (fault(2)) /* This coordinator misses the loss. */
-            nemesis_lose_for(world.nemesis, &bed.machine[1 + below(COORDINATORS)], 2,
-                             2 * SECOND_US);
+            nemesis_lose_for(rig_machine((node_id)(1 + below(COORDINATORS))), 2, 2 * SECOND_US);
     }
     if (d->map != 0 || (d->order == NULL && NOW_US > d->began_us + 4 * SECOND_US)) {
         d->began_us = 0;

@@ -8,9 +8,9 @@ enum blow { BLOW_CRASH, BLOW_PAUSE, BLOW_ISOLATE, BLOW_STOP, BLOW_NO_SERVER, BLO
 
 struct machine *operator_owner(void)
 {
-    const struct chosen *chosen = oracle_chosen(world.oracle);
-    return &bed.machine[map_owner(chosen_newest(chosen),
-                                  cluster_node_named(chosen_file(chosen), "ledger")->id)];
+    const struct chosen *chosen = oracle_chosen(rig.oracle);
+    return rig_machine(
+        map_owner(chosen_newest(chosen), cluster_node_named(chosen_file(chosen), "ledger")->id));
 }
 
 static void order(void *unused);
@@ -34,7 +34,7 @@ static void order(void *unused)
 static void join(node_id id, uint64_t order_us)
 {
     struct blob *file = testbed_file();
-    machine_arrive(&bed.machine[id], blob_bytes(file));
+    machine_arrive(rig_machine(id), blob_bytes(file));
     blob_unref(file);
     world.pending++;
     testbed_after(order_us, order, NULL);
@@ -43,9 +43,9 @@ static void join(node_id id, uint64_t order_us)
 static void destroy(void *machine)
 {
     struct machine *m = machine;
-    while (net_reset(&bed.net, &m->end))
+    while (net_reset(&rig.net, &m->end))
         continue;
-    nemesis_remove(world.nemesis, m->self->id);
+    nemesis_remove(m->self->id);
 }
 
 /* The nemesis leaves an absent machine alone. */
@@ -63,14 +63,14 @@ static void resume(void *machine)
 
 static void restart(void *machine)
 {
-    nemesis_lose_for(world.nemesis, machine, BLOW_CRASH, below(SECOND_US));
+    nemesis_lose_for(machine, BLOW_CRASH, below(SECOND_US));
 }
 
 /* ---- replacements ---- */
 
 static void lose_owner(void *unused)
 {
-    struct machine *m = &bed.machine[bed.layout.seat[0]];
+    struct machine *m = rig_machine(bed.layout.seat[0]);
     (void)unused;
     if (m->state == MACHINE_RUNNING && (has(RETURNS) || one_in(6)))
         suspend(m, true);
@@ -87,7 +87,7 @@ static void replace_coordinator(void *machine)
 /* The old owner may commit again between the successor's start and its own removal. */
 static void replace_owner(void *unused)
 {
-    struct machine *lost = &bed.machine[bed.layout.seat[0]++];
+    struct machine *lost = rig_machine(bed.layout.seat[0]++);
     const bool returns = lost->end.paused && has(RETURNS);
     const uint64_t order_us = returns ? 6 * SECOND_US + below(SECOND_US) : 0;
     if (!lost->end.paused && has(FAILS_OVER))
@@ -98,8 +98,7 @@ static void replace_owner(void *unused)
         dba_restore(lost->self->id);
     join(bed.layout.seat[0], order_us);
     if (one_in(2)) /* The successor has to do without the answers of one coordinator. */
-        nemesis_cut(world.nemesis, (node_id)(1 + below(COORDINATORS)), bed.layout.seat[0],
-                    3 * SECOND_US);
+        nemesis_cut((node_id)(1 + below(COORDINATORS)), bed.layout.seat[0], 3 * SECOND_US);
     if (returns)
         application_burst(order_us - 8000, 8000, 4);
     points_take(order_us, 2 * SECOND_US, bed.layout.seat[0]);
@@ -108,7 +107,7 @@ static void replace_owner(void *unused)
 /* A lost coordinator is replaced before the owner, together with it, or never. */
 static uint64_t plan_loss(uint64_t at_us, bool first)
 {
-    struct machine *coordinator = &bed.machine[1 + below(COORDINATORS)];
+    struct machine *coordinator = rig_machine((node_id)(1 + below(COORDINATORS)));
     const uint64_t gap_us = first && has(OUTLASTS) ? bed.layout.retention_ms * UINT64_C(1600)
                                                    : SECOND_US + below(2 * SECOND_US);
     application_burst(at_us - SECOND_US, SECOND_US, 6);
@@ -121,7 +120,7 @@ static uint64_t plan_loss(uint64_t at_us, bool first)
                       coordinator);
     const uint64_t restart_us = at_us + gap_us - below(one_in(2) ? gap_us : 2 * SECOND_US);
     for (node_id id = 1; id <= COORDINATORS && has(RESTARTS); id++)
-        testbed_after(restart_us, restart, &bed.machine[id]);
+        testbed_after(restart_us, restart, rig_machine(id));
     testbed_after(at_us + gap_us, replace_owner, NULL);
     application_burst(at_us + gap_us, 2 * SECOND_US, 8);
     return at_us + gap_us;
@@ -161,12 +160,12 @@ static void strike(void *unused)
         return;
     for (int i = 0; i < SEATS; i++)
         final |= bed.layout.seat[i] != id &&
-                 machine_status(&bed.machine[bed.layout.seat[i]], "standby_ready") == 1;
+                 machine_status(rig_machine(bed.layout.seat[i]), "standby_ready") == 1;
     final = final && world.gone == 0 && !has(BOUNCES) && one_in(4);
     const bool keeps_disks = world.gone != 0 || (has(SABOTAGE | FAILS_OVER) && !final);
     const uint64_t blow = has(BOUNCES) ? BLOW_STOP : below(keeps_disks ? BLOW_DESTROY : BLOWS);
     const uint64_t for_us = final ? FOREVER_US : SECOND_US + below(4 * SECOND_US);
-    sim_say(&bed.sim, "%s gets blow %d for %d ms", m->end.name, (int)blow, (int)(for_us / 1000));
+    sim_say(&rig.sim, "%s gets blow %d for %d ms", m->end.name, (int)blow, (int)(for_us / 1000));
     world.gone = final ? id : world.gone;
     points_take(0, 3 * SECOND_US, id);
     if (blow == BLOW_STOP) {
@@ -174,12 +173,12 @@ static void strike(void *unused)
     } else if (blow == BLOW_NO_SERVER) {
         world.serverless_until_us[id] = NOW_US + 2 * for_us;
     } else if (blow != BLOW_DESTROY && !final) {
-        nemesis_lose_for(world.nemesis, m, blow, for_us);
+        nemesis_lose_for(m, blow, for_us);
     } else if (blow == BLOW_PAUSE) {
         suspend(m, true);
     } else if (blow == BLOW_ISOLATE) {
         for (node_id c = 1; c <= COORDINATORS; c++)
-            net_cut(&bed.net, m->end.index, bed.machine[c].end.index, true);
+            net_cut(&rig.net, m->end.index, rig_machine(c)->end.index, true);
     } else {
         destroy(m);
         dba_restore(id);
@@ -195,14 +194,14 @@ uint64_t operator_plan_takeovers(void)
     world.faults_from_us = at_us - SECOND_US;
     application_burst(SECOND_US / 2, SECOND_US / 4, 3);
     if (has(RELEASED))
-        testbed_after(SECOND_US, upgrade, &bed.machine[FIRST_OWNER]);
+        testbed_after(SECOND_US, upgrade, rig_machine(FIRST_OWNER));
     for (int i = 1; i < SEATS; i++)
         testbed_after(3 * SECOND_US / 2, fill_seat, &bed.layout.seat[i]);
     if (has(FAILS_OVER))
         testbed_after(5 * SECOND_US / 2, dba_fail_over, NULL);
     application_burst(4 * SECOND_US, 1, 1);
     if (has(LOSES_TWO))
-        testbed_after(at_us, destroy, &bed.machine[1 + below(COORDINATORS)]);
+        testbed_after(at_us, destroy, rig_machine((node_id)(1 + below(COORDINATORS))));
     if (has(OVERLOAD))
         application_burst(at_us - SECOND_US / 2, SECOND_US / 2, 60);
     for (uint64_t i = has(BOUNCES) ? STRIKES : 1 + below(STRIKES); i > 0; i--) {

@@ -5,7 +5,8 @@
  * answer is needed if another coordinator is lost. */
 static bool may_be_stranded(void)
 {
-    const uint64_t starts = bed.machine[1].starts + bed.machine[2].starts + bed.machine[3].starts;
+    const uint64_t starts =
+        rig_machine(1)->starts + rig_machine(2)->starts + rig_machine(3)->starts;
     return has(OUTLASTS) && has(LOSES_TWO) &&
            starts > COORDINATORS + (bed.layout.replaced != 0 ? 1U : 0);
 }
@@ -36,7 +37,7 @@ bool outcomes_are_settled(void)
         if ((p->txn->state == IS_PREPARED && !may_stay(p)) || has_intent(p->share))
             return false;
     return world.pending == 0 && NOW_US >= world.serverless_until_us[operator_owner()->self->id] &&
-           is_idle(operator_owner()) && is_idle(&bed.machine[SHOP_NODE]);
+           is_idle(operator_owner()) && is_idle(rig_machine(SHOP_NODE));
 }
 
 static bool agrees(const struct part *p)
@@ -96,7 +97,7 @@ void outcomes_check(void)
     }
     EACH_ATTEMPT (a)
         check_share(&a->share[LEDGER]);
-    require(may_be_stranded() || (is_idle(operator_owner()) && is_idle(&bed.machine[SHOP_NODE])),
+    require(may_be_stranded() || (is_idle(operator_owner()) && is_idle(rig_machine(SHOP_NODE))),
             NULL, "a transaction does not settle");
     require(world.loss_reported || !witnessed || has(REPLACES), NULL,
             "a server loses a confirmed commit unnoticed");
@@ -107,7 +108,7 @@ void outcomes_check(void)
     const uint64_t reported = machine_status(operator_owner(), "database_diverged");
     require(reported == diverged + lost || (restored && reported == diverged + world.loss_reported),
             NULL, "the last owner does not report exactly the divergence that there is");
-    require(!bed.machine[world.gone].end.paused ||
+    require(!rig_machine(world.gone)->end.paused ||
                 !node_set_has(&bed.server[LEDGER].sessions, world.gone),
             NULL, "a paused owner keeps its sessions");
 }

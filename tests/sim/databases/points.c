@@ -177,7 +177,7 @@ void points_answered(const struct process *p, const struct msg_read_result *m)
 void points_check_hold(void *part)
 {
     const struct part *p = part;
-    const struct machine *m = &bed.machine[p->node];
+    const struct machine *m = rig_machine(p->node);
     if (p->share->storing || outcome_of(p->share) != OUTCOME_NONE || m->state != MACHINE_RUNNING ||
         m->starts != p->share->start)
         return;
@@ -192,7 +192,7 @@ static void check_point(const struct point *point)
         if ((p->side == SHOP && point->requester.n == 1) || p->by_hand)
             continue;
         const struct attempt *a = p->share->attempt;
-        const struct outcome outcome = oracle_outcome(world.oracle, &a->txid);
+        const struct outcome outcome = oracle_outcome(rig.oracle, &a->txid);
         const bool earlier =
             outcome.kind == OUTCOME_COMMITTED && outcome.commit_ts <= point->requester.ts;
         const bool seen = p->position != 0 && p->position <= point->snapshot[p->side];

@@ -42,7 +42,7 @@ static const struct plan {
 void require(bool holds, const struct part *about, const char *violation)
 {
     if (!holds)
-        sim_fail(&bed.sim, violation, "%s",
+        sim_fail(&rig.sim, violation, "%s",
                  about == NULL ? "see the trace" : about->txn->name.text);
 }
 
@@ -74,7 +74,7 @@ static void on_step(struct process *p, const struct event *e, struct effects *ef
         if (released && has(STANDBYS) && effect->msg->type == MSG_NAME_BOUND)
             effect->to = addr_node(p->id); /* No connection leads there. */
         if (!has(ONE_OWNER) && effect->msg->type == MSG_VOTE && fault(25))
-            nemesis_cut(world.nemesis, p->id, effect->to.node, below(3 * SECOND_US));
+            nemesis_cut(p->id, effect->to.node, below(3 * SECOND_US));
     }
     if (has(ONE_OWNER) && e->kind == EVENT_STORED && fault(has(FLAKY) ? 60 : 300))
         machine_crash(p->machine, DISKS_LOSE_PROCESS);
@@ -85,7 +85,7 @@ static bool is_payload(struct bytes payload)
     return payload.len == TXID_BYTES;
 }
 
-static void begin(struct sim_config *faults)
+static void begin(void)
 {
     static const struct testbed_hooks hooks = {{.submit = connections_submit,
                                                 .cut = connections_cut,
@@ -105,31 +105,26 @@ static void begin(struct sim_config *faults)
         has(SERVICE) ? SERVER_SERVICE : (enum server_flavour)below(has(MEDDLES) ? 3 : 2);
     layout.connections[LEDGER] = has(OVERLOAD) || (!has(CALM) && one_in(5));
     testbed_open(&layout, &hooks, !has(DISKS));
-    sim_say(&bed.sim, "features %x, ledger of flavour %d", world.features, layout.flavour[LEDGER]);
-    bed.net.jitter_us = one_in(4) ? 6000 : 1500;
-    bed.net.silent_us = 2 * SECOND_US;
-    bed.net.coded = has(DISKS);
+    sim_say(&rig.sim, "features %x, ledger of flavour %d", world.features, layout.flavour[LEDGER]);
+    rig.net.jitter_us = one_in(4) ? 6000 : 1500;
+    rig.net.silent_us = 2 * SECOND_US;
+    rig.net.coded = has(DISKS);
     bed.server[SHOP].changed = bed.server[LEDGER].changed = checks_changed;
     bed.server[LEDGER].slots = has(OVERLOAD) && layout.flavour[LEDGER] != SERVER_MARIADB ? 24 : 0;
     server_prepare(&bed.server[LEDGER], "another program's", false, NULL);
-    server_init(&world.copy, layout.flavour[LEDGER], bed.cluster->id);
+    server_init(&world.copy, layout.flavour[LEDGER], rig.cluster->id);
     if (has(ON_COPY))
         bed.process[FIRST_OWNER + 1].server = &world.copy;
-    world.oracle = oracle_new(&bed.net, bed.cluster);
-    faults->sync_us = has(FLAKY) && one_in(2) ? 40000 : 1000;
-    for (struct machine *m = bed.machine + 1; m <= bed.machine + LAST_NODE; m++) {
+    rig.config.sync_us = has(FLAKY) && one_in(2) ? 40000 : 1000;
+    for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++) {
         m->watch = checks_watch();
-        m->sync_us = faults->sync_us;
+        m->sync_us = rig.config.sync_us;
         m->wall_offset_ms = has(POINTS) ? (int64_t)below(200) : 0;
     }
-    for (int i = 0; i < COORDINATORS; i++) {
-        client_init(&world.client[i], &bed.sim, &bed.net, bed.cluster, &bed.cluster->client[i], i);
-        world.client[i].watch = oracle_client_watch(world.oracle);
-        client_start(&world.client[i]);
-    }
-    world.nemesis =
-        nemesis_new(&bed.sim, &bed.net, bed.disks, faults, bed.machine + 1, LAST_NODE, NULL);
-    nemesis_start(world.nemesis);
+    for (int i = 0; i < COORDINATORS; i++)
+        rig_start_client(&world.client[i], i);
+    nemesis_init(NULL);
+    nemesis_start();
 }
 
 /* The long gaps let the journal, the ids and the log expire. */
@@ -160,7 +155,7 @@ static uint64_t plan_payments(void)
     return 7 * SECOND_US;
 }
 
-static void run_faults(struct sim_config *faults)
+static void run_faults(void)
 {
     static const enum nemesis_kind anywhere[] = {
         NEMESIS_KILL,      NEMESIS_POWER,     NEMESIS_STOP,         NEMESIS_CUT,
@@ -172,20 +167,22 @@ static void run_faults(struct sim_config *faults)
                                             : plan_payments();
     if (has(GATEWAYS))
         keys_plan();
-    testbed_run_for(world.faults_from_us);
+    sim_run_for(&rig.sim, world.faults_from_us);
     for (size_t i = 0; i < sizeof anywhere / sizeof anywhere[0]; i++)
-        faults->does[anywhere[i]] = one_in(4);
-    faults->does[NEMESIS_RESET] = true;
-    faults->does[NEMESIS_POWER_IN_A_WRITE] = faults->does[NEMESIS_POWER_IN_A_COMMIT] = has(DISKS);
-    faults->does[NEMESIS_DISK_FULL] = faults->does[NEMESIS_DISK_ERROR] = has(DISKS) && one_in(4);
-    faults->fault_every_us =
+        rig.config.does[anywhere[i]] = one_in(4);
+    rig.config.does[NEMESIS_RESET] = true;
+    rig.config.does[NEMESIS_POWER_IN_A_WRITE] = rig.config.does[NEMESIS_POWER_IN_A_COMMIT] =
+        has(DISKS);
+    rig.config.does[NEMESIS_DISK_FULL] = rig.config.does[NEMESIS_DISK_ERROR] =
+        has(DISKS) && one_in(4);
+    rig.config.fault_every_us =
         has(CALM) ? 0 : (world.faults_until_us - NOW_US) / (1 + below(has(DISKS) ? 20 : 6));
-    bed.machine[FIRST_OWNER].full_one_in = has(CALM) || !has(ONE_OWNER) ? 0 : 20;
-    nemesis_start(world.nemesis);
-    testbed_run_for(world.faults_until_us - NOW_US);
-    bed.machine[FIRST_OWNER].full_one_in = 0;
-    nemesis_stop(world.nemesis, 0);
-    sim_say(&bed.sim, "faults stop");
+    rig_machine(FIRST_OWNER)->full_one_in = has(CALM) || !has(ONE_OWNER) ? 0 : 20;
+    nemesis_start();
+    sim_run_for(&rig.sim, world.faults_until_us - NOW_US);
+    rig_machine(FIRST_OWNER)->full_one_in = 0;
+    nemesis_stop(0);
+    sim_say(&rig.sim, "faults stop");
 }
 
 static bool commits(void)
@@ -195,7 +192,7 @@ static bool commits(void)
     application_add(a, SHOP, PLAIN, -1, false);
     application_add(a, LEDGER, PLAIN, -1, false);
     application_commit(a);
-    testbed_run_for(SECOND_US);
+    sim_run_for(&rig.sim, SECOND_US);
     return a->committed_us != 0;
 }
 
@@ -203,27 +200,28 @@ static bool commits(void)
 static void recover(void)
 {
     const uint64_t until_us = world.faults_until_us + RECOVERY_US;
-    for (int quiet = 0; quiet < 4 && NOW_US < until_us && !bed.sim.failed;) {
-        testbed_run_for(SECOND_US);
+    for (int quiet = 0; quiet < 4 && NOW_US < until_us && !rig.sim.failed;) {
+        sim_run_for(&rig.sim, SECOND_US);
         quiet = outcomes_are_settled() ? quiet + 1 : 0;
     }
-    while (!bed.sim.failed && !commits())
+    while (!rig.sim.failed && !commits())
         require(NOW_US < until_us, NULL, "nothing commits after the faults");
     for (int i = 0; has(POINTS) && i < 3; i++)
         points_take(0, 0, i == 0 ? FIRST_OWNER : 0);
     if (has(GATEWAYS))
         callers_ask_last();
-    testbed_run_for(has(GATEWAYS | POINTS) ? 2 * SECOND_US : 0);
-    while (!bed.sim.failed && NOW_US < until_us && !outcomes_are_settled())
-        testbed_run_for(SECOND_US); /* A slow block or a late command has prepared something. */
+    sim_run_for(&rig.sim, has(GATEWAYS | POINTS) ? 2 * SECOND_US : 0);
+    while (!rig.sim.failed && NOW_US < until_us && !outcomes_are_settled())
+        sim_run_for(&rig.sim,
+                    SECOND_US); /* A slow block or a late command has prepared something. */
 }
 
 static void report(struct run_result *result)
 {
     struct disks_stats disks;
-    disks_stats(bed.disks, &disks);
-    run_report(&bed.sim, &bed.net, world.oracle, result);
-    result->databases = (struct database_stats){
+    disks_stats(rig.disks, &disks);
+    run_report(result);
+    result->counts.databases = (struct database_stats){
         world.takeovers, world.refusals, world.points, world.answers,
         world.takeovers > 0 && disks.torn_writes > 0 && world.refusals > 0 && world.points > 0};
 }
@@ -232,11 +230,8 @@ static void end(void)
 {
     connections_reset(SHOP);
     connections_reset(LEDGER);
-    nemesis_free(world.nemesis);
-    for (int i = 0; i < COORDINATORS; i++)
-        client_free(&world.client[i]);
     testbed_close();
-    oracle_free(world.oracle);
+    nemesis_free();
     server_free(&world.copy);
     EACH_ATTEMPT (a)
         for (int i = 0; i < SIDES; i++)
@@ -248,17 +243,17 @@ static void end(void)
 void database_seed(uint64_t seed, FILE *out, struct run_result *result)
 {
     const struct plan *plan = &plans[seed % DATABASE_PLANS];
-    struct sim_config faults = {.retention_ms = UINT32_MAX};
     memset(&world, 0, sizeof world);
-    sim_init(&bed.sim, seed, out);
-    bed.sim.silent = out == NULL;
+    rig_init(seed, out);
+    rig.config.retention_ms = UINT32_MAX;
+    rig.sim.silent = out == NULL;
     world.features = plan->sometimes & (unsigned)below(UINT32_MAX);
     world.features = plan->always | (world.features & (unsigned)below(UINT32_MAX));
     world.usual = has(OVERLOAD) ? HOT_ROW : has(POINTS) ? PLAIN + (unsigned)below(4) : BRANCH;
     if (has(FLAKY))
         combiner_simulate();
-    begin(&faults);
-    run_faults(&faults);
+    begin();
+    run_faults();
     recover();
     outcomes_check();
     points_check_and_free();

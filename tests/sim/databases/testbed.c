@@ -1,9 +1,6 @@
 #include "tests/sim/databases/testbed.h"
 
-#include <err.h>
-
 #include "lib/cluster/write.h"
-#include "tests/sim/trace.h"
 
 struct action {
     LIST_ENTRY(action) link;
@@ -27,13 +24,7 @@ void testbed_after(uint64_t delay_us, void (*run)(void *arg), void *arg)
     struct action *a = xmalloc(sizeof *a);
     *a = (struct action){.timer = {.fire = on_action, .arg = a}, .run = run, .arg = arg};
     LIST_INSERT_HEAD(&bed.actions, a, link);
-    sim_at(&bed.sim, &a->timer, bed.sim.now_us + delay_us);
-}
-
-void testbed_run_for(uint64_t us)
-{
-    for (const uint64_t until_us = bed.sim.now_us + us; sim_step(&bed.sim, until_us);)
-        continue;
+    sim_at(&rig.sim, &a->timer, rig.sim.now_us + delay_us);
 }
 
 /* ---- the cluster file ---- */
@@ -132,7 +123,7 @@ static struct job *take_done(void)
 void testbed_return(struct process *p, struct job *job)
 {
     TAILQ_INSERT_TAIL(&p->done, job, link);
-    sim_at(&bed.sim, &p->machine->wake, bed.sim.now_us);
+    sim_at(&rig.sim, &p->machine->wake, rig.sim.now_us);
 }
 
 static void step(void *participant, const struct event *e, struct effects *effects)
@@ -167,48 +158,36 @@ static void add_adapter(struct machine *m)
 
 void testbed_open(const struct layout *layout, const struct testbed_hooks *hooks, bool in_memory)
 {
-    char why[512];
     bed.layout = *layout;
     bed.hooks = *hooks;
-    struct blob *file = testbed_file();
-    bed.cluster = cluster_parse((const char *)file->data, file->len, "sim", why, sizeof why);
-    if (bed.cluster == NULL)
-        errx(1, "the cluster file is refused: %s", why);
-    bed.disks = disks_new(bed.sim.seed);
-    net_init(&bed.net, &bed.sim);
-    trace_moves(&bed.sim);
+    rig.cluster = sim_config_parse(testbed_file());
+    rig.oracle = oracle_new(&rig.net, rig.cluster);
     for (enum side side = 0; side < SIDES; side++)
-        server_init(&bed.server[side], layout->flavour[side], bed.cluster->id);
+        server_init(&bed.server[side], layout->flavour[side], rig.cluster->id);
     for (node_id id = 1; id <= LAST_NODE; id++) {
         const enum side side = id == SHOP_NODE ? SHOP : LEDGER;
-        struct machine *m = &bed.machine[id];
         bed.spare[id] = entry_of(id, 0);
         bed.spare[id].added = true;
+        struct machine *m = rig_add_machine(&bed.spare[id]);
         bed.process[id] = (struct process){m, &bed.server[side], .id = id, .side = side};
-        machine_init(m, &bed.sim, bed.disks, &bed.net, bed.cluster, &bed.spare[id]);
+        m->watch = (struct machine_watch){0};
         m->steady = m->dials_few = true;
         m->in_memory = in_memory;
         m->extend_role = m->self->database.dialect != SQL_NONE ? add_adapter : NULL;
         if (id >= FIRST_OWNER && id != LAST_NODE)
             snprintf(m->end.name, sizeof m->end.name, "ledger%u", id);
-        if (cluster_node(bed.cluster, id) != NULL)
-            machine_install(m, bed.cluster);
+        if (cluster_node(rig.cluster, id) != NULL)
+            machine_install(m, rig.cluster);
     }
-    blob_unref(file);
 }
 
 void testbed_close(void)
 {
     struct action *a, *next;
-    for (node_id id = 1; id <= LAST_NODE; id++)
-        machine_free(&bed.machine[id]);
-    net_free(&bed.net);
+    rig_close(0);
     LIST_FOREACH_SAFE (a, &bed.actions, link, next)
         free(a);
     LIST_INIT(&bed.actions);
     for (enum side side = 0; side < SIDES; side++)
         server_free(&bed.server[side]);
-    disks_free(bed.disks);
-    cluster_free(bed.cluster);
-    sim_free(&bed.sim);
 }

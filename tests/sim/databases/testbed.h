@@ -5,7 +5,7 @@
 
 #include "participant/database/node.h"
 #include "tests/sim/databases/server.h"
-#include "tests/sim/machine.h"
+#include "tests/sim/rig.h"
 
 #define COORDINATORS 3 /* Each has a datacenter and a client. Their ids begin with 1. */
 #define SHOP_NODE    4
@@ -48,21 +48,16 @@ struct testbed_hooks {
 };
 
 extern struct testbed {
-    struct sim sim;
-    struct net net;
-    struct disks *disks;
     struct layout layout;
     struct testbed_hooks hooks;
-    struct cluster *cluster; /* The first cluster file. */
     struct server_model server[SIDES];
-    /* These three are indexed by the node's id. A machine that is in no file is absent. */
+    /* These two are indexed by the node's id. A machine that is in no file is absent. */
     struct cluster_node spare[LAST_NODE + 1];
-    struct machine machine[LAST_NODE + 1];
     struct process process[LAST_NODE + 1];
     LIST_HEAD(, action) actions;
 } bed;
 
-/* Call sim_init() for bed.sim first. The machines are down until they are started. */
+/* Call rig_init() first. The machines are down until they are started. */
 void testbed_open(const struct layout *layout, const struct testbed_hooks *hooks, bool in_memory);
 void testbed_close(void);
 /* Returns the cluster file for bed.layout, with the caller's reference. */
@@ -72,6 +67,5 @@ struct sql_key testbed_key(enum side side, const struct sql_id *id);
 /* Hands a job back to the adapter, which takes it in a later event. */
 void testbed_return(struct process *p, struct job *job);
 void testbed_after(uint64_t delay_us, void (*run)(void *arg), void *arg);
-void testbed_run_for(uint64_t us);
 
 #endif

@@ -102,8 +102,6 @@ struct attempt {
 extern struct world {
     unsigned features;
     enum share_kind usual; /* More than half of the shares have this kind. */
-    struct oracle *oracle;
-    struct nemesis *nemesis;
     struct client client[COORDINATORS];
     struct server_model copy;
     uint64_t faults_from_us, faults_until_us;
@@ -136,9 +134,9 @@ extern struct world {
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 #define has(any)     ((world.features & (any)) != 0)
-#define below(bound) sim_below(&bed.sim, bound)
-#define one_in(n)    sim_one_in(&bed.sim, n)
-#define NOW_US       (bed.sim.now_us)
+#define below(bound) sim_below(&rig.sim, bound)
+#define one_in(n)    sim_one_in(&rig.sim, n)
+#define NOW_US       (rig.sim.now_us)
 #define WALL_MS      (MACHINE_WALL_START_MS + NOW_US / 1000)
 
 /* seed.c */

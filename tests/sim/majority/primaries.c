@@ -6,7 +6,6 @@
 #define TAKEOVER_US 4000000u /* A successor is awaited for this long. */
 
 struct primaries {
-    struct nemesis *nemesis;
     struct sim_timer timer;
     uint64_t id;   /* of the prefix that is being harmed */
     uint32_t term; /* in which its primary was lost */
@@ -30,7 +29,7 @@ static const struct map_placement *target(const struct primaries *p)
 }
 
 /* The standby copies nothing, or gets no writes or no outcomes, or does not reach some member. */
-static void hinder(struct primaries *p, const struct map_placement *m, node_id standby)
+static void hinder(const struct map_placement *m, node_id standby)
 {
     const struct cluster *file = rig_file();
     const uint64_t us = sim_between(&rig.sim, 200000, 4000000);
@@ -38,27 +37,26 @@ static void hinder(struct primaries *p, const struct map_placement *m, node_id s
     case 0:
     case 1:
         for (int i = 0; i < m->replicas; i++)
-            nemesis_cut(p->nemesis, m->replica[i].node, standby, us);
+            nemesis_cut(m->replica[i].node, standby, us);
         break;
     case 2:
         for (int i = 0; i < file->coordinators; i++)
             if (!sim_one_in(&rig.sim, 4))
-                nemesis_cut(p->nemesis, file->coordinator[i], standby, us / 2);
+                nemesis_cut(file->coordinator[i], standby, us / 2);
         break;
     case 3:
-        nemesis_cut(p->nemesis, standby,
-                    m->replica[sim_below(&rig.sim, (uint64_t)m->replicas)].node, us);
+        nemesis_cut(standby, m->replica[sim_below(&rig.sim, (uint64_t)m->replicas)].node, us);
         break;
     default:
         break;
     }
 }
 
-static void hinder_standbys(struct primaries *p, const struct map_placement *m)
+static void hinder_standbys(const struct map_placement *m)
 {
     for (int i = 0; i < m->replicas; i++)
         if (m->replica[i].member && m->replica[i].state != REPLICA_FULL)
-            hinder(p, m, m->replica[i].node);
+            hinder(m, m->replica[i].node);
 }
 
 static void on_round(void *arg);
@@ -73,7 +71,7 @@ static void on_look(void *arg)
         return;
     }
     if (m != NULL && sim_one_in(&rig.sim, 3))
-        hinder_standbys(p, m);
+        hinder_standbys(m);
     if (sim_one_in(&rig.sim, 3))
         later(p, on_strike, 0, 400000);
     else
@@ -92,9 +90,9 @@ static void on_strike(void *arg)
     p->term = m->majority.term;
     p->until_us = rig.sim.now_us + TAKEOVER_US;
     if (sim_one_in(&rig.sim, 4))
-        nemesis_kill(p->nemesis, primary->node);
+        nemesis_kill(primary->node);
     else
-        nemesis_interrupt(p->nemesis, primary->node);
+        nemesis_interrupt(primary->node);
     later(p, on_look, LOOK_US, LOOK_US);
 }
 
@@ -108,16 +106,16 @@ static void on_round(void *arg)
         later(p, on_round, 100000, 400000);
         return;
     }
-    hinder_standbys(p, m);
+    hinder_standbys(m);
     later(p, on_strike, 0, 2000000);
 }
 
-struct primaries *primaries_new(struct nemesis *nemesis)
+struct primaries *primaries_new(void)
 {
     if (!rig.config.majority || rig.config.fault_every_us == 0)
         return NULL;
     struct primaries *p = xmalloc(sizeof *p);
-    *p = (struct primaries){.nemesis = nemesis, .timer = {.arg = p}};
+    *p = (struct primaries){.timer = {.arg = p}};
     later(p, on_round, 500000, 3000000);
     return p;
 }

@@ -8,7 +8,7 @@
 struct primaries;
 
 /* Starts the faults. Returns NULL if the configuration has no majority prefix or no faults. */
-struct primaries *primaries_new(struct nemesis *nemesis);
+struct primaries *primaries_new(void);
 /* Causes no further faults. The nemesis undoes those that remain. NULL is allowed. */
 void primaries_free(struct primaries *p);
 

@@ -69,7 +69,7 @@ uint64_t peak_latency_us(void);
 static inline void require(bool condition, const char *otherwise)
 {
     if (!condition)
-        sim_fail(&bed.sim, "overload", "%s", otherwise);
+        sim_fail(&rig.sim, "overload", "%s", otherwise);
 }
 
 #endif

@@ -37,8 +37,8 @@ static void lock(struct task *t, bool contended)
     const struct job trigger = {.name = t->job->name,
                                 .as.run = {.statement = &hidden, .statements = 1}};
     if (server_lock(t->process->server, t->process->id, unseen ? &trigger : t->job))
-        t->locked_us = bed.sim.now_us;
-    else if (unseen || bed.sim.now_us - t->submitted_us >= STANDSTILL_US)
+        t->locked_us = rig.sim.now_us;
+    else if (unseen || rig.sim.now_us - t->submitted_us >= STANDSTILL_US)
         job_fail(t->job, ASSENT_CONFLICT, "the row is locked");
 }
 
@@ -50,13 +50,13 @@ static bool is_running(struct task *t)
     if (t->locked_us == 0)
         lock(t, contended);
     return computes(t, work_us) || (t->job->status == ASSENT_OK &&
-                                    (t->locked_us == 0 || bed.sim.now_us < t->locked_us + work_us ||
-                                     (contended && bed.sim.now_us < peak.stalled_until_us)));
+                                    (t->locked_us == 0 || rig.sim.now_us < t->locked_us + work_us ||
+                                     (contended && rig.sim.now_us < peak.stalled_until_us)));
 }
 
 static void task_free(struct task *t)
 {
-    sim_clear(&bed.sim, &t->timer);
+    sim_clear(&rig.sim, &t->timer);
     LIST_REMOVE(t, link);
     free(t);
 }
@@ -67,7 +67,7 @@ static void work(void *arg)
     struct process *p = t->process;
     if ((t->job->kind == JOB_RUN && is_running(t)) ||
         (t->job->status == ASSENT_OK && !server_execute(p->server, p->id, t->job))) {
-        sim_at(&bed.sim, &t->timer, bed.sim.now_us + POLL_US);
+        sim_at(&rig.sim, &t->timer, rig.sim.now_us + POLL_US);
         return;
     }
     server_cancel(p->server, t->job);
@@ -84,7 +84,7 @@ static void submit(struct job *job)
     *t = (struct task){.timer = {.fire = work, .arg = t},
                        .process = p,
                        .job = job,
-                       .submitted_us = bed.sim.now_us};
+                       .submitted_us = rig.sim.now_us};
     if (job->kind == JOB_RUN) {
         struct request *r = peak_attempt(backend_txid_of(&job->name))->arg;
         t->heavy = !r->stream->light;
@@ -92,7 +92,7 @@ static void submit(struct job *job)
     }
     job->connection = 1;
     LIST_INSERT_HEAD(&tasks, t, link);
-    sim_at(&bed.sim, &t->timer, bed.sim.now_us + peak_latency_us());
+    sim_at(&rig.sim, &t->timer, rig.sim.now_us + peak_latency_us());
 }
 
 static void cut(struct job *job)
@@ -103,7 +103,7 @@ static void cut(struct job *job)
 
 static void warn(const char *event, const char *sentence)
 {
-    sim_say(&bed.sim, "%s: %s", event, sentence);
+    sim_say(&rig.sim, "%s: %s", event, sentence);
 }
 
 /* The server ends the statements of a dead participant, but not its prepared transactions. */

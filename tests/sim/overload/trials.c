@@ -44,7 +44,7 @@ static struct tally count(const struct run *r, const struct stream *s, uint64_t 
     }
     if (verbose)
         printf("    %5.1f s: %5d requests, %5d sent, %5d commits, %4d slow, %4d refused late\n",
-               (double)bed.sim.now_us / 1e6, (int)t.all, (int)t.sent, (int)t.committed, (int)t.slow,
+               (double)rig.sim.now_us / 1e6, (int)t.all, (int)t.sent, (int)t.committed, (int)t.slow,
                (int)t.late_refusals);
     return t;
 }
@@ -54,7 +54,7 @@ static struct stream *offer(struct run *r, uint64_t interval_us, uint64_t for_us
     struct stream *s = &r->stream[r->streams++];
     *s = (struct stream){.timeout_ms = peak.limits.timeout_ms,
                          .interval_us = interval_us,
-                         .until_us = bed.sim.now_us + for_us};
+                         .until_us = rig.sim.now_us + for_us};
     for (uint64_t i = 0; i < clients; i++)
         testbed_after(i, peak_request, s);
     return s;
@@ -62,7 +62,7 @@ static struct stream *offer(struct run *r, uint64_t interval_us, uint64_t for_us
 
 static struct stream *offer_peak(struct run *r)
 {
-    return offer(r, r->pace_us / (2 + sim_below(&bed.sim, 9)), FOREVER_US, 1);
+    return offer(r, r->pace_us / (2 + sim_below(&rig.sim, 9)), FOREVER_US, 1);
 }
 
 static struct stream *offer_burst(struct run *r, uint64_t work_us)
@@ -72,8 +72,8 @@ static struct stream *offer_burst(struct run *r, uint64_t work_us)
 
 static struct tally watch(struct run *r, const struct stream *s, uint64_t for_us)
 {
-    const uint64_t from_us = bed.sim.now_us;
-    testbed_run_for(for_us);
+    const uint64_t from_us = rig.sim.now_us;
+    sim_run_for(&rig.sim, for_us);
     return count(r, s, from_us);
 }
 
@@ -97,18 +97,18 @@ static void surge(struct run *r)
 {
     struct stream *heavy = offer_peak(r), *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
     light->light = true;
-    testbed_run_for(5 * SECOND_US);
+    sim_run_for(&rig.sim, 5 * SECOND_US);
     const struct tally t = demand_capacity(r, heavy);
     require(10 * t.late_refusals < t.all - t.committed, "refusals come late");
     require(t.sent < 3 * t.committed, "most refused requests reach the cluster");
     heavy->until_us = 0;
     offer(r, 0, FOREVER_US, 3); /* These keep the queue alive. */
-    testbed_run_for(3 * SECOND_US / 2);
+    sim_run_for(&rig.sim, 3 * SECOND_US / 2);
     const struct tally after = watch(r, offer(r, 0, SECOND_US, 1), 3 * SECOND_US / 2);
     require(after.committed == after.all && after.all > 0 && after.slow == 0,
             "the latency stays high after the peak");
     const struct stream *burst = offer_burst(r, r->timeout_us / 3);
-    testbed_run_for(r->timeout_us);
+    sim_run_for(&rig.sim, r->timeout_us);
     demand_all(r, burst, "a burst that fits its deadlines is refused");
     demand_all(r, light, "a light client starves");
     require(count(r, light, 0).slow == 0, "a light client waits for a heavy one");
@@ -117,7 +117,7 @@ static void surge(struct run *r)
 static void steady(struct run *r)
 {
     const struct stream *s = offer(r, r->pace_us * 5 / 4, FOREVER_US, 1);
-    testbed_run_for(2000 * r->pace_us);
+    sim_run_for(&rig.sim, 2000 * r->pace_us);
     demand_all(r, s, "requests are refused below the capacity");
 }
 
@@ -136,11 +136,11 @@ static void patience(struct run *r)
 static void unread(struct run *r)
 {
     const struct stream *burst = offer_burst(r, r->timeout_us / 2);
-    testbed_run_for(r->timeout_us);
+    sim_run_for(&rig.sim, r->timeout_us);
     demand_all(r, burst, "a burst that fits its deadlines is refused");
     struct stream *heavy = offer_peak(r), *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
     light->light = true;
-    testbed_run_for(5 * SECOND_US);
+    sim_run_for(&rig.sim, 5 * SECOND_US);
     const struct tally t = demand_capacity(r, heavy);
     require(t.late_refusals == 0 && t.longest_us < SECOND_US, "requests pile up in the gateway");
     require(count(r, light, 0).slow == 0, "a light client waits for a heavy one");
@@ -154,7 +154,7 @@ static void flood(struct run *r)
     const struct stream *s = offer_burst(r, 3 * r->timeout_us);
     require(watch(r, s, r->timeout_us / 4).all > clients / 2,
             "the excess of a burst waits in vain");
-    testbed_run_for(r->timeout_us);
+    sim_run_for(&rig.sim, r->timeout_us);
     require(count(r, s, 0).committed > clients / 6, "too little of a burst is served");
 }
 
@@ -162,37 +162,37 @@ static void flood(struct run *r)
 static void crossing(struct run *r)
 {
     const struct stream *s = offer_burst(r, r->timeout_us / 8);
-    net_cut(&bed.net, bed.machine[1].end.index, bed.machine[SHOP_NODE].end.index, true);
-    net_cut(&bed.net, bed.machine[2].end.index, bed.machine[FIRST_OWNER].end.index, true);
-    testbed_run_for(SECOND_US / 20);
-    net_cut(&bed.net, bed.machine[1].end.index, bed.machine[SHOP_NODE].end.index, false);
-    net_cut(&bed.net, bed.machine[2].end.index, bed.machine[FIRST_OWNER].end.index, false);
-    testbed_run_for(r->timeout_us);
+    net_cut(&rig.net, rig_machine(1)->end.index, rig_machine(SHOP_NODE)->end.index, true);
+    net_cut(&rig.net, rig_machine(2)->end.index, rig_machine(FIRST_OWNER)->end.index, true);
+    sim_run_for(&rig.sim, SECOND_US / 20);
+    net_cut(&rig.net, rig_machine(1)->end.index, rig_machine(SHOP_NODE)->end.index, false);
+    net_cut(&rig.net, rig_machine(2)->end.index, rig_machine(FIRST_OWNER)->end.index, false);
+    sim_run_for(&rig.sim, r->timeout_us);
     demand_all(r, s, "two databases deadlock on their slots");
 }
 
 static void stall(struct run *r)
 {
     const struct stream *s = offer(r, 2 * r->pace_us, FOREVER_US, 1);
-    testbed_run_for(SECOND_US);
-    peak.stalled_until_us = bed.sim.now_us + r->timeout_us / 3;
-    testbed_run_for(2 * r->timeout_us);
+    sim_run_for(&rig.sim, SECOND_US);
+    peak.stalled_until_us = rig.sim.now_us + r->timeout_us / 3;
+    sim_run_for(&rig.sim, 2 * r->timeout_us);
     demand_all(r, s, "requests are refused after a stall that they could outlast");
 }
 
 /* A busy participant hears of a free connection and of a long wait for it in the same step. */
 static void late_step(struct run *r)
 {
-    bed.machine[FIRST_OWNER].misses_timers = true;
+    rig_machine(FIRST_OWNER)->misses_timers = true;
     offer(r, 0, SECOND_US / 2, 10); /* One of these gets the extra slot. */
-    testbed_run_for(SECOND_US / 5 + sim_below(&bed.sim, SECOND_US / 10));
-    peak.stalled_until_us = bed.sim.now_us + SECOND_US * 11 / 10;
+    sim_run_for(&rig.sim, SECOND_US / 5 + sim_below(&rig.sim, SECOND_US / 10));
+    peak.stalled_until_us = rig.sim.now_us + SECOND_US * 11 / 10;
     struct stream *light = offer(r, 0, SECOND_US / 10, 1);
     light->light = true;
-    testbed_run_for(SECOND_US * 12 / 10);
-    bed.machine[FIRST_OWNER].misses_timers = false;
-    sim_at(&bed.sim, &bed.machine[FIRST_OWNER].deadline, bed.sim.now_us);
-    testbed_run_for(r->timeout_us);
+    sim_run_for(&rig.sim, SECOND_US * 12 / 10);
+    rig_machine(FIRST_OWNER)->misses_timers = false;
+    sim_at(&rig.sim, &rig_machine(FIRST_OWNER)->deadline, rig.sim.now_us);
+    sim_run_for(&rig.sim, r->timeout_us);
     demand_all(r, light, "a wait for a connection is taken for a deadlock on slots");
 }
 
@@ -202,10 +202,10 @@ static void blockade(struct run *r)
     struct stream *light = offer(r, SECOND_US / 5, FOREVER_US, 1);
     const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
     light->light = true;
-    peak.stalled_until_us = bed.sim.now_us + 2 * SECOND_US;
-    testbed_run_for(2 * SECOND_US);
+    peak.stalled_until_us = rig.sim.now_us + 2 * SECOND_US;
+    sim_run_for(&rig.sim, 2 * SECOND_US);
     require(count(r, s, 0).all > 5 * SECOND_US / r->pace_us, "requests pile up behind a lock");
-    testbed_run_for(4 * SECOND_US);
+    sim_run_for(&rig.sim, 4 * SECOND_US);
     require(count(r, light, 0).longest_us < SECOND_US / 10, "a locked row delays other rows");
     demand_capacity(r, s);
 }
@@ -214,7 +214,7 @@ static void blockade(struct run *r)
 static void crush(struct run *r)
 {
     const struct stream *s = offer_peak(r);
-    testbed_run_for(MAX(5 * SECOND_US, 10 * r->pace_us));
+    sim_run_for(&rig.sim, MAX(5 * SECOND_US, 10 * r->pace_us));
     const struct tally t = demand_capacity(r, s);
     require(t.sent < 8 * t.committed, "most attempts are in vain");
 }
@@ -223,7 +223,7 @@ static void crush(struct run *r)
 static void thrash(struct run *r)
 {
     const struct stream *s = offer_peak(r);
-    testbed_run_for(4 * r->timeout_us);
+    sim_run_for(&rig.sim, 4 * r->timeout_us);
     require(watch(r, s, 200 * r->pace_us).committed >= 160, "the server works in vain");
 }
 
@@ -240,7 +240,7 @@ static void stuck(struct run *r)
 static void crowd(struct run *r)
 {
     const struct stream *s = offer(r, 0, FOREVER_US, 150);
-    testbed_run_for(3 * SECOND_US);
+    sim_run_for(&rig.sim, 3 * SECOND_US);
     const struct tally t = demand_capacity(r, s);
     require(t.sent < 3 * t.committed, "a crowd reaches the cluster");
 }
@@ -250,7 +250,7 @@ static void lag(struct run *r)
 {
     const struct stream *s = offer(r, r->pace_us / 20, FOREVER_US, 1);
     peak.lag_us = r->timeout_us * 3 / 4;
-    testbed_run_for(5 * SECOND_US);
+    sim_run_for(&rig.sim, 5 * SECOND_US);
     const struct tally t = demand_capacity(r, s);
     require(t.sent < 4 * t.committed, "most refused requests reach the cluster");
 }
@@ -258,7 +258,7 @@ static void lag(struct run *r)
 static void storm(struct run *r)
 {
     const struct stream *s = offer(r, r->pace_us / 10, FOREVER_US, 1);
-    testbed_run_for(2 * r->timeout_us);
+    sim_run_for(&rig.sim, 2 * r->timeout_us);
     const struct tally t = demand_capacity(r, s);
     require(t.sent < 4 * t.all, "retries multiply the load");
 }
@@ -266,11 +266,11 @@ static void storm(struct run *r)
 static void takeover(struct run *r)
 {
     const struct stream *s = offer_peak(r);
-    testbed_run_for(SECOND_US + sim_below(&bed.sim, 4 * SECOND_US));
-    require(machine_status(&bed.machine[FIRST_OWNER], "database_owner") == 1,
+    sim_run_for(&rig.sim, SECOND_US + sim_below(&rig.sim, 4 * SECOND_US));
+    require(machine_status(rig_machine(FIRST_OWNER), "database_owner") == 1,
             "load alone causes a takeover");
-    machine_crash(&bed.machine[FIRST_OWNER], DISKS_LOSE_PROCESS);
-    testbed_run_for(5 * SECOND_US);
+    machine_crash(rig_machine(FIRST_OWNER), DISKS_LOSE_PROCESS);
+    sim_run_for(&rig.sim, 5 * SECOND_US);
     demand_capacity(r, s);
 }
 
@@ -333,11 +333,11 @@ static void measure_capacity(struct run *r)
     peak.limits.timeout_ms = 30000;
     const struct stream *s = offer(r, 0, SECOND_US + for_us,
                                    limits.shop_ms > 0 || limits.contention == ON_GATEWAY ? 10 : 3);
-    testbed_run_for(SECOND_US);
+    sim_run_for(&rig.sim, SECOND_US);
     const uint64_t commits = watch(r, s, for_us).committed;
     require(commits > 0, "nothing commits");
     r->pace_us = for_us / MAX(commits, 1);
-    testbed_run_for(4 * SECOND_US);
+    sim_run_for(&rig.sim, 4 * SECOND_US);
     peak.limits = limits;
 }
 
@@ -345,7 +345,7 @@ static void check_outcomes(struct run *r)
 {
     for (int i = 0; i < r->streams; i++)
         r->stream[i].until_us = 0;
-    testbed_run_for(2 * r->timeout_us);
+    sim_run_for(&rig.sim, 2 * r->timeout_us);
     for (enum side side = 0; side < SIDES; side++) {
         require(bed.server[side].prepared == peak.limits.foreign, "a part stays prepared");
         for (const struct server_txn *t = bed.server[side].txns; t != NULL; t = t->hh.next)
@@ -369,15 +369,15 @@ static void start_cluster(const struct trial *t)
                                   .retention_ms = 20000,
                                   .lease_ms = 1200};
     testbed_open(&layout, &peak_hooks, true);
-    bed.net.jitter_us = 2300;
+    rig.net.jitter_us = 2300;
     for (enum side side = 0; side < SIDES; side++) {
         bed.server[side].slots = t->limits.slots;
         for (uint32_t i = 0; i < t->limits.foreign; i++)
             server_prepare(&bed.server[side], (char[]){(char)('a' + i), '\0'}, false, NULL);
     }
-    for (int i = 0; i < bed.cluster->nodes; i++) {
-        bed.machine[bed.cluster->node[i].id].sync_us = 1000;
-        machine_start(&bed.machine[bed.cluster->node[i].id]);
+    for (int i = 0; i < rig.cluster->nodes; i++) {
+        rig_machine(rig.cluster->node[i].id)->sync_us = 1000;
+        machine_start(rig_machine(rig.cluster->node[i].id));
     }
 }
 
@@ -387,17 +387,17 @@ static const char *run_trial(const struct trial *t, uint64_t seed)
     struct run r = {.timeout_us = t->limits.timeout_ms * UINT64_C(1000)};
     if (verbose)
         puts(t->name);
-    sim_init(&bed.sim, seed * TRIALS + (uint64_t)(t - trials), NULL);
-    bed.sim.silent = true;
+    rig_init(seed * TRIALS + (uint64_t)(t - trials), NULL);
+    rig.sim.silent = true;
     start_cluster(t);
     peak_open(&t->limits);
-    testbed_run_for(2 * SECOND_US);
+    sim_run_for(&rig.sim, 2 * SECOND_US);
     measure_capacity(&r);
     t->shape(&r);
     check_outcomes(&r);
     peak_close();
     testbed_close();
-    return bed.sim.failed ? bed.sim.failure : NULL;
+    return rig.sim.failed ? rig.sim.failure : NULL;
 }
 
 static bool is_found(enum mutant mutant, const char *name)

@@ -32,7 +32,6 @@ struct attempt {
 };
 
 struct disaster {
-    struct nemesis *nemesis;
     struct ledger ledger;
     struct sim_operator operator;
 
@@ -334,16 +333,15 @@ static void lose_majority(struct disaster *d)
     for (int i = 0; i < rig.config.coordinators; i++)
         if ((d->lost >> i & 1) != 0) {
             machine_crash(&rig.machine[i], DISKS_LOSE_POWER);
-            nemesis_remove(d->nemesis, rig.machine[i].self->id);
+            nemesis_remove(rig.machine[i].self->id);
         }
 }
 
 /* It is cut off a moment before or after the coordinators, so it knows less or more than others. */
-static void lose_participant(struct disaster *d)
+static void lose_participant(void)
 {
     if (sim_one_in(&rig.sim, 2))
-        nemesis_remove(d->nemesis,
-                       rig_participant(1 + (int)sim_below(&rig.sim, PARTICIPANTS))->self->id);
+        nemesis_remove(rig_participant(1 + (int)sim_below(&rig.sim, PARTICIPANTS))->self->id);
 }
 
 static void run(struct disaster *d)
@@ -353,17 +351,17 @@ static void run(struct disaster *d)
     on_write(d);
     if (rig.config.coordinators > 1 && sim_one_in(&rig.sim, 4))
         act_too_early(d);
-    nemesis_start(d->nemesis);
+    nemesis_start();
     sim_run_for(&rig.sim, sim_below(&rig.sim, 1500000));
-    lose_participant(d);
+    lose_participant();
     sim_run_for(&rig.sim, sim_below(&rig.sim, sim_one_in(&rig.sim, 4) ? 2000000 : 100000));
     lose_majority(d);
     sim_run_for(&rig.sim, sim_below(&rig.sim, 200000));
-    lose_participant(d);
+    lose_participant();
     sim_run_for(&rig.sim, sim_below(&rig.sim, 3000000));
     sim_clear(&rig.sim, &d->write);
     for (int i = 0; rescues && i < rig.config.coordinators; i++) /* only those that are absent */
-        nemesis_add(d->nemesis, rig.machine[i].self->id, blob_bytes(d->order.text));
+        nemesis_add(rig.machine[i].self->id, blob_bytes(d->order.text));
     const int rounds = (int)sim_between(&rig.sim, 1, FAULTY_ROUNDS);
     for (int i = 0; i < rounds && !rig.sim.failed; i++) {
         if (rescues ? try_rescue(d) : force_all(d) == 0)
@@ -375,12 +373,12 @@ static void run(struct disaster *d)
         rig.machine[i].absent = false;
     sim_run_for(&rig.sim, sim_below(&rig.sim, 4000000));
     sim_say(&rig.sim, "faults stop");
-    nemesis_stop(d->nemesis, 0);
+    nemesis_stop(0);
     settle(d, rescues);
     if (rescues)
         sim_fault(&rig.sim, SIM_RESCUED);
     if (sim_one_in(&rig.sim, 2)) {
-        nemesis_restart_all(d->nemesis);
+        nemesis_restart_all();
         settle(d, rescues);
     }
     if (!rig.sim.failed)
@@ -428,8 +426,7 @@ static void begin(struct disaster *d)
     d->ledger = (struct ledger){.sim = &rig.sim, .begun = on_begun, .arg = d};
     for (int i = 0; i < rig.machines; i++)
         rig.machine[i].watch = ledger_machine_watch(&d->ledger);
-    d->nemesis =
-        nemesis_new(&rig.sim, &rig.net, rig.disks, &rig.config, rig.machine, rig.machines, NULL);
+    nemesis_init(NULL);
     rig_start_machines();
     d->write = (struct sim_timer){.fire = on_write, .arg = d};
     rig_add_client(&d->client, (int)sim_below(&rig.sim, 3));
@@ -441,8 +438,8 @@ static void begin(struct disaster *d)
 static void end(struct disaster *d, unsigned recent)
 {
     operator_free(&d->operator);
-    nemesis_free(d->nemesis);
     rig_close(recent);
+    nemesis_free();
     for (int i = 0; i < d->txns; i++)
         assent_txn_free(d->txn[i]);
     ledger_free(&d->ledger);
@@ -458,7 +455,7 @@ void rescue_seed(uint64_t seed, FILE *out, unsigned recent, struct run_result *r
     begin(d);
     run(d);
     for (int i = 0; i < SIM_FAULTS; i++)
-        result->faults[i] += rig.sim.faults[i];
+        result->counts.faults[i] += rig.sim.faults[i];
     end(d, recent);
     free(d);
 }
