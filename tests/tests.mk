@@ -106,7 +106,7 @@ OVERLOAD_SIM := $(BUILD)/tests/sim/overload/overload
 $(OVERLOAD_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
 $(OVERLOAD_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter lib/protocol/admission,*.c) \
                    lib/protocol/retry.c coordinator/core/admission.c $(wildcard tests/sim/overload/*.c)) \
-                 $(patsubst %,$(BUILD)/tests/sim/%.o,sim net trace machine memory_log client databases/server databases/testbed) \
+                 $(patsubst %,$(BUILD)/tests/sim/%.o,sim net trace machine client databases/memory_log databases/server databases/testbed) \
                  $(ALL_ARCHIVES)
 	$(LINK)
 tests: $(OVERLOAD_SIM)

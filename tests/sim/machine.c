@@ -10,7 +10,7 @@
 #include "lib/storage/log/log_store_inner.h"
 #include "participant/kv/store.h"
 #include "participant/node.h"
-#include "tests/sim/memory_log.h"
+#include "tests/sim/databases/memory_log.h"
 #include "tests/sim/trace.h"
 
 #define SECOND_US     1000000u

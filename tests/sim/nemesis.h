@@ -34,7 +34,8 @@ const struct machine *nemesis_machine(const struct nemesis *n, node_id node);
 void nemesis_kill(struct nemesis *n, node_id node);
 /* The participant is lost for long enough to be dropped. */
 void nemesis_interrupt(struct nemesis *n, node_id participant);
-/* With `how` from 0 to 2, the machine loses power, is paused, or is cut off from the coordinators. */
+/* With `how` from 0 to 2, the machine loses power, is paused, or is cut off from the
+ * coordinators. */
 void nemesis_lose_for(struct nemesis *n, struct machine *m, uint64_t how, uint64_t us);
 /* Cuts one direction of the link between two nodes for `us` microseconds. */
 void nemesis_cut(struct nemesis *n, node_id from, node_id to, uint64_t us);

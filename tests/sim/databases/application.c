@@ -1,5 +1,5 @@
-/* The applications. They send statements and calls, or run blocks: a block gets a name, prepares its
- * branch, and sends the commit request after the prepare or while that is still running. */
+/* The applications. They send statements and calls, or run blocks: a block gets a name, prepares
+ * its branch, and sends the commit request after the prepare or while that is still running. */
 #include "tests/sim/databases/payments.h"
 
 struct sql_id application_id(int caller, const char *body)
@@ -177,8 +177,8 @@ static enum share_kind any_kind(void)
     return one_in(2) ? world.usual : PLAIN + (unsigned)below(has(POINTS) ? 4 : 3);
 }
 
-/* Every receipt is lost, so the ledger alone has to refuse a repeated id. Its journal has no row for
- * a part that was rolled back by hand, so with sabotage the shop gets the id too. */
+/* Every receipt is lost, so the ledger alone has to refuse a repeated id. Its journal has no row
+ * for a part that was rolled back by hand, so with sabotage the shop gets the id too. */
 static void begin(void *unused)
 {
     (void)unused;

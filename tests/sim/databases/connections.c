@@ -1,5 +1,6 @@
 /* Takes the place of the pool. A command can take effect although its connection is lost or its
- * participant is dead, until that participant starts again. A call to a service outlives even that. */
+ * participant is dead, until that participant starts again. A call to a service outlives even
+ * that. */
 #include "tests/sim/databases/payments.h"
 
 #define LOCK_POLL_US 5000u

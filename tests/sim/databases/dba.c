@@ -1,5 +1,5 @@
-/* The ledger's administrator, who finishes transactions by hand, restores and fails over the server,
- * and drains it. */
+/* The ledger's administrator, who finishes transactions by hand, restores and fails over the
+ * server, and drains it. */
 #include "tests/sim/databases/world.h"
 
 void dba_meddle(void *part)

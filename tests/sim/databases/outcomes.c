@@ -1,8 +1,8 @@
 /* At the end of a seed, compares the servers with the decisions and with the warnings. */
 #include "tests/sim/databases/world.h"
 
-/* After the retention time, an acceptor that has lost an outcome in a restart cannot recover it. Its
- * answer is needed if another coordinator is lost. */
+/* After the retention time, an acceptor that has lost an outcome in a restart cannot recover it.
+ * Its answer is needed if another coordinator is lost. */
 static bool may_be_stranded(void)
 {
     const uint64_t starts = bed.machine[1].starts + bed.machine[2].starts + bed.machine[3].starts;

@@ -1,5 +1,5 @@
-/* A cluster of simulated machines with two databases, the ledger and the shop. Its user supplies the
- * load, and decides when the servers carry out each job. Only one testbed exists at a time. */
+/* A cluster of simulated machines with two databases, the ledger and the shop. Its user supplies
+ * the load, and decides when the servers carry out each job. Only one testbed exists at a time. */
 #ifndef TESTS_SIM_DATABASES_TESTBED_H
 #define TESTS_SIM_DATABASES_TESTBED_H
 

@@ -1,4 +1,4 @@
-#include "tests/sim/memory_log.h"
+#include "tests/sim/databases/memory_log.h"
 
 static const struct memory_log *turning;
 

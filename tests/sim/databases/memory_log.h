@@ -1,8 +1,8 @@
 /* A node's log in memory, which is much faster than the real storage on a simulated disk. The
  * driver and the role's store are the real ones. No record is ever applied to the tables, so each
  * start replays the whole log. */
-#ifndef TESTS_SIM_MEMORY_LOG_H
-#define TESTS_SIM_MEMORY_LOG_H
+#ifndef TESTS_SIM_DATABASES_MEMORY_LOG_H
+#define TESTS_SIM_DATABASES_MEMORY_LOG_H
 
 #include "lib/daemon/driver.h"
 #include "lib/storage/log/log_store_inner.h"
