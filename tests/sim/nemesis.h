@@ -30,7 +30,7 @@ void nemesis_remove(node_id node);
 void nemesis_kill(node_id node);
 /* The participant is lost for long enough to be dropped. */
 void nemesis_interrupt(node_id participant);
-/* With `how` from 0 to 2, the machine loses power, is paused, or is cut off from the coordinators. */
+/* With `how` from 0 to 2, the machine loses power, is paused, or loses all coordinators. */
 void nemesis_lose_for(struct machine *m, uint64_t how, uint64_t us);
 /* Cuts one direction of the link between two nodes for `us` microseconds. */
 void nemesis_cut(node_id from, node_id to, uint64_t us);
