@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, TypeVar
 
 from .background import Background
@@ -81,13 +82,13 @@ class Block(Operations):
         """Makes a call that may wait for the gateway."""
         return call()
 
-    async def _step(self, open: OpenBranch, step: Step[T]) -> T:
+    def _step(self, open: OpenBranch, step: Step[T]) -> Step[T]:
         """Runs a step of one branch."""
-        return await self._uninterrupted(step)
+        return self._uninterrupted(step)
 
-    async def _uninterrupted(self, step: Step[T]) -> T:
+    def _uninterrupted(self, step: Step[T]) -> Step[T]:
         """Delays a cancellation until the step has ended."""
-        return await step
+        return step
 
     async def _take_name(self, database: str, within: float) -> Spare:
         names = self._client._names
@@ -131,8 +132,14 @@ class Block(Operations):
         # A pool's wrapper may belong to this thread. If a connection is given twice, its second begin must fail.
         distant = [open for open in self._branches if open.distance.is_far and open.given is open.connection]
         if len(distant) < 2 or len({id(open.connection) for open in self._branches}) < len(self._branches):
-            distant = []
-        await self._run_together(OpenBranch.begin, self._branches, distant, Requests(self._background))
+            await self._run_in_turn(OpenBranch.begin, self._branches)
+        else:
+            await self._run_together(OpenBranch.begin, self._branches, distant, Requests(self._background))
+
+    async def _run_in_turn(self, step: Callable[[OpenBranch], Step[None]], branches: list[OpenBranch]) -> None:
+        for open in branches:
+            with open.errors():
+                await self._step(open, step(open))
 
     async def _run_together(self, step: Callable[[OpenBranch], Step[None]], branches: list[OpenBranch],
                             distant: list[OpenBranch], requests: Requests) -> None:
@@ -140,16 +147,12 @@ class Block(Operations):
         try:
             for open in distant:
                 requests.start(open, self._step(open, step(open)))
-            for open in branches:
-                if open not in distant:
-                    with open.errors():
-                        await self._step(open, step(open))
-            if distant:
-                for open in (each for each in distant if not each.overlaps):
-                    await requests.wait_for(requests.tasks[open])
-                requests.raise_error()
-                if not self._overlaps:
-                    await requests.finish()
+            await self._run_in_turn(step, [open for open in branches if open not in distant])
+            for open in (each for each in distant if not each.overlaps):
+                await requests.wait_for(requests.tasks[open])
+            requests.raise_error()
+            if not self._overlaps:
+                await requests.finish()
         except BaseException as error:
             await self._uninterrupted(requests.finish(is_urgent=not isinstance(error, Exception)))
             raise
@@ -192,21 +195,22 @@ class Block(Operations):
             self._local = not binding and not self._needs_assent and len(self._writers()) <= 1
         if self._local:
             return
+        writers = self._writers()
         # All requests come first, so that one abort replaces all outdated names.
-        for open in self._writers():
+        for open in writers:
             if open.within is not None:
                 open.name = await self._take_name(open.database, open.within)
-        for open in self._writers():
+        for open in writers:
             if open.within is not None and open.name is not None:
                 open.accept(open.name.branch)
         if not self._id_known:  # For an old id, the gateway would first ask the coordinators about lost receipts.
             self._id = self._unsent_id = new_id(self._client._id_prefix)
-        for open in self._writers():
+        for open in writers:
             with open.errors():
                 open.settle()
             open.id = self._id
         # A failed prepare must leave an id unused that the application has chosen.
-        for open in self._writers() if not binding and self._id == self._unsent_id else []:
+        for open in writers if not binding and self._id == self._unsent_id else []:
             open.overlaps = open.distance.is_far and open.can_overlap()
             self._overlaps |= open.overlaps
         if not self._overlaps:
@@ -216,6 +220,8 @@ class Block(Operations):
         """Returns when only the prepares that overlap the commit request are still running."""
         writers = self._writers()
         distant = [open for open in writers if open.overlaps or open.distance.is_far and len(writers) > 1]
+        if not distant:
+            return await self._run_in_turn(OpenBranch.prepare, writers)
         self._prepares = Requests(self._background)
         await self._run_together(OpenBranch.prepare, writers, distant, self._prepares)
 
@@ -380,7 +386,16 @@ def refuse_reuse(client: Client, id: str) -> None:
             raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
 
 
+@lru_cache(maxsize=16)
+def has_blocking_methods(kind: Any) -> bool:
+    """It is false for a wrapper that finds the methods at run time."""
+    commit = getattr(kind, "commit", None)
+    return hasattr(kind, "cursor") and callable(commit) and not inspect.iscoroutinefunction(commit)
+
+
 def check_blocking(database: str, connection: Connection) -> None:
+    if has_blocking_methods(connection.__class__):
+        return
     if not hasattr(connection, "commit") or not hasattr(connection, "cursor"):
         raise TypeError(f"{database} needs a DB-API connection, not a {type(connection).__name__}")
     if inspect.iscoroutinefunction(connection.commit):

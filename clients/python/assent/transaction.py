@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-import secrets
+import os
 import time
 from typing import Any, TypeVar
 
@@ -27,7 +27,7 @@ def _op_text(op: Json) -> str:
 
 
 def new_id(prefix: str) -> str:
-    return f"{prefix}{time.time_ns() // 10**6:012x}{secrets.token_hex(12)}"
+    return f"{prefix}{time.time_ns() // 10**6:012x}{os.urandom(12).hex()}"
 
 
 class Operations:
