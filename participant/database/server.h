@@ -71,7 +71,7 @@ static inline bool asks_for_branch(const struct job *job)
 static inline bool asks_for_id(const struct job *job)
 {
     return job->kind == JOB_LOOKUP && *job_lookup(job)->id.hash != '\0' && job->journaled &&
-           job->status == ASSENT_OK && !job_lookup(job)->recalled;
+           job->status == ASSENT_OK && !job_lookup(job)->id_is_new;
 }
 
 enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };

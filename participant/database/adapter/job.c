@@ -70,7 +70,7 @@ void job_rewind(struct job *job)
         run->results.len = run->values.len = run->types.len = 0;
     } else if (job->kind == JOB_LOOKUP) {
         struct lookup_job *lookup = job_lookup(job);
-        lookup->absent = lookup->recalled = lookup->preparing = false;
+        lookup->absent = lookup->id_is_new = lookup->preparing = false;
     }
 }
 

@@ -38,7 +38,7 @@ struct lookup_job {
 
     bool absent;    /* The job has failed because nothing has that name yet. */
     bool preparing; /* The application's prepare is running. */
-    bool recalled;  /* The query for the branch has already shown that the id is new. */
+    bool id_is_new; /* The query for the branch has already shown that the id is new. */
     struct sql_evidence evidence;
 };
 

@@ -77,7 +77,7 @@ static void take_branch_row(struct job *job, MYSQL_ROW row)
         *job_lookup(job)->row.entry = '\0';
     else if (strstr(row[0], job_lookup(job)->id.hash) !=
              NULL) /* This other attempt may be uncommitted. */
-        job_lookup(job)->recalled = false;
+        job_lookup(job)->id_is_new = false;
     if (strcmp(row[0], job->name.text) != 0)
         return;
     if (row[1] != NULL && *row[1] == '0')
@@ -98,7 +98,7 @@ static void take_rows(struct mariadb *m, enum step step, struct job *job)
         if (!job->prepared)
             fail_absent(job);
     } else if (step == STEP_BRANCH_ROWS && job->prepared) {
-        job_lookup(job)->recalled = true;
+        job_lookup(job)->id_is_new = true;
         while ((row = mysql_fetch_row(m->rows)) != NULL)
             take_branch_row(job, row);
     } else if (step == STEP_ID_ROWS && asks_for_id(job)) {
@@ -115,7 +115,7 @@ void maria_take_lookup(struct mariadb *m, bool good)
     const enum step step = m->steps.data[m->answered];
     if (!good) {
         for (uint32_t i = 0; i < all->n; i++)
-            if (!job_lookup(all->job[i])->recalled)
+            if (!job_lookup(all->job[i])->id_is_new)
                 maria_fail(m, all->job[i], false);
         m->c.broken |= step > STEP_LIST; /* The isolation level may still be pending. */
         m->call = CALL_NONE;
