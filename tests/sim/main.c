@@ -366,7 +366,8 @@ static void summary(const struct totals *t, double began)
     printf("%d of %d kinds of faults\n", kinds, (int)SIM_FAULTS);
     if (t->failed > 0)
         printf("first failed seed: %llu\n", (unsigned long long)t->first_failed);
-    printf("%llu passed, %llu failed\n", (unsigned long long)(t->seeds - t->failed),
+    printf("%llu passed, %llu failed\n",
+           (unsigned long long)(t->seeds > t->failed ? t->seeds - t->failed : 0),
            (unsigned long long)t->failed);
 }
 

@@ -108,7 +108,7 @@ void outcomes_check(void)
     const uint64_t reported = machine_status(operator_owner(), "database_diverged");
     require(reported == diverged + lost || (restored && reported == diverged + world.loss_reported),
             NULL, "the last owner does not report exactly the divergence that there is");
-    require(!rig_machine(world.gone)->end.paused ||
+    require(world.gone == 0 || !rig_machine(world.gone)->end.paused ||
                 !node_set_has(&bed.server[LEDGER].sessions, world.gone),
             NULL, "a paused owner keeps its sessions");
 }
