@@ -469,6 +469,15 @@ void server_init(struct server_model *s, enum server_flavour flavour, const uint
     writer_u8(&s->states, IS_ABSENT);
 }
 
+static void free_rows(struct journal_row *r)
+{
+    if (r == NULL)
+        return;
+    free_rows(RB_LEFT(r, link));
+    free_rows(RB_RIGHT(r, link));
+    free(r);
+}
+
 void server_free(struct server_model *s)
 {
     struct server_txn *t = s->txns;
@@ -484,7 +493,7 @@ void server_free(struct server_model *s)
         next = lock->hh.next;
         free(lock);
     }
-    while (!RB_EMPTY(&s->journal))
-        delete_row(s, RB_ROOT(&s->journal));
+    free_rows(RB_ROOT(&s->journal));
+    RB_INIT(&s->journal);
     writer_free(&s->states);
 }

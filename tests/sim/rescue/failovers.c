@@ -313,7 +313,8 @@ static void begin(uint64_t seed, FILE *out)
     rig.config.workload.clients = 1;
     rig.config.workload.prefixes = PREFIXES;
     for (int i = 0; i < PREFIXES; i++)
-        strcpy(rig.config.workload.prefix[i], parts[i].prefix);
+        snprintf(rig.config.workload.prefix[i], sizeof rig.config.workload.prefix[i], "%s",
+                 parts[i].prefix);
     rig_open(sim_config_cluster(&rig.config));
     rig_set_latencies(500, 60000);
     for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++) {
