@@ -66,9 +66,16 @@ class Overload(unittest.TestCase):
             connections = [self.gateway.send("PUT", f"/v1/txn/{fresh()}?timeout=1ms", ops, Connection="close")
                            for _ in range(200)]
             self.gateway.process.send_signal(signal.SIGCONT)
-            return [json.load(each.getresponse()) for each in connections]
+            answers = [json.load(each.getresponse()) for each in connections]
+            return [each for each in answers if "the gateway's processor" in each.get("message", "")]
 
-        eventually(lambda: ("refused", "gateway") in [(each["status"], each.get("bottleneck")) for each in flood()])
+        # The status is "refused" only if the receipt can be read within the millisecond. The simulator checks that rule.
+        for answer in eventually(flood):
+            self.assertIn((answer["status"], answer["reason"], answer.get("bottleneck")),
+                          [("refused", "OVERLOADED", "gateway"), ("unknown", "OVERLOADED", None)])
+            self.assertEqual(self.gateway.call("GET", f"/v1/txn/{answer['id']}").code, 404)
+        self.assertRegex(self.gateway.call("GET", "/metrics").body.decode(),
+                         'assent_gateway_overload_refusals_total{bottleneck="gateway"} [1-9]')
         eventually(lambda: flood() and assent("top").count("for the gateway's processor") == 1)
 
     def test_a_commit_names_the_next_branch_on_request_and_while_slots_are_free(self):

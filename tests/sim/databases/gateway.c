@@ -174,6 +174,10 @@ void gateway_step(void *request)
                                    false,        is_outdated(r)};
     r->result.of = m->state;
     id_step(m, &now, &r->result);
+    require(m->state != ID_DONE || m->overload.at != BOTTLENECK_GATEWAY || ids.disasters > 0 ||
+                m->request.may_have_copies || r->result.status != ASSENT_NOT_FOUND ||
+                (m->answer == ID_TURNED_AWAY && m->retry.overload.at == BOTTLENECK_GATEWAY),
+            NULL, "a busy gateway finds no receipt, but does not answer with its refusal");
     require(r->result.of != ID_NEW || m->state != ID_READING || !m->request.has_branch ||
                 m->request.may_have_copies || ids.disasters > 0,
             NULL, "a block keeps its rows locked while the gateway reads its receipt");
