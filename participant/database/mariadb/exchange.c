@@ -37,14 +37,29 @@ static struct writer *begin_step(struct mariadb *m, enum step step)
     return &m->message;
 }
 
+/* A successor takes this row for proof, so a branch that was rolled back must not get it. */
+static void append_id_row(struct mariadb *m, const struct job *job)
+{
+    const char *journal = m->c.setup->journal.text;
+    const bool has_proof = job->proof.kind == PROOF_JOURNAL_ROW;
+    if (has_proof) {
+        writer_format(begin_step(m, STEP_ID_ROW),
+                      "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
+        writer_format(begin_step(m, STEP_ID_ROW),
+                      "SELECT count(*) INTO @assent FROM %s WHERE entry = '%s'", journal,
+                      job->proof.text);
+    }
+    writer_format(begin_step(m, STEP_ID_ROW), "INSERT IGNORE INTO %s SELECT '%s','%s'%s", journal,
+                  job_finish(job)->row.entry, job_finish(job)->row.name,
+                  has_proof ? " FROM DUAL WHERE @assent" : "");
+}
+
 /* The commit of a branch is checked against the journal, because its application may have handed it
  * over by disconnecting. */
 static void append_finish(struct mariadb *m, const struct job *job)
 {
     if (*job_finish(job)->row.entry != '\0') /* The application has not written it. */
-        writer_format(begin_step(m, STEP_ID_ROW), "INSERT IGNORE INTO %s VALUES ('%s','%s')",
-                      m->c.setup->journal.text, job_finish(job)->row.entry,
-                      job_finish(job)->row.name);
+        append_id_row(m, job);
     writer_format(begin_step(m, STEP_FINISH), "XA %s '%s'", job_name(job->kind), job->name.text);
     if (job->kind == JOB_COMMIT && job->branch && !job_finish(job)->detached &&
         job->proof.kind == PROOF_JOURNAL_ROW)
@@ -261,6 +276,7 @@ static void take_answer(struct mariadb *m, bool good)
     }
     if (step == STEP_FINISH || step == STEP_ID_ROW) {
         take_finish(m, m->c.finish, good);
+        m->c.broken |= step == STEP_ID_ROW; /* The isolation level may still be pending. */
         return;
     }
     if (step == STEP_PROOF) {

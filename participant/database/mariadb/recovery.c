@@ -40,7 +40,7 @@ void maria_find_fate(struct mariadb *m, struct job *job)
         maria_number(maria_query(m, job, "SELECT 1 FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                                  m->c.setup->journal.text, job->proof.text)) != 0;
     job_finish(job)->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
-    /* The job has written the row of its id, which a successor would take for proof of a commit. */
+    /* An attempt that preceded the rollback may have written the row of the id. */
     const char *id_row = job_finish(job)->row.entry;
     if (!has_row && job->status == ASSENT_OK && *id_row != '\0' &&
         !maria_command(m, "DELETE FROM %s WHERE entry = '%s'", m->c.setup->journal.text, id_row))
