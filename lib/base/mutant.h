@@ -390,6 +390,8 @@
     X(OWNER_NOT_CLOSED, "the map that ends a term leaves the owner's transactions open") \
     X(OWNER_VOTES_ON_FENCED, "an owner that has returned votes for a fenced name") \
     X(OWNER_VOTES_EARLY, "a new owner does not wait for the commits of its predecessor") \
+    X(REPLACED_NOT_CLOSED, "a replaced participant can commit above the ceiling of its last map") \
+    X(REPLACED_KEEPS_LEASE, "a replacement does not wait for the lease of the old participant") \
     X(OWNER_NEEDS_NO_LEASE, "an owner confirms a point without a lease") \
     X(OWNER_IGNORES_CEILING, "an owner confirms a point above its lease ceiling") \
     X(OWNER_LEAVES_SESSIONS, "a new owner does not end the sessions of a silent predecessor") \

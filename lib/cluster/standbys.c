@@ -45,6 +45,9 @@ bool standbys_plan(const struct cluster *now, const struct map *map, const struc
                      node->name);
             return false;
         }
+        const struct cluster_node *old = was == NULL ? cluster_node_named(now, node->name) : NULL;
+        if (old != NULL && cluster_has_database(old) && map_owner(map, old->id) == old->id)
+            node_set_add(&made->replaced, old->id);
         if (before == NULL && cluster_standbys(next, node) == 0)
             continue;
         struct map_candidate candidate = candidate_of(next, node);

@@ -129,6 +129,7 @@ struct map *map_copy(const struct map *m)
     blob_ref(copy->manifest);
     copy->placement = placement;
     memcpy(placement, m->placement, (size_t)m->placements * sizeof *placement);
+    copy->replaced = (struct node_set){0};
     copy->candidate = NULL;
     copy->candidates = 0;
     EACH_CANDIDATE (each, m)

@@ -189,6 +189,7 @@ struct map {
      * the greatest `since` among those. */
     struct node_set mixing;
     uint32_t mixing_since;
+    struct node_set replaced; /* Likewise, the owners of databases that it replaces. */
 };
 
 /* A rescue goes on at the next multiple of this: above whatever the lost coordinators have decided

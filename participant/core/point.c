@@ -7,16 +7,6 @@ hlc_ts point_clock(const struct participant *p)
     return p->clock.last;
 }
 
-hlc_ts point_minimum(const struct participant *p)
-{
-    if (p->map == NULL || p->map->described != p->map->number)
-        return p->clock.last;
-    /* A predecessor that this map removes can still commit until it receives the map. Nodes that
-     * already have the map issue timestamps just above its ceiling. */
-    hlc_ts above_ceiling = p->map->ceiling + hlc_from_ms(1);
-    return p->clock.last > above_ceiling ? p->clock.last : above_ceiling;
-}
-
 uint32_t point_incarnation(const struct participant *p)
 {
     return p->config.incarnation;
@@ -48,6 +38,8 @@ bool point_advance(struct participant *p, hlc_ts ts, struct addr to, struct msg 
     }
     p->effects = effects;
     hlc_merge(&p->clock, ts);
+    if (ts > lease_ceiling(p))
+        lease_want(p, ts);
     if (MUTANT(POINT_NO_CEILING))
         ts = 0;
     if (ts <= p->ceiling_durable) {

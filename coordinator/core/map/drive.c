@@ -64,7 +64,8 @@ static void ask(struct coordinator *c, const struct map_named *named, uint32_t n
     const struct drive *d = &c->maps.drive;
     struct map_ask a = {.number = c->maps.map->number + 1,
                         .ballot = d->ballot,
-                        .lost = d->want->cause == MAP_LOST || d->want->cause == MAP_FAILOVER,
+                        .lost = d->evicts || d->want->cause == MAP_LOST ||
+                                d->want->cause == MAP_FAILOVER,
                         .evicts = d->evicts,
                         .close = d->close,
                         .n = n};

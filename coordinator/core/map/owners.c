@@ -106,6 +106,8 @@ void owners_close_removed(const struct map *now, const struct map *next, struct 
     EACH_CANDIDATE (each, now)
         if (each->term != 0 && map_candidate(next, each->node) == NULL)
             node_set_add(close, each->node);
+    if (!MUTANT(REPLACED_NOT_CLOSED))
+        node_set_join(close, &next->replaced);
 }
 
 /* Clients go on using the old owner's names until they hear of the map. Each later name needs

@@ -421,5 +421,7 @@ struct map *wanted_map(struct coordinator *c, struct node_set *close, bool *evic
         others = false;
     if (others)
         close_all(c, m, close);
+    if (!MUTANT(REPLACED_KEEPS_LEASE))
+        *evicts = !node_set_empty(&m->replaced); /* O2 */
     return m;
 }

@@ -8,15 +8,19 @@ enum blow { BLOW_CRASH, BLOW_PAUSE, BLOW_ISOLATE, BLOW_STOP, BLOW_NO_SERVER, BLO
 
 struct machine *operator_owner(void)
 {
-    const struct chosen *chosen = oracle_chosen(rig.oracle);
-    return rig_machine(
-        map_owner(chosen_newest(chosen), cluster_node_named(chosen_file(chosen), "ledger")->id));
+    return rig_machine(map_owner(rig_map(), cluster_node_named(rig_file(), "ledger")->id));
 }
 
 static void order(void *unused);
 
 static void on_ordered(struct call *call)
 {
+    require(call->order.status != ASSENT_CONFIG && call->order.status != ASSENT_INVALID, NULL,
+            "a file is refused");
+    for (node_id id = FIRST_OWNER; id < bed.layout.seat[0]; id++)
+        require(cluster_node(rig_file(), id) != NULL ||
+                    machine_status(rig_machine(id), "has_lease") != 1,
+                NULL, "a replaced owner still has its lease");
     if (call->order.status == ASSENT_OK)
         world.pending--;
     else
@@ -61,6 +65,12 @@ static void resume(void *machine)
     suspend(machine, false);
 }
 
+static void isolate(void *machine)
+{
+    for (node_id c = 1; c <= COORDINATORS; c++)
+        net_cut(&rig.net, ((struct machine *)machine)->end.index, rig_machine(c)->end.index, true);
+}
+
 static void restart(void *machine)
 {
     nemesis_lose_for(machine, BLOW_CRASH, below(SECOND_US));
@@ -99,8 +109,13 @@ static void replace_owner(void *unused)
     join(bed.layout.seat[0], order_us);
     if (one_in(2)) /* The successor has to do without the answers of one coordinator. */
         nemesis_cut((node_id)(1 + below(COORDINATORS)), bed.layout.seat[0], 3 * SECOND_US);
-    if (returns)
+    if (returns) {
         application_burst(order_us - 8000, 8000, 4);
+        application_burst(order_us, SECOND_US, 4);
+        points_take(order_us - SECOND_US / 4, SECOND_US, lost->self->id);
+    }
+    if (returns && one_in(2))
+        testbed_after(order_us - below(20000), isolate, lost);
     points_take(order_us, 2 * SECOND_US, bed.layout.seat[0]);
 }
 
@@ -177,8 +192,7 @@ static void strike(void *unused)
     } else if (blow == BLOW_PAUSE) {
         suspend(m, true);
     } else if (blow == BLOW_ISOLATE) {
-        for (node_id c = 1; c <= COORDINATORS; c++)
-            net_cut(&rig.net, m->end.index, rig_machine(c)->end.index, true);
+        isolate(m);
     } else {
         destroy(m);
         dba_restore(id);

@@ -1,5 +1,6 @@
 #include "participant/database/adapter/protocol/consistent_point.h"
 
+#include "lib/base/invariant.h"
 #include "participant/database/adapter/evidence/heuristic.h"
 #include "participant/database/adapter/evidence/lost_commits.h"
 #include "participant/database/adapter/evidence/restore_point.h"
@@ -11,6 +12,9 @@
 #include "participant/database/adapter/state/ownership.h"
 #include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
+
+#define NO_LEASE                                                                                   \
+    "the participant has no lease from the coordinators, so another may have taken over"
 
 /* Returns whether the transaction has voted, and the database may still commit it. */
 static bool may_commit(const struct transaction *t)
@@ -40,7 +44,7 @@ static void report(struct adapter *a, uint64_t token, const struct asker *asker)
     effect_send(
         a->effects, asker->from,
         restore_point_reply(asker, &(struct point_report){.token = token,
-                                                          .clock = point_minimum(context_core(a)),
+                                                          .clock = point_clock(context_core(a)),
                                                           .voted = writer_view(&voted),
                                                           .unvoted = writer_view(&unvoted)}));
     writer_free(&voted);
@@ -60,8 +64,6 @@ static const char *defect(const struct adapter *a)
         return BREAKER_SILENT;
     if (scan != NULL && scan->status != ASSENT_OK)
         return scan->detail;
-    if (!ownership_covers(a, 0))
-        return "the participant has no lease, so a standby may have taken over";
     bool doubt = orphans_may_have_committed(a);
     if (MUTANT(SUCCESSOR_GRANTS_POINT))
         doubt = false;
@@ -85,6 +87,8 @@ static bool refuses(struct adapter *a, uint32_t limit_ms, const struct asker *as
                          : "is in doubt: see 'assent indoubt'");
         why = text;
     }
+    if (why == NULL && !ownership_is_leased(a, 0))
+        why = NO_LEASE;
     if (why != NULL)
         context_answer(a, asker, ASSENT_NO_POINT, why);
     return why != NULL;
@@ -109,19 +113,23 @@ static void admit(struct adapter *a, const struct point_request *request, const 
         effect_send(a->effects, asker->from, restore_point_reply(asker, &later));
 }
 
+/* Until the lease covers the point, the client repeats its release. The hold ends at once. */
+static struct msg *confirmation(const struct adapter *a, hlc_ts ts, const struct asker *asker)
+{
+    if (ts != 0 && !ownership_is_leased(a, ts))
+        return context_status(asker, ASSENT_OVERLOADED, NO_LEASE);
+    INVARIANT(O6, ts == 0 || point_is_leased(context_core(a), a->now_us, ts));
+    return restore_point_reply(asker, &(struct point_report){0});
+}
+
 static bool confirm(struct adapter *a, hlc_ts ts, const struct asker *asker)
 {
     const char *why = defect(a);
-    if (why == NULL && !ownership_covers(a, ts))
-        why = "the timestamp of the point is ahead of this participant's lease";
     if (why == NULL &&
-        !point_advance(context_core(a), ts, asker->from,
-                       restore_point_reply(asker, &(struct point_report){0}), &a->from_core))
+        !point_advance(context_core(a), ts, asker->from, confirmation(a, ts, asker), &a->from_core))
         why = "the timestamp of the point is too far ahead of this participant's clock";
     if (why != NULL)
         context_answer(a, asker, ASSENT_NO_POINT, why);
-    else
-        ownership_assert_lease(a, ts);
     return why == NULL;
 }
 

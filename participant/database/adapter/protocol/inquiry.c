@@ -55,7 +55,7 @@ static unsigned fact_if(bool holds, enum commit_fact fact)
 static bool may_be_inherited(const struct adapter *a, const struct txid *txid)
 {
     const bool took_over = ownership_has_taken_over(a);
-    if (!ownership_covers(a, 0) || (successor_waits(a) && (took_over || a->has_new_log)))
+    if (!ownership_is_current(a) || (successor_waits(a) && (took_over || a->has_new_log)))
         return true;
     return txid_ms(txid) <= ownership_get(a).inherited_ms &&
            (took_over || successor_waits(a) || context_map(a)->described != 0);
@@ -140,7 +140,7 @@ static void send_evidence(struct adapter *a, const struct asker *asker,
 {
     struct writer w = {0};
     if (evidence.state == SQL_ID_ABSENT)
-        ownership_assert_lease(a, 0);
+        ownership_assert_lease(a);
     sql_evidence_write(&w, &evidence);
     effect_send(a->effects, asker->from, context_reply_value(asker, &w));
 }
@@ -166,7 +166,7 @@ static struct sql_evidence evidence_of(const struct adapter *a, const struct id_
                                        const struct job *found)
 {
     struct sql_evidence evidence = job_lookup(found)->evidence;
-    if (evidence.state == SQL_ID_ABSENT && (question->incomplete || !ownership_covers(a, 0) ||
+    if (evidence.state == SQL_ID_ABSENT && (question->incomplete || !ownership_is_current(a) ||
                                             (found->journaled && lost_commits_check_is_due(a))))
         return (struct sql_evidence){.state = SQL_ID_PENDING};
     evidence.undone &= heuristic_count(a) > 0;

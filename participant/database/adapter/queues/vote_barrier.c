@@ -115,6 +115,8 @@ static void end_hold(struct adapter *a, struct hold *hold)
 
 void vote_barrier_expire(struct adapter *a, uint64_t until_us)
 {
+    if (until_us == UINT64_MAX) /* The lease of a later term must not confirm these. */
+        memset(a->vote_barrier->released, 0, sizeof a->vote_barrier->released);
     for (uint32_t i = a->vote_barrier->n; i-- > 0;) {
         if (a->vote_barrier->active[i].until_us > until_us)
             continue;

@@ -133,7 +133,7 @@ bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct
     if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
         forgotten = false;
     const bool lost = rollback_may_have_lost(&a->rollback, &o->id, a->config.txid_skew_ms);
-    if ((committed || forgotten || lost) && !ownership_covers(a, 0)) {
+    if ((committed || forgotten || lost) && !ownership_is_current(a)) {
         o->state = ORPHAN_WAITING;
     } else if (!committed && lost) {
         list(a, o, "the participant's disk was restored, so it may have lost its vote");
@@ -217,7 +217,7 @@ static void commit_if_same(struct adapter *a, struct orphan *o, const struct pro
 bool orphans_hear(struct adapter *a, const struct event *e)
 {
     struct name_answer answer;
-    if (e->msg->doubts.status != ASSENT_OK || !ownership_covers(a, 0) ||
+    if (e->msg->doubts.status != ASSENT_OK || !ownership_is_current(a) ||
         !name_answer_decode(blob_bytes(e->msg->doubts.body), &answer))
         return false;
     const struct sql_name name =
@@ -225,7 +225,7 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     struct orphan *o = find(a, &name);
     if (o == NULL || !o->inherited || o->has_verdict)
         return false;
-    ownership_assert_lease(a, 0);
+    ownership_assert_lease(a);
     node_set_add(&o->heard, e->from.node);
     if (answer.fate == NAME_UNUSED)
         node_set_add(&o->unused_at, e->from.node);

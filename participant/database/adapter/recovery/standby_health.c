@@ -222,7 +222,7 @@ void standby_health_scan_begins(struct adapter *a, struct job *scan)
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, a)
-        if (peer->may_hold_locks && has_failed(a, peer) && ownership_covers(a, 0))
+        if (peer->may_hold_locks && has_failed(a, peer) && ownership_is_current(a))
             job_scan(scan)->sessions =
                 (struct session_work){.node = peer->report.node, .ends = true};
 }
@@ -232,7 +232,7 @@ void standby_health_scan_ended(struct adapter *a, const struct job *scan)
     struct standby_health *h = a->standby_health;
     const struct session_work *work = &job_scan(scan)->sessions;
     struct peer_candidate *peer = find(a, work->node);
-    bool verified = ownership_get(a).verified || ownership_covers(a, 0);
+    bool verified = ownership_get(a).verified || ownership_is_current(a);
     if (scan->status != ASSENT_OK || !ownership_is_candidate(a))
         return;
     if (peer != NULL && work->ends) {

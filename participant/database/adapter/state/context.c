@@ -81,13 +81,18 @@ struct msg *context_reply_value(const struct asker *asker, struct writer *value)
     return m;
 }
 
-void context_answer(struct adapter *a, const struct asker *asker, assent_status status,
-                    const char *detail)
+struct msg *context_status(const struct asker *asker, assent_status status, const char *detail)
 {
     struct msg *m = context_reply(asker, NULL);
     m->read_result.status = status;
     m->read_result.detail = detail == NULL ? NULL : blob_new(bytes_of_text(detail));
-    effect_send(a->effects, asker->from, m);
+    return m;
+}
+
+void context_answer(struct adapter *a, const struct asker *asker, assent_status status,
+                    const char *detail)
+{
+    effect_send(a->effects, asker->from, context_status(asker, status, detail));
 }
 
 void context_log(const struct adapter *a, const char *event, const char *format, ...)

@@ -124,7 +124,8 @@ void context_waits(const struct adapter *a, const struct txid *txid, enum stage 
  * may be NULL, and the second frees `value`. */
 struct msg *context_reply(const struct asker *asker, struct blob *results);
 struct msg *context_reply_value(const struct asker *asker, struct writer *value);
-/* Sends a status. `detail` may be NULL. */
+/* The first returns such a message with a status, and the second sends it. `detail` may be NULL. */
+struct msg *context_status(const struct asker *asker, assent_status status, const char *detail);
 void context_answer(struct adapter *a, const struct asker *asker, assent_status status,
                     const char *detail);
 

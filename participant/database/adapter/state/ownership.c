@@ -147,13 +147,11 @@ bool ownership_has_passed(const struct adapter *a, const struct transaction *t)
     if (MUTANT(STANDBY_REPORTS_MIXED))
         return false;
     return ownership_is_candidate(a) &&
-           (t->head.epoch < a->ownership->record.term || !ownership_covers(a, 0));
+           (t->head.epoch < a->ownership->record.term || !ownership_is_current(a));
 }
 
-bool ownership_covers(const struct adapter *a, hlc_ts ts)
+bool ownership_is_leased(const struct adapter *a, hlc_ts ts)
 {
-    if (!ownership_is_owner(a) || !ownership_is_candidate(a))
-        return ownership_is_owner(a);
     if (MUTANT(OWNER_NEEDS_NO_LEASE))
         return true;
     if (MUTANT(OWNER_IGNORES_CEILING))
@@ -161,8 +159,13 @@ bool ownership_covers(const struct adapter *a, hlc_ts ts)
     return !a->ownership->is_leaving && point_is_leased(context_core(a), a->now_us, ts);
 }
 
-void ownership_assert_lease(const struct adapter *a, hlc_ts ts)
+bool ownership_is_current(const struct adapter *a)
+{
+    return ownership_is_owner(a) && (!ownership_is_candidate(a) || ownership_is_leased(a, 0));
+}
+
+void ownership_assert_lease(const struct adapter *a)
 {
     INVARIANT(O6, ownership_is_owner(a));
-    INVARIANT(O6, !ownership_is_candidate(a) || point_is_leased(context_core(a), a->now_us, ts));
+    INVARIANT(O6, !ownership_is_candidate(a) || point_is_leased(context_core(a), a->now_us, 0));
 }

@@ -51,9 +51,11 @@ bool ownership_is_peer(const struct adapter *a, node_id node);
 bool ownership_admits(const struct adapter *a, struct transaction *t);
 /* Returns whether a successor may have finished the transaction. */
 bool ownership_has_passed(const struct adapter *a, const struct transaction *t);
-/* Returns whether no peer has committed yet, or ever will at a timestamp up to `ts`. */
-bool ownership_covers(const struct adapter *a, hlc_ts ts);
-/* Stops the process unless the participant owns the database under a lease that covers `ts`. */
-void ownership_assert_lease(const struct adapter *a, hlc_ts ts);
+/* Returns whether no successor of this owner has committed yet, or ever will at up to `ts`. */
+bool ownership_is_leased(const struct adapter *a, hlc_ts ts);
+/* Returns whether it is the owner, and no standby can have taken over. */
+bool ownership_is_current(const struct adapter *a);
+/* Stops the process unless that holds. */
+void ownership_assert_lease(const struct adapter *a);
 
 #endif
