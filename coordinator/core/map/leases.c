@@ -172,7 +172,8 @@ static bool may_grant(const struct coordinator *c, node_id node, uint32_t map)
     const struct maps *s = &c->maps;
     if (MUTANT(GRANTS_TO_THE_CLOSED))
         return map == s->map->number;
-    return map == s->map->number && !node_set_has(&s->frozen, node);
+    /* A removed participant keeps its connections for a moment. */
+    return map == s->map->number && c->is_participant[node] && !node_set_has(&s->frozen, node);
 }
 
 static hlc_ts durable_ceiling(const struct maps *s)
