@@ -109,17 +109,15 @@ static void report_submitted(struct job *job)
 
 /* ---- the adapter's host ---- */
 
-static void submit(void *arg, struct job *job)
+static void submit(struct job *job)
 {
-    (void)arg;
     crashpoint("before-database", job_name(job->kind));
     report_submitted(job);
     node->backend->submit(job);
 }
 
-static struct job *done(void *arg)
+static struct job *done(void)
 {
-    (void)arg;
     struct job *job = node->backend->done();
     if (job != NULL)
         crashpoint("after-database", job_name(job->kind));
@@ -128,22 +126,14 @@ static struct job *done(void *arg)
     return job;
 }
 
-static void cut(void *arg, struct job *job)
+static const char *node_name(node_id id)
 {
-    (void)arg;
-    node->backend->cut(job);
-}
-
-static const char *node_name(void *arg, node_id id)
-{
-    (void)arg;
     const struct cluster_node *found = cluster_node(backend_cluster(), id);
     return found == NULL ? NULL : found->name;
 }
 
-static void warn(void *arg, const char *event, const char *sentence)
+static void warn(const char *event, const char *sentence)
 {
-    (void)arg;
     if (node->backend->warn != NULL)
         node->backend->warn(event, sentence);
     else
@@ -165,7 +155,7 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                       node->participant.step,
                                       submit,
                                       done,
-                                      cut,
+                                      node->backend->cut,
                                       node_name,
                                       warn,
                                       node->backend->is_payload,

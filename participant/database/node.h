@@ -17,11 +17,10 @@ struct backend {
     struct job *(*done)(void);
     void (*cut)(struct job *job);
     bool (*is_payload)(struct bytes payload);
+    struct drain_order (*drain)(void);
+    void (*move)(void);
     /* After a RUN, it is called every BACKEND_SAMPLE_US until it returns false. It may be NULL. */
     bool (*sample)(void);
-    /* As in struct adapter_host. */
-    struct drain_order (*drain)(void *arg);
-    void (*move)(void *arg);
     /* Unless it is NULL, it gets the adapter's warnings in place of the log. */
     void (*warn)(const char *event, const char *sentence);
     void *arg;

@@ -40,7 +40,7 @@ struct member {
 
 struct policy {
     enum sql_dialect dialect;
-    bool records;
+    bool records; /* The participant writes the journal's rows of a branch, before it commits. */
     uint64_t now_us;
 
     TAILQ_HEAD(, job) queue[QUEUES];
@@ -67,12 +67,12 @@ struct policy {
     struct member member[];
 };
 
-struct policy *policy_new(enum sql_dialect dialect, bool records, uint32_t statements)
+struct policy *policy_new(enum sql_dialect dialect, uint32_t statements)
 {
     const uint32_t members = statements + SQL_CONNECTIONS_SPARE;
     struct policy *p = xcalloc(1, sizeof *p + members * sizeof p->member[0]);
     p->dialect = dialect;
-    p->records = records;
+    p->records = dialect == SQL_POSTGRESQL;
     p->running_max = statements;
     p->in_state[STATE_CLOSED] = p->allowed = p->members = members;
     for (enum queue q = 0; q < QUEUES; q++)

@@ -23,8 +23,8 @@ struct assignment {
     bool inspects; /* The scan also inspects the server. */
 };
 
-/* There are `statements` + SQL_CONNECTIONS_SPARE connections. `records` is as in struct server. */
-struct policy *policy_new(enum sql_dialect dialect, bool records, uint32_t statements);
+/* There are `statements` + SQL_CONNECTIONS_SPARE connections. */
+struct policy *policy_new(enum sql_dialect dialect, uint32_t statements);
 void policy_free(struct policy *p);
 /* Begins a turn of the event loop, at this monotonic time. */
 void policy_begin_turn(struct policy *p, uint64_t now_us);

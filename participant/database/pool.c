@@ -213,7 +213,7 @@ struct pool *pool_new(const struct server *server, const struct setup *setup, ui
     const uint32_t n = connections + SQL_CONNECTIONS_SPARE;
     struct pool *p = xcalloc(1, sizeof *p + n * sizeof p->connection[0]);
     p->setup = *setup;
-    p->policy = policy_new(server->dialect, server->records, connections);
+    p->policy = policy_new(server->dialect, connections);
     p->connections = n;
     open_descriptors(p);
     for (uint32_t i = 0; i < n; i++)

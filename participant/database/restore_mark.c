@@ -1,6 +1,5 @@
 #include "participant/database/restore_mark.h"
 
-#include <stdio.h>
 #include <sys/param.h>
 
 /* Everything that the owner had prepared at a point was decided after it. */
@@ -12,17 +11,14 @@ static void discard_prepared(const struct server *server, struct connection *c,
     server->scan(c, &list);
     if (list.status != ASSENT_OK)
         job_fail_like(job, 0, &list);
-    struct reader names = reader_of(writer_view(&job_scan(&list)->names));
-    struct bytes name;
-    for (bool here; job->status == ASSENT_OK && job_next_found(&names, &name, &here);) {
-        if (!here || !bytes_has_prefix(name, bytes_of(owner->text, len)))
-            continue;
-        snprintf(job->name.text, sizeof job->name.text, "%.*s", (int)name.len,
-                 (const char *)name.data);
-        if (len + strspn(job->name.text + len, "0123456789abcdef") == name.len)
+    for (uint32_t i = 0; i < job_scan(&list)->listed && job->status == ASSENT_OK; i++) {
+        const char *name = job->name.text;
+        job->name = job_scan(&list)->found[i].name;
+        if (job_scan(&list)->found[i].here && strncmp(name, owner->text, len) == 0 &&
+            name[len + strspn(name + len, "0123456789abcdef")] == '\0')
             server->discard(c, job);
     }
-    writer_free(&job_scan(&list)->names);
+    free(job_scan(&list)->found);
 }
 
 static void take_step(const struct server *server, struct connection *c, struct mark_work *work,

@@ -79,7 +79,6 @@ enum exchange { EXCHANGE_OVER, EXCHANGE_READS, EXCHANGE_WRITES };
 struct server {
     enum sql_dialect dialect;
     const char *program, *summary;
-    bool records; /* The participant writes the journal's rows of a branch, before it commits. */
 
     /* ---- These calls do not block. ---- */
 

@@ -105,20 +105,18 @@ static void cut(struct job *job)
     pool_cut(pool, job);
 }
 
-static struct drain_order drain(void *arg)
+static struct drain_order drain(void)
 {
     const struct cluster_node *self =
         pool == NULL ? NULL : cluster_node(backend_cluster(), own_entry->id);
-    (void)arg;
     if (self == NULL)
         return (struct drain_order){0};
     return (struct drain_order){self->database.drained,
                                 strcmp(self->database.url, pool_url(pool)) != 0};
 }
 
-static void move(void *arg)
+static void move(void)
 {
-    (void)arg;
     pool_move(pool, backend_url(own_entry));
 }
 

@@ -8,7 +8,7 @@
 #include "tests/lib/say.h"
 
 static const uint8_t cluster[SQL_CLUSTER_BYTES];
-static const struct world_database *stepping;
+static struct world_database *stepping;
 
 struct world_database *world_database_new(const char *name, node_id id, const char *flavour,
                                           struct writer *const *trace)
@@ -48,35 +48,34 @@ static void step(void *arg, const struct event *e, struct effects *effects)
     participant_step(core(arg), e, effects);
 }
 
-static void submit(void *arg, struct job *job)
+static void submit(struct job *job)
 {
-    struct world_database *d = arg;
+    struct world_database *d = stepping;
     TAILQ_INSERT_TAIL(&d->submitted, job, link);
 }
 
-static struct job *done(void *arg)
+static struct job *done(void)
 {
-    struct world_database *d = arg;
+    struct world_database *d = stepping;
     struct job *job = d->done;
     d->done = NULL;
     return job;
 }
 
-static void cut(void *arg, struct job *job)
+static void cut(struct job *job)
 {
-    (void)arg;
     job_too_slow(job);
 }
 
-static const char *node_name(void *arg, node_id node)
+static const char *node_name(node_id node)
 {
-    const struct world_database *d = arg;
+    const struct world_database *d = stepping;
     return node == d->id ? d->name : NULL;
 }
 
-static void warn(void *arg, const char *event, const char *sentence)
+static void warn(const char *event, const char *sentence)
 {
-    const struct world_database *d = arg;
+    const struct world_database *d = stepping;
     (void)sentence;
     say(*d->trace, "  %s warns %s\n", d->name, event);
 }
@@ -94,6 +93,7 @@ void world_database_open(struct world_database *d, struct participant *participa
                                       .warn = warn,
                                       .core = core};
     TAILQ_INIT(&d->submitted);
+    stepping = d;
     d->core = participant;
     d->adapter = adapter_new(&config, &host);
 }

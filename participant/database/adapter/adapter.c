@@ -1,21 +1,17 @@
 #include "participant/database/adapter/adapter.h"
 
 #include "lib/wire/ops_codec.h"
-#include "participant/database/adapter/evidence/heuristic.h"
 #include "participant/database/adapter/evidence/id_horizon.h"
 #include "participant/database/adapter/evidence/idempotency.h"
 #include "participant/database/adapter/evidence/lost_commits.h"
-#include "participant/database/adapter/evidence/restore_point.h"
-#include "participant/database/adapter/protocol/backend.h"
-#include "participant/database/adapter/protocol/branch_lookup.h"
 #include "participant/database/adapter/protocol/consistent_point.h"
+#include "participant/database/adapter/protocol/database.h"
 #include "participant/database/adapter/protocol/first_phase.h"
 #include "participant/database/adapter/protocol/inquiry.h"
 #include "participant/database/adapter/protocol/lifecycle.h"
 #include "participant/database/adapter/protocol/second_phase.h"
 #include "participant/database/adapter/protocol/service.h"
 #include "participant/database/adapter/queues/breaker.h"
-#include "participant/database/adapter/queues/intent.h"
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
@@ -23,7 +19,6 @@
 #include "participant/database/adapter/recovery/drain.h"
 #include "participant/database/adapter/recovery/name_query.h"
 #include "participant/database/adapter/recovery/orphans.h"
-#include "participant/database/adapter/recovery/owner_notes.h"
 #include "participant/database/adapter/recovery/recovery_scan.h"
 #include "participant/database/adapter/recovery/standby_health.h"
 #include "participant/database/adapter/recovery/successor.h"
@@ -31,20 +26,29 @@
 #include "participant/database/adapter/state/journal.h"
 #include "participant/database/adapter/state/log_batch.h"
 #include "participant/database/adapter/state/ownership.h"
-#include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
+
+#define DECLARE(name)  extern const struct module name##_module;
+#define ADDRESS(name)  &name##_module,
+#define ALLOCATE(name) a->name = xcalloc(1, name##_module.size);
+#define RELEASE(name)  free(a->name);
+ADAPTER_MODULES(DECLARE)
+static const struct module *const modules[] = {ADAPTER_MODULES(ADDRESS) NULL};
 
 struct adapter *adapter_new(const struct adapter_config *config, const struct adapter_host *host)
 {
     struct adapter *a = xcalloc(1, sizeof *a);
     a->config = *config;
     a->host = *host;
-    a->traits = &first_phase_backend(a)->traits;
+    a->ops = config->dialect == SQL_SERVICE ? &service_ops : &database_ops;
+    a->traits = &a->ops->traits;
     a->watermark = config->floor;
     effects_init(&a->from_core);
     timers_init(&a->timers);
-#define INIT_MODULE(name) name##_init(a);
-    ADAPTER_MODULES(INIT_MODULE)
+    ADAPTER_MODULES(ALLOCATE)
+    for (int i = 0; modules[i] != NULL; i++)
+        if (modules[i]->init != NULL)
+            modules[i]->init(a);
     return a;
 }
 
@@ -61,21 +65,15 @@ void adapter_free(struct adapter *a)
     successor_release(a);
     effects_free(&a->from_core);
     effects_free(log_batch_records(a));
-    orphans_free(a);
-    idempotency_free(a);
-    restore_point_free(a);
-    lost_commits_free(a);
-    heuristic_free(a);
-    ownership_free(a);
-    scan_schedule_free(a);
-#define FREE_MODULE(name) free(a->name);
-    ADAPTER_MODULES(FREE_MODULE)
+    for (int i = 0; modules[i] != NULL; i++)
+        if (modules[i]->destroy != NULL)
+            modules[i]->destroy(a);
+    ADAPTER_MODULES(RELEASE)
     free(a);
 }
 
 bool adapter_restore(struct adapter *a, const struct record *record)
 {
-    const struct backend_ops *backend = first_phase_backend(a);
     const struct bytes body = blob_bytes(record->body);
     if (record->kind == RECORD_PREPARED)
         return first_phase_restore(a, record);
@@ -83,31 +81,18 @@ bool adapter_restore(struct adapter *a, const struct record *record)
         return rollback_decode(body, &a->rollback);
     if (record->kind != RECORD_DATABASE)
         return true;
-    switch (record_id_number(&record->txid)) {
-    case NOTE_DECISIONS:
-        second_phase_restore(a, record->body);
-        return true;
-    case NOTE_HEURISTIC:
-        return heuristic_restore(a, body);
-    case NOTE_WITNESSES:
-        return lost_commits_restore(a, body);
-    case NOTE_ID_HORIZON:
-        return id_horizon_restore(a, body);
-    case NOTE_RESTORE_POINT:
-        return restore_point_restore(a, body);
-    case NOTE_OWNERSHIP:
-        return ownership_restore(a, body);
-    default:
-        return record_id_number(&record->txid) < NOTE_INTENTS ||
-               (backend->restore != NULL && backend->restore(a, record));
-    }
+    const uint32_t id = record_id_number(&record->txid);
+    for (int i = 0; modules[i] != NULL; i++)
+        if (modules[i]->note == id && modules[i]->restore != NULL)
+            return modules[i]->restore(a, body);
+    return id < NOTE_INTENTS || (a->ops->restore != NULL && a->ops->restore(a, record));
 }
 
 /* ---- Events. A function returns true if the core must not get the event. ---- */
 
 static bool is_own_read(const struct adapter *a, const struct op *op)
 {
-    return op->kind < 64 && (first_phase_backend(a)->reads >> op->kind & 1) != 0 &&
+    return op->kind < 64 && (a->ops->reads >> op->kind & 1) != 0 &&
            (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
 }
 
@@ -178,13 +163,10 @@ static bool on_stored(struct adapter *a, const struct event *e)
 {
     if (e->stored.kind == RECORD_DATABASE) {
         const uint32_t id = record_id_number(&e->stored.txid);
-        if (id == NOTE_DECISIONS)
-            second_phase_stored(a);
-        else if (id == NOTE_WITNESSES)
-            lost_commits_stored(a);
-        else if (id == NOTE_RESTORE_POINT)
-            restore_point_stored(a);
-        else if (id >= NOTE_INTENTS)
+        for (int i = 0; modules[i] != NULL; i++)
+            if (modules[i]->note == id && modules[i]->stored != NULL)
+                modules[i]->stored(a);
+        if (id >= NOTE_INTENTS)
             first_phase_intent_stored(a, id, e->stored.status);
         return true;
     }
@@ -226,7 +208,7 @@ static bool on_loaded(struct adapter *a, const struct event_loaded *loaded)
 static void on_job(struct adapter *a, struct job *job)
 {
     struct piece *piece = transactions_piece(a, &job->name);
-    first_phase_backend(a)->job_ended(a, job);
+    a->ops->job_ended(a, job);
     if (job->kind == JOB_SCAN) {
         recovery_scan_ended(a, job);
     } else if (job->kind == JOB_LOOKUP && !job->branch) {
@@ -249,7 +231,7 @@ static void on_timer(struct adapter *a, const struct timer *timer)
         (t->state < TXN_PREPARED ? first_phase_timer : second_phase_timer)(a, t);
         break;
     case TIMER_JOB:
-        a->host.cut(a->host.arg, timer->owner);
+        a->host.cut(timer->owner);
         break;
     case TIMER_SCAN:
         recovery_scan_begin(a);
@@ -294,7 +276,7 @@ static bool on_event(struct adapter *a, const struct event *e)
         idempotency_hear_clock(a, e->peer.clock_ahead_ms);
         return false;
     case EVENT_TICK:
-        while ((job = a->host.done(a->host.arg)) != NULL)
+        while ((job = a->host.done()) != NULL)
             on_job(a, job);
         while ((timer = timers_pop(&a->timers, a->now_us)) != NULL)
             on_timer(a, timer);
@@ -308,19 +290,18 @@ static bool on_event(struct adapter *a, const struct event *e)
 
 static void on_effect(struct adapter *a, struct effect *effect, bool heard)
 {
-    const struct backend_ops *backend = first_phase_backend(a);
     const enum record_kind kind = effect->kind == EFFECT_PERSIST ? effect->record.kind : 0;
     const bool decides = kind == RECORD_COMMITTED || kind == RECORD_ABORTED;
     struct transaction *t = decides ? transactions_find(a, &effect->record.txid) : NULL;
     if (kind == RECORD_WATERMARK)
         a->watermark = effect->record.ts;
-    if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && backend->inform != NULL)
-        backend->inform(a, effect->msg);
+    if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && a->ops->inform != NULL)
+        a->ops->inform(a, effect->msg);
     if (effect->kind == EFFECT_PREPARE) {
         first_phase_prepare(a, effect);
     } else if (t != NULL && t->state == TXN_PREPARED) {
-        if (backend->decided != NULL)
-            backend->decided(a, effect);
+        if (a->ops->decided != NULL)
+            a->ops->decided(a, effect);
         second_phase_decided(a, t, effect, heard);
     } else {
         TAILQ_INSERT_TAIL(a->effects, effect, link);
@@ -360,8 +341,8 @@ void adapter_start(struct adapter *a, uint32_t branch_timeout_ms, uint64_t now_u
     takeover_follow_map(a);
     take_effects(a, false);
     second_phase_start(a);
-    if (first_phase_backend(a)->start != NULL)
-        first_phase_backend(a)->start(a);
+    if (a->ops->start != NULL)
+        a->ops->start(a);
     step_ends(a, false);
 }
 
@@ -382,7 +363,7 @@ void adapter_step(struct adapter *a, const struct event *e, struct effects *effe
     a->effects = effects;
     const bool heard = brings_decision(a, e);
     if (!a->confirmed && !e->unconfirmed)
-        first_phase_backend(a)->confirmed(a);
+        a->ops->confirmed(a);
     a->confirmed = !e->unconfirmed;
     if (!on_event(a, e))
         context_tell_core(a, *e);
@@ -424,5 +405,5 @@ void adapter_status(const struct adapter *a, struct writer *text)
 {
     struct status status = {.text = text};
     voting_status(a, &status);
-    first_phase_backend(a)->status(a, &status);
+    a->ops->status(a, &status);
 }

@@ -19,11 +19,10 @@ void foreign_describe(const struct job *scan, const uint8_t *cluster, enum sql_d
                       uint64_t wall_ms, struct writer *lines)
 {
     const bool xa = dialect == SQL_MARIADB;
-    for (struct reader r = reader_of(writer_view(&job_scan(scan)->names));
-         r.rest.len > 0 && !r.bad;) {
+    for (uint32_t i = 0; i < job_scan(scan)->listed; i++) {
+        const struct found *found = &job_scan(scan)->found[i];
         struct txid id;
-        const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
-        if (reader_u8(&r) == 0 || !read_foreign(name, cluster, &id))
+        if (!found->here || !read_foreign(bytes_of_text(found->name.text), cluster, &id))
             continue;
         const uint32_t timeout_ms = sql_is_branch(&id)
                                         ? sql_branch_timeout_ms(&id, SQL_BRANCH_MS_DEFAULT)
@@ -31,9 +30,8 @@ void foreign_describe(const struct job *scan, const uint8_t *cluster, enum sql_d
         if (txid_ms(&id) + timeout_ms <= wall_ms)
             writer_format(lines,
                           "another cluster has left a transaction prepared, with its locks. Only "
-                          "if this database is a copy, end it with %s, or run: %s '%.*s'\n",
+                          "if this database is a copy, end it with %s, or run: %s '%s'\n",
                           xa ? "XA COMMIT" : "COMMIT PREPARED",
-                          xa ? "XA ROLLBACK" : "ROLLBACK PREPARED", (int)name.len,
-                          (const char *)name.data);
+                          xa ? "XA ROLLBACK" : "ROLLBACK PREPARED", found->name.text);
     }
 }

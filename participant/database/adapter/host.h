@@ -13,18 +13,18 @@ struct drain_order {
 };
 
 struct adapter_host {
-    void *arg;
+    void *arg; /* That of step() and core(). */
     /* Runs one step of the core. */
     void (*step)(void *arg, const struct event *event, struct effects *effects);
     /* Lends the job until done() returns it, which it does once, in any order. */
-    void (*submit)(void *arg, struct job *job);
-    struct job *(*done)(void *arg); /* It returns NULL if no job has ended. */
+    void (*submit)(struct job *job);
+    struct job *(*done)(void); /* It returns NULL if no job has ended. */
     /* Makes a job end soon. It fails, unless it has already succeeded. */
-    void (*cut)(void *arg, struct job *job);
+    void (*cut)(struct job *job);
     /* Returns NULL if the cluster has no such node. */
-    const char *(*node_name)(void *arg, node_id node);
+    const char *(*node_name)(node_id node);
     /* Writes to the operator's log. `event` is a constant, such as "database.away". */
-    void (*warn)(void *arg, const char *event, const char *sentence);
+    void (*warn)(const char *event, const char *sentence);
     /* Whether a service can be called with this payload. It is used only with SQL_SERVICE. */
     bool (*is_payload)(struct bytes payload);
     /* Returns the core, for participant/core/point.h. */
@@ -35,8 +35,8 @@ struct adapter_host {
     /* Lends the transaction's label, or "". The function may be NULL. */
     const char *(*label)(const struct txid *txid);
     /* These two may be NULL together. After the second, all jobs go to the active file's URL. */
-    struct drain_order (*drain)(void *arg);
-    void (*move)(void *arg);
+    struct drain_order (*drain)(void);
+    void (*move)(void);
 };
 
 struct adapter_config {

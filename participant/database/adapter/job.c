@@ -37,7 +37,7 @@ static void free_scan(struct scan_job *scan)
     if (scan->mark != NULL)
         writer_free(&scan->mark->position);
     free(scan->mark);
-    writer_free(&scan->names);
+    free(scan->found);
     writer_free(&scan->problems);
     writer_free(&scan->notices);
 }
@@ -235,16 +235,12 @@ void job_statement_done(struct job *job, uint64_t count)
 void job_found(struct job *job, struct bytes name, bool here)
 {
     struct scan_job *scan = job_scan(job);
-    scan->listed++;
-    writer_bytes(&scan->names, name);
-    writer_u8(&scan->names, here);
-}
-
-bool job_next_found(struct reader *names, struct bytes *name, bool *here)
-{
-    *name = reader_bytes(names, VALUE_BYTES_MAX);
-    *here = reader_u8(names) != 0;
-    return !names->bad;
+    if ((scan->listed & (scan->listed + 1)) == 0) /* The array doubles when it is full. */
+        scan->found = xrealloc(scan->found, (2 * (size_t)scan->listed + 1) * sizeof *scan->found);
+    struct found *found = &scan->found[scan->listed++];
+    *found = (struct found){.here = here};
+    if (name.len < sizeof found->name.text && memchr(name.data, '\0', name.len) == NULL)
+        memcpy(found->name.text, name.data, name.len);
 }
 
 struct blob *job_results(const struct job *job, bool restamped)

@@ -111,6 +111,12 @@ struct mark_work {
     char refusal[DETAIL_BYTES_MAX + 1]; /* Why the step cannot succeed on this server, or "". */
 };
 
+/* A prepared transaction in the server. A name that cannot be Assent's may be empty. */
+struct found {
+    struct sql_name name;
+    bool here; /* It is false if it is known to be in another database of the same server. */
+};
+
 /* JOB_SCAN, the recovery scan, lists the prepared transactions. Its other tasks have to see the
  * same server, so they share its connection. Each is skipped if its member is zero. */
 struct scan_job {
@@ -122,8 +128,8 @@ struct scan_job {
     struct witness *witness;
     uint32_t witnesses;
 
-    uint32_t listed;                 /* The number of prepared transactions in the server. */
-    struct writer names;             /* See job_found(). */
+    uint32_t listed; /* The number of prepared transactions in the server. */
+    struct found *found;
     struct writer problems, notices; /* See job_problem() and job_notice(). */
 };
 
@@ -234,11 +240,7 @@ bool job_column(struct job *job, const char *name, enum sql_column type);
 bool job_value(struct job *job, assent_type type, struct bytes data);
 void job_statement_done(struct job *job, uint64_t count);
 
-/* Adds a prepared transaction to a scan. `here` is false if it is known to be in another database
- * of the same server. */
 void job_found(struct job *job, struct bytes name, bool here);
-/* Reads the next one from the scan's `names`. Returns false at their end. */
-bool job_next_found(struct reader *names, struct bytes *name, bool *here);
 
 /* Returns the results for the vote of a successful RUN, with the caller's reference. Unless the
  * proof is the journal key of the vote's timestamp, it follows as one more result, with this

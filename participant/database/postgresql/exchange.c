@@ -392,7 +392,7 @@ void pg_settle(struct connection *c, struct job *job)
     }
     if (job->kind != JOB_RUN) {
         if (pg->other_owner)
-            pg_finish_as_owner(pg, job);
+            pg_finish_as_owner(&pg->c, job);
         else
             job_finish(job)->fate = pg_find_fate(pg, job);
         if (job->kind == JOB_COMMIT && job_finish(job)->fate == FATE_COMMITTED && job->branch &&

@@ -8,7 +8,6 @@ int main(int argc, char **argv)
         .program = "assent-postgresql",
         .summary = "Run a participant of an Assent cluster that commits transactions in a "
                    "PostgreSQL database.",
-        .records = true,
         .knows = pg_knows,
         .send = pg_send,
         .send_batch = pg_send_batch,
@@ -24,7 +23,7 @@ int main(int argc, char **argv)
         .read_mark = pg_read_mark,
         .write_mark = pg_write_mark,
         .position = pg_position,
-        .discard = pg_discard,
+        .discard = pg_finish_as_owner,
         .is_independent = pg_is_independent,
         .learn = pg_learn,
         .settle = pg_settle,

@@ -40,8 +40,3 @@ uint64_t pg_position(struct connection *c, struct writer *out, struct job *job)
     PQclear(found);
     return server_ms;
 }
-
-void pg_discard(struct connection *c, struct job *job)
-{
-    pg_finish_as_owner(pg_of(c), job);
-}

@@ -2,8 +2,9 @@
 
 #include "participant/database/postgresql/session.h"
 
-void pg_finish_as_owner(struct postgresql *pg, struct job *job)
+void pg_finish_as_owner(struct connection *c, struct job *job)
 {
+    struct postgresql *pg = pg_of(c);
     char finish[QUERY_BYTES];
     snprintf(finish, sizeof finish, "%s PREPARED '%s'", job_name(job->kind), job->name.text);
     if (pg_rows(pg, job,

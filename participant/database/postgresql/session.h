@@ -109,7 +109,7 @@ bool pg_send_trigger_check(struct postgresql *pg, const struct group_table *tabl
 
 /* recovery.c */
 /* Finishes a branch that its application has prepared after SET ROLE. */
-void pg_finish_as_owner(struct postgresql *pg, struct job *job);
+void pg_finish_as_owner(struct connection *c, struct job *job);
 /* Finds out what became of a transaction that is no longer prepared. */
 enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_scan(struct connection *c, struct job *job);
@@ -118,7 +118,6 @@ void pg_scan(struct connection *c, struct job *job);
 uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job);
 void pg_write_mark(struct connection *c, uint64_t mark, struct job *job);
 uint64_t pg_position(struct connection *c, struct writer *out, struct job *job);
-void pg_discard(struct connection *c, struct job *job);
 
 /* lock_waits.c */
 void pg_lock_waits(struct connection *c, struct job *job);

@@ -275,10 +275,9 @@ static void describe_scan(struct side *side, const struct scan_job *scan)
 {
     const struct mark_work *mark = scan->mark;
     for (int i = 0; i < NAMES; i++) {
-        struct reader names = reader_of(writer_view(&scan->names));
-        struct bytes name;
-        for (bool here; job_next_found(&names, &name, &here);)
-            note(side, here && bytes_equal(name, bytes_of_text(name_of(i).text)),
+        for (uint32_t k = 0; k < scan->listed; k++)
+            note(side,
+                 scan->found[k].here && strcmp(scan->found[k].name.text, name_of(i).text) == 0,
                  (char[]){(char)('a' + i), '\0'});
     }
     note(side, scan->sessions.found, "found");

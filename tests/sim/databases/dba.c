@@ -79,9 +79,8 @@ void dba_restore(node_id lost)
     }
 }
 
-struct drain_order dba_drain_order(void *unused)
+struct drain_order dba_drain_order(void)
 {
-    (void)unused;
     return backend_arg() == &bed.process[FIRST_OWNER] ? world.order : (struct drain_order){0};
 }
 
@@ -95,9 +94,8 @@ static bool awaits_outcome(void)
 }
 
 /* The new URL leads to the same server, so that the other checks still hold. */
-void dba_moved(void *unused)
+void dba_moved(void)
 {
-    (void)unused;
     world.order.moves = false;
     require(!world.scan_works || !awaits_outcome(), NULL,
             "the participant leaves a working server that has one of its parts");

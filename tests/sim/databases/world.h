@@ -218,8 +218,8 @@ void dba_fail_over(void *unused);
 void dba_sabotage(struct part *part);
 /* Brings commits of a lost participant back as prepared, and reuses some of their names. */
 void dba_restore(node_id lost);
-struct drain_order dba_drain_order(void *unused);
-void dba_moved(void *unused);
+struct drain_order dba_drain_order(void);
+void dba_moved(void);
 void dba_check_drained(void);
 
 #endif

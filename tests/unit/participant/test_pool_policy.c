@@ -381,7 +381,7 @@ enum { RULES = sizeof rules / sizeof rules[0] };
 
 static int failed_line(const struct rule *rule)
 {
-    p = policy_new(SQL_POSTGRESQL, true, STATEMENTS);
+    p = policy_new(SQL_POSTGRESQL, STATEMENTS);
     const int line = rule->check();
     policy_free(p);
     while (jobs > 0)

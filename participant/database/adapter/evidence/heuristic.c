@@ -10,12 +10,7 @@ struct heuristic {
     struct heuristic_outcome *entry; /* The oldest comes first. */
 };
 
-void heuristic_init(struct adapter *a)
-{
-    a->heuristic = xcalloc(1, sizeof *a->heuristic);
-}
-
-void heuristic_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     free(a->heuristic->entry);
 }
@@ -30,7 +25,7 @@ static struct sentence sentence_of(const struct adapter *a, const struct heurist
     struct writer others = {0};
     char txid[TXID_TEXT_BYTES];
     for (int i = 0; i < d->participants.n; i++) {
-        const char *name = a->host.node_name(a->host.arg, d->participants.id[i]);
+        const char *name = a->host.node_name(d->participants.id[i]);
         const char *joint = others.len == 0 ? " for " : ", ";
         if (name == NULL || map_owner(context_map(a), d->participants.id[i]) ==
                                 map_owner(context_map(a), a->config.self))
@@ -98,7 +93,7 @@ static void keep(struct adapter *a, const struct heuristic_outcome *d)
     a->heuristic->entry[a->heuristic->n++] = *d;
 }
 
-bool heuristic_restore(struct adapter *a, struct bytes body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     struct reader r = reader_of(body);
     struct heuristic_outcome d;
@@ -180,3 +175,8 @@ void heuristic_status(const struct adapter *a, struct status *status)
     for (uint32_t i = 0; i < a->heuristic->n; i++)
         context_warn(status, "%s", sentence_of(a, &a->heuristic->entry[i]).text);
 }
+
+const struct module heuristic_module = {.size = sizeof(struct heuristic),
+                                        .destroy = destroy,
+                                        .note = NOTE_HEURISTIC,
+                                        .restore = restore};

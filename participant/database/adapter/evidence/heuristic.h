@@ -14,10 +14,6 @@ struct heuristic_outcome {
     struct participants participants;
 };
 
-void heuristic_init(struct adapter *a);
-void heuristic_free(struct adapter *a);
-/* Returns false if the record is damaged. */
-bool heuristic_restore(struct adapter *a, struct bytes body);
 void heuristic_write(const struct adapter *a, struct writer *w);
 /* Reads the list that a peer has written. The owner adds its entries, and a standby drops them. */
 void heuristic_merge(struct adapter *a, struct reader *r);

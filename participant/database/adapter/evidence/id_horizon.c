@@ -9,11 +9,6 @@ struct id_horizon {
     uint64_t stored_ms, logged_ms; /* These two are in the record. */
 };
 
-void id_horizon_init(struct adapter *a)
-{
-    a->id_horizon = xcalloc(1, sizeof *a->id_horizon);
-}
-
 static void store(struct adapter *a)
 {
     struct writer w = {0};
@@ -22,7 +17,7 @@ static void store(struct adapter *a)
     context_note(a->effects, NOTE_ID_HORIZON, &w);
 }
 
-bool id_horizon_restore(struct adapter *a, struct bytes body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     struct reader r = reader_of(body);
     a->id_horizon->stored_ms = reader_u64(&r);
@@ -70,3 +65,6 @@ uint64_t id_horizon_logged_ms(const struct adapter *a)
 {
     return a->id_horizon->logged_ms;
 }
+
+const struct module id_horizon_module = {
+    .size = sizeof(struct id_horizon), .note = NOTE_ID_HORIZON, .restore = restore};

@@ -4,9 +4,6 @@
 
 #include "participant/database/adapter/state/context.h"
 
-void id_horizon_init(struct adapter *a);
-/* Returns false if the record is damaged. */
-bool id_horizon_restore(struct adapter *a, struct bytes body);
 /* Returns whether the log had no such record yet. */
 bool id_horizon_start(struct adapter *a);
 /* From now on, the absence of evidence proves nothing for ids that were used up to this time. */

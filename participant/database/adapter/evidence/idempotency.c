@@ -28,9 +28,8 @@ struct idempotency {
     struct id_page page;
 };
 
-void idempotency_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->idempotency = xcalloc(1, sizeof *a->idempotency);
     TAILQ_INIT(&a->idempotency->lookups);
 }
 
@@ -172,7 +171,7 @@ static void lookup_free(struct adapter *a, struct lookup *l)
     free(l);
 }
 
-void idempotency_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     struct lookup *l, *next;
     TAILQ_FOREACH_SAFE (l, &a->idempotency->lookups, link, next)
@@ -309,3 +308,6 @@ void idempotency_page_ended(struct adapter *a, const struct id_page *page)
                                      ? MIN(2 * page->limit, PAGE_ROWS_MAX)
                                      : MAX(page->limit / 2, PAGE_ROWS_MIN);
 }
+
+const struct module idempotency_module = {
+    .size = sizeof(struct idempotency), .init = init, .destroy = destroy};

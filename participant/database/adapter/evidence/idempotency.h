@@ -20,8 +20,6 @@ struct id_result {
     struct id_question question;
 };
 
-void idempotency_init(struct adapter *a);
-void idempotency_free(struct adapter *a);
 void idempotency_start(struct adapter *a);
 /* Takes how far a coordinator's wall clock is ahead of this participant's. */
 void idempotency_hear_clock(struct adapter *a, int64_t ahead_ms);

@@ -21,13 +21,12 @@ struct lost_commits {
     uint64_t lost_from_ms, lost_to_ms; /* The second is 0 unless the operator is being warned. */
 };
 
-void lost_commits_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->lost_commits = xcalloc(1, sizeof *a->lost_commits);
     a->lost_commits->stored_ms = a->lost_commits->storing_ms = UINT64_MAX;
 }
 
-void lost_commits_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     free(a->lost_commits->witness);
 }
@@ -146,7 +145,7 @@ bool lost_commits_store(struct adapter *a)
     return true;
 }
 
-void lost_commits_stored(struct adapter *a)
+static void stored(struct adapter *a)
 {
     a->lost_commits->storing = false;
     a->lost_commits->stored_ms = a->lost_commits->storing_ms;
@@ -175,7 +174,7 @@ static void read_witnesses(struct reader *r, struct lost_commits *all)
     }
 }
 
-bool lost_commits_restore(struct adapter *a, struct bytes body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     struct lost_commits *all = a->lost_commits;
     struct reader r = reader_of(body);
@@ -295,7 +294,7 @@ void lost_commits_scan_ended(struct adapter *a, const struct job *scan)
         all->changed = true;
     }
     if (lost)
-        a->host.warn(a->host.arg, "database.lost_commits", sentence_of(a).text);
+        context_log(a, "database.lost_commits", "%s", sentence_of(a).text);
 }
 
 bool lost_commits_may_include(const struct adapter *a, const struct txid *txid)
@@ -334,3 +333,10 @@ void lost_commits_status(const struct adapter *a, struct status *status)
     if (a->lost_commits->lost_to_ms != 0)
         context_warn(status, "%s", sentence_of(a).text);
 }
+
+const struct module lost_commits_module = {.size = sizeof(struct lost_commits),
+                                           .init = init,
+                                           .destroy = destroy,
+                                           .note = NOTE_WITNESSES,
+                                           .restore = restore,
+                                           .stored = stored};

@@ -6,13 +6,8 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void lost_commits_init(struct adapter *a);
-void lost_commits_free(struct adapter *a);
-/* Returns false if the record is damaged. */
-bool lost_commits_restore(struct adapter *a, struct bytes body);
 /* Adds the record to the log batch, if it has changed. Returns whether it did. */
 bool lost_commits_store(struct adapter *a);
-void lost_commits_stored(struct adapter *a);
 
 /* Returns the number of commits that the server has confirmed. */
 uint64_t lost_commits_confirmations(const struct adapter *a);

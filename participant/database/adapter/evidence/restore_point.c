@@ -22,12 +22,7 @@ struct restore_point {
     struct asker asker;
 };
 
-void restore_point_init(struct adapter *a)
-{
-    a->restore_point = xcalloc(1, sizeof *a->restore_point);
-}
-
-void restore_point_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     writer_free(&a->restore_point->gtids);
 }
@@ -62,7 +57,7 @@ static struct effect *store(struct adapter *a)
     return context_note(a->effects, NOTE_RESTORE_POINT, &w);
 }
 
-bool restore_point_restore(struct adapter *a, struct bytes body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     struct reader r = reader_of(body);
     a->restore_point->mark = reader_u64(&r);
@@ -84,7 +79,7 @@ static void proceed(struct adapter *a)
         scan_schedule_in(a, 0);
 }
 
-void restore_point_stored(struct adapter *a)
+static void stored(struct adapter *a)
 {
     a->restore_point->storing--;
     proceed(a);
@@ -271,7 +266,7 @@ void restore_point_scan_ended(struct adapter *a, const struct job *scan)
     const struct mark_work *work = job_scan(scan)->mark;
     if (work != NULL && scan->status == ASSENT_OK) {
         if (work->behind && !a->restore_point->up && ownership_is_owner(a))
-            a->host.warn(a->host.arg, "database.restored", sentence_of(a).text);
+            context_log(a, "database.restored", "%s", sentence_of(a).text);
         a->restore_point->up = work->behind;
     }
     if (work != NULL)
@@ -309,3 +304,9 @@ void restore_point_status(const struct adapter *a, struct status *status)
     if (a->restore_point->up && ownership_is_owner(a))
         context_warn(status, "%s", sentence_of(a).text);
 }
+
+const struct module restore_point_module = {.size = sizeof(struct restore_point),
+                                            .destroy = destroy,
+                                            .note = NOTE_RESTORE_POINT,
+                                            .restore = restore,
+                                            .stored = stored};

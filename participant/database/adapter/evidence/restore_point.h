@@ -8,11 +8,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void restore_point_init(struct adapter *a);
-void restore_point_free(struct adapter *a);
-/* Returns false if the record is damaged. */
-bool restore_point_restore(struct adapter *a, struct bytes body);
-void restore_point_stored(struct adapter *a);
 /* Takes a step from POINT_MARK on, and answers it after a scan. */
 void restore_point_request(struct adapter *a, const struct point_request *request,
                            const struct asker *asker);

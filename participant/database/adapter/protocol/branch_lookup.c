@@ -12,11 +12,6 @@ struct branch_lookup {
     uint64_t committed_ms[BRANCH_HASHES];
 };
 
-void branch_lookup_init(struct adapter *a)
-{
-    a->branch_lookup = xcalloc(1, sizeof *a->branch_lookup);
-}
-
 static struct job *new_job(struct piece *piece)
 {
     piece->job = job_new(JOB_LOOKUP, piece->name);
@@ -155,3 +150,5 @@ void branch_lookup_released(struct transaction *t)
         piece_drop_job(piece);
     }
 }
+
+const struct module branch_lookup_module = {.size = sizeof(struct branch_lookup)};

@@ -5,7 +5,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void branch_lookup_init(struct adapter *a);
 /* Each of these four returns whether the lookup is complete, with its result in t->job. */
 bool branch_lookup_begin(struct adapter *a, struct transaction *t);
 /* `outcome` is the log's record for the branch's name, or NULL. */

@@ -4,10 +4,8 @@
 #include "participant/database/adapter/evidence/idempotency.h"
 #include "participant/database/adapter/evidence/restore_point.h"
 #include "participant/database/adapter/protocol/branch_lookup.h"
-#include "participant/database/adapter/protocol/database.h"
 #include "participant/database/adapter/protocol/lifecycle.h"
 #include "participant/database/adapter/protocol/second_phase.h"
-#include "participant/database/adapter/protocol/service.h"
 #include "participant/database/adapter/queues/breaker.h"
 #include "participant/database/adapter/queues/execution.h"
 #include "participant/database/adapter/queues/intent.h"
@@ -28,16 +26,6 @@ struct first_phase {
     uint32_t early_aborts;
 };
 
-void first_phase_init(struct adapter *a)
-{
-    a->first_phase = xcalloc(1, sizeof *a->first_phase);
-}
-
-const struct backend_ops *first_phase_backend(const struct adapter *a)
-{
-    return a->config.dialect == SQL_SERVICE ? &service_ops : &database_ops;
-}
-
 bool first_phase_restore(struct adapter *a, const struct record *prepared)
 {
     struct prepared_record r;
@@ -47,7 +35,7 @@ bool first_phase_restore(struct adapter *a, const struct record *prepared)
     if (MUTANT(SERVICE_INTENT_BEATS_VOTE) && intended != NULL)
         return true;
     struct transaction *t = transaction_new(a, &r, prepared->ts);
-    first_phase_backend(a)->read(a, t);
+    a->ops->read(a, t);
     if (intended != NULL) {
         intent_transfer(intended, t);
         lifecycle_end(a, intended);
@@ -74,8 +62,8 @@ static void refuse_and_roll_back(struct adapter *a, struct transaction *t)
 
 void first_phase_vote(struct adapter *a, struct transaction *t)
 {
-    if (first_phase_backend(a)->votes != NULL)
-        first_phase_backend(a)->votes(a, t);
+    if (a->ops->votes != NULL)
+        a->ops->votes(a, t);
     breaker_votes(a, t);
     if (t->group && t->aborted) /* Its ids are no longer held. */
         job_fail(t->job, ASSENT_CONFLICT, "its group has aborted");
@@ -112,7 +100,7 @@ static bool admit(struct adapter *a, struct transaction *t)
     for (uint32_t i = 0; i < EARLY_ABORTS && t->group; i++)
         if (txid_equal(&a->first_phase->early_abort[i], &t->head.txid))
             return job_fail(job, ASSENT_CONFLICT, "its group has aborted");
-    first_phase_backend(a)->admit(a, t);
+    a->ops->admit(a, t);
     EACH_PIECE (piece, t) {
         const char *name = piece->name.text;
         if (transactions_piece(a, &piece->name) != NULL)
@@ -147,7 +135,7 @@ void first_phase_prepare(struct adapter *a, struct effect *prepare)
         return;
     prepared_record_decode(blob_bytes(prepare->record.body), &r); /* The core has just made it. */
     struct transaction *t = transaction_new(a, &r, prepare->record.ts);
-    first_phase_backend(a)->read(a, t);
+    a->ops->read(a, t);
     if (lifecycle_defers(a, t, prepare)) {
         transaction_free(t);
         return;
@@ -163,7 +151,7 @@ void first_phase_prepare(struct adapter *a, struct effect *prepare)
     }
     assert_admissible(a, t);
     lifecycle_begin(a, t);
-    const enum progress progress = first_phase_backend(a)->begin(a, t);
+    const enum progress progress = a->ops->begin(a, t);
     if (progress == PROGRESS_RAN)
         check_ids_and_vote(a, t);
     else if (progress == PROGRESS_REFUSED)
@@ -206,7 +194,7 @@ static void run_ended(struct adapter *a, struct transaction *t)
     if (MUTANT(SERVICE_RETRY_FORGETS_CALL))
         t->piece[0].prepared = false;
     t->piece[0].prepared |= t->job->prepared;
-    if (first_phase_backend(a)->retries != NULL && first_phase_backend(a)->retries(a, t))
+    if (a->ops->retries != NULL && a->ops->retries(a, t))
         return;
     t->piece[0].proof = t->job->proof;
     if (MUTANT(SQL_MAYBE_IS_PREPARED) && t->job->prepared)
@@ -236,7 +224,7 @@ void first_phase_timer(struct adapter *a, struct transaction *t)
         first_phase_dequeued(a, slot_queue_timer(a, t));
         break;
     case TXN_AWAITING:
-        if (first_phase_backend(a)->resume(a, t))
+        if (a->ops->resume(a, t))
             check_ids_and_vote(a, t);
         break;
     default:
@@ -268,3 +256,5 @@ void first_phase_aborted(struct adapter *a, const struct txid *txid)
         execution_abort(a, t);
     }
 }
+
+const struct module first_phase_module = {.size = sizeof(struct first_phase)};

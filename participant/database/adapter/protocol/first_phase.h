@@ -6,8 +6,6 @@
 #include "participant/database/adapter/protocol/backend.h"
 #include "participant/database/adapter/state/transaction.h"
 
-void first_phase_init(struct adapter *a);
-const struct backend_ops *first_phase_backend(const struct adapter *a);
 /* Takes a PREPARED record before the start. Returns false if it is damaged. */
 bool first_phase_restore(struct adapter *a, const struct record *prepared);
 /* Takes over the effect. */

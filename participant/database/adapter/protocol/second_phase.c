@@ -40,9 +40,8 @@ struct second_phase {
     char error[DETAIL_BYTES_MAX + 1];
 };
 
-void second_phase_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->second_phase = xcalloc(1, sizeof *a->second_phase);
     TAILQ_INIT(&a->second_phase->decided);
 }
 
@@ -307,6 +306,18 @@ void second_phase_abandon(struct adapter *a, struct transaction *t, const struct
 
 /* ---- the record of decisions ---- */
 
+static void stored(struct adapter *a)
+{
+    struct decision *d, *next;
+    a->second_phase->noting = false;
+    TAILQ_FOREACH_SAFE (d, &a->second_phase->decided, link, next) {
+        if (d->transaction->state != TXN_NOTING)
+            continue;
+        d->durable = true;
+        tell(a, d->transaction);
+    }
+}
+
 void second_phase_store(struct adapter *a)
 {
     const struct decision *d;
@@ -325,25 +336,14 @@ void second_phase_store(struct adapter *a)
     a->second_phase->unnoted = false;
     context_note(a->effects, NOTE_DECISIONS, &w);
     if (MUTANT(SQL_TOLD_BEFORE_DURABLE))
-        second_phase_stored(a);
+        stored(a);
 }
 
-void second_phase_stored(struct adapter *a)
-{
-    struct decision *d, *next;
-    a->second_phase->noting = false;
-    TAILQ_FOREACH_SAFE (d, &a->second_phase->decided, link, next) {
-        if (d->transaction->state != TXN_NOTING)
-            continue;
-        d->durable = true;
-        tell(a, d->transaction);
-    }
-}
-
-void second_phase_restore(struct adapter *a, struct blob *body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     blob_unref(a->second_phase->restored);
-    a->second_phase->restored = blob_ref(body);
+    a->second_phase->restored = blob_new(body);
+    return true;
 }
 
 void second_phase_start(struct adapter *a)
@@ -390,3 +390,9 @@ void second_phase_status(const struct adapter *a, struct status *status)
         context_warn(status, "%u decided transaction%s for the database: %s", stuck,
                      stuck == 1 ? " waits" : "s wait", a->second_phase->error);
 }
+
+const struct module second_phase_module = {.size = sizeof(struct second_phase),
+                                           .init = init,
+                                           .note = NOTE_DECISIONS,
+                                           .restore = restore,
+                                           .stored = stored};

@@ -6,14 +6,11 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void second_phase_init(struct adapter *a);
 void second_phase_free(struct adapter *a);
-/* The first keeps the record of decisions, and the second tells the core those decisions. */
-void second_phase_restore(struct adapter *a, struct blob *body);
+/* Tells the core the decisions that the log had at the start. */
 void second_phase_start(struct adapter *a);
 /* Writes that record at the end of a step, if a decision needs it. */
 void second_phase_store(struct adapter *a);
-void second_phase_stored(struct adapter *a);
 
 /* Takes over the core's COMMITTED or ABORTED record. `heard` says that the decision is that of the
  * coordinators, who keep it. */

@@ -24,11 +24,6 @@ struct service {
     char why[DETAIL_BYTES_MAX + 1];
 };
 
-void service_init(struct adapter *a)
-{
-    a->service = xcalloc(1, sizeof *a->service);
-}
-
 static void read_call(const struct adapter *a, struct transaction *t)
 {
     struct job *job = t->job;
@@ -74,7 +69,7 @@ static void abort_unvoted(struct adapter *a)
         if (t->state != TXN_NEW)
             continue;
         if (txid_ms(&t->head.txid) <= a->rollback.to_ms) /* It may have voted and committed. */
-            a->host.warn(a->host.arg, "service.reservation_unknown", t->piece[0].name.text);
+            context_log(a, "service.reservation_unknown", "%s", t->piece[0].name.text);
         else
             t->piece[0].prepared = true;
         if (MUTANT(SERVICE_INTENT_FORGOTTEN))
@@ -125,7 +120,7 @@ static void service_called(struct adapter *a, const struct job *job)
     calls->failed_us = a->now_us;
     snprintf(calls->why, sizeof calls->why, "%s", job->detail);
     if (++calls->failed_in_a_row == FAILING_CALLS)
-        a->host.warn(a->host.arg, "service.failing", calls->why);
+        context_log(a, "service.failing", "%s", calls->why);
 }
 
 /* If no call has been sent, the client retries instead, and holds no locks between its attempts.
@@ -246,3 +241,5 @@ const struct backend_ops service_ops = {
     .decided = answer_force_early,
     .status = service_status,
 };
+
+const struct module service_module = {.size = sizeof(struct service)};

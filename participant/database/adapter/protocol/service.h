@@ -7,7 +7,6 @@
 
 extern const struct backend_ops service_ops;
 
-void service_init(struct adapter *a);
 void service_abandon(struct adapter *a, const struct txid *txid, const struct asker *asker);
 /* Answers with the calls that are being repeated. */
 void service_list(struct adapter *a, const struct asker *asker);

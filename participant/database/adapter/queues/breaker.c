@@ -21,9 +21,8 @@ struct breaker {
     uint64_t refused;
 };
 
-void breaker_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->breaker = xcalloc(1, sizeof *a->breaker);
     effects_init(&a->breaker->deferred);
     a->breaker->timer.kind = TIMER_BREAKER;
 }
@@ -85,7 +84,7 @@ void breaker_count(struct adapter *a, const struct transaction *t)
         b->status = job->status == ASSENT_UNREACHABLE ? job->status : ASSENT_SERVICE_FAILED;
         snprintf(b->why, sizeof b->why, "%s", job->detail);
         if (++b->failures == FAILURES_TO_OPEN)
-            a->host.warn(a->host.arg, "service.suspended", b->why);
+            context_log(a, "service.suspended", "%s", b->why);
     }
 }
 
@@ -142,3 +141,5 @@ void breaker_warn(const struct adapter *a, struct status *status)
     else if (breaker_is_open(a))
         context_warn(status, BREAKER_SILENT);
 }
+
+const struct module breaker_module = {.size = sizeof(struct breaker), .init = init};

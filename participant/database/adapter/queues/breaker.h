@@ -12,7 +12,6 @@
 #define BREAKER_SILENT                                                                             \
     "the database has stopped answering, so its transactions are refused until it answers again"
 
-void breaker_init(struct adapter *a);
 bool breaker_is_open(const struct adapter *a);
 /* Returns true if it takes over the effect, which comes back when the trial ends or is slow. */
 bool breaker_defers(struct adapter *a, struct effect *prepare);

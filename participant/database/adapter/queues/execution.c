@@ -36,7 +36,7 @@ void execution_begin(struct adapter *a, struct transaction *t)
     transaction_move(t, TXN_RUNNING);
     if (!has_time(a, t))
         timer_set(&a->timers, &t->timer, a->now_us);
-    a->host.submit(a->host.arg, t->job);
+    a->host.submit(t->job);
 }
 
 void execution_timer(struct adapter *a, struct transaction *t)

@@ -13,11 +13,6 @@ struct intent {
     uint32_t first_free; /* No lower one is free. */
 };
 
-void intent_init(struct adapter *a)
-{
-    a->intent = xcalloc(1, sizeof *a->intent);
-}
-
 static struct effect *persist(struct adapter *a, struct effects *effects, struct intent_slot *slot,
                               struct blob *body)
 {
@@ -102,3 +97,5 @@ void intent_transfer(struct transaction *from, struct transaction *to)
     assign(from->intent, to);
     from->intent = NULL;
 }
+
+const struct module intent_module = {.size = sizeof(struct intent)};

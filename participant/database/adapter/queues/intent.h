@@ -5,7 +5,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void intent_init(struct adapter *a);
 /* Writes the intent of a new transaction. Returns false after failing its job. */
 bool intent_write(struct adapter *a, struct transaction *t);
 /* Returns the transaction that has waited for this record, or NULL. Its job may have failed. */

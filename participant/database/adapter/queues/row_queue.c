@@ -50,11 +50,6 @@ struct row_queue {
     uint32_t samples;
 };
 
-void row_queue_init(struct adapter *a)
-{
-    a->row_queue = xcalloc(1, sizeof *a->row_queue);
-}
-
 static bool is_busy(const struct adapter *a, uint64_t key)
 {
     const size_t at = (key >> 8) % BUSY_ROWS;
@@ -352,3 +347,5 @@ void row_queue_forget(struct adapter *a, struct transaction *t)
     free(t->row_queue);
     t->row_queue = NULL;
 }
+
+const struct module row_queue_module = {.size = sizeof(struct row_queue)};

@@ -10,7 +10,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void row_queue_init(struct adapter *a);
 /* These two pass the transaction to the slot queue when it is its turn. They return false after
  * failing its job. */
 bool row_queue_join(struct adapter *a, struct transaction *t);

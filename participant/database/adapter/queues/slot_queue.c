@@ -16,9 +16,8 @@ struct slot_queue {
     struct timer extra_timer;
 };
 
-void slot_queue_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->slot_queue = xcalloc(1, sizeof *a->slot_queue);
     a->slot_queue->extra_timer.kind = TIMER_EXTRA_SLOT;
     a->slot_queue->queue = (struct fair_queue){
         .places = 2 * SQL_PARTS_MAX, /* Nothing reaches this. */
@@ -200,3 +199,5 @@ void slot_queue_status(const struct adapter *a, struct status *status)
     writer_format(status->text, "database_slots %u\ndatabase_slots_taken %u\n",
                   a->slot_queue->queue.places, a->slot_queue->queue.taken);
 }
+
+const struct module slot_queue_module = {.size = sizeof(struct slot_queue), .init = init};

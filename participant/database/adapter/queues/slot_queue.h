@@ -9,7 +9,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void slot_queue_init(struct adapter *a);
 /* `foreign` is the number of the server's slots that the adapter's transactions do not occupy. */
 void slot_queue_resize(struct adapter *a, const struct server_room *room, uint32_t foreign);
 /* Gives a new transaction its rank. */

@@ -24,9 +24,8 @@ struct vote_barrier {
     uint64_t releases, failures, held_us;
 };
 
-void vote_barrier_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->vote_barrier = xcalloc(1, sizeof *a->vote_barrier);
     a->vote_barrier->timer.kind = TIMER_HOLD;
 }
 
@@ -166,3 +165,5 @@ void vote_barrier_status(const struct adapter *a, struct status *status)
                   "\ndatabase_held_us %" PRIu64 "\n",
                   a->vote_barrier->releases, a->vote_barrier->failures, a->vote_barrier->held_us);
 }
+
+const struct module vote_barrier_module = {.size = sizeof(struct vote_barrier), .init = init};

@@ -12,7 +12,6 @@
 /* When a client can ask again for a hold that is not possible yet. */
 #define HOLD_SOON_US 2000u
 
-void vote_barrier_init(struct adapter *a);
 /* Writes the PREPARED record of a transaction that is ready to vote, now or when the holds end. */
 void vote_barrier_pass(struct adapter *a, struct transaction *t);
 /* Returns 0 if a hold can begin now. */

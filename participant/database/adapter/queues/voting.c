@@ -12,11 +12,6 @@ struct voting {
     struct refusals refusals;
 };
 
-void voting_init(struct adapter *a)
-{
-    a->voting = xcalloc(1, sizeof *a->voting);
-}
-
 bool voting_overloaded(struct adapter *a, struct transaction *t, struct overload overload,
                        uint32_t statement)
 {
@@ -126,3 +121,5 @@ void voting_status(const struct adapter *a, struct status *status)
     breaker_status(a, status);
     refusals_status(&a->voting->refusals, "bottleneck", a->now_us, status->text);
 }
+
+const struct module voting_module = {.size = sizeof(struct voting)};

@@ -4,7 +4,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void voting_init(struct adapter *a);
 /* Fails the job of a transaction that a queue refuses. `statement` counts from 1, or is 0. Returns
  * false. */
 bool voting_overloaded(struct adapter *a, struct transaction *t, struct overload overload,

@@ -15,11 +15,6 @@ struct drain {
     uint32_t file;        /* The `described` of the map under which that time counts. */
 };
 
-void drain_init(struct adapter *a)
-{
-    a->drain = xcalloc(1, sizeof *a->drain);
-}
-
 static uint32_t file_of(const struct adapter *a)
 {
     const struct map *map = context_map(a);
@@ -75,7 +70,7 @@ void drain_scan_ended(struct adapter *a)
     d->file = file_of(a);
     if (!order.moves || !may_move(a, answers))
         return;
-    a->host.move(a->host.arg);
+    a->host.move();
     context_log(a, "database.moved", "the participant now uses the database's new URL");
     d->answered_us = 0;
     restore_point_moved(a);
@@ -108,3 +103,5 @@ bool drain_url_has_answered(const struct adapter *a)
 {
     return a->drain->answered_us != 0;
 }
+
+const struct module drain_module = {.size = sizeof(struct drain)};

@@ -10,7 +10,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void drain_init(struct adapter *a);
 /* Fails the job of a new transaction during a drain, and returns whether it did. */
 bool drain_refuses(struct adapter *a, struct transaction *t);
 void drain_scan_ended(struct adapter *a);

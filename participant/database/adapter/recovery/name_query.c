@@ -5,11 +5,6 @@ struct name_query {
     struct node_set released; /* These coordinators take no NAME_ASK. */
 };
 
-void name_query_init(struct adapter *a)
-{
-    a->name_query = xcalloc(1, sizeof *a->name_query);
-}
-
 void name_query_track(struct adapter *a, const struct transaction *t)
 {
     for (uint32_t i = 0; i < t->pieces; i++)
@@ -106,3 +101,5 @@ bool name_query_is_quorum(const struct adapter *a, const struct node_set *heard)
              node_set_has(&a->name_query->released, config->coordinator[i]);
     return n > config->coordinators / 2;
 }
+
+const struct module name_query_module = {.size = sizeof(struct name_query)};

@@ -12,7 +12,6 @@ struct inherited_commit {
     struct sql_id_row row;         /* The commit has to write this row, unless it is empty. */
 };
 
-void name_query_init(struct adapter *a);
 void name_query_track(struct adapter *a, const struct transaction *t);
 void name_query_forget(struct transaction *t);
 void name_query_add_manifest(struct adapter *a, struct msg *vote);

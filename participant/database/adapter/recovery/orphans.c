@@ -41,11 +41,6 @@ struct orphans {
     uint64_t scans;
 };
 
-void orphans_init(struct adapter *a)
-{
-    a->orphans = xcalloc(1, sizeof *a->orphans);
-}
-
 static struct orphan *find(const struct adapter *a, const struct sql_name *name)
 {
     struct orphan *o;
@@ -62,7 +57,7 @@ static void drop(struct adapter *a, struct orphan *o)
     free(o);
 }
 
-void orphans_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     while (a->orphans->by_name != NULL)
         drop(a, a->orphans->by_name);
@@ -76,7 +71,7 @@ static void warn_once(struct adapter *a, struct orphan *o, const char *why)
     snprintf(sentence, sizeof sentence, "'%s' stays prepared, with its locks: %s", o->name.text,
              why);
     o->why = xstrdup(sentence);
-    a->host.warn(a->host.arg, "database.left_prepared", sentence);
+    context_log(a, "database.left_prepared", "%s", sentence);
 }
 
 static void list(struct adapter *a, struct orphan *o, const char *why)
@@ -246,13 +241,13 @@ bool orphans_hear(struct adapter *a, const struct event *e)
 
 static void report_finished(struct adapter *a, const struct orphan *o)
 {
-    char sentence[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
-    snprintf(sentence, sizeof sentence, "'%s' was found prepared, and is %s%s", o->name.text,
-             o->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
-             : o->inherited             ? "committed: it belongs to transaction "
-                            : "committed again: the server has been restored to an earlier state",
-             o->verdict == JOB_COMMIT && o->inherited ? txid_text(&o->txid, txid) : "");
-    a->host.warn(a->host.arg, "database.stray_finished", sentence);
+    char txid[TXID_TEXT_BYTES];
+    context_log(a, "database.stray_finished", "'%s' was found prepared, and is %s%s", o->name.text,
+                o->verdict == JOB_ROLLBACK ? "rolled back: no transaction can commit it"
+                : o->inherited
+                    ? "committed: it belongs to transaction "
+                    : "committed again: the server has been restored to an earlier state",
+                o->verdict == JOB_COMMIT && o->inherited ? txid_text(&o->txid, txid) : "");
 }
 
 void orphans_job_ended(struct adapter *a, struct job *job)
@@ -290,7 +285,7 @@ static void seen(struct adapter *a, node_id node, const struct txid *id, bool he
 {
     const struct sql_name name = sql_name_of(a->config.cluster, node, id);
     const bool own = node == a->config.self;
-    const char *owner = ownership_is_peer(a, node) ? NULL : a->host.node_name(a->host.arg, node);
+    const char *owner = ownership_is_peer(a, node) ? NULL : a->host.node_name(node);
     struct piece *piece = own ? transactions_piece(a, &name) : NULL;
     if (own ? piece != NULL
             : !here || !ownership_is_owner(a) || (owner != NULL && !sql_is_branch(id)))
@@ -324,16 +319,14 @@ uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan)
 {
     const uint64_t number = ++a->orphans->scans;
     struct orphan *o, *next;
-    struct bytes name;
-    bool here;
     uint32_t occupied = 0;
-    for (struct reader r = reader_of(writer_view(&scan->names));
-         job_next_found(&r, &name, &here);) {
+    for (uint32_t i = 0; i < scan->listed; i++) {
+        const struct bytes name = bytes_of_text(scan->found[i].name.text);
         node_id node;
         struct txid id;
         const bool named = sql_name_read(a->config.cluster, name, &node, &id);
         if (named)
-            seen(a, node, &id, here);
+            seen(a, node, &id, scan->found[i].here);
         occupied += !named || node != a->config.self;
     }
     HASH_ITER (hh, a->orphans->by_name, o, next) {
@@ -382,3 +375,5 @@ void orphans_status(const struct adapter *a, struct status *status)
         if (o->why != NULL)
             context_warn(status, "%s", o->why);
 }
+
+const struct module orphans_module = {.size = sizeof(struct orphans), .destroy = destroy};

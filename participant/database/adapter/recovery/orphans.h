@@ -20,8 +20,6 @@
 
 #include "participant/database/adapter/state/context.h"
 
-void orphans_init(struct adapter *a);
-void orphans_free(struct adapter *a);
 /* Takes a successful scan. Returns the number of slots that orphans and other programs occupy. */
 uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan);
 /* Gives the name to a new transaction. Returns false if it is too late for that. */

@@ -12,11 +12,6 @@ struct owner_notes {
     uint64_t store_us; /* When changed notes are to be stored, or 0. */
 };
 
-void owner_notes_init(struct adapter *a)
-{
-    a->owner_notes = xcalloc(1, sizeof *a->owner_notes);
-}
-
 void owner_notes_write(const struct adapter *a, struct writer *w)
 {
     restore_point_write(a, w);
@@ -69,3 +64,5 @@ void owner_notes_save_own(struct adapter *a)
     ownership_save_notes(a, writer_view(&notes));
     writer_free(&notes);
 }
+
+const struct module owner_notes_module = {.size = sizeof(struct owner_notes)};

@@ -7,7 +7,6 @@
 #include "lib/protocol/sql/candidate.h"
 #include "participant/database/adapter/state/context.h"
 
-void owner_notes_init(struct adapter *a);
 void owner_notes_write(const struct adapter *a, struct writer *w);
 /* A standby saves the notes of the owner's report, and the owner merges those of a standby's. */
 void owner_notes_take(struct adapter *a, const struct candidate_report *report);

@@ -55,26 +55,20 @@ static void log_changes(struct adapter *a, const struct job *before, const struc
     char problem[DETAIL_BYTES_MAX + 1];
     struct bytes problems = writer_view(&job_scan(job)->problems);
     if (strcmp(before == NULL ? "" : before->detail, job->detail) != 0)
-        a->host.warn(a->host.arg, job->status == ASSENT_OK ? "database.back" : "database.away",
-                     job->status == ASSENT_OK ? "the database answers again" : job->detail);
+        context_log(a, job->status == ASSENT_OK ? "database.back" : "database.away", "%s",
+                    job->status == ASSENT_OK ? "the database answers again" : job->detail);
     if (before == NULL || !bytes_equal(writer_view(&job_scan(before)->problems), problems))
         while (next_problem(&problems, problem))
-            a->host.warn(a->host.arg, "database.lacks", problem);
+            context_log(a, "database.lacks", "%s", problem);
 }
 
 static void count_misses(struct adapter *a, const struct scan_job *scan)
 {
-    struct bytes found;
-    bool here;
     EACH_TRANSACTION (t, a)
         EACH_PIECE (piece, t)
             piece->recovery_scan.misses += t->state == TXN_PREPARED && !ownership_has_passed(a, t);
-    for (struct reader r = reader_of(writer_view(&scan->names));
-         job_next_found(&r, &found, &here);) {
-        struct sql_name name = {""};
-        if (found.len > 0 && found.len < sizeof name.text)
-            memcpy(name.text, found.data, found.len);
-        struct piece *piece = transactions_piece(a, &name);
+    for (uint32_t i = 0; i < scan->listed; i++) {
+        struct piece *piece = transactions_piece(a, &scan->found[i].name);
         if (piece != NULL)
             piece->recovery_scan.misses = 0;
     }
@@ -121,8 +115,7 @@ static void report_others(const struct adapter *a, struct status *status)
 /* Other databases of the cluster may share the server. The owner inherits from a removed node. */
 static bool is_of_database(const struct adapter *a, node_id node)
 {
-    return ownership_is_peer(a, node) || node == a->config.self ||
-           a->host.node_name(a->host.arg, node) == NULL;
+    return ownership_is_peer(a, node) || node == a->config.self || a->host.node_name(node) == NULL;
 }
 
 static void report_prepared(const struct adapter *a, struct status *status)
@@ -131,12 +124,12 @@ static void report_prepared(const struct adapter *a, struct status *status)
     const uint64_t scanned_ms = a->wall_ms - scan_schedule_age_us(a) / 1000;
     uint64_t oldest_ms = scanned_ms;
     unsigned prepared = 0;
-    for (struct reader r = reader_of(writer_view(&job_scan(scan)->names));
-         r.rest.len > 0 && !r.bad;) {
+    for (uint32_t i = 0; i < job_scan(scan)->listed; i++) {
+        const struct found *found = &job_scan(scan)->found[i];
         node_id node;
         struct txid id;
-        const struct bytes name = reader_bytes(&r, VALUE_BYTES_MAX);
-        if (reader_u8(&r) == 0 || !sql_name_read(a->config.cluster, name, &node, &id) ||
+        if (!found->here ||
+            !sql_name_read(a->config.cluster, bytes_of_text(found->name.text), &node, &id) ||
             !is_of_database(a, node))
             continue;
         prepared++;

@@ -35,9 +35,8 @@ struct standby_health {
          each < (a)->standby_health->peer + (a)->standby_health->peers; each++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-void standby_health_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->standby_health = xcalloc(1, sizeof *a->standby_health);
     a->standby_health->timer.kind = TIMER_REPORT;
 }
 
@@ -283,3 +282,5 @@ void standby_health_status(const struct adapter *a, struct status *status)
     if (why != NULL)
         writer_format(status->text, "standby_obstacle %s\n", why);
 }
+
+const struct module standby_health_module = {.size = sizeof(struct standby_health), .init = init};

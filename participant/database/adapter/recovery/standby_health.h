@@ -10,7 +10,6 @@
 
 #include "participant/database/adapter/state/context.h"
 
-void standby_health_init(struct adapter *a);
 /* Takes the peers of a new map. */
 void standby_health_follow_map(struct adapter *a, bool new_term);
 /* Sends CANDIDATE to the coordinators, and sets the timer for the next one. */

@@ -16,9 +16,8 @@ struct successor {
     struct timer timer;      /* It has the first of their deadlines. */
 };
 
-void successor_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->successor = xcalloc(1, sizeof *a->successor);
     effects_init(&a->successor->deferred);
     a->successor->timer.kind = TIMER_SUCCESSOR;
     a->successor->term = FIRST_TERM;
@@ -135,3 +134,5 @@ void successor_assert_ready(const struct adapter *a)
     INVARIANT(D10, !a->successor->waits);
     INVARIANT(O5, a->successor->term == ownership_get(a).term);
 }
+
+const struct module successor_module = {.size = sizeof(struct successor), .init = init};

@@ -5,7 +5,6 @@
 
 #include "participant/database/adapter/state/context.h"
 
-void successor_init(struct adapter *a);
 void successor_start(struct adapter *a);
 /* Waits for a scan that begins in the new term. */
 void successor_begin_term(struct adapter *a);

@@ -16,7 +16,7 @@ const struct map *context_map(const struct adapter *a)
 
 struct drain_order context_drain_order(const struct adapter *a)
 {
-    return a->host.drain == NULL ? (struct drain_order){0} : a->host.drain(a->host.arg);
+    return a->host.drain == NULL ? (struct drain_order){0} : a->host.drain();
 }
 
 bool context_is_draining(const struct adapter *a)
@@ -32,7 +32,7 @@ struct sql_name context_name(const struct adapter *a, const struct txid *id)
 
 const char *context_own_name(const struct adapter *a)
 {
-    const char *name = a->host.node_name(a->host.arg, a->config.self);
+    const char *name = a->host.node_name(a->config.self);
     return name == NULL ? "DATABASE" : name;
 }
 
@@ -48,7 +48,7 @@ void context_submit(struct adapter *a, struct job *job, struct timer *timer, uin
     timer->kind = TIMER_JOB;
     timer->owner = job;
     timer_set(&a->timers, timer, deadline_us);
-    a->host.submit(a->host.arg, job);
+    a->host.submit(job);
 }
 
 struct effect *context_note(struct effects *effects, uint32_t id, struct writer *body)
@@ -102,7 +102,7 @@ void context_log(const struct adapter *a, const char *event, const char *format,
     va_start(args, format);
     vsnprintf(s.text, sizeof s.text, format, args);
     va_end(args);
-    a->host.warn(a->host.arg, event, s.text);
+    a->host.warn(event, s.text);
 }
 
 void context_warn(struct status *status, const char *format, ...)

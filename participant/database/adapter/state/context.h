@@ -52,8 +52,19 @@ struct traits {
     bool has_pool;            /* Its jobs wait for connections, and the adapter times them. */
 };
 
-/* The modules that have state. Each defines its structure in its own source file, and allocates it
- * in NAME_init(). The adapter frees it, after NAME_free() if the module has that function. */
+struct adapter;
+
+/* A module that has state defines its structure, and NAME_module, in its own source file. The
+ * adapter allocates the state as zeros, and frees it. All functions are optional. */
+struct module {
+    size_t size;
+    void (*init)(struct adapter *a);
+    void (*destroy)(struct adapter *a);
+    uint32_t note; /* The id of its DATABASE record, or 0. */
+    bool (*restore)(struct adapter *a, struct bytes body); /* Returns false if that is damaged. */
+    void (*stored)(struct adapter *a);
+};
+
 /* clang-format off */
 #define ADAPTER_MODULES(X) \
     X(transactions) X(log_batch) X(scan_schedule) X(journal) X(ownership) X(breaker) X(intent) \
@@ -67,6 +78,7 @@ struct adapter {
     /* Only adapter.c sets these. */
     struct adapter_config config;
     struct adapter_host host;
+    const struct backend_ops *ops;
     const struct traits *traits;
     uint32_t branch_timeout_ms;
     bool has_new_log;         /* This is the participant's first start. */

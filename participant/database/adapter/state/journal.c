@@ -9,11 +9,6 @@ struct journal {
     uint64_t pruned_ms;
 };
 
-void journal_init(struct adapter *a)
-{
-    a->journal = xcalloc(1, sizeof *a->journal);
-}
-
 struct proof journal_row(const struct adapter *a, hlc_ts prepare_ts)
 {
     struct proof row = {.kind = PROOF_JOURNAL_ROW};
@@ -57,3 +52,5 @@ void journal_prune(struct adapter *a, struct scan_job *scan, uint64_t needed_ms)
         EACH_PIECE (piece, t)
             INVARIANT(D6, !journal_may_lose(a, piece));
 }
+
+const struct module journal_module = {.size = sizeof(struct journal)};

@@ -4,7 +4,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void journal_init(struct adapter *a);
 /* Returns the row for statements that are prepared at this timestamp. The keys sort by it. */
 struct proof journal_row(const struct adapter *a, hlc_ts prepare_ts);
 /* Returns the Unix time by which the piece's row sorts. */

@@ -9,9 +9,8 @@ struct log_batch {
     struct timer timer;
 };
 
-void log_batch_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->log_batch = xcalloc(1, sizeof *a->log_batch);
     effects_init(&a->log_batch->records);
     a->log_batch->timer.kind = TIMER_LOG_BATCH;
 }
@@ -43,3 +42,5 @@ void log_batch_flush(struct adapter *a)
     timer_clear(&a->timers, &a->log_batch->timer);
     TAILQ_CONCAT(a->effects, &a->log_batch->records, link);
 }
+
+const struct module log_batch_module = {.size = sizeof(struct log_batch), .init = init};

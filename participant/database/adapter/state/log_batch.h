@@ -5,7 +5,6 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
-void log_batch_init(struct adapter *a);
 /* Returns the batch, to which the caller can append. */
 struct effects *log_batch_records(struct adapter *a);
 /* Adds a record by which the log knows the transaction's commit under another key too. */

@@ -13,18 +13,17 @@ struct ownership {
     uint64_t began_us; /* When this start has last taken over, or 0. */
 };
 
-void ownership_init(struct adapter *a)
+static void init(struct adapter *a)
 {
-    a->ownership = xcalloc(1, sizeof *a->ownership);
     a->ownership->record.term = a->config.standby ? 0 : FIRST_TERM;
 }
 
-void ownership_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     blob_unref(a->ownership->notes);
 }
 
-bool ownership_restore(struct adapter *a, struct bytes body)
+static bool restore(struct adapter *a, struct bytes body)
 {
     struct ownership_record *record = &a->ownership->record;
     struct reader r = reader_of(body);
@@ -169,3 +168,9 @@ void ownership_assert_lease(const struct adapter *a)
     INVARIANT(O6, ownership_is_owner(a));
     INVARIANT(O6, !ownership_is_candidate(a) || point_is_leased(context_core(a), a->now_us, 0));
 }
+
+const struct module ownership_module = {.size = sizeof(struct ownership),
+                                        .init = init,
+                                        .destroy = destroy,
+                                        .note = NOTE_OWNERSHIP,
+                                        .restore = restore};

@@ -22,10 +22,6 @@ struct peers {
     node_id node[SQL_STANDBYS_MAX];
 };
 
-void ownership_init(struct adapter *a);
-void ownership_free(struct adapter *a);
-/* Returns false if the record is damaged. */
-bool ownership_restore(struct adapter *a, struct bytes body);
 struct ownership_record ownership_get(const struct adapter *a);
 /* Replaces the record, and writes it to the log together with the saved notes. */
 void ownership_store(struct adapter *a, struct ownership_record record);

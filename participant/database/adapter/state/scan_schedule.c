@@ -6,12 +6,7 @@ struct scan_schedule {
     struct timer timer;
 };
 
-void scan_schedule_init(struct adapter *a)
-{
-    a->scan_schedule = xcalloc(1, sizeof *a->scan_schedule);
-}
-
-void scan_schedule_free(struct adapter *a)
+static void destroy(struct adapter *a)
 {
     job_free(a->scan_schedule->running);
     job_free(a->scan_schedule->last);
@@ -56,3 +51,6 @@ uint64_t scan_schedule_age_us(const struct adapter *a)
 {
     return a->now_us - a->scan_schedule->ended_us;
 }
+
+const struct module scan_schedule_module = {.size = sizeof(struct scan_schedule),
+                                            .destroy = destroy};

@@ -6,8 +6,6 @@
 
 #define SCAN_INTERVAL_US 1000000u
 
-void scan_schedule_init(struct adapter *a);
-void scan_schedule_free(struct adapter *a);
 /* Sets the time until the next scan, unless one is running. */
 void scan_schedule_in(struct adapter *a, uint64_t delay_us);
 /* Takes over a scan, and submits it. */

@@ -135,10 +135,10 @@ bool transaction_cancel_jobs(struct adapter *a, struct transaction *t)
 {
     const bool runs = t->job != NULL && !t->job->branch;
     if (runs)
-        a->host.cut(a->host.arg, t->job);
+        a->host.cut(t->job);
     EACH_PIECE (piece, t)
         if (piece->busy)
-            a->host.cut(a->host.arg, piece->job);
+            a->host.cut(piece->job);
     return runs || t->awaited > 0;
 }
 
@@ -146,7 +146,7 @@ void piece_submit(struct adapter *a, struct piece *piece)
 {
     piece->busy = true;
     piece->transaction->awaited++;
-    a->host.submit(a->host.arg, piece->job);
+    a->host.submit(piece->job);
 }
 
 bool piece_answered(struct piece *piece)
@@ -160,11 +160,6 @@ void piece_drop_job(struct piece *piece)
 {
     job_free(piece->job);
     piece->job = NULL;
-}
-
-void transactions_init(struct adapter *a)
-{
-    a->transactions = xcalloc(1, sizeof *a->transactions);
 }
 
 void transactions_add(struct adapter *a, struct transaction *t)
@@ -206,3 +201,5 @@ struct piece *transactions_piece(const struct adapter *a, const struct sql_name 
     HASH_FIND(hh, a->transactions->by_name, name->text, (unsigned)strlen(name->text), piece);
     return piece;
 }
+
+const struct module transactions_module = {.size = sizeof(struct transactions)};

@@ -154,7 +154,6 @@ void piece_submit(struct adapter *a, struct piece *piece);
 bool piece_answered(struct piece *piece);
 void piece_drop_job(struct piece *piece);
 
-void transactions_init(struct adapter *a);
 void transactions_add(struct adapter *a, struct transaction *t);
 void transactions_remove(struct adapter *a, struct transaction *t);
 uint32_t transactions_count(const struct adapter *a);
