@@ -514,7 +514,6 @@
     REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X)
 /* clang-format on */
 
-#ifdef ASSENT_MUTANTS
 enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
@@ -523,6 +522,7 @@ enum mutant {
 #undef MUTANT_ENUM
 };
 
+#ifdef ASSENT_MUTANTS
 extern enum mutant mutant_active;
 #define MUTANT(name) (mutant_active == MUTANT_##name)
 #else

@@ -214,20 +214,6 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     c->workload.true_txids = c->majority && c->order_every_us == 0;
 }
 
-bool sim_config_targets(uint64_t seed)
-{
-    struct sim_config c;
-    sim_config_draw(&c, seed, 1);
-    return c.targets;
-}
-
-bool sim_config_restores(uint64_t seed)
-{
-    struct sim_config c;
-    sim_config_draw(&c, seed, 1);
-    return c.restores;
-}
-
 void sim_config_calm(struct sim_config *c)
 {
     *c = (struct sim_config){.coordinators = 1,
@@ -332,48 +318,49 @@ static void add_placements(struct cluster *cluster, const struct sim_config *c)
         at->replica[at->replicas++] = sim_config_doomed(c);
 }
 
-static void add_clients(struct cluster *cluster, char kind, int n)
+void draft_add_clients(struct draft *d, char kind, int n)
 {
     for (int i = 1; i <= n; i++) {
-        struct cluster_client *k = &cluster->client[cluster->clients];
+        struct cluster_client *k = &d->client[d->file.clients];
         snprintf(k->name, sizeof k->name, "%c%d", kind, i);
         k->keys = 1;
         k->admin = true;
-        memset(k->key[0], 0x80 + cluster->clients++, sizeof k->key[0]);
+        memset(k->key[0], 0x80 + d->file.clients++, sizeof k->key[0]);
     }
 }
 
 struct cluster *sim_config_cluster(const struct sim_config *c)
 {
-    struct cluster cluster = {.epoch = 1,
-                              .in_doubt_timeout_ms = c->in_doubt_ms,
-                              .retention_ms = c->retention_ms,
-                              .clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT,
-                              .txid_skew_ms = c->txid_skew_ms,
-                              .lease_ms = c->lease_ms};
-    char datacenter[NET_DATACENTERS_MAX][NAME_BYTES_MAX + 1];
-    struct cluster_node node[2 * COORDINATORS_MAX + WORKLOAD_KEYS_MAX] = {0};
-    struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 1] = {0};
-    struct placement placement[WORKLOAD_KEYS_MAX + 1] = {0};
-    cluster.datacenter = datacenter;
-    cluster.node = node;
-    cluster.client = client;
-    cluster.placement = placement;
-    memset(cluster.id, 0x51, sizeof cluster.id);
-    strcpy(cluster.name, "sim");
-    for (; cluster.datacenters < c->datacenters; cluster.datacenters++)
-        snprintf(datacenter[cluster.datacenters], sizeof datacenter[0], "d%d",
-                 cluster.datacenters + 1);
-    add_nodes(&cluster, c);
-    add_placements(&cluster, c);
-    add_clients(&cluster, 'k', c->workload.clients);
-    if (c->order_every_us > 0)
-        add_clients(&cluster, 'o', SIM_ADMINS);
-    add_clients(&cluster, 'm', c->masters);
-    add_clients(&cluster, 'b', c->backups);
-    struct writer text = {0};
-    cluster_text(&cluster, &text);
-    return sim_config_parse(writer_blob(&text));
+    struct draft *d = draft_new(c);
+    memset(d->file.id, 0x51, sizeof d->file.id);
+    add_nodes(&d->file, c);
+    add_placements(&d->file, c);
+    draft_add_clients(d, 'k', c->workload.clients);
+    draft_add_clients(d, 'o', c->order_every_us > 0 ? SIM_ADMINS : 0);
+    draft_add_clients(d, 'm', c->masters);
+    draft_add_clients(d, 'b', c->backups);
+    return sim_config_parse(draft_text(d));
+}
+
+struct draft *draft_new(const struct sim_config *c)
+{
+    struct draft *d = xcalloc(1, sizeof *d);
+    d->file = (struct cluster){.id = {0x51},
+                               .name = "sim",
+                               .epoch = 1,
+                               .in_doubt_timeout_ms = c->in_doubt_ms,
+                               .retention_ms = c->retention_ms,
+                               .clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT,
+                               .txid_skew_ms = c->txid_skew_ms,
+                               .lease_ms = c->lease_ms,
+                               .datacenters = c->datacenters,
+                               .datacenter = d->datacenter,
+                               .node = d->node,
+                               .client = d->client,
+                               .placement = d->placement};
+    for (int i = 0; i < c->datacenters; i++)
+        snprintf(d->datacenter[i], sizeof d->datacenter[i], "d%d", i + 1);
+    return d;
 }
 
 struct draft *draft_of(const struct cluster *file)

@@ -62,8 +62,6 @@ struct sim_config {
 
 /* Everything from the seed. `scale` 1 is a small run, larger ones longer. */
 void sim_config_draw(struct sim_config *c, uint64_t seed, int scale);
-bool sim_config_restores(uint64_t seed);
-bool sim_config_targets(uint64_t seed);
 /* The same for everybody, for counting instructions: transfers over two participants, one
  * coordinator, messages as bytes, no faults. */
 void sim_config_calm(struct sim_config *c);
@@ -73,7 +71,6 @@ void sim_config_late_follower(struct sim_config *c);
 struct cluster *sim_config_cluster(const struct sim_config *c);
 /* The entry of a coordinator that may be added, from 0 on. */
 struct cluster_node sim_config_spare(const struct sim_config *c, int spare);
-/* One line. */
 /* The master that is lost for good; 0: none is. */
 node_id sim_config_doomed(const struct sim_config *c);
 void sim_config_say(const struct sim_config *c, struct sim *sim);
@@ -87,10 +84,14 @@ struct draft {
     struct placement placement[DRAFT_PREFIXES];
     struct cluster_client client[WORKLOAD_CLIENTS_MAX + SIM_ADMINS + SIM_MASTERS + 2];
     struct cluster_node node[DRAFT_NODES];
+    char datacenter[NET_DATACENTERS_MAX][NAME_BYTES_MAX + 1];
     char prefix[32]; /* The text of a new prefix. */
 };
 
+/* The first draft has only the datacenters and the times of the configuration. */
+struct draft *draft_new(const struct sim_config *c);
 struct draft *draft_of(const struct cluster *file);
+void draft_add_clients(struct draft *d, char kind, int n);
 /* Frees the draft, and returns its text with the caller's reference. */
 struct blob *draft_text(struct draft *d);
 /* Parses a cluster file, and drops the reference to it. Aborts if the file is invalid. */

@@ -32,7 +32,7 @@ static struct disk_machine *machine_of(struct disks *d, const char *path)
     m = xcalloc(1, sizeof *m);
     m->disks = d;
     snprintf(m->name, sizeof m->name, "%.*s", (int)len, path);
-    m->room = UINT64_MAX;
+    m->state.room = UINT64_MAX;
     m->next = d->machines;
     d->machines = m;
     return m;
@@ -92,7 +92,7 @@ void disks_remove(struct disk_node *n)
 
 bool disks_handle_alive(const struct disk_handle *h)
 {
-    return h->node != NULL && h->life == h->node->machine->life && !h->node->machine->dead;
+    return h->node != NULL && h->life == h->node->machine->life && !h->node->machine->state.dead;
 }
 
 void disks_handle_open(struct disk_handle *h, struct disk_node *n)
@@ -128,7 +128,7 @@ enum operation {
 static bool strikes(struct disk_machine *m, enum operation operation)
 {
     bool concerned = false;
-    if (!m->armed)
+    if (!m->state.armed)
         return false;
     switch (m->fault) {
     case DISKS_FAULT_POWER:
@@ -149,44 +149,24 @@ static bool strikes(struct disk_machine *m, enum operation operation)
     }
     if (!concerned || --m->countdown > 0)
         return false;
-    m->armed = false;
-    m->fired = m->unmended = true;
-    m->dead = m->fault == DISKS_FAULT_POWER || m->fault == DISKS_FAULT_POWER_IN_A_COMMIT;
+    m->state.armed = false;
+    m->state.fired = m->state.unmended = true;
+    m->state.dead = m->fault == DISKS_FAULT_POWER || m->fault == DISKS_FAULT_POWER_IN_A_COMMIT;
     return true;
 }
 
 void disks_arm(struct disks *d, const char *machine, enum disks_fault fault, uint32_t n)
 {
     struct disk_machine *m = machine_of(d, machine);
-    m->armed = true;
-    m->fired = false;
+    m->state.armed = true;
+    m->state.fired = false;
     m->fault = fault;
     m->countdown = n == 0 ? 1 : n;
 }
 
-void disks_disarm(struct disks *d, const char *machine)
+struct disk_state *disks_state(struct disks *d, const char *machine)
 {
-    machine_of(d, machine)->armed = false;
-}
-
-bool disks_fired(struct disks *d, const char *machine)
-{
-    return machine_of(d, machine)->fired;
-}
-
-void disks_mended(struct disks *d, const char *machine)
-{
-    machine_of(d, machine)->unmended = false;
-}
-
-bool disks_unmended(struct disks *d, const char *machine)
-{
-    return machine_of(d, machine)->unmended;
-}
-
-bool disks_dead(struct disks *d, const char *machine)
-{
-    return machine_of(d, machine)->dead;
+    return &machine_of(d, machine)->state;
 }
 
 static uint64_t used_by(const struct disk_machine *m)
@@ -197,24 +177,9 @@ static uint64_t used_by(const struct disk_machine *m)
     return sum;
 }
 
-void disks_set_room(struct disks *d, const char *machine, uint64_t bytes)
-{
-    machine_of(d, machine)->room = bytes;
-}
-
-void disks_set_elsewhere(struct disks *d, const char *machine, bool elsewhere)
-{
-    machine_of(d, machine)->elsewhere = elsewhere;
-}
-
 uint64_t disks_used(struct disks *d, const char *machine)
 {
     return used_by(machine_of(d, machine));
-}
-
-bool disks_limited(struct disks *d, const char *machine)
-{
-    return machine_of(d, machine)->room != UINT64_MAX;
 }
 
 /* ---- content ---- */
@@ -334,9 +299,9 @@ int disks_write(struct disk_handle *h, const void *data, size_t len, uint64_t at
         return EIO;
     struct disk_machine *m = n->machine;
     uint64_t growth = at + len > n->size ? at + len - n->size : 0;
-    uint64_t takes = m->elsewhere ? len : growth;
-    if (takes > 0 && m->room != UINT64_MAX && used_by(m) + takes > m->room) {
-        if (m->elsewhere && growth == 0 && m->room > 0 && one_in(m->disks, 2))
+    uint64_t takes = m->state.elsewhere ? len : growth;
+    if (takes > 0 && m->state.room != UINT64_MAX && used_by(m) + takes > m->state.room) {
+        if (m->state.elsewhere && growth == 0 && m->state.room > 0 && one_in(m->disks, 2))
             write_in_part(n, data, len, at, durable);
         return ENOSPC;
     }
@@ -382,7 +347,7 @@ int disks_sync(struct disk_handle *h)
         return EIO;
     struct disks *d = n->machine->disks;
     bool fails = strikes(n->machine, OPERATION_SYNC);
-    bool power = n->machine->dead;
+    bool power = n->machine->state.dead;
     d->stats.syncs++;
     /* No part of a truncation is there before all of it: node_lose_power says whether it is. */
     if (fails && power && n->truncated)
@@ -410,7 +375,7 @@ int disks_sync(struct disk_handle *h)
 int disks_sync_directory(struct disk_machine *m)
 {
     struct disk_node *n, *next;
-    if (m->dead || strikes(m, OPERATION_SYNC))
+    if (m->state.dead || strikes(m, OPERATION_SYNC))
         return EIO;
     for (n = m->nodes; n != NULL; n = next) {
         next = n->next;
@@ -537,10 +502,10 @@ void disks_crash(struct disks *d, const char *machine, enum disks_loss loss)
     struct disk_machine *m = machine_of(d, machine);
     struct disk_node *n, *next;
     m->life++;
-    m->armed = false;
+    m->state.armed = false;
     if (loss == DISKS_LOSE_POWER) {
         directory_lose_power(d, m);
-        m->dead = false;
+        m->state.dead = false;
     }
     for (n = m->nodes; n != NULL; n = next) {
         next = n->next;
@@ -651,8 +616,8 @@ void disks_lose(struct disks *d, const char *path)
         node_forget(n);
 }
 
-void disks_load_but(struct disks *d, const char *machine, const struct disks_copy *copy,
-                    const char *but)
+void disks_load(struct disks *d, const char *machine, const struct disks_copy *copy,
+                const char *but)
 {
     struct disk_machine *m = machine_of(d, machine);
     struct disk_node *n, *next;
@@ -671,11 +636,6 @@ void disks_load_but(struct disks *d, const char *machine, const struct disks_cop
         n->next = m->nodes;
         m->nodes = n;
     }
-}
-
-void disks_load(struct disks *d, const char *machine, const struct disks_copy *copy)
-{
-    disks_load_but(d, machine, copy, NULL);
 }
 
 void disks_copy_free(struct disks_copy *copy)
@@ -708,7 +668,7 @@ static int file_look(void *arg, const char *path, enum disk_kind *kind)
             path[1] == '\0' || machine_of(d, path)->nodes != NULL ? DISK_DIRECTORY : DISK_NOTHING;
     else if (disks_find(d, path) != NULL)
         *kind = DISK_FILE;
-    return machine_of(d, path)->dead ? EIO : 0;
+    return machine_of(d, path)->state.dead ? EIO : 0;
 }
 
 static int file_make_directory(void *arg, const char *path)
@@ -725,7 +685,7 @@ static int file_sync(void *arg, const char *path)
         return disks_sync_directory(m);
     struct disk_node *n = disks_find(d, path);
     if (n == NULL)
-        return m->dead ? EIO : 0;
+        return m->state.dead ? EIO : 0;
     disks_handle_open(&h, n);
     int error = disks_sync(&h);
     disks_handle_close(&h);
@@ -735,7 +695,7 @@ static int file_sync(void *arg, const char *path)
 static int file_remove(void *arg, const char *path)
 {
     struct disk_node *n = disks_find(arg, path);
-    if (machine_of(arg, path)->dead)
+    if (machine_of(arg, path)->state.dead)
         return EIO;
     if (n == NULL)
         return ENOENT;
@@ -746,7 +706,7 @@ static int file_remove(void *arg, const char *path)
 static int file_rename(void *arg, const char *from, const char *to)
 {
     struct disk_node *n = disks_find(arg, from), *before = disks_find(arg, to);
-    if (machine_of(arg, from)->dead)
+    if (machine_of(arg, from)->state.dead)
         return EIO;
     if (n == NULL || n->entry_synced) /* nobody renames what a loss of power would bring back */
         return n == NULL ? ENOENT : ENOSYS;
@@ -762,7 +722,7 @@ static int file_open(void *arg, const char *path, enum disk_mode mode, struct di
     struct disks *d = arg;
     struct disk_node *n = disks_find(d, path);
     *out = NULL;
-    if (machine_of(d, path)->dead)
+    if (machine_of(d, path)->state.dead)
         return EIO;
     if (n == NULL && mode != DISK_CREATE)
         return ENOENT;

@@ -32,7 +32,7 @@ void disks_crash(struct disks *d, const char *machine, enum disks_loss loss);
 
 enum disks_fault {
     DISKS_FAULT_POWER,             /* that write takes place in part or not at all, and nothing
-                                      after it: disks_dead() until disks_crash() */
+                                      after it: it is dead until disks_crash() */
     DISKS_FAULT_POWER_IN_A_COMMIT, /* the same, at a write that is durable at once, and is of more
                                       sectors than one, not counting padding: it can be torn */
     DISKS_FAULT_WRITE_ERROR, /* that write fails with EIO, having taken place in part or not */
@@ -40,28 +40,21 @@ enum disks_fault {
                                 next loss of power even if a later sync succeeds */
     DISKS_FAULT_READ_ERROR,  /* that read fails with EIO */
 };
-#define DISKS_FAULTS 5
 
 /* Once, at the n-th operation from now (1: the next) of the kind that the fault concerns: writes,
  * truncations and syncs for POWER, writes for WRITE_ERROR, ... Replaces what was armed. */
 void disks_arm(struct disks *d, const char *machine, enum disks_fault fault, uint32_t n);
-void disks_disarm(struct disks *d, const char *machine);
-/* Whether the armed fault has happened since it was armed. */
-bool disks_fired(struct disks *d, const char *machine);
-/* A start has mended what faults may have left; and whether one has happened since, of which there
- * may be something. */
-void disks_mended(struct disks *d, const char *machine);
-bool disks_unmended(struct disks *d, const char *machine);
-bool disks_dead(struct disks *d, const char *machine);
-/* Bytes that all files of the machine may have together; UINT64_MAX: no bound. A write that would
- * grow beyond fails with ENOSPC (SQLITE_FULL). */
-void disks_set_room(struct disks *d, const char *machine, uint64_t bytes);
-/* As btrfs and ZFS do: what is written over old data takes room, too, until it is durable. Without
- * it the write fails, having taken place in part or not. */
-void disks_set_elsewhere(struct disks *d, const char *machine, bool elsewhere);
+
+struct disk_state {
+    bool armed, fired; /* The fault is still to come, or has happened since it was armed. */
+    bool unmended;     /* A fault has happened. A start that mends its effects clears this. */
+    bool dead;         /* The power is gone. */
+    uint64_t room;     /* A write fails with ENOSPC if the files would exceed this many bytes. */
+    bool elsewhere;    /* Overwriting takes room too, as in btrfs and ZFS, and can fail halfway. */
+};
+/* The caller may change the result, which lives as long as `d`. */
+struct disk_state *disks_state(struct disks *d, const char *machine);
 uint64_t disks_used(struct disks *d, const char *machine);
-/* Whether it has a limit. */
-bool disks_limited(struct disks *d, const char *machine);
 
 /* Flips one bit of synced data of one of the machine's files, chosen by the seed among bytes that
  * are not zero with all their neighbours; writes what was flipped into `what` (128 bytes). False if
@@ -82,10 +75,9 @@ void disks_stats(const struct disks *d, struct disks_stats *out);
 /* A copy of one machine's synced and unsynced files, to come back to: for exhaustive worlds. */
 struct disks_copy;
 struct disks_copy *disks_save(struct disks *d, const char *machine);
-void disks_load(struct disks *d, const char *machine, const struct disks_copy *copy);
-/* All files but that one, which stays as it is. */
-void disks_load_but(struct disks *d, const char *machine, const struct disks_copy *copy,
-                    const char *but);
+/* Unless `but` is NULL, that file stays as it is. */
+void disks_load(struct disks *d, const char *machine, const struct disks_copy *copy,
+                const char *but);
 void disks_copy_free(struct disks_copy *copy);
 
 #endif

@@ -19,11 +19,6 @@ struct disk_page {
 };
 
 /* The write-ahead log's index, in the memory of one process. */
-struct disk_shm {
-    uint32_t regions;
-    uint8_t **region;
-};
-
 struct disk_node {
     struct disk_node *next;
     struct disk_machine *machine;
@@ -46,14 +41,9 @@ struct disk_machine {
     struct disks *disks;
     char name[64]; /* "/c1" */
     uint32_t life; /* handles of an earlier one are dead */
-    bool dead;     /* the power is gone */
-    bool armed;
-    bool fired;    /* since it was armed last */
-    bool unmended; /* since disks_mended() */
+    struct disk_state state;
     enum disks_fault fault;
     uint32_t countdown;
-    uint64_t room;
-    bool elsewhere; /* overwriting takes room */
     struct disk_node *nodes;
 };
 

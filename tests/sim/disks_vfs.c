@@ -11,7 +11,8 @@
 struct vfs_file {
     sqlite3_file base;
     struct disk_handle handle;
-    struct disk_shm *shm; /* this handle's own */
+    uint8_t **region; /* Each handle has its own shared memory. */
+    uint32_t regions;
     bool delete_on_close;
     bool new_entry; /* its first sync is one of the directory, too, as SQLite does it on POSIX */
 };
@@ -28,14 +29,10 @@ static int result(int error, int io)
 
 static void shm_release(struct vfs_file *f)
 {
-    struct disk_shm *shm = f->shm;
-    f->shm = NULL;
-    if (shm == NULL)
-        return;
-    for (uint32_t i = 0; i < shm->regions; i++)
-        free(shm->region[i]);
-    free(shm->region);
-    free(shm);
+    while (f->regions > 0)
+        free(f->region[--f->regions]);
+    free(f->region);
+    f->region = NULL;
 }
 
 static int vfs_close(sqlite3_file *file)
@@ -140,17 +137,14 @@ static int vfs_shm_map(sqlite3_file *file, int region, int size, int extend, voi
     *out = NULL;
     if (!disks_handle_alive(&f->handle))
         return SQLITE_IOERR_SHMMAP;
-    if (f->shm == NULL)
-        f->shm = xcalloc(1, sizeof *f->shm);
-    struct disk_shm *shm = f->shm;
-    if ((uint32_t)region >= shm->regions) {
+    if ((uint32_t)region >= f->regions) {
         if (!extend)
             return SQLITE_OK;
-        shm->region = xrealloc(shm->region, ((size_t)region + 1) * sizeof *shm->region);
-        while (shm->regions <= (uint32_t)region)
-            shm->region[shm->regions++] = xcalloc(1, (size_t)size);
+        f->region = xrealloc(f->region, ((size_t)region + 1) * sizeof *f->region);
+        while (f->regions <= (uint32_t)region)
+            f->region[f->regions++] = xcalloc(1, (size_t)size);
     }
-    *out = shm->region[region];
+    *out = f->region[region];
     return SQLITE_OK;
 }
 
@@ -207,11 +201,11 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         name = path;
     }
     struct disk_node *n = disks_find(d, name);
-    if (n != NULL ? n->machine->dead : (flags & SQLITE_OPEN_CREATE) == 0)
+    if (n != NULL ? n->machine->state.dead : (flags & SQLITE_OPEN_CREATE) == 0)
         return SQLITE_CANTOPEN;
     if (n == NULL) {
         n = disks_make(d, name);
-        if (n->machine->dead) {
+        if (n->machine->state.dead) {
             disks_remove(n);
             return SQLITE_CANTOPEN;
         }
@@ -234,7 +228,7 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_directory)
     (void)vfs;
     if (n == NULL)
         return SQLITE_IOERR_DELETE_NOENT;
-    if (n->machine->dead)
+    if (n->machine->state.dead)
         return SQLITE_IOERR_DELETE;
     struct disk_machine *m = n->machine;
     disks_remove(n);

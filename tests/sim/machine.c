@@ -120,7 +120,7 @@ static void host_run_aside(void *arg, struct storage_job *job)
 {
     struct machine *m = arg;
     job->status = job->run(job, NULL);
-    if (disks_dead(m->disks, m->dir))
+    if (disks_state(m->disks, m->dir)->dead)
         machine_crash(m, DISKS_LOSE_POWER);
     job->done(job);
 }
@@ -222,7 +222,7 @@ static void on_turn(void *arg)
     if (m->memory != NULL)
         memory_log_turn(m->memory, m->full_one_in != 0 && sim_one_in(m->sim, m->full_one_in));
     enum storage_turn turn = m->memory != NULL ? STORAGE_GOES_ON : storage_turn(m->storage);
-    bool dead = disks_dead(m->disks, m->dir);
+    bool dead = disks_state(m->disks, m->dir)->dead;
     if (dead)
         sim_fault(m->sim, SIM_POWER_LOST_IN_A_WRITE);
     if (dead || turn == STORAGE_BROKEN) {
@@ -474,7 +474,7 @@ static void begin(struct machine *m)
     m->starts++;
     if (m->start.incarnation > m->incarnation_max)
         m->incarnation_max = m->start.incarnation;
-    disks_mended(m->disks, m->dir);
+    disks_state(m->disks, m->dir)->unmended = false;
     m->needs_wal = false;
     m->storage = m->memory != NULL ? NULL : storage_new(m->start.store, &host);
     m->driver = (struct driver){.role = &m->role,
@@ -501,7 +501,7 @@ static void begin(struct machine *m)
 /* A start that did not get to its end. */
 static void start_failed(struct machine *m, assent_status status)
 {
-    bool dead = disks_dead(m->disks, m->dir);
+    bool dead = disks_state(m->disks, m->dir)->dead;
     disks_crash(m->disks, m->dir, dead ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
     if (m->memory == NULL)
         log_store_abandon(m->start.store);
@@ -576,7 +576,7 @@ static void on_stop_check(void *arg)
     sim_say(m->sim, "%s has stopped", m->self->name);
     bool broken = m->dying; /* an I/O error at the end: the store is still open */
     disks_crash(m->disks, m->dir,
-                disks_dead(m->disks, m->dir) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
+                disks_state(m->disks, m->dir)->dead ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
     if (broken)
         log_store_abandon(m->start.store);
     process_gone(m);

@@ -26,10 +26,9 @@ struct options {
     bool worlds;
     bool calm;
     bool targets, databases, same_plan;
-    bool majority, restores, no_restores;
+    bool majority, restores;
     int scale;
     int jobs;
-    int seconds; /* 0: as long as it takes */
     bool until_failed;
     bool quiet;
 };
@@ -41,14 +40,12 @@ static const struct argp_option argp_options[] = {
     {"worlds", 'w', NULL, 0, "Every crash of small worlds, singly and in pairs", 0},
     {"calm", 'c', NULL, 0, "A fixed load without faults", 0},
     {"restores", 'R', NULL, 0, "Skip the seeds in which no disk can be restored", 0},
-    {"no-restores", 'N', NULL, 0, "Skip the seeds in which a disk can be restored", 0},
     {"targets", 'T', NULL, 0, "Skip the seeds in which nobody submits targets", 0},
     {"majority", 'M', NULL, 0, "Skip the seeds that have no majority prefix", 0},
     {"databases", 'D', NULL, 0, "Simulate databases, services and gateways instead of keys", 0},
     {"same-plan", 'P', NULL, 0, "The same, with only the seeds that have the first one's plan", 0},
     {"scale", 'S', "S", 0, "Runs last S times as long", 0},
     {"jobs", 'j', "J", 0, "Processes (default: one a processor)", 0},
-    {"seconds", 't', "T", 0, "Begin no more seeds after so long", 0},
     {"until-failed", 'u', NULL, 0, "A job ends with the first seed that fails", 0},
     {"mutant", 'm', "NAME", 0, "With this planted bug", 0},
     {"list-mutants", 'l', NULL, 0, "The planted bugs", 0},
@@ -79,9 +76,6 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'R':
         o->restores = true;
         return 0;
-    case 'N':
-        o->no_restores = true;
-        return 0;
     case 'M':
         o->majority = true;
         return 0;
@@ -98,9 +92,6 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'j':
         o->jobs = atoi(arg);
-        return 0;
-    case 't':
-        o->seconds = atoi(arg);
         return 0;
     case 'u':
         o->until_failed = true;
@@ -190,6 +181,15 @@ static void speak_on_death(int signal_number)
         signal(signal_number, on_death);
 }
 
+static void simulate(const struct options *o, uint64_t seed, FILE *out, struct run_result *r)
+{
+    mutant_begin_seed(seed);
+    if (o->databases)
+        database_seed(seed, out, r);
+    else
+        run_seed(seed, o->scale, out, out != NULL ? 0 : o->seeds > 100 ? 30 : 60, r);
+}
+
 /* Every jobs-th seed, from the job's own number on. */
 static void seeds_share(const struct options *o, int job, void *own)
 {
@@ -199,20 +199,15 @@ static void seeds_share(const struct options *o, int job, void *own)
     speak_on_death(SIGSEGV);
     for (uint64_t i = (uint64_t)job; i < o->seeds; i += (uint64_t)o->jobs) {
         struct run_result r;
-        if ((o->until_failed && t->failed > 0) || (o->seconds > 0 && now_s() - began > o->seconds))
+        if (o->until_failed && t->failed > 0)
             break;
         seed_now = o->from + i * (o->same_plan ? DATABASE_PLANS : 1);
-        if (sim_config_restores(seed_now) ? o->no_restores : o->restores)
+        struct sim_config c;
+        sim_config_draw(&c, seed_now, 1);
+        if ((o->restores && !c.restores) || (o->targets && !c.targets) ||
+            (o->majority && !c.majority))
             continue;
-        if (o->targets && !sim_config_targets(seed_now))
-            continue;
-        if (o->majority && seed_now % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
-            continue;
-        mutant_begin_seed(seed_now);
-        if (o->databases)
-            database_seed(seed_now, NULL, &r);
-        else
-            run_seed(seed_now, o->scale, NULL, o->seeds > 100 ? 30 : 60, &r);
+        simulate(o, seed_now, NULL, &r);
         seeds_merge(t, &(struct totals){1, r.failed, r.counts, seed_now});
         if (r.failed)
             failed(seed_now, o, &r);
@@ -294,11 +289,7 @@ static int run_worlds(const struct options *o)
 static int run_one(const struct options *o)
 {
     struct run_result r;
-    mutant_begin_seed(o->seed);
-    if (o->databases)
-        database_seed(o->seed, stdout, &r);
-    else
-        run_seed(o->seed, o->scale, stdout, 0, &r);
+    simulate(o, o->seed, stdout, &r);
     printf("trace hash %016llx, %llu events, %llu messages, %.3f s simulated\n",
            (unsigned long long)r.hash, (unsigned long long)r.counts.events,
            (unsigned long long)r.counts.messages, (double)r.counts.simulated_us / 1e6);

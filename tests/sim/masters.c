@@ -16,7 +16,6 @@
 #define ISOLATED_US 4000000u
 
 struct writer_client {
-    struct masters *all;
     struct client client;
     struct sim_timer timer;
     assent_txn *txn; /* under way, or NULL */
@@ -34,14 +33,14 @@ struct done {
     char value[16];
 };
 
-struct masters {
+static struct masters {
     struct writer_client writer[SIM_MASTERS];
     struct done *log;
     uint32_t n, room;
     struct sim_timer isolation;
     node_id isolated; /* its writes reach no other participant; 0: none is */
     bool prolonged;   /* because it was removed meanwhile */
-};
+} masters;
 
 static void think(struct writer_client *w)
 {
@@ -58,17 +57,16 @@ static void key_of(int key, char out[KEY_TEXT])
 
 static void some_write(struct writer_client *w)
 {
-    struct masters *all = w->all;
     uint64_t which = sim_below(&rig.sim, 8);
     struct done *d;
     char key[KEY_TEXT];
-    if (all->n == all->room) {
-        all->room = all->room == 0 ? 256 : 2 * all->room;
-        all->log = xrealloc(all->log, all->room * sizeof *all->log);
+    if (masters.n == masters.room) {
+        masters.room = masters.room == 0 ? 256 : 2 * masters.room;
+        masters.log = xrealloc(masters.log, masters.room * sizeof *masters.log);
     }
-    d = &all->log[all->n];
+    d = &masters.log[masters.n];
     *d = (struct done){
-        .open = w, .index = all->n++, .op = w->txn->n, .key = (int)sim_below(&rig.sim, KEYS)};
+        .open = w, .index = masters.n++, .op = w->txn->n, .key = (int)sim_below(&rig.sim, KEYS)};
     d->kind = which == 0 ? OP_DELETE : which <= 2 ? OP_PUT : OP_ADD;
     d->number = 1 + (int64_t)sim_below(&rig.sim, 9);
     snprintf(d->value, sizeof d->value, "%s%u", sim_one_in(&rig.sim, 4) ? "x" : "", d->index);
@@ -96,11 +94,10 @@ static node_id master_of(const assent_txn *t, uint32_t op)
 static void on_written(struct call *call)
 {
     struct writer_client *w = call->arg;
-    struct masters *all = w->all;
     sim_say(&rig.sim, "%s ends %s at a master: %s", w->client.end.name,
             sim_txid(&w->txn->txid).text, assent_status_name(call->pursuit.status));
-    for (uint32_t i = 0; i < all->n; i++) {
-        struct done *d = &all->log[i];
+    for (uint32_t i = 0; i < masters.n; i++) {
+        struct done *d = &masters.log[i];
         if (d->open != w)
             continue;
         d->open = NULL;
@@ -138,14 +135,14 @@ static const struct map_placement *masters_now(void)
     return &rig_map()->placement[at - file->placement];
 }
 
-static void isolate(struct masters *m, node_id node, bool cut)
+static void isolate(node_id node, bool cut)
 {
     const struct net_end *master = net_end_of(&rig.net, node);
     for (int i = 0; i < rig.net.ends; i++)
         if (rig.net.end[i]->role == ROLE_PARTICIPANT && rig.net.end[i] != master)
             net_cut(&rig.net, master->index, i, cut);
-    m->isolated = cut ? node : 0;
-    m->prolonged = false;
+    masters.isolated = cut ? node : 0;
+    masters.prolonged = false;
     sim_say(&rig.sim, "master %s is %s", master->name, cut ? "isolated" : "heard again");
 }
 
@@ -153,30 +150,29 @@ static void isolate(struct masters *m, node_id node, bool cut)
  * time, so that the others may admit its last writes, refuse them, or disagree. */
 static void on_isolation(void *arg)
 {
-    struct masters *m = arg;
+    (void)arg;
     const struct map_placement *now = masters_now();
     uint64_t us = sim_below(&rig.sim, ISOLATED_US);
     bool removed = false;
     for (int i = 0; i < now->replicas; i++)
-        removed |= now->replica[i].node == m->isolated && now->replica[i].going;
-    if (removed && !m->prolonged) {
-        m->prolonged = true;
+        removed |= now->replica[i].node == masters.isolated && now->replica[i].going;
+    if (removed && !masters.prolonged) {
+        masters.prolonged = true;
         us = rig.config.retention_ms * sim_between(&rig.sim, 500, 2000);
-    } else if (m->isolated != 0) {
-        isolate(m, m->isolated, false);
+    } else if (masters.isolated != 0) {
+        isolate(masters.isolated, false);
         us /= 4;
     } else if (rig.stopping) {
         return;
     } else {
-        isolate(m, now->replica[sim_below(&rig.sim, (uint64_t)now->replicas)].node, true);
+        isolate(now->replica[sim_below(&rig.sim, (uint64_t)now->replicas)].node, true);
     }
-    sim_at(&rig.sim, &m->isolation, rig.sim.now_us + us);
+    sim_at(&rig.sim, &masters.isolation, rig.sim.now_us + us);
 }
 
 /* Takes the writes out of the log that `master` says it refuses from `removed`. The oldest of them
  * must be older than the retention time. */
-static void leave_out_refused(struct masters *m, const struct machine *master,
-                              const struct machine *removed)
+static void leave_out_refused(const struct machine *master, const struct machine *removed)
 {
     const node_id node = removed->self->id;
     char line[32];
@@ -192,14 +188,14 @@ static void leave_out_refused(struct masters *m, const struct machine *master,
     if (oldest_ms > machine_status(master, "floor_ms"))
         sim_fail(&rig.sim, "masters", "%s refuses writes of %s that are within the retention time",
                  master->self->name, removed->self->name);
-    for (uint32_t i = 0; i < m->n; i++)
-        if (m->log[i].stamp.node != node ||
+    for (uint32_t i = 0; i < masters.n; i++)
+        if (masters.log[i].stamp.node != node ||
             replicas_query(removed, 0,
                            "SELECT number FROM kv_merges WHERE node = %u AND ts = %" PRIu64, node,
-                           m->log[i].stamp.ts) <= taken)
-            m->log[n++] = m->log[i];
-    sim_say(&rig.sim, "%u writes of %s are refused", m->n - n, removed->self->name);
-    m->n = n;
+                           masters.log[i].stamp.ts) <= taken)
+            masters.log[n++] = masters.log[i];
+    sim_say(&rig.sim, "%u writes of %s are refused", masters.n - n, removed->self->name);
+    masters.n = n;
 }
 
 /* ---- judging ---- */
@@ -230,88 +226,80 @@ static void replay(struct value *v, const struct done *d)
 }
 
 /* A master that is lost or restored takes along the writes that it has not passed on. */
-static uint32_t committed(struct masters *m, node_id lost)
+static uint32_t committed(node_id lost)
 {
     uint32_t n = 0;
-    for (uint32_t i = 0; i < m->n; i++) {
-        struct outcome outcome = oracle_outcome(rig.oracle, &m->log[i].txid);
-        m->log[i].stamp.ts = outcome.commit_ts;
-        const node_id master = m->log[i].stamp.node;
+    for (uint32_t i = 0; i < masters.n; i++) {
+        struct outcome outcome = oracle_outcome(rig.oracle, &masters.log[i].txid);
+        masters.log[i].stamp.ts = outcome.commit_ts;
+        const node_id master = masters.log[i].stamp.node;
         const bool kept =
-            master != lost && !oracle_may_be_lost(rig.oracle, &m->log[i].txid, master);
+            master != lost && !oracle_may_be_lost(rig.oracle, &masters.log[i].txid, master);
         if (outcome.kind == OUTCOME_COMMITTED &&
             (kept || oracle_was_taken(rig.oracle, master, outcome.commit_ts)))
-            m->log[n++] = m->log[i];
+            masters.log[n++] = masters.log[i];
     }
-    return m->n = n;
+    return masters.n = n;
 }
 
-static void check_key(struct masters *m, int key, const struct machine *master)
+static void check_key(int key, const struct machine *master)
 {
     struct value v = {.live = false};
     char name[KEY_TEXT], found[64];
     key_of(key, name);
-    for (uint32_t i = 0; i < m->n; i++)
-        if (m->log[i].key == key)
-            replay(&v, &m->log[i]);
+    for (uint32_t i = 0; i < masters.n; i++)
+        if (masters.log[i].key == key)
+            replay(&v, &masters.log[i]);
     bool live = replicas_value(master, bytes_of_text(name), found, sizeof found);
     if (live != v.live || (live && strcmp(found, v.text) != 0))
         sim_fail(&rig.sim, "masters", "%s has %s at %s; a replay of all writes gives %s",
                  master->self->name, live ? found : "nothing", name, v.live ? v.text : "nothing");
 }
 
-void masters_check(struct masters *m)
+void masters_check(void)
 {
-    if (m == NULL)
+    if (rig.config.masters == 0)
         return;
     const struct cluster *file = rig_file();
     const struct placement *at = cluster_place(file, bytes_of_text("m/"));
     const node_id doomed = sim_config_doomed(&rig.config);
-    if (committed(m, cluster_node(file, doomed) == NULL ? doomed : 0) > 0)
-        qsort(m->log, m->n, sizeof *m->log, by_stamp);
+    if (committed(cluster_node(file, doomed) == NULL ? doomed : 0) > 0)
+        qsort(masters.log, masters.n, sizeof *masters.log, by_stamp);
     for (int i = 0; i < rig.machines; i++)
-        leave_out_refused(m, rig_machine(at->replica[0]), &rig.machine[i]);
+        leave_out_refused(rig_machine(at->replica[0]), &rig.machine[i]);
     for (int i = 0; i < at->replicas; i++)
         for (int key = 0; key < KEYS; key++)
-            check_key(m, key, rig_machine(at->replica[i]));
-    sim_say(&rig.sim, "%u writes at masters are as a replay has them", m->n);
+            check_key(key, rig_machine(at->replica[i]));
+    sim_say(&rig.sim, "%u writes at masters are as a replay has them", masters.n);
 }
 
 /* ---- set-up ---- */
 
-struct masters *masters_start(void)
+void masters_start(void)
 {
-    if (rig.config.masters == 0)
-        return NULL;
-    struct masters *m = xcalloc(1, sizeof *m);
-    m->isolation = (struct sim_timer){.fire = on_isolation, .arg = m};
+    masters = (struct masters){.isolation = {.fire = on_isolation}};
     for (int i = 0; i < rig.config.masters; i++) {
-        struct writer_client *w = &m->writer[i];
-        w->all = m;
+        struct writer_client *w = &masters.writer[i];
         w->timer = (struct sim_timer){.fire = on_timer, .arg = w};
         rig_add_client(&w->client, i % rig.cluster->datacenters);
         client_start(&w->client);
         think(w);
     }
     if (rig.config.first_masters > 0 && !rig.config.doomed && rig.config.fault_every_us > 0)
-        sim_at(&rig.sim, &m->isolation, rig.sim.now_us + sim_below(&rig.sim, ISOLATED_US));
-    return m;
+        sim_at(&rig.sim, &masters.isolation, rig.sim.now_us + sim_below(&rig.sim, ISOLATED_US));
 }
 
-void masters_free(struct masters *m)
+void masters_free(void)
 {
-    if (m == NULL)
-        return;
     for (int i = 0; i < rig.config.masters; i++)
-        assent_txn_free(m->writer[i].txn);
-    free(m->log);
-    free(m);
+        assent_txn_free(masters.writer[i].txn);
+    free(masters.log);
 }
 
-bool masters_idle(const struct masters *m)
+bool masters_idle(void)
 {
-    for (int i = 0; m != NULL && i < rig.config.masters; i++)
-        if (m->writer[i].txn != NULL)
+    for (int i = 0; i < rig.config.masters; i++)
+        if (masters.writer[i].txn != NULL)
             return false;
-    return m == NULL || m->isolated == 0;
+    return masters.isolated == 0;
 }

@@ -6,13 +6,10 @@
 #include "tests/sim/config.h"
 #include "tests/sim/oracle.h"
 
-struct masters;
-
-/* With rig.config.masters > 0, else NULL; the functions below take NULL, too. */
-struct masters *masters_start(void);
-void masters_free(struct masters *m);
-bool masters_idle(const struct masters *m);
+void masters_start(void);
+void masters_free(void);
+bool masters_idle(void);
 /* All is exchanged: looks at every master. */
-void masters_check(struct masters *m);
+void masters_check(void);
 
 #endif

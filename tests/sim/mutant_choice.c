@@ -7,7 +7,10 @@
 #include "lib/base/prng.h"
 
 #ifdef ASSENT_MUTANTS
-
+#define ACTIVATE(mutant) (mutant_active = (mutant), true)
+#else
+#define ACTIVATE(mutant) ((void)(mutant), false)
+#endif
 #define CANARY_ONE_IN 8u
 #define LISTED        (sizeof mutants / sizeof mutants[0])
 
@@ -25,9 +28,8 @@ bool mutant_choose(const char *name)
 {
     for (size_t i = 0; i < LISTED; i++)
         if (strcmp(name, mutants[i].name) == 0) {
-            mutant_active = (enum mutant)i;
             canary = i == MUTANT_CANARY;
-            return true;
+            return ACTIVATE((enum mutant)i);
         }
     return false;
 }
@@ -44,25 +46,5 @@ void mutant_begin_seed(uint64_t seed)
     if (!canary)
         return;
     prng_seed(&prng, seed);
-    mutant_active = prng_below(&prng, CANARY_ONE_IN) == 0 ? MUTANT_CANARY : MUTANT_NONE;
+    (void)ACTIVATE(prng_below(&prng, CANARY_ONE_IN) == 0 ? MUTANT_CANARY : MUTANT_NONE);
 }
-
-#else
-
-bool mutant_choose(const char *name)
-{
-    (void)name;
-    return false;
-}
-
-void mutant_list(bool of_databases)
-{
-    (void)of_databases;
-}
-
-void mutant_begin_seed(uint64_t seed)
-{
-    (void)seed;
-}
-
-#endif

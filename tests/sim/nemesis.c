@@ -9,7 +9,6 @@
 #include "tests/sim/rig.h"
 
 #define WATCH_US     50000u
-#define HARMS_MAX    64
 #define MACHINES_MAX 24
 #define STALL_US     4000000u
 #define LONG_US      UINT64_C(20000000)
@@ -22,6 +21,7 @@ enum purpose { PURPOSE_KILL, PURPOSE_CUT_OFF };
 enum damage { DAMAGE_NONE, DAMAGE_BIT, DAMAGE_OLD_COPY, DAMAGE_WAL_LOST };
 
 struct harm {
+    struct harm *next;
     struct sim_timer timer;
     bool active;
     void (*undo)(struct harm *h);
@@ -36,7 +36,7 @@ static struct nemesis {
     struct sim_timer next;
     struct sim_timer watch;
     struct sim_timer loss;
-    struct harm harm[HARMS_MAX];
+    struct harm *harms;
     uint64_t start_at_us[MACHINES_MAX];
     enum damage damage[MACHINES_MAX]; /* done before the next start */
     struct disks_copy *before_damage[MACHINES_MAX];
@@ -46,26 +46,22 @@ static struct nemesis {
     bool stopped;
 } nemesis;
 
-static struct harm *harm_new(uint64_t for_us, void (*undo)(struct harm *h))
-{
-    for (int i = 0; i < HARMS_MAX; i++) {
-        struct harm *h = &nemesis.harm[i];
-        if (h->active)
-            continue;
-        memset(h->cut, 0, sizeof h->cut);
-        h->active = true;
-        h->undo = undo;
-        sim_at(&rig.sim, &h->timer, rig.sim.now_us + for_us);
-        return h;
-    }
-    return NULL;
-}
-
 static void on_undo(void *arg)
 {
     struct harm *h = arg;
     h->active = false;
     h->undo(h);
+}
+
+static struct harm *harm_new(uint64_t for_us, void (*undo)(struct harm *h))
+{
+    struct harm **at = &nemesis.harms;
+    while (*at != NULL && (*at)->active)
+        at = &(*at)->next;
+    struct harm *h = *at = *at != NULL ? *at : xcalloc(1, sizeof *h);
+    *h = (struct harm){h->next, {.fire = on_undo, .arg = h}, .active = true, .undo = undo};
+    sim_at(&rig.sim, &h->timer, rig.sim.now_us + for_us);
+    return h;
 }
 
 static struct machine *some_machine(void)
@@ -156,8 +152,6 @@ static void undo_storm(struct harm *h)
 static void storm(void)
 {
     struct harm *h = harm_new(0, undo_storm);
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_RESTART_STORM);
     h->machine = some_machine();
     h->left = (int)sim_between(&rig.sim, 3, 8);
@@ -171,9 +165,9 @@ static void undo_pause(struct harm *h)
 
 static void pause_for(struct machine *m, uint64_t us)
 {
-    struct harm *h = m->end.paused ? NULL : harm_new(us, undo_pause);
-    if (h == NULL)
+    if (m->end.paused)
         return;
+    struct harm *h = harm_new(us, undo_pause);
     sim_fault(&rig.sim, SIM_PAUSED);
     sim_say(&rig.sim, "%s pauses", m->self->name);
     h->machine = m;
@@ -246,9 +240,9 @@ static void undo_all_clocks(struct harm *h)
  * on_commit (workload.c) checks. */
 static void all_clocks_ahead(void)
 {
-    if (rig.sim.seed % 8 != 5 || rig.config.fault_every_us == 0 || all_ahead_ms() <= 0 ||
-        harm_new(rig.config.duration_us / 2, undo_all_clocks) == NULL)
+    if (rig.sim.seed % 8 != 5 || rig.config.fault_every_us == 0 || all_ahead_ms() <= 0)
         return;
+    harm_new(rig.config.duration_us / 2, undo_all_clocks);
     sim_fault(&rig.sim, SIM_ALL_CLOCKS_AHEAD);
     all_clocks_move(all_ahead_ms());
 }
@@ -274,8 +268,6 @@ static void cut(struct harm *h, int from, int to)
 static void cut_link(void)
 {
     struct harm *h = harm_new(a_while(), undo_cut);
-    if (h == NULL)
-        return;
     int a = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
     int b = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
     bool both = sim_one_in(&rig.sim, 2);
@@ -301,8 +293,6 @@ static void isolate(void)
     struct harm *h = harm_new(a_while(), undo_cut);
     int dc = (int)sim_below(&rig.sim, (uint64_t)rig.config.datacenters);
     bool in[NET_ENDS_MAX];
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_DATACENTER_ISOLATED);
     sim_say(&rig.sim, "datacenter %d is isolated", dc + 1);
     for (int i = 0; i < rig.net.ends; i++)
@@ -314,8 +304,6 @@ static void split(void)
 {
     struct harm *h = harm_new(a_while(), undo_cut);
     bool in[NET_ENDS_MAX];
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_SPLIT);
     sim_say(&rig.sim, "the network splits");
     for (int i = 0; i < rig.net.ends; i++)
@@ -328,8 +316,6 @@ static void ring(void)
 {
     struct harm *h = harm_new(a_while(), undo_cut);
     int ends = rig.net.ends, reach = 1 + ends / 4;
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_RING);
     sim_say(&rig.sim, "the network is a ring");
     for (int a = 0; a < ends; a++)
@@ -358,8 +344,6 @@ static void cut_off(const struct machine *participant, const struct machine *bus
     struct machine *coordinator[MACHINES_MAX];
     int all = coordinators(coordinator), f = (all - 1) / 2;
     bool with[MACHINES_MAX] = {false};
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_CUT_OFF_AT_A_STEP);
     sim_say(&rig.sim, "%s is cut off", participant->self->name);
     for (int k = 0; k < f; k++) {
@@ -397,8 +381,6 @@ static void clog_links(void)
         if (i == e || !sim_one_in(&rig.sim, 2))
             continue;
         struct harm *h = harm_new(a_while(), undo_cut);
-        if (h == NULL)
-            return;
         cut(h, sim_one_in(&rig.sim, 2) ? e : i, sim_one_in(&rig.sim, 2) ? i : e);
     }
 }
@@ -411,8 +393,6 @@ static void undo_slow(struct harm *h)
 static void slow_link(void)
 {
     struct harm *h = harm_new(a_while(), undo_slow);
-    if (h == NULL)
-        return;
     sim_fault(&rig.sim, SIM_LINK_SLOW);
     h->from = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
     h->to = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
@@ -437,21 +417,19 @@ static void disk_error(void)
 
 static void undo_full(struct harm *h)
 {
-    disks_set_room(rig.disks, h->machine->dir, UINT64_MAX);
+    disks_state(rig.disks, h->machine->dir)->room = UINT64_MAX;
 }
 
 static void disk_full(void)
 {
     struct harm *h = harm_new(a_while(), undo_full);
-    if (h == NULL)
-        return;
     h->machine = some_machine();
     sim_fault(&rig.sim, SIM_DISK_FULL);
     sim_say(&rig.sim, "%s's disk is full", h->machine->self->name);
     h->machine->disk_trouble = true;
-    disks_set_elsewhere(rig.disks, h->machine->dir, sim_one_in(&rig.sim, 3));
-    disks_set_room(rig.disks, h->machine->dir,
-                   disks_used(rig.disks, h->machine->dir) + sim_below(&rig.sim, 65536));
+    disks_state(rig.disks, h->machine->dir)->elsewhere = sim_one_in(&rig.sim, 3);
+    disks_state(rig.disks, h->machine->dir)->room =
+        disks_used(rig.disks, h->machine->dir) + sim_below(&rig.sim, 65536);
 }
 
 static void undo_slow_disk(struct harm *h)
@@ -469,8 +447,6 @@ static void hang_disk(void)
 {
     uint64_t us = sim_between(&rig.sim, 500000, 9000000);
     struct harm *h = harm_new(us, undo_hung_disk);
-    if (h == NULL)
-        return;
     h->machine = some_machine();
     sim_fault(&rig.sim, SIM_DISK_HUNG);
     sim_say(&rig.sim, "%s's disk hangs for %llu ms", h->machine->self->name,
@@ -485,8 +461,6 @@ static void slow_disk(void)
         return;
     }
     struct harm *h = harm_new(a_while(), undo_slow_disk);
-    if (h == NULL)
-        return;
     h->machine = some_machine();
     sim_fault(&rig.sim, SIM_DISK_SLOW);
     h->machine->sync_us = (uint32_t)sim_between(&rig.sim, 20000, 300000);
@@ -511,7 +485,7 @@ static void damage(void)
 static bool flip_bit(struct machine *m)
 {
     char what[128] = "";
-    if (disks_limited(rig.disks, m->dir) || !disks_flip(rig.disks, m->dir, what))
+    if (disks_state(rig.disks, m->dir)->room != UINT64_MAX || !disks_flip(rig.disks, m->dir, what))
         return false;
     sim_fault(&rig.sim, SIM_BIT_FLIPPED);
     sim_say(&rig.sim, "%s: bit flipped: %.120s", m->self->name, what);
@@ -527,7 +501,7 @@ static bool put_old_copy(struct machine *m)
     if (old == NULL)
         return false;
     snprintf(tail, sizeof tail, "%s/node.db.tail", m->dir);
-    disks_load_but(rig.disks, m->dir, old, tail);
+    disks_load(rig.disks, m->dir, old, tail);
     sim_fault(&rig.sim, SIM_OLD_COPY_PUT_BACK);
     sim_say(&rig.sim, "%s: an old copy of its database is put back", m->self->name);
     m->damaged = true;
@@ -543,7 +517,7 @@ static bool lose_wal(struct machine *m)
     disks_lose(rig.disks, wal);
     sim_fault(&rig.sim, SIM_WRITE_AHEAD_LOG_LOST);
     sim_say(&rig.sim, "%s: its write-ahead log is lost", m->self->name);
-    m->damaged = m->disk_trouble || m->needs_wal || disks_unmended(rig.disks, m->dir);
+    m->damaged = m->disk_trouble || m->needs_wal || disks_state(rig.disks, m->dir)->unmended;
     return true;
 }
 
@@ -579,7 +553,7 @@ static void put_back(struct machine *m)
     if (nemesis.before_damage[i] == NULL)
         return;
     sim_say(&rig.sim, "%s's disk is put back", m->self->name);
-    disks_load(rig.disks, m->dir, nemesis.before_damage[i]);
+    disks_load(rig.disks, m->dir, nemesis.before_damage[i], NULL);
     drop_copy(&nemesis.before_damage[i]);
     m->damaged = false;
     m->state = MACHINE_DOWN;
@@ -728,7 +702,7 @@ void nemesis_lose_for(struct machine *m, uint64_t how, uint64_t us)
         struct harm *h = harm_new(us, undo_cut);
         struct machine *coordinator[MACHINES_MAX];
         int all = coordinators(coordinator);
-        for (int i = 0; h != NULL && i < all; i++) {
+        for (int i = 0; i < all; i++) {
             cut(h, m->end.index, coordinator[i]->end.index);
             if (how == 2)
                 cut(h, coordinator[i]->end.index, m->end.index);
@@ -756,12 +730,12 @@ void nemesis_init(struct workload *workload)
     nemesis.watch = (struct sim_timer){.fire = on_watch};
     nemesis.loss = (struct sim_timer){.fire = on_loss};
     steps_watch(on_step);
-    for (int i = 0; i < HARMS_MAX; i++)
-        nemesis.harm[i].timer = (struct sim_timer){.fire = on_undo, .arg = &nemesis.harm[i]};
 }
 
 void nemesis_free(void)
 {
+    for (struct harm *h; (h = nemesis.harms) != NULL; free(h))
+        nemesis.harms = h->next;
     for (int i = 0; i < rig.machines; i++) {
         disks_copy_free(nemesis.before_damage[i]);
         disks_copy_free(nemesis.old[i]);
@@ -797,16 +771,15 @@ void nemesis_stop(uint64_t down)
     steps_clear();
     nemesis.stopped = true;
     nemesis.keep_down = down;
-    for (int i = 0; i < HARMS_MAX; i++)
-        if (nemesis.harm[i].active) {
-            sim_clear(&rig.sim, &nemesis.harm[i].timer);
-            nemesis.harm[i].active = false;
-            nemesis.harm[i].undo(&nemesis.harm[i]);
+    for (struct harm *h = nemesis.harms; h != NULL; h = h->next)
+        if (h->active) {
+            sim_clear(&rig.sim, &h->timer);
+            on_undo(h);
         }
     for (int i = 0; i < rig.machines; i++) {
         struct machine *m = &rig.machine[i];
-        disks_disarm(rig.disks, m->dir);
-        disks_set_room(rig.disks, m->dir, UINT64_MAX);
+        disks_state(rig.disks, m->dir)->armed = false;
+        disks_state(rig.disks, m->dir)->room = UINT64_MAX;
         machine_right_clock(m);
         nemesis.start_at_us[i] = rig.sim.now_us + sim_below(&rig.sim, 200000);
         if ((down >> i & 1) != 0)
@@ -857,19 +830,15 @@ static void stall_participant(struct harm *h)
 void nemesis_hold_back(node_id coordinator)
 {
     struct machine *m = rig_machine(coordinator);
-    struct harm *h = nemesis.stopped ? NULL : harm_new(2 * STALL_US, undo_slow_disk);
-    if (h == NULL)
+    if (nemesis.stopped)
         return;
-    h->machine = m;
+    harm_new(2 * STALL_US, undo_slow_disk)->machine = m;
     m->sync_us = 2 * STALL_US;
     sim_fault(&rig.sim, SIM_COORDINATOR_HELD_BACK);
     sim_say(&rig.sim, "%s's disk stalls", m->self->name);
     harm_new(sim_between(&rig.sim, 200000, 1000000), stall_participant);
-    for (int i = 0; i < 4; i++) {
-        h = harm_new(sim_between(&rig.sim, 1000000, STALL_US), pause_other_coordinator);
-        if (h != NULL)
-            h->machine = m;
-    }
+    for (int i = 0; i < 4; i++)
+        harm_new(sim_between(&rig.sim, 1000000, STALL_US), pause_other_coordinator)->machine = m;
 }
 
 node_id nemesis_lose(void)
@@ -935,8 +904,6 @@ void nemesis_cut(node_id from, node_id to, uint64_t us)
 {
     struct harm *h = harm_new(us, undo_cut);
     const struct machine *a = rig_machine(from), *b = rig_machine(to);
-    if (h == NULL)
-        return;
     sim_say(&rig.sim, "cut %s to %s for %llu ms", a->self->name, b->self->name,
             (unsigned long long)us / 1000);
     cut(h, a->end.index, b->end.index);

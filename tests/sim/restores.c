@@ -1,12 +1,11 @@
 #include "tests/sim/restores.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define RETURN_US 10000000u
 #define LOOK_US   100000u
 
-struct restores {
+static struct restores {
     struct sim_timer timer;
     struct machine *copied, *restored;
     struct disks_copy *snapshot;
@@ -15,26 +14,26 @@ struct restores {
     uint32_t map;              /* The newest one in the snapshot. */
     uint32_t lost_map;         /* The newest one at the time of the restore. */
     bool has_struck_coordinator;
-};
+} restores;
 
 static bool runs(const struct machine *m)
 {
     return m->state == MACHINE_RUNNING && !m->dying;
 }
 
-bool restores_pending(const struct restores *r)
+bool restores_pending(void)
 {
-    const struct machine *m = r->restored;
+    const struct machine *m = restores.restored;
     if (m != NULL && cluster_node(rig_file(), m->self->id) == NULL)
         return false; /* It was removed. */
     if (m == NULL || !runs(m))
         return m != NULL;
     const struct rollback *rollback = m->role.rollback(m->role.arg);
-    return rollback->stage != ROLLBACK_OVER || rollback->incarnation <= r->lost_incarnation;
+    return rollback->stage != ROLLBACK_OVER || rollback->incarnation <= restores.lost_incarnation;
 }
 
 /* Like the loss of a coordinator, its restore needs all the others. */
-static bool may_strike(const struct restores *r, const struct machine *m)
+static bool may_strike(const struct machine *m)
 {
     /* A transaction that outlasts the retention time can then be stranded, and needs an admin. */
     const bool resolves =
@@ -42,87 +41,89 @@ static bool may_strike(const struct restores *r, const struct machine *m)
         rig.config.retention_ms * UINT64_C(1000) > rig.config.duration_us + RETURN_US;
     if (machine_is_coordinator(m))
         return rig.config.coordinators > 1 && resolves && rig.config.spares == 0 &&
-               !r->has_struck_coordinator;
+               !restores.has_struck_coordinator;
     if (rig.config.doomed && rig.config.first_masters == 1)
         return false; /* Both masters could be lost. */
     return m->self->id != sim_config_doomed(&rig.config);
 }
 
-static void take_snapshot(struct restores *r)
+static void take_snapshot(void)
 {
     struct machine *m = &rig.machine[sim_below(&rig.sim, (uint64_t)rig.machines)];
-    if (!runs(m) || !may_strike(r, m) || disks_unmended(m->disks, m->dir))
+    if (!runs(m) || !may_strike(m) || disks_state(m->disks, m->dir)->unmended)
         return;
     sim_say(&rig.sim, "%s's disk is copied", m->self->name);
-    r->restored = NULL;
-    r->copied = m;
-    r->snapshot = disks_save(m->disks, m->dir);
-    r->map = chosen_held(oracle_chosen(rig.oracle), m->self->id);
-    r->seq = log_store_seq(m->start.store);
+    restores.restored = NULL;
+    restores.copied = m;
+    restores.snapshot = disks_save(m->disks, m->dir);
+    restores.map = chosen_held(oracle_chosen(rig.oracle), m->self->id);
+    restores.seq = log_store_seq(m->start.store);
 }
 
-static bool peers_remember(const struct restores *r)
+static bool peers_remember(void)
 {
     /* A node that knows none of the present coordinators would need a new cluster file. */
-    bool all = rig_map()->set.at <= r->map;
+    bool all = rig_map()->set.at <= restores.map;
     for (const struct machine *m = rig.machine; all && m < rig.machine + rig.machines; m++) {
-        if (m == r->copied || m->absent)
+        if (m == restores.copied || m->absent)
             continue;
         struct marks *marks = marks_open(disks_disk(m->disks), m->dir, NULL);
-        all = marks->peer[r->copied->self->id].seq > r->seq;
+        all = marks->peer[restores.copied->self->id].seq > restores.seq;
         marks_free(marks);
     }
     return all;
 }
 
-static void restore(struct restores *r)
+static void restore(void)
 {
-    struct machine *m = r->copied;
+    struct machine *m = restores.copied;
     sim_say(&rig.sim, "%s's disk is restored", m->self->name);
     sim_fault(&rig.sim, SIM_DISK_RESTORED);
-    disks_load(m->disks, m->dir, r->snapshot);
+    disks_load(m->disks, m->dir, restores.snapshot, NULL);
     disks_crash(m->disks, m->dir, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
-    disks_copy_free(r->snapshot);
-    r->snapshot = NULL;
-    r->restored = m;
-    r->lost_map = rig_map()->number;
-    r->lost_incarnation = m->incarnation_max;
-    r->has_struck_coordinator |= machine_is_coordinator(m);
+    disks_copy_free(restores.snapshot);
+    restores.snapshot = NULL;
+    restores.restored = m;
+    restores.lost_map = rig_map()->number;
+    restores.lost_incarnation = m->incarnation_max;
+    restores.has_struck_coordinator |= machine_is_coordinator(m);
     m->restored_us = rig.sim.now_us;
-    chosen_restored(oracle_chosen(rig.oracle), m->self->id, r->map);
+    chosen_restored(oracle_chosen(rig.oracle), m->self->id, restores.map);
     oracle_restored(rig.oracle, m->self->id);
 }
 
 /* Every peer remembers a later mark, so none of them can have confirmed the node. */
-static void check_restored(const struct restores *r)
+static void check_restored(void)
 {
-    const struct machine *m = r->restored;
+    const struct machine *m = restores.restored;
     if (m == NULL || !runs(m) || rig.config.spares > 0)
         return;
-    if (m->role.rollback(m->role.arg)->incarnation <= r->lost_incarnation && !m->driver.unconfirmed)
+    if (m->role.rollback(m->role.arg)->incarnation <= restores.lost_incarnation &&
+        !m->driver.unconfirmed)
         sim_fail(&rig.sim, "R3", "%s trusts its restored disk", m->self->name);
     const struct map_born *born = map_born(rig_map(), m->self->id);
-    if (machine_is_coordinator(m) && !restores_pending(r) &&
-        (born == NULL || born->at <= r->lost_map))
+    if (machine_is_coordinator(m) && !restores_pending() &&
+        (born == NULL || born->at <= restores.lost_map))
         sim_fail(&rig.sim, "R7", "%s has returned although no map readmits it", m->self->name);
 }
 
 static void on_timer(void *arg)
 {
-    struct restores *r = arg;
+    (void)arg;
     uint64_t wait_us = LOOK_US;
-    check_restored(r);
-    if (r->snapshot == NULL && !restores_pending(r)) {
-        take_snapshot(r);
-        wait_us = sim_below(&rig.sim, r->snapshot == NULL ? LOOK_US : rig.config.duration_us / 2);
-    } else if (r->snapshot != NULL && peers_remember(r)) {
-        if (r->copied->state == MACHINE_DOWN)
-            restore(r);
+    check_restored();
+    if (restores.snapshot == NULL && !restores_pending()) {
+        take_snapshot();
+        wait_us =
+            sim_below(&rig.sim, restores.snapshot == NULL ? LOOK_US : rig.config.duration_us / 2);
+    } else if (restores.snapshot != NULL && peers_remember()) {
+        if (restores.copied->state == MACHINE_DOWN)
+            restore();
         else
-            machine_crash(r->copied, DISKS_LOSE_PROCESS);
+            machine_crash(restores.copied, DISKS_LOSE_PROCESS);
         wait_us = 1;
     }
-    sim_at(&rig.sim, &r->timer, rig.sim.now_us + wait_us);
+    sim_at(&rig.sim, &restores.timer, rig.sim.now_us + wait_us);
 }
 
 static bool has_complete_standby(const struct map *map, int placement)
@@ -168,10 +169,10 @@ static const struct client_name admin = {"k1"};
 
 /* A takeover cannot finish if the restored member and those that copy anew leave no majority. An
  * operator then fails over to the successor. */
-static bool fail_over(struct restores *r, const struct map *map, int placement)
+static bool fail_over(const struct map *map, int placement)
 {
     const struct map_placement *p = &map->placement[placement];
-    const struct map_replica *own = map_replica(map, placement, r->restored->self->id);
+    const struct map_replica *own = map_replica(map, placement, restores.restored->self->id);
     const struct map_replica *primary = map_primary(p);
     struct machine *coordinator = NULL;
     int complete = 0;
@@ -202,41 +203,34 @@ static bool fail_over(struct restores *r, const struct map *map, int placement)
     return true;
 }
 
-bool restores_accept_loss(struct restores *r)
+bool restores_accept_loss(void)
 {
     const struct map *map = rig_map();
-    if (!restores_pending(r) || !runs(r->restored))
+    if (!restores_pending() || !runs(restores.restored))
         return false;
     for (int p = 0; p < map->placements; p++)
-        if (fail_over(r, map, p))
+        if (fail_over(map, p))
             return true;
-    if (!has_last_copy(r->restored))
+    if (!has_last_copy(restores.restored))
         return false;
     struct msg *request = msg_new(MSG_ACCEPT_LOSS, NULL);
-    sim_say(&rig.sim, "the loss of %s is accepted", r->restored->self->name);
+    sim_say(&rig.sim, "the loss of %s is accepted", restores.restored->self->name);
     sim_fault(&rig.sim, SIM_LOSS_ACCEPTED);
-    driver_step(&r->restored->driver,
+    driver_step(&restores.restored->driver,
                 &(struct event){.kind = EVENT_MESSAGE, .client = &admin, .msg = request});
     msg_unref(request);
     return true;
 }
 
-struct restores *restores_new(void)
+void restores_start(void)
 {
-    struct restores *r = xmalloc(sizeof *r);
-    *r = (struct restores){.timer = {.fire = on_timer, .arg = r}};
+    restores = (struct restores){.timer = {.fire = on_timer}};
     if (rig.config.restores)
-        sim_at(&rig.sim, &r->timer, sim_below(&rig.sim, rig.config.duration_us / 3));
-    return r;
+        sim_at(&rig.sim, &restores.timer, sim_below(&rig.sim, rig.config.duration_us / 3));
 }
 
-void restores_stop(struct restores *r)
+void restores_stop(void)
 {
-    sim_clear(&rig.sim, &r->timer);
-}
-
-void restores_free(struct restores *r)
-{
-    disks_copy_free(r->snapshot);
-    free(r);
+    sim_clear(&rig.sim, &restores.timer);
+    disks_copy_free(restores.snapshot);
 }

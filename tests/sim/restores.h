@@ -5,17 +5,14 @@
 
 #include "tests/sim/rig.h"
 
-struct restores;
-
-struct restores *restores_new(void);
-void restores_free(struct restores *r);
+void restores_start(void);
 /* No further disk is restored. */
-void restores_stop(struct restores *r);
+void restores_stop(void);
 /* Whether a restored node has not recovered yet. */
-bool restores_pending(const struct restores *r);
+bool restores_pending(void);
 /* Accepts the loss as an operator would, if the restored node has the last copy of a prefix, or
  * if a takeover cannot finish without it. Returns whether it has done so. */
-bool restores_accept_loss(struct restores *r);
+bool restores_accept_loss(void);
 /* Call it at the end. The fault would never strike if no marks were stored. */
 void restores_check_marks(void);
 

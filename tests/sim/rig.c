@@ -2,6 +2,8 @@
 
 #include "tests/sim/trace.h"
 
+#define LOOK_US 100000u
+
 struct rig rig;
 
 void rig_init(uint64_t seed, FILE *out)
@@ -77,6 +79,16 @@ void rig_set_latencies(uint32_t low_us, uint32_t high_us)
             if (a != b)
                 rig.net.latency_us[a][b] =
                     low_us == high_us ? low_us : (uint32_t)sim_between(&rig.sim, low_us, high_us);
+}
+
+bool rig_await(uint64_t us, bool (*holds)(void))
+{
+    for (uint64_t at_us = 0; at_us < us && !rig.sim.failed; at_us += LOOK_US) {
+        if (holds())
+            return true;
+        sim_run_for(&rig.sim, LOOK_US);
+    }
+    return false;
 }
 
 struct machine *rig_machine(node_id node)

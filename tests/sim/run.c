@@ -14,8 +14,7 @@
 
 #define SETTLE_US    UINT64_C(180000000)
 #define OPERATOR_US  UINT64_C(40000000) /* Then an operator looks at a restored node. */
-#define LOOK_US      100000u
-#define START_ALL_US 20000u /* the first starts are spread over so much */
+#define START_ALL_US 20000u             /* the first starts are spread over so much */
 #define FINAL_US     UINT64_C(120000000)
 #define DECIDED_US   5000000u /* without faults F+1 coordinators need less to decide everything */
 #define RESTARTED_US 3000000u
@@ -28,17 +27,14 @@
 #define LATE_SEEDS     50 /* Likewise for a follower that gets the last writes late. */
 #define QUESTIONS      12 /* about old transactions, at the end */
 
-struct run {
+static struct run {
     struct cluster_node spare[SIM_SPARES];
     struct workload *workload;
     struct orders *orders;
-    struct masters *masters;
-    struct backups *backups;
-    struct restores *restores;
     bool lossy;        /* An operator has accepted the loss of commits. */
     uint64_t down;     /* machines that stay away while the others settle */
     uint64_t quiet_us; /* when the last write had ended */
-};
+} run;
 
 static void set_latencies(void)
 {
@@ -50,47 +46,29 @@ static void set_latencies(void)
     rig.net.coded = rig.config.coded;
 }
 
-static void begin(struct run *r)
+static void begin(void)
 {
     rig_open(sim_config_cluster(&rig.config));
     set_latencies();
     for (int i = 0; i < rig.config.spares; i++) {
-        r->spare[i] = sim_config_spare(&rig.config, i);
-        rig_add_machine(&r->spare[i]);
+        run.spare[i] = sim_config_spare(&rig.config, i);
+        rig_add_machine(&run.spare[i]);
     }
     for (int i = 0; i < rig.machines; i++)
         rig.machine[i].suspicious = rig.sim.seed % 11 == 3;
-    r->workload = workload_new();
-    nemesis_init(r->workload);
-    r->restores = restores_new();
+    run.workload = workload_new();
+    nemesis_init(run.workload);
+    restores_start();
 }
 
-static void end(struct run *r, unsigned recent)
+static void end(unsigned recent)
 {
     rig_close(recent);
     nemesis_free();
-    restores_free(r->restores);
-    orders_free(r->orders);
-    masters_free(r->masters);
-    backups_free(r->backups);
-    workload_free(r->workload);
-}
-
-/* Runs on until the time, or until `done` says so. */
-static bool run_until(struct run *r, uint64_t until_us, bool (*done)(const struct run *r))
-{
-    uint64_t look_us = rig.sim.now_us;
-    while (!rig.sim.failed) {
-        if (done != NULL && rig.sim.now_us >= look_us) {
-            if (done(r))
-                return true;
-            look_us = rig.sim.now_us + LOOK_US;
-        }
-        uint64_t stop_us = done != NULL && look_us < until_us ? look_us : until_us;
-        if (!sim_step(&rig.sim, stop_us) && stop_us == until_us)
-            break;
-    }
-    return false;
+    orders_free(run.orders);
+    masters_free();
+    backups_free();
+    workload_free(run.workload);
 }
 
 /* ---- the end of faults ---- */
@@ -137,39 +115,39 @@ static bool lacks_map(const struct machine *m)
            chosen_held(chosen, m->self->id) != chosen_newest(chosen)->number;
 }
 
-static bool settled(const struct run *r)
+static bool settled(void)
 {
-    if (!workload_idle(r->workload) || !orders_idle(r->orders) || !masters_idle(r->masters) ||
-        !backups_idle(r->backups) || restores_pending(r->restores))
+    if (!workload_idle(run.workload) || !orders_idle(run.orders) || !masters_idle() ||
+        !backups_idle() || restores_pending())
         return false;
     for (int i = 0; i < rig.machines; i++) {
         const struct machine *m = &rig.machine[i];
-        if ((r->down >> i & 1) == 0 && is_part(m) &&
-            (open_work(m, r->down == 0) != 0 || !machine_storage_idle(m) ||
-             (r->down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(m)))))
+        if ((run.down >> i & 1) == 0 && is_part(m) &&
+            (open_work(m, run.down == 0) != 0 || !machine_storage_idle(m) ||
+             (run.down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(m)))))
             return false;
     }
-    if (r->down == 0 && !orders_reached(r->orders))
+    if (run.down == 0 && !orders_reached(run.orders))
         return false;
-    return r->down != 0 || replicas_whole();
+    return run.down != 0 || replicas_whole();
 }
 
 /* A random minority of the coordinators, at most F; nobody where they change, as all that are there
  * may be needed. */
-static uint64_t some_stay_away(struct run *r)
+static uint64_t some_stay_away(void)
 {
     uint64_t down = 0, f = ((uint64_t)rig.config.coordinators - 1) / 2;
     uint64_t count = sim_below(&rig.sim, f + 1);
     /* Who was away for longer than the retention may be needed: others may have forgotten. */
     if (rig.config.retention_ms * UINT64_C(1000) < rig.config.duration_us + DECIDED_US ||
-        orders_need_all_coordinators(r->orders) || rig.config.spares > 0 || rig.config.restores)
+        orders_need_all_coordinators(run.orders) || rig.config.spares > 0 || rig.config.restores)
         return 0;
     while (count-- > 0)
         down |= UINT64_C(1) << sim_below(&rig.sim, (uint64_t)rig.config.coordinators);
     return down;
 }
 
-static void say_what_is_open(struct run *r)
+static void say_what_is_open(void)
 {
     static const char *const names[] = {"in_doubt",   "locking",       "preparing",     "deciding",
                                         "locks_held", "leading",       "recovering",    "undecided",
@@ -186,31 +164,32 @@ static void say_what_is_open(struct run *r)
                                        rig.machine[i].self->name, names[k],
                                        (unsigned long long)value);
         }
-    sim_fail(&rig.sim, "I9", "no end in sight %s:%s%s", r->down == 0 ? "" : "(some stay away)",
-             !orders_reached(r->orders)    ? " the target is not reached;"
-             : !workload_idle(r->workload) ? " clients wait;"
-             : !orders_idle(r->orders)     ? " orders wait;"
-                                           : "",
+    sim_fail(&rig.sim, "I9", "no end in sight %s:%s%s", run.down == 0 ? "" : "(some stay away)",
+             !orders_reached(run.orders)    ? " the target is not reached;"
+             : !workload_idle(run.workload) ? " clients wait;"
+             : !orders_idle(run.orders)     ? " orders wait;"
+                                            : "",
              text);
 }
 
-static void await_time(struct run *r, uint64_t until_ms, uint64_t now_ms)
+static void await_time(uint64_t until_ms, uint64_t now_ms)
 {
     if (until_ms != UINT64_MAX && until_ms > now_ms)
-        run_until(r, rig.sim.now_us + (until_ms - now_ms) * 1000, NULL);
+        sim_run_for(&rig.sim, (until_ms - now_ms) * 1000);
 }
 
 /* What one coordinator's clock shows for longer than the retention is believed: its watermark, and
  * the participants' floors, may be ahead. Then every new id is refused until time has caught up.
  * Where it was alone for a while only, the others do not bear out what clients have heard from it:
- * maps are as far ahead. */
-static void await_watermarks(struct run *r)
+ * maps are as far ahead. Returns whether it has waited. */
+static bool await_watermarks(void)
 {
+    const uint64_t from_us = rig.sim.now_us;
     const struct chosen *chosen = oracle_chosen(rig.oracle);
     if (!chosen_alone(chosen))
-        return;
+        return false;
     if (rig.config.spares > 0)
-        await_time(r, hlc_to_ms(chosen_newest(chosen)->ceiling),
+        await_time(hlc_to_ms(chosen_newest(chosen)->ceiling),
                    MACHINE_WALL_START_MS + rig.sim.now_us / 1000);
     for (int i = 0; i < rig.machines; i++) {
         const struct machine *m = &rig.machine[i];
@@ -218,48 +197,41 @@ static void await_watermarks(struct run *r)
             continue;
         uint64_t until_ms =
             machine_status(m, machine_is_coordinator(m) ? "watermark_ms" : "floor_ms");
-        await_time(r, until_ms, machine_wall_ms(m)); /* which is right again */
+        await_time(until_ms, machine_wall_ms(m)); /* which is right again */
     }
-}
-
-/* Whether that took any time. */
-static bool awaited_watermarks(struct run *r)
-{
-    uint64_t from_us = rig.sim.now_us;
-    await_watermarks(r);
     return rig.sim.now_us > from_us;
 }
 
-static void settle(struct run *r)
+static void settle(void)
 {
-    r->down = some_stay_away(r);
-    nemesis_stop(r->down);
+    run.down = some_stay_away();
+    nemesis_stop(run.down);
     rig.stopping = true;
-    restores_stop(r->restores);
-    sim_say(&rig.sim, "faults stop; away: %llx", (unsigned long long)r->down);
-    if (restores_pending(r->restores) && !run_until(r, rig.sim.now_us + OPERATOR_US, settled))
-        r->lossy = restores_accept_loss(r->restores);
-    bool ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
+    restores_stop();
+    sim_say(&rig.sim, "faults stop; away: %llx", (unsigned long long)run.down);
+    if (restores_pending() && !rig_await(OPERATOR_US, settled))
+        run.lossy = restores_accept_loss();
+    bool ended = rig_await(SETTLE_US, settled);
     /* A new master takes what the others have in transactions, which need new ids. */
-    if (!ended && rig.config.first_masters > 0 && awaited_watermarks(r))
-        ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
+    if (!ended && rig.config.first_masters > 0 && await_watermarks())
+        ended = rig_await(SETTLE_US, settled);
     /* The first attempt may only connect. */
-    for (int i = 0; i < 2 && !ended && orders_force_stranded(r->orders); i++)
-        ended = run_until(r, rig.sim.now_us + SETTLE_US, settled);
+    for (int i = 0; i < 2 && !ended && orders_force_stranded(run.orders); i++)
+        ended = rig_await(SETTLE_US, settled);
     if (!ended)
-        say_what_is_open(r);
-    if (r->down != 0) {
-        r->down = 0;
+        say_what_is_open();
+    if (run.down != 0) {
+        run.down = 0;
         nemesis_release();
-        if (!run_until(r, rig.sim.now_us + SETTLE_US, settled))
-            say_what_is_open(r);
+        if (!rig_await(SETTLE_US, settled))
+            say_what_is_open();
     }
     oracle_check_settled(rig.oracle);
 }
 
-static bool followers_are_current(const struct run *r)
+static bool followers_are_current(void)
 {
-    const uint64_t quiet_ms = (rig.sim.now_us - r->quiet_us) / 1000;
+    const uint64_t quiet_ms = (rig.sim.now_us - run.quiet_us) / 1000;
     for (int i = 0; i < rig.machines; i++)
         if (is_part(&rig.machine[i]) && is_behind(&rig.machine[i], quiet_ms))
             return false;
@@ -268,50 +240,50 @@ static bool followers_are_current(const struct run *r)
 
 /* A follower that is close may still lack the last write. Each must claim to have it, and the final
  * reads then check that claim. */
-static void await_followers(struct run *r)
+static void await_followers(void)
 {
-    r->quiet_us = rig.sim.now_us;
-    if (!run_until(r, rig.sim.now_us + SETTLE_US, followers_are_current))
+    run.quiet_us = rig.sim.now_us;
+    if (!rig_await(SETTLE_US, followers_are_current))
         sim_fail(&rig.sim, "I9", "a follower does not catch up");
 }
 
-static bool idle(const struct run *r)
+static bool idle(void)
 {
-    return workload_idle(r->workload) && backups_idle(r->backups);
+    return workload_idle(run.workload) && backups_idle();
 }
 
 /* Later, when some or all is forgotten: whatever is answered must still be what was decided. */
-static void ask_again(struct run *r)
+static void ask_again(void)
 {
     bool drawn = rig.config.later_us == 0;
     uint64_t later_us = drawn ? sim_below(&rig.sim, 2 * rig.config.retention_ms * UINT64_C(1000))
                               : rig.config.later_us;
-    run_until(r, rig.sim.now_us + later_us, NULL);
+    sim_run_for(&rig.sim, later_us);
     if (drawn && sim_one_in(&rig.sim, 2)) {
         nemesis_restart_all();
-        run_until(r, rig.sim.now_us + RESTARTED_US, NULL);
+        sim_run_for(&rig.sim, RESTARTED_US);
     }
-    if (!r->lossy)
-        backups_last(r->backups);
-    workload_ask_again(r->workload, QUESTIONS);
-    if (!run_until(r, rig.sim.now_us + FINAL_US, idle))
+    if (!run.lossy)
+        backups_last();
+    workload_ask_again(run.workload, QUESTIONS);
+    if (!rig_await(FINAL_US, idle))
         sim_fail(&rig.sim, "I9", "the questions at the end do not end");
 }
 
 /* After the restarts of ask_again somebody may have been missed, and come back. */
-static void compare_replicas(struct run *r)
+static void compare_replicas(void)
 {
-    if (!run_until(r, rig.sim.now_us + SETTLE_US, settled))
-        say_what_is_open(r);
+    if (!rig_await(SETTLE_US, settled))
+        say_what_is_open();
     if (rig.config.masters > 0)
-        run_until(r, rig.sim.now_us + EXCHANGED_US, NULL);
+        sim_run_for(&rig.sim, EXCHANGED_US);
     if (rig.config.followers ||
         rig.config.majority) /* they are behind, a while longer when they have just begun */
-        run_until(r, rig.sim.now_us + FOLLOWED_US, NULL);
+        sim_run_for(&rig.sim, FOLLOWED_US);
     if (!rig.sim.failed)
         replicas_check();
-    if (!rig.sim.failed && !r->lossy)
-        masters_check(r->masters);
+    if (!rig.sim.failed && !run.lossy)
+        masters_check();
 }
 
 static void report_verdict(struct run_result *result)
@@ -336,40 +308,39 @@ void run_report(struct run_result *result)
 /* Runs the configuration in rig.config, and closes the rig. */
 static void run_all(unsigned recent, struct run_result *result)
 {
-    struct run *r = xcalloc(1, sizeof *r);
+    run = (struct run){0};
     sim_config_say(&rig.config, &rig.sim);
-    begin(r);
+    begin();
     nemesis_start();
-    run_until(r, START_ALL_US, NULL);
-    workload_start(r->workload);
-    r->orders = orders_start();
-    r->masters = masters_start();
-    r->backups = backups_start();
-    struct primaries *primaries = primaries_new();
-    run_until(r, rig.config.duration_us, NULL);
-    primaries_free(primaries);
-    settle(r);
-    await_followers(r);
-    await_watermarks(r);
-    if (!r->lossy)
-        workload_read_all(r->workload);
-    if (!run_until(r, rig.sim.now_us + FINAL_US, idle))
+    sim_run_for(&rig.sim, START_ALL_US);
+    workload_start(run.workload);
+    run.orders = orders_start();
+    masters_start();
+    backups_start();
+    primaries_start();
+    sim_run_for(&rig.sim, rig.config.duration_us - rig.sim.now_us);
+    primaries_stop();
+    settle();
+    await_followers();
+    await_watermarks();
+    if (!run.lossy)
+        workload_read_all(run.workload);
+    if (!rig_await(FINAL_US, idle))
         sim_fail(&rig.sim, "I9", "the final reads do not end");
-    ask_again(r);
+    ask_again();
     if (!rig.sim.failed && rig.config.lease_ms > 0)
-        compare_replicas(r);
+        compare_replicas();
     if (!rig.sim.failed)
-        workload_check(r->workload);
+        workload_check(run.workload);
     restores_check_marks();
-    const struct backups_stats backups = backups_check(r->backups);
+    const struct backups_stats backups = backups_check();
     run_report(result);
     result->counts.backups = backups;
-    workload_stats(r->workload, &result->counts.workload);
-    orders_stats(r->orders, &result->counts.orders);
+    workload_stats(run.workload, &result->counts.workload);
+    orders_stats(run.orders, &result->counts.orders);
     for (int i = 0; i < rig.machines; i++)
         result->counts.starts += rig.machine[i].starts;
-    end(r, recent);
-    free(r);
+    end(recent);
 }
 
 void run_seed(uint64_t seed, int scale, FILE *out, unsigned recent, struct run_result *result)

@@ -25,19 +25,13 @@ static bool may_stay(const struct part *p)
             (!has(STANDBYS) || txid_ms(&p->id) <= world.upgraded_ms));
 }
 
-static bool is_idle(const struct machine *m)
-{
-    return (machine_status(m, "locking") | machine_status(m, "preparing") |
-            machine_status(m, "in_doubt") | machine_status(m, "deciding")) == 0;
-}
-
 bool outcomes_are_settled(void)
 {
     EACH_PART (p)
         if ((p->txn->state == IS_PREPARED && !may_stay(p)) || has_intent(p->share))
             return false;
     return world.pending == 0 && NOW_US >= world.serverless_until_us[operator_owner()->self->id] &&
-           is_idle(operator_owner()) && is_idle(rig_machine(SHOP_NODE));
+           !rig_is_busy(operator_owner()) && !rig_is_busy(rig_machine(SHOP_NODE));
 }
 
 static bool agrees(const struct part *p)
@@ -97,7 +91,8 @@ void outcomes_check(void)
     }
     EACH_ATTEMPT (a)
         check_share(&a->share[LEDGER]);
-    require(may_be_stranded() || (is_idle(operator_owner()) && is_idle(rig_machine(SHOP_NODE))),
+    require(may_be_stranded() ||
+                (!rig_is_busy(operator_owner()) && !rig_is_busy(rig_machine(SHOP_NODE))),
             NULL, "a transaction does not settle");
     require(world.loss_reported || !witnessed || has(REPLACES), NULL,
             "a server loses a confirmed commit unnoticed");

@@ -53,7 +53,7 @@ static struct journal_row *row_at(struct server_model *s, const char *entry)
     return RB_FIND(journal, &s->journal, &(struct journal_row){.row = row_of(entry, "", "")});
 }
 
-const char *server_journal(struct server_model *s, const char *entry)
+static const char *server_journal(struct server_model *s, const char *entry)
 {
     const struct journal_row *r = row_at(s, entry);
     return r == NULL ? NULL : r->row.name;

@@ -55,8 +55,6 @@ void server_free(struct server_model *s);
 enum sql_dialect server_dialect(enum server_flavour flavour);
 /* Returns the entry for a name, which may be new and absent. It lives as long as the server. */
 struct server_txn *server_txn(struct server_model *s, const char *name);
-/* Returns the value of a committed row of the journal, or NULL. */
-const char *server_journal(struct server_model *s, const char *entry);
 
 /* Carries out a participant's job, except for setting job->connection. Returns false if a RUN waits
  * for a row lock. In that case, call it again later, or call server_cancel(). */

@@ -1,7 +1,5 @@
 #include "tests/sim/databases/testbed.h"
 
-#include "lib/cluster/write.h"
-
 struct action {
     LIST_ENTRY(action) link;
     struct sim_timer timer;
@@ -62,37 +60,20 @@ static struct cluster_node entry_of(node_id id, int seat)
 
 struct blob *testbed_file(void)
 {
-    char datacenter[COORDINATORS][NAME_BYTES_MAX + 1] = {"d1", "d2", "d3"};
-    struct cluster_node node[SHOP_NODE + SEATS + 1];
-    struct placement keys = {.prefix = bytes_of_text(""), .replicas = 1, .replica = {LAST_NODE}};
-    struct cluster_client client[COORDINATORS];
-    struct cluster c = {.id = {0x51},
-                        .name = "sim",
-                        .datacenters = COORDINATORS,
-                        .datacenter = datacenter,
-                        .node = node,
-                        .clients = COORDINATORS,
-                        .client = client,
-                        .placements = 1,
-                        .placement = &keys};
-    struct writer text = {0};
-    cluster_set_defaults(&c);
-    c.in_doubt_timeout_ms = 1000;
-    c.retention_ms = bed.layout.retention_ms;
-    c.txid_skew_ms = bed.layout.txid_skew_ms;
-    c.lease_ms = bed.layout.lease_ms;
+    struct draft *d = draft_new(&(struct sim_config){.datacenters = COORDINATORS,
+                                                     .in_doubt_ms = 1000,
+                                                     .retention_ms = bed.layout.retention_ms,
+                                                     .txid_skew_ms = bed.layout.txid_skew_ms,
+                                                     .lease_ms = bed.layout.lease_ms});
+    d->placement[d->file.placements++] =
+        (struct placement){.prefix = bytes_of_text(""), .replicas = 1, .replica = {LAST_NODE}};
     for (node_id id = 1; id <= LAST_NODE; id++)
         if (id <= bed.layout.coordinators || id == SHOP_NODE || id == LAST_NODE)
-            node[c.nodes++] = entry_of(id, 0);
+            d->node[d->file.nodes++] = entry_of(id, 0);
     for (int i = 0; i < SEATS && bed.layout.seat[i] != 0; i++)
-        node[c.nodes++] = entry_of(bed.layout.seat[i], i);
-    for (int i = 0; i < c.clients; i++) {
-        client[i] =
-            (struct cluster_client){.name = {'k', (char)('1' + i)}, .keys = 1, .admin = true};
-        memset(client[i].key[0], 0x80 + i, NOISE_KEY_BYTES);
-    }
-    cluster_text(&c, &text);
-    return writer_blob(&text);
+        d->node[d->file.nodes++] = entry_of(bed.layout.seat[i], i);
+    draft_add_clients(d, 'k', COORDINATORS);
+    return draft_text(d);
 }
 
 struct sql_key testbed_key(enum side side, const struct sql_id *id)

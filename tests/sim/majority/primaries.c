@@ -5,25 +5,25 @@
 #define LOOK_US     20000u
 #define TAKEOVER_US 4000000u /* A successor is awaited for this long. */
 
-struct primaries {
+static struct primaries {
     struct sim_timer timer;
     uint64_t id;   /* of the prefix that is being harmed */
     uint32_t term; /* in which its primary was lost */
     uint64_t until_us;
-};
+} primaries;
 
-static void later(struct primaries *p, void (*fire)(void *arg), uint64_t low_us, uint64_t high_us)
+static void later(void (*fire)(void *arg), uint64_t low_us, uint64_t high_us)
 {
-    p->timer.fire = fire;
-    sim_at(&rig.sim, &p->timer, rig.sim.now_us + sim_between(&rig.sim, low_us, high_us));
+    primaries.timer.fire = fire;
+    sim_at(&rig.sim, &primaries.timer, rig.sim.now_us + sim_between(&rig.sim, low_us, high_us));
 }
 
 /* The prefix that is being harmed, or NULL if it has no primary now. */
-static const struct map_placement *target(const struct primaries *p)
+static const struct map_placement *target(void)
 {
     const struct map *map = rig_map();
     for (int i = 0; i < map->placements; i++)
-        if (map->placement[i].majority.active && map->placement[i].majority.id == p->id)
+        if (map->placement[i].majority.active && map->placement[i].majority.id == primaries.id)
             return &map->placement[i];
     return NULL;
 }
@@ -64,65 +64,59 @@ static void on_strike(void *arg);
 
 static void on_look(void *arg)
 {
-    struct primaries *p = arg;
-    const struct map_placement *m = target(p);
-    if (m != NULL && m->majority.term == p->term && rig.sim.now_us < p->until_us) {
-        later(p, on_look, LOOK_US, LOOK_US);
+    (void)arg;
+    const struct map_placement *m = target();
+    if (m != NULL && m->majority.term == primaries.term && rig.sim.now_us < primaries.until_us) {
+        later(on_look, LOOK_US, LOOK_US);
         return;
     }
     if (m != NULL && sim_one_in(&rig.sim, 3))
         hinder_standbys(m);
     if (sim_one_in(&rig.sim, 3))
-        later(p, on_strike, 0, 400000);
+        later(on_strike, 0, 400000);
     else
-        later(p, on_round, 1000000, 6000000);
+        later(on_round, 1000000, 6000000);
 }
 
 static void on_strike(void *arg)
 {
-    struct primaries *p = arg;
-    const struct map_placement *m = target(p);
+    (void)arg;
+    const struct map_placement *m = target();
     const struct map_replica *primary = m == NULL ? NULL : map_primary(m);
     if (primary == NULL) {
-        later(p, on_round, 0, 1000000);
+        later(on_round, 0, 1000000);
         return;
     }
-    p->term = m->majority.term;
-    p->until_us = rig.sim.now_us + TAKEOVER_US;
+    primaries.term = m->majority.term;
+    primaries.until_us = rig.sim.now_us + TAKEOVER_US;
     if (sim_one_in(&rig.sim, 4))
         nemesis_kill(primary->node);
     else
         nemesis_interrupt(primary->node);
-    later(p, on_look, LOOK_US, LOOK_US);
+    later(on_look, LOOK_US, LOOK_US);
 }
 
 static void on_round(void *arg)
 {
-    struct primaries *p = arg;
+    (void)arg;
     const struct map *map = rig_map();
-    p->id = map->placement[sim_below(&rig.sim, (uint64_t)map->placements)].majority.id;
-    const struct map_placement *m = target(p);
+    primaries.id = map->placement[sim_below(&rig.sim, (uint64_t)map->placements)].majority.id;
+    const struct map_placement *m = target();
     if (m == NULL) {
-        later(p, on_round, 100000, 400000);
+        later(on_round, 100000, 400000);
         return;
     }
     hinder_standbys(m);
-    later(p, on_strike, 0, 2000000);
+    later(on_strike, 0, 2000000);
 }
 
-struct primaries *primaries_new(void)
+void primaries_start(void)
 {
-    if (!rig.config.majority || rig.config.fault_every_us == 0)
-        return NULL;
-    struct primaries *p = xmalloc(sizeof *p);
-    *p = (struct primaries){.timer = {.arg = p}};
-    later(p, on_round, 500000, 3000000);
-    return p;
+    if (rig.config.majority && rig.config.fault_every_us > 0)
+        later(on_round, 500000, 3000000);
 }
 
-void primaries_free(struct primaries *p)
+void primaries_stop(void)
 {
-    if (p != NULL)
-        sim_clear(&rig.sim, &p->timer);
-    free(p);
+    sim_clear(&rig.sim, &primaries.timer);
 }

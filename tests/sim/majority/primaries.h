@@ -5,11 +5,9 @@
 
 #include "tests/sim/nemesis.h"
 
-struct primaries;
-
-/* Starts the faults. Returns NULL if the configuration has no majority prefix or no faults. */
-struct primaries *primaries_new(void);
-/* Causes no further faults. The nemesis undoes those that remain. NULL is allowed. */
-void primaries_free(struct primaries *p);
+/* Starts the faults, unless the configuration has no majority prefix or no faults. */
+void primaries_start(void);
+/* Causes no further faults. The nemesis undoes those that remain. */
+void primaries_stop(void);
 
 #endif

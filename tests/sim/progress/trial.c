@@ -243,8 +243,8 @@ static void afflict(struct world *w, struct machine *m, bool faulty, uint64_t si
         machine_hang_disk(m, w->fault_us + FAULT_US);
     if (w->trial->ailment[m->self->datacenter] ==
         (machine_is_coordinator(m) ? AILMENT_COORDINATOR_DISK_FULL : AILMENT_REPLICA_DISK_FULL)) {
-        disks_set_elsewhere(rig.disks, m->dir, w->trial->copy_on_write);
-        disks_set_room(rig.disks, m->dir, faulty ? 0 : UINT64_MAX);
+        disks_state(rig.disks, m->dir)->elsewhere = w->trial->copy_on_write;
+        disks_state(rig.disks, m->dir)->room = faulty ? 0 : UINT64_MAX;
     }
     const int64_t offset_ms = ailment == AILMENT_CLOCK_JUMPS ? DAY_MS : 0;
     if (offset_ms != m->wall_offset_ms)

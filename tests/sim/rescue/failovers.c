@@ -18,7 +18,6 @@
 #define SETTLE_US    UINT64_C(120000000)
 #define TIMEOUT_US   3000000u
 #define PREFIXES     2
-#define LOOK_US      100000u
 #define AGAIN_US     200000u
 #define SWITCH_SEEDS 2
 #define BULK_BYTES   FILL_PIECE_BYTES /* so each commit is a piece of its own */
@@ -129,19 +128,6 @@ static void on_upset(void *arg)
 }
 
 /* ---- time ---- */
-
-static bool run_until(uint64_t us, bool (*done)(void))
-{
-    uint64_t until_us = rig.sim.now_us + us;
-    while (!rig.sim.failed && rig.sim.now_us < until_us) {
-        if (done != NULL && done())
-            return true;
-        uint64_t look_us = rig.sim.now_us + LOOK_US;
-        while (sim_step(&rig.sim, look_us < until_us ? look_us : until_us))
-            continue;
-    }
-    return done == NULL;
-}
 
 static const struct map_replica *replica_of(int part, int number)
 {
@@ -396,7 +382,7 @@ static void lose_within_last_part(void)
 {
     hold_back_rounds(true);
     over.bulk = BULK_TXNS;
-    run_until(500000, NULL);
+    sim_run_for(&rig.sim, 500000);
     switch_until(one_knows_that_it_joins);
     hold_back_rounds(false);
     const uint64_t until_us = rig.sim.now_us + LOST_US;
@@ -405,7 +391,7 @@ static void lose_within_last_part(void)
         continue;
     lose();
     /* Later than the holder: a full replica that is lost first is dropped, as any other. */
-    run_until(sim_between(&rig.sim, 700000, 1500000), NULL);
+    sim_run_for(&rig.sim, sim_between(&rig.sim, 700000, 1500000));
     if (sim_one_in(&rig.sim, 2))
         crash_follower((int)sim_below(&rig.sim, PREFIXES));
 }
@@ -416,10 +402,10 @@ static void lose_after_follower(void)
     hold_back_rounds(true);
     switch_until(one_joins);
     const int part = follower(0)->state == REPLICA_JOINING ? 0 : 1;
-    run_until(sim_below(&rig.sim, 400000), NULL);
+    sim_run_for(&rig.sim, sim_below(&rig.sim, 400000));
     crash_follower(part);
     if (sim_one_in(&rig.sim, 2))
-        run_until(sim_below(&rig.sim, LOST_US), NULL);
+        sim_run_for(&rig.sim, sim_below(&rig.sim, LOST_US));
     lose();
     hold_back_rounds(false);
 }
@@ -451,7 +437,7 @@ static void fail_over(void)
     over.done = over.orphans == 0;
     if (!over.done)
         on_order(NULL);
-    if (!run_until(SETTLE_US, all_took_over))
+    if (!rig_await(SETTLE_US, all_took_over))
         sim_fail(&rig.sim, "failover", "nobody takes over");
 }
 
@@ -470,31 +456,31 @@ static bool all_settled(void)
 static void calm(void)
 {
     sim_clear(&rig.sim, &over.upset);
-    run_until(2000000, NULL); /* clients give up, and whoever waits for their answers */
-    if (!run_until(SETTLE_US, all_settled))
+    sim_run_for(&rig.sim, 2000000); /* clients give up, and whoever waits for their answers */
+    if (!rig_await(SETTLE_US, all_settled))
         sim_fail(&rig.sim, "failover", "transactions stay open");
 }
 
 static void run(void)
 {
-    if (!run_until(FOLLOW_US, all_follow)) {
+    if (!rig_await(FOLLOW_US, all_follow)) {
         sim_fail(&rig.sim, "failover", "the followers do not follow");
         return;
     }
-    run_until(NOTED_US, NULL);
+    sim_run_for(&rig.sim, NOTED_US);
     over.writes = true;
     on_write(NULL);
     if (!over.switches)
         sim_at(&rig.sim, &over.upset, rig.sim.now_us + sim_below(&rig.sim, 4000000));
-    run_until(sim_between(&rig.sim, 300000, over.switches ? 2000000 : 4000000), NULL);
+    sim_run_for(&rig.sim, sim_between(&rig.sim, 300000, over.switches ? 2000000 : 4000000));
     if (over.switches)
         lose_during_switch();
     else
         lose();
-    run_until(LOST_US, NULL);
+    sim_run_for(&rig.sim, LOST_US);
     if (over.switches) { /* by then it is clear which followers have become full */
-        run_until(2 * LOST_US, NULL);
-        run_until(FOLLOW_US, none_joins);
+        sim_run_for(&rig.sim, 2 * LOST_US);
+        rig_await(FOLLOW_US, none_joins);
         sim_at(&rig.sim, &over.upset, rig.sim.now_us + sim_below(&rig.sim, NOTED_US));
     }
     over.writes = false;
@@ -510,7 +496,7 @@ static void run(void)
     machine_start(&rig.machine[0]);
     for (int i = 0; i < PREFIXES; i++)
         machine_start(rig_participant(parts[i].holds));
-    if (!run_until(SETTLE_US, all_are_back))
+    if (!rig_await(SETTLE_US, all_are_back))
         sim_fail(&rig.sim, "failover", "the lost ones do not come back");
     if (!rig.sim.failed)
         replicas_check();

@@ -52,8 +52,8 @@ static assent_status start(void)
 
 static void mend_disk(void)
 {
-    disks_disarm(disks, DIR);
-    disks_set_room(disks, DIR, UINT64_MAX);
+    disks_state(disks, DIR)->armed = false;
+    disks_state(disks, DIR)->room = UINT64_MAX;
 }
 
 static void crash(void)
@@ -109,7 +109,7 @@ static bool append(enum record_kind kind, struct txid txid, hlc_ts ts, struct bl
         status = log_store_commit(store);
     if (status == ASSENT_OK)
         kv_store_durable(rig.kv, &record);
-    if (status == ASSENT_STORAGE || disks_dead(disks, DIR))
+    if (status == ASSENT_STORAGE || disks_state(disks, DIR)->dead)
         restart();
     blob_unref(body);
     assert_true(status != ASSENT_OK || durable_rows() > before);
@@ -321,7 +321,8 @@ static void any_step(void)
         watermark += below((uint32_t)(now - watermark + 1));
         rig_watermark(&rig, watermark);
     } else if (log_store_apply_step(store, 1 + below(6), &one) == ASSENT_STORAGE ||
-               log_store_write_back(store, true) == ASSENT_STORAGE || disks_dead(disks, DIR)) {
+               log_store_write_back(store, true) == ASSENT_STORAGE ||
+               disks_state(disks, DIR)->dead) {
         restart();
     }
 }
@@ -340,13 +341,13 @@ static void no_value_is_lost_or_left_behind_on_failing_and_full_disks(void **sta
         begin(seed);
         watermark = 0;
         assert_true(append(RECORD_LEASED, record_id(0), 0, NULL));
-        disks_set_elsewhere(disks, DIR, seed % 2 == 0);
+        disks_state(disks, DIR)->elsewhere = seed % 2 == 0;
         for (int i = 0; i < STEPS; i++) {
             uint32_t fault = below(8);
             if (fault == 0)
                 disks_arm(disks, DIR, DISKS_FAULT_POWER, 1 + below(6));
             else if (fault < 3)
-                disks_set_room(disks, DIR, disks_used(disks, DIR) + below(2 * VERY_LONG));
+                disks_state(disks, DIR)->room = disks_used(disks, DIR) + below(2 * VERY_LONG);
             any_step();
             mend_disk();
             expect_history();

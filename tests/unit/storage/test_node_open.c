@@ -234,8 +234,8 @@ static void fail_each(enum disks_fault fault)
     while (fired) {
         disks_arm(r.disks, MACHINE, fault, ++n);
         assent_status status = start();
-        fired = disks_fired(r.disks, MACHINE);
-        disks_disarm(r.disks, MACHINE);
+        fired = disks_state(r.disks, MACHINE)->fired;
+        disks_state(r.disks, MACHINE)->armed = false;
         failed += status != ASSENT_OK;
         if (status == ASSENT_OK)
             assert_outcome_is_not_hidden();
@@ -281,9 +281,9 @@ static void a_creation_that_says_no_error_survives_the_loss_of_power(void **stat
             begin(ROLE_PARTICIPANT);
             disks_arm(r.disks, MACHINE, faults[i], ++n);
             assent_status status = create_store();
-            fired = disks_fired(r.disks, MACHINE);
+            fired = disks_state(r.disks, MACHINE)->fired;
             assert_int_equal(r.why[0] == '\0', status == ASSENT_OK);
-            disks_disarm(r.disks, MACHINE);
+            disks_state(r.disks, MACHINE)->armed = false;
             disks_crash(r.disks, MACHINE, DISKS_LOSE_POWER);
             if (status == ASSENT_OK) { /* whatever failed did not matter */
                 assert_int_equal(start(), ASSENT_OK);

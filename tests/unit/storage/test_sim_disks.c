@@ -171,8 +171,8 @@ static int sweep_power(uint64_t seed, enum disks_fault fault, uint32_t step,
         assert_int_equal(bench_open(&b), ASSENT_OK);
         disks_arm(b.disks, MACHINE, fault, n);
         bool done = works(&b, batches);
-        bool fired = disks_fired(b.disks, MACHINE);
-        assert_int_equal(fired, disks_dead(b.disks, MACHINE));
+        bool fired = disks_state(b.disks, MACHINE)->fired;
+        assert_int_equal(fired, disks_state(b.disks, MACHINE)->dead);
         assert_true(done || fired);
         crash(&b, DISKS_LOSE_POWER);
         reopen(&b);
@@ -218,7 +218,7 @@ static void power_lost_while_it_starts_loses_nothing(void **state)
         crash(&b, DISKS_LOSE_POWER);
         disks_arm(b.disks, MACHINE, DISKS_FAULT_POWER, n);
         assent_status status = bench_open(&b);
-        assert_int_equal(status != ASSENT_OK, disks_fired(b.disks, MACHINE));
+        assert_int_equal(status != ASSENT_OK, disks_state(b.disks, MACHINE)->fired);
         crash(&b, DISKS_LOSE_POWER);
         reopen(&b);
         bench_end(&b);
@@ -243,7 +243,7 @@ static void power_lost_in_a_checkpoint_loses_nothing_acknowledged(void **state)
         uint64_t before = disks_find(b.disks, DATABASE)->size;
         disks_arm(b.disks, MACHINE, DISKS_FAULT_POWER, n);
         bool done = log_store_apply(b.store, 1000, &left) == ASSENT_OK && work(&b, TAIL_TURNS);
-        fired = disks_fired(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
         assert_int_equal(done, !fired);
         if (!fired) /* it was about a checkpoint */
             assert_true(disks_find(b.disks, DATABASE)->synced_size > before + 4 * 1024 * 1024);
@@ -303,7 +303,7 @@ static bool break_off(struct bench *b, uint32_t n, bool starts, enum disks_fault
         log_store_close(b->store);
     if (!starts)
         b->store = NULL;
-    bool fired = disks_fired(b->disks, MACHINE);
+    bool fired = disks_state(b->disks, MACHINE)->fired;
     crash(b, fault == DISKS_FAULT_POWER ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
     return fired;
 }
@@ -346,12 +346,12 @@ static void a_copy_from_a_broken_checkpoint_is_not_taken_for_a_whole_database(vo
         assert_int_equal(commit_rows_of(&b, 3, ROW_BYTES), ASSENT_OK); /* only the tail has these */
         disks_arm(b.disks, MACHINE, DISKS_FAULT_WRITE_ERROR, n);
         log_store_checkpoint(b.store);
-        fired = disks_fired(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
         crash(&b, DISKS_LOSE_PROCESS);
         struct disks_copy *copy = disks_save(b.disks, MACHINE);
         assert_int_equal(bench_open(&b), ASSENT_OK);
         crash(&b, DISKS_LOSE_PROCESS);
-        disks_load_but(b.disks, MACHINE, copy, TAIL);
+        disks_load(b.disks, MACHINE, copy, TAIL);
         disks_copy_free(copy);
         reopen(&b);
         bench_end(&b);
@@ -366,10 +366,10 @@ static void a_start_needs_no_room_for_the_checkpoint_that_filled_the_disk(void *
     assert_int_equal(bench_open(&b), ASSENT_OK);
     make_room(&b);
     assert_int_equal(commit_rows_of(&b, 3, ROW_BYTES), ASSENT_OK);
-    disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE));
+    disks_state(b.disks, MACHINE)->room = disks_used(b.disks, MACHINE);
     assert_int_equal(log_store_checkpoint(b.store), ASSENT_OK);
     crash(&b, DISKS_LOSE_PROCESS);
-    disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE) + 65536);
+    disks_state(b.disks, MACHINE)->room = disks_used(b.disks, MACHINE) + 65536;
     assert_int_equal(bench_open(&b), ASSENT_OK);
     assert_whole(&b);
     bench_end(&b);
@@ -515,7 +515,7 @@ static void power_lost_while_it_moves_away_from_a_reader_loses_nothing(void **st
         assert_int_equal(bench_open(&b), ASSENT_OK);
         disks_arm(b.disks, MACHINE, DISKS_FAULT_POWER, n);
         bool done = work_under_a_reader(&b);
-        fired = disks_fired(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
         assert_int_equal(done, !fired);
         crash(&b, DISKS_LOSE_POWER);
         reopen(&b);
@@ -534,11 +534,11 @@ static void killed_at_any_write_it_has_all_that_was_acknowledged(void **state)
         assert_int_equal(bench_open(&b), ASSENT_OK);
         disks_arm(b.disks, MACHINE, DISKS_FAULT_WRITE_ERROR, n);
         work(&b, 60);
-        fired = disks_fired(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
         crash(&b, DISKS_LOSE_PROCESS);
         disks_arm(b.disks, MACHINE, DISKS_FAULT_WRITE_ERROR, n % 40);
         bool opened = bench_open(&b) == ASSENT_OK;
-        disks_disarm(b.disks, MACHINE);
+        disks_state(b.disks, MACHINE)->armed = false;
         if (opened)
             assert_whole(&b);
         crash(&b, DISKS_LOSE_PROCESS);
@@ -564,8 +564,8 @@ static void a_read_error_is_not_taken_for_damage(void **state)
         crash(&b, n % 2 == 0 ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
         disks_arm(b.disks, MACHINE, DISKS_FAULT_READ_ERROR, n);
         assent_status status = bench_open(&b);
-        fired = disks_fired(b.disks, MACHINE);
-        disks_disarm(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
+        disks_state(b.disks, MACHINE)->armed = false;
         if (status == ASSENT_OK)
             assert_whole(&b);
         else if (status != ASSENT_STORAGE || !fired)
@@ -585,7 +585,7 @@ static void sweep_errors(enum disks_fault fault, uint32_t step)
         assert_int_equal(bench_open(&b), ASSENT_OK);
         disks_arm(b.disks, MACHINE, fault, n);
         bool done = work(&b, 60);
-        fired = disks_fired(b.disks, MACHINE);
+        fired = disks_state(b.disks, MACHINE)->fired;
         assert_int_equal(done, !fired);
         if (fired)
             assert_int_equal(log_store_begin(b.store), ASSENT_STORAGE);
@@ -617,7 +617,7 @@ static void a_start_mends_what_a_failed_sync_left(void **state)
             assert_int_equal(bench_open(&b), ASSENT_OK);
             disks_arm(b.disks, MACHINE, DISKS_FAULT_SYNC_ERROR, n);
             bool done = work_behind(&b, 160);
-            fired = disks_fired(b.disks, MACHINE);
+            fired = disks_state(b.disks, MACHINE)->fired;
             assert_int_equal(done, !fired);
             crash(&b, DISKS_LOSE_PROCESS);
             reopen(&b);
@@ -641,7 +641,7 @@ static void a_start_mends_what_a_failed_start_left(void **state)
             crash(&b, DISKS_LOSE_POWER);
             disks_arm(b.disks, MACHINE, DISKS_FAULT_WRITE_ERROR, n);
             bench_open(&b);
-            disks_disarm(b.disks, MACHINE);
+            disks_state(b.disks, MACHINE)->armed = false;
             crash(&b, DISKS_LOSE_PROCESS);
             reopen(&b);
             assert_int_equal(commit_some(&b, 1), ASSENT_OK);
@@ -663,7 +663,7 @@ static void power_lost_while_a_start_mends_a_failed_sync_loses_nothing(void **st
             assert_int_equal(bench_open(&b), ASSENT_OK);
             disks_arm(b.disks, MACHINE, DISKS_FAULT_SYNC_ERROR, n);
             bool done = work(&b, 60);
-            fired = disks_fired(b.disks, MACHINE);
+            fired = disks_state(b.disks, MACHINE)->fired;
             assert_int_equal(done, !fired);
             crash(&b, DISKS_LOSE_PROCESS);
             disks_arm(b.disks, MACHINE, DISKS_FAULT_POWER, m);
@@ -697,8 +697,8 @@ static void start_with_error(uint64_t seed, bool stopped, enum disks_fault fault
     crash(&b, DISKS_LOSE_POWER);
     disks_arm(b.disks, MACHINE, fault, n);
     assent_status status = bench_open(&b);
-    bool fired = disks_fired(b.disks, MACHINE);
-    disks_disarm(b.disks, MACHINE);
+    bool fired = disks_state(b.disks, MACHINE)->fired;
+    disks_state(b.disks, MACHINE)->armed = false;
     if (status == ASSENT_OK)
         assert_true(fill_tail(&b));
     else
@@ -728,7 +728,7 @@ static void on_a_full_disk_nothing_is_lost_and_it_goes_on(void **state)
         bench_init(&b, 1 + k);
         assert_int_equal(bench_open(&b), ASSENT_OK);
         assert_true(work(&b, 5));
-        disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE) + k * 13000);
+        disks_state(b.disks, MACHINE)->room = disks_used(b.disks, MACHINE) + k * 13000;
         assent_status status = ASSENT_OK;
         for (int i = 0; i < 100 && status == ASSENT_OK; i++)
             status = commit_some(&b, 3);
@@ -737,7 +737,7 @@ static void on_a_full_disk_nothing_is_lost_and_it_goes_on(void **state)
         assert_true(status == ASSENT_OK || status == ASSENT_DISK_FULL);
         if (k % 3 > 0)
             crash(&b, k % 3 == 1 ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
-        disks_set_room(b.disks, MACHINE, UINT64_MAX);
+        disks_state(b.disks, MACHINE)->room = UINT64_MAX;
         if (b.store == NULL)
             reopen(&b);
         assert_true(work(&b, 5));
@@ -756,10 +756,10 @@ static void a_full_disk_that_writes_elsewhere_refuses_and_goes_on(void **state)
         struct bench b;
         struct store_stats stats;
         bench_init(&b, 1 + k);
-        disks_set_elsewhere(b.disks, MACHINE, true);
+        disks_state(b.disks, MACHINE)->elsewhere = true;
         assert_int_equal(bench_open(&b), ASSENT_OK);
         assert_true(work(&b, 5));
-        disks_set_room(b.disks, MACHINE, disks_used(b.disks, MACHINE) + k * 1000);
+        disks_state(b.disks, MACHINE)->room = disks_used(b.disks, MACHINE) + k * 1000;
         for (int i = 0; i < 5 && b.store != NULL; i++) {
             assent_status status = commit_some(&b, 1 + (uint64_t)i * 3);
             refused += status == ASSENT_DISK_FULL;
@@ -772,7 +772,7 @@ static void a_full_disk_that_writes_elsewhere_refuses_and_goes_on(void **state)
         if (went_on)
             crash(&b, k % 2 == 0 ? DISKS_LOSE_PROCESS : DISKS_LOSE_POWER);
         uint64_t acknowledged = b.acknowledged;
-        disks_set_room(b.disks, MACHINE, UINT64_MAX);
+        disks_state(b.disks, MACHINE)->room = UINT64_MAX;
         reopen(&b);
         log_store_stats(b.store, &stats);
         if (went_on)
@@ -811,7 +811,7 @@ static void flip(struct bench *b, const struct disks_copy *copy, const char *fil
                  struct flips *flips)
 {
     uint64_t acknowledged = b->acknowledged;
-    disks_load(b->disks, MACHINE, copy);
+    disks_load(b->disks, MACHINE, copy, NULL);
     if (!disks_flip_at(b->disks, file, at, (int)(at % 8)))
         return;
     assent_status status = bench_open(b);
@@ -863,7 +863,7 @@ static void a_bit_that_the_seed_chooses_is_mended_or_refused(void **state)
     bool in[3] = {false};
     for (int i = 0; i < 100; i++) {
         char what[128];
-        disks_load(b.disks, MACHINE, copy);
+        disks_load(b.disks, MACHINE, copy, NULL);
         assert_true(disks_flip(b.disks, MACHINE, what));
         in[strstr(what, ".tail ") != NULL ? 0 : strstr(what, "-wal ") != NULL ? 1 : 2] = true;
         assent_status status = bench_open(&b);
@@ -1201,7 +1201,7 @@ static void a_saved_machine_comes_back_as_it_was(void **state)
     reopen(&b);
     assert_true(work(&b, 5));
     crash(&b, DISKS_LOSE_POWER);
-    disks_load(b.disks, MACHINE, copy);
+    disks_load(b.disks, MACHINE, copy, NULL);
     disks_copy_free(copy);
     b.acknowledged = then;
     assert_int_equal(bench_open(&b), ASSENT_OK);
