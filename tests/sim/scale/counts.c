@@ -173,11 +173,13 @@ static void check_leases(struct world *w, int lost, uint64_t map)
 static void count_drop(struct world *w, const char *name, int lost)
 {
     uint64_t since_us = rig.sim.now_us, map = machine_status(&rig.machine[0], "map");
-    assent_txn *txn = txn_new(NULL, client_view(&w->client));
     w->counts = (struct counts){0};
-    add(txn, 'r', (lost - 1) % (w->layout.participants / 3) + 1, 0, 1);
-    client_commit(&w->client, txn, PATIENCE_US, on_committed, w);
     while (w->counts.committed == 0) {
+        if (LIST_EMPTY(&w->client.calls)) { /* A recovery may abort the first attempt. */
+            assent_txn *txn = txn_new(NULL, client_view(&w->client));
+            add(txn, 'r', (lost - 1) % (w->layout.participants / 3) + 1, 0, 1);
+            client_commit(&w->client, txn, PATIENCE_US, on_committed, w);
+        }
         if (rig.sim.now_us - since_us > PATIENCE_US)
             errx(1, "nothing is written without p%d", lost);
         run_for(LOOK_US);
