@@ -31,7 +31,7 @@ FNR == 1 && !((own = module_of(FILENAME)) in rank) {
 }
 
 /^#include "participant\/database\/adapter\// && rank[module_of($2)] < rank[own] {
-    report(own " must not call " module_of($2) ", which is above it in participant/README.md")
+    report(own " must not call " module_of($2) ", which precedes it in participant/README.md")
 }
 
 FILENAME ~ /\.c$/ && /^[a-z].*\);$/ && !/^static / {
@@ -39,7 +39,7 @@ FILENAME ~ /\.c$/ && /^[a-z].*\);$/ && !/^static / {
 }
 
 {
-    for (rest = $0; match(rest, /(->|\]\.)[a-z_]+/); rest = substr(rest, RSTART + RLENGTH)) {
+    for (rest = $0; match(rest, /(->|[]a-z)]\.)[a-z_]+/); rest = substr(rest, RSTART + RLENGTH)) {
         member = substr(rest, RSTART + 2, RLENGTH - 2)
         if (member in rank && member != own && member !~ /^(transaction|host|job|proof|database)$/)
             report(own " uses the fields of " member)

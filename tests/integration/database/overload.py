@@ -69,7 +69,7 @@ class Overload(unittest.TestCase):
             answers = [json.load(each.getresponse()) for each in connections]
             return [each for each in answers if "the gateway's processor" in each.get("message", "")]
 
-        # The status is "refused" only if the receipt can be read within the millisecond. The simulator checks that rule.
+        # The status is "refused" only if the receipt can be read in time. The simulator checks that rule.
         for answer in eventually(flood):
             self.assertIn((answer["status"], answer["reason"], answer.get("bottleneck")),
                           [("refused", "OVERLOADED", "gateway"), ("unknown", "OVERLOADED", None)])

@@ -41,7 +41,8 @@ static int plan_target(const struct planning *p, const struct target *t)
 {
     const struct change *c = p->change;
     const bool wants_node = c->call->command == &command_node_replace;
-    const bool is_node = cluster_node_named(c->before, t->name) != NULL;
+    const struct cluster_node *node = cluster_node_named(c->before, t->name);
+    const bool is_node = node != NULL, can_move = !is_node || node->database.dialect == SQL_NONE;
     const int before = p->intake->newcomers;
     if (!cluster_has_place(c->before, t->name) && wants_node && history_has_removal(c, t->name, 0))
         return 0; /* An earlier run has replaced it. */
@@ -51,9 +52,9 @@ static int plan_target(const struct planning *p, const struct target *t)
                          wants_node ? "node" : "datacenter", t->name);
     const int rc = newcomers_replace(p, t, false);
     if (rc == 0 && p->intake->newcomers == before)
-        fprintf(stderr,
-                "%s is running%s. To replace it all the same, stop it or give another address\n",
-                t->name, t->host[0] == '\0' ? "" : " at that address");
+        fprintf(stderr, "%s is running%s. To replace it all the same, stop it%s\n", t->name,
+                t->host[0] == '\0' ? "" : " at that address",
+                can_move ? " or give another address" : "");
     return rc;
 }
 

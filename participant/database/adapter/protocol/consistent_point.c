@@ -14,7 +14,7 @@
 #include "participant/database/adapter/state/transaction.h"
 
 #define NO_LEASE                                                                                   \
-    "the participant has no lease from the coordinators, so another may have taken over"
+    "the participant has no lease from a majority of the coordinators: see 'assent status'"
 
 /* Returns whether the transaction has voted, and the database may still commit it. */
 static bool may_commit(const struct transaction *t)
