@@ -15,18 +15,17 @@ application:
   separately: bash bank/bank separately
   check: bash bank/bank check
 
-# While a participant is unavailable, a success can precede its rows.
 faults:
   - {kind: kill, at: 0s, for: 1s, target: virginia-app}
   - {kind: pause, at: 14s, for: 6s, target: ireland-app}
   - {kind: cut-link, at: 26s, for: 12s, target: virginia-app, peer: virginia-gateway}
   - {kind: refuse, at: 44s, for: 3s, target: virginia-app, peer: shop-server}
   - {kind: kill, at: 59s, for: 5s, target: ireland-gateway}
-  - {kind: kill, at: 68s, for: 8s, target: ledger-owner, limits: {late: none}}
-  - {kind: kill, at: 84s, for: 2s, target: shop-server, limits: {late: none}}
-  - {kind: cut-link, at: 98s, for: 15s, target: virginia, peer: ireland, limits: {late: none}}
-  - {kind: no-quorum, at: 124s, for: 8s, limits: {late: none}}
+  - {kind: kill, at: 68s, for: 8s, target: ledger-owner}
+  - {kind: kill, at: 84s, for: 2s, target: shop-server}
+  - {kind: cut-link, at: 98s, for: 15s, target: virginia, peer: ireland}
+  - {kind: no-quorum, at: 124s, for: 8s}
   - {kind: kill, at: 146s, for: 8s, target: tokyo}
-  - {kind: handover, at: 162s, for: 5s, target: shop, limits: {late: none}}
-  - {kind: drain, at: 172s, for: 3s, target: ledger, limits: {late: none}}
-  - {kind: rolling-restart, at: 180s, for: 15s, limits: {late: none}}
+  - {kind: handover, at: 162s, for: 5s, target: shop}
+  - {kind: drain, at: 172s, for: 3s, target: ledger}
+  - {kind: rolling-restart, at: 180s, for: 15s}

@@ -132,6 +132,9 @@ const struct combining_counts *admin_combining(const assent *db);
 /* Makes the databases and services that are added afterwards keep evidence of this id, and refuse
  * it if it has committed before. The id must live as long as the transaction. */
 void admin_txn_set_id(assent_txn *t, const struct sql_id *id);
+/* Keeps the branches prepared after an abort of sql_abort_releases(). The caller then submits them
+ * again, or rolls them back. Call it before the commit. */
+void admin_txn_repeats(assent_txn *t);
 /* Copies the label, the traceparent and the hash of the id, which must be valid. */
 void admin_txn_set_context(assent_txn *t, const struct txn_context *context);
 /* Returns false if `ts` is too far in the future to be the timestamp of any commit. */

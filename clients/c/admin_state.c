@@ -30,7 +30,8 @@ struct admin_txn_state admin_txn_state(const assent_txn *t)
         .operations = t->n,
         .only_read = look_only(t),
         .has_branch = sql_has_branch(t),
-        .is_outdated = sql_has_branch(t) && txn_is_outdated(t, handle_view(t->db)),
+        .is_outdated = sql_has_branch(t) &&
+                       (t->cause.kind == ABORT_FINAL || txn_is_outdated(t, handle_view(t->db))),
         .no_wait = t->no_wait,
         .participants = &t->participants,
         .has_databases = t->databases != 0,
@@ -73,6 +74,11 @@ const struct combining_counts *admin_combining(const assent *db)
 void admin_txn_set_id(assent_txn *t, const struct sql_id *id)
 {
     t->caller_id = id;
+}
+
+void admin_txn_repeats(assent_txn *t)
+{
+    t->repeats = true;
 }
 
 bool admin_txn_timestamp_possible(const assent_txn *t, assent_ts ts)

@@ -19,8 +19,8 @@ static assent_status commit_once(assent_txn *t, struct pursuit_config *config, u
     struct pursuit_call *c = xcalloc(1, sizeof *c);
     assent_status status = ASSENT_CLOSED;
     if (worker_pursue(t->db, c, config)) {
-        status = c->call.status;
         commit_end(t, c, began_us, info);
+        status = c->call.status;
         if (status != ASSENT_OK)
             error_set(status, "%s", c->call.why);
     }

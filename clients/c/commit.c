@@ -57,10 +57,24 @@ static bool is_misplaced(const assent_txn *t, assent_status status)
            (status == ASSENT_WRONG_PLACEMENT && t->view->map != handle_view(t->db)->map);
 }
 
+/* A caller that repeats the transaction itself also pauses before it does so. */
+static bool may_repeat_branches(assent_txn *t, assent_status status)
+{
+    if (t->cause.kind == ABORT_FINAL)
+        return false;
+    if (t->repeats)
+        return !t->was_led && (t->try_elsewhere || t->view->map != handle_view(t->db)->map);
+    if (t->was_led && t->first_abort == ASSENT_OK)
+        t->first_abort = status;
+    return true;
+}
+
 bool commit_again(assent_txn *t, assent_status status, struct pursuit_config *config)
 {
     bool elsewhere = masters_avoid(t, status) || is_misplaced(t, status) ||
                      (status == ASSENT_UNREACHABLE && t->try_elsewhere);
+    if (sql_has_branch(t) && !may_repeat_branches(t, status))
+        return false;
     if (!elsewhere || t->told || engine_time_us(t->db->engine) >= config->deadline_us ||
         !txn_place_anew(t, handle_view(t->db)) ||
         txn_seal(t, clock_cluster_ms(&t->db->clock), random_bits()) != ASSENT_OK)
@@ -106,6 +120,8 @@ void commit_end(assent_txn *t, struct pursuit_call *c, uint64_t began_us, assent
         }
     }
     explain_pruned(t, &c->call);
+    sql_explain_abort(t, c);
+    t->was_led = s->total_us != 0;
     t->culprit = s->culprit;
     txn_context_ended(t, s);
     token_raise(&t->db->heard, s->commit_ts);

@@ -9,10 +9,13 @@
  *       removed participant, or the standby's name. Every quorum thus has a member that does not
  *       say so of a commit.
  *   N5  A gap has only names for which the participant had voted when the gap arose. The youngest
- *       name that the participant reports afterwards therefore bounds it. */
+ *       name that the participant reports afterwards therefore bounds it.
+ *   N6  Any owner of a database can adopt a fenced branch. Its manifest then also has an entry
+ *       under the branch's own name, and N3 to N5 treat the votes of all candidates alike. */
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
+#include "lib/protocol/sql/sql.h"
 
 /* A name stays until its participant has committed one that is so much younger. A dead participant
  * commits nothing, so its last names wait for any successor. */
@@ -98,8 +101,10 @@ void names_ask_bound(struct coordinator *c, node_id node)
 void names_take_bound(struct coordinator *c, const struct event *e)
 {
     uint64_t *bound_ms = &c->names.bound_ms[e->from.node];
+    const struct map_candidate *candidate = map_candidate(c->maps.map, e->from.node);
+    const uint64_t adoptable_ms = candidate == NULL ? 0 : candidate->fenced_ms;
     if (*bound_ms == 0 && e->msg->ping.token == bound_token(c))
-        *bound_ms = MAX(e->msg->ping.wall_ms, 1);
+        *bound_ms = MAX(MAX(e->msg->ping.wall_ms, adoptable_ms), 1);
 }
 
 /* The store may delete the node's names from before `prune_ms`. */
@@ -129,12 +134,21 @@ void names_peer_up(struct coordinator *c, const struct event_peer *peer)
         names_begin(c);
 }
 
-static void miss(struct coordinator *c, node_id node, const struct txid *txid)
+static void miss_until(struct coordinator *c, node_id node, uint64_t ms)
 {
-    const uint64_t ms = youngest_name_ms(c, txid_ms(txid));
     forget_bounds(c, node);
     if (ms > c->names.gap_ms[node])
         record_gap(c, node, ms + GAP_STEP_MS, 0);
+}
+
+static void miss(struct coordinator *c, node_id node, const struct txid *txid)
+{
+    const struct map *m = c->maps.map;
+    const uint64_t ms = youngest_name_ms(c, txid_ms(txid));
+    miss_until(c, node, ms);
+    EACH_CANDIDATE (each, m)
+        if (each->node != node && each->fenced_ms != 0 && map_are_peers(m, each->node, node))
+            miss_until(c, each->node, MIN(ms, each->fenced_ms));
 }
 
 /* ---- transactions ---- */
@@ -251,7 +265,8 @@ bool names_orphaned(const struct coordinator *c, const struct txn *t)
     if (MUTANT(NAMES_NOBODY_INQUIRES))
         return false;
     for (struct manifest_entry entry; manifest_next(&r, &entry);)
-        if (is_replaced(c, entry.node) && t->head.epoch <= c->maps.map->number)
+        if (is_replaced(c, entry.node) && t->head.epoch <= c->maps.map->number &&
+            participants_index(&t->participants, entry.node) >= 0)
             return true;
     return false;
 }
@@ -365,6 +380,15 @@ static bool map_leaves_open(const struct map *m, node_id node)
     return false;
 }
 
+/* Returns a former owner whose vote for an adopted branch of this node may be undecided, or 0. */
+static node_id open_adopter(const struct map *m, node_id node)
+{
+    EACH_CANDIDATE (each, m)
+        if (each->term == 0 && map_are_peers(m, each->node, node) && map_leaves_open(m, each->node))
+            return each->node;
+    return 0;
+}
+
 /* If the map has left a transaction open, the next one may be able to decide it. */
 static bool needs_fence(const struct coordinator *c, node_id node)
 {
@@ -414,10 +438,11 @@ static bool may_be_missing(const struct coordinator *c, node_id node, const stru
     if (is_in_gap(c, node, id))
         return true;
     TAILQ_FOREACH (t, &c->open, link) {
-        const int i = participants_index(&t->participants, node);
-        if (i >= 0 && lacks_manifest(c, t, i) &&
-            txid_ms(id) <= youngest_name_ms(c, txid_ms(&t->head.txid)))
-            return true;
+        for (int i = 0; i < t->participants.n; i++)
+            if (map_are_peers(c->maps.map, t->participants.id[i], node) &&
+                lacks_manifest(c, t, i) &&
+                txid_ms(id) <= youngest_name_ms(c, txid_ms(&t->head.txid)))
+                return true;
     }
     return false;
 }
@@ -425,10 +450,12 @@ static bool may_be_missing(const struct coordinator *c, node_id node, const stru
 static enum name_fate fate_without_entry(struct coordinator *c, const struct event *e,
                                          const struct manifest_entry *name)
 {
-    /* A participant asks about a name of its own only when it will never vote for it, and has no
-     * vote outstanding. An accepted map may have the commit. */
+    /* A participant asks about a name only while it has no vote for it outstanding. An accepted map
+     * may have the commit. A client cannot know whether the owner will adopt a branch. */
     const bool own = e->from.node == name->node;
-    if (own ? c->maps.accepted != NULL : !is_replaced(c, name->node))
+    const bool adoptable = sql_is_branch(&name->id) && !is_removed(c, name->node);
+    if ((!own && !is_replaced(c, name->node)) || (adoptable && e->from.node == 0) ||
+        ((own || adoptable) && c->maps.accepted != NULL))
         return NAME_OPEN;
     if (c->config.lease_ms == 0)
         return NAME_UNKNOWN;
@@ -438,6 +465,11 @@ static enum name_fate fate_without_entry(struct coordinator *c, const struct eve
             node_set_add(&c->names.unfenced, name->node);
         if (e->from.node != 0 && ms <= c->wall_ms)
             c->names.unfenced_ms = MAX(c->names.unfenced_ms, ms);
+        return NAME_OPEN;
+    }
+    const node_id adopter = adoptable ? open_adopter(c->maps.map, name->node) : 0;
+    if (adopter != 0) {
+        node_set_add(&c->names.unfenced, adopter);
         return NAME_OPEN;
     }
     return may_be_missing(c, name->node, &name->id) ? NAME_UNKNOWN : NAME_UNUSED;

@@ -388,7 +388,20 @@
     X(OWNER_MAY_BE_UNFIT, "a standby that cannot use the database takes over") \
     X(OWNER_NEVER_GIVES_WAY, "an owner that cannot reach the database stays the owner") \
     X(OWNER_NOT_CLOSED, "the map that ends a term leaves the owner's transactions open") \
-    X(OWNER_VOTES_ON_FENCED, "an owner that has returned votes for a fenced name") \
+    X(OWNER_VOTES_ON_FENCED, "an owner votes for a fenced name without adopting it") \
+    X(ADOPTS_BESIDE_SESSIONS, "an owner adopts a branch while a former owner can roll it back") \
+    X(ADOPTS_OWN_CONDEMNED, "an owner that has returned ignores its own rollback of an earlier term") \
+    X(ADOPTS_NOTHING, "a new owner aborts the blocks that have a name of its predecessor") \
+    X(ADOPTED_NOT_IN_MANIFEST, "the vote for an adopted branch lacks the branch's own name") \
+    X(OWN_FENCED_BY_LOG, "an owner that has returned judges its fenced names by its own log") \
+    X(ROLLS_BACK_UNLEASED, "a former owner rolls back on a connection that is newer than its lease") \
+    X(QUIET_DESPITE_ROLLBACK, "a former owner reports that it is quiet during a rollback") \
+    X(STANDBY_ROLLS_BACK, "a standby rolls back the branches of its aborted transactions") \
+    X(UNUSED_NOT_AWAITED, "a new owner rolls back an unused branch before its timeout") \
+    X(TEMPORARY_ABORT_ROLLS_BACK, "an abort that the gateway repeats rolls the branches back") \
+    X(BLOCK_GIVES_UP_LATE, "a gateway repeats a block until its request times out") \
+    X(BLOCK_TOLD_LAST_REASON, "a block is told of the missing branch instead of the first failure") \
+    X(BLOCK_NOT_AWAITED, "a gateway answers before a new owner has confirmed the commit") \
     X(OWNER_VOTES_EARLY, "a new owner does not wait for the commits of its predecessor") \
     X(REPLACED_NOT_CLOSED, "a replaced participant can commit above the ceiling of its last map") \
     X(REPLACED_KEEPS_LEASE, "a replacement does not wait for the lease of the old participant") \

@@ -42,6 +42,7 @@
 #include "lib/cluster/keys.h"
 #include "lib/protocol/clocks.h"
 #include "lib/storage/storage.h"
+#include "lib/system/clock.h"
 #include "lib/system/log_queue.h"
 #include "lib/system/process.h"
 #include "lib/system/supervisor.h"
@@ -93,14 +94,6 @@ struct daemon {
     uint64_t armed_us;             /* when `deadline` fires; UINT64_MAX: it does not run */
 };
 
-/* Leases must also expire while the host is suspended, when CLOCK_MONOTONIC stands still. */
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 static _Noreturn void exit_at_once(int status)
 {
     log_queue_flush();
@@ -112,7 +105,7 @@ static _Noreturn void exit_at_once(int status)
 static uint64_t host_now_us(void *arg)
 {
     (void)arg;
-    return now_us();
+    return clock_boot_us();
 }
 
 /* The storage thread waits on CLOCK_MONOTONIC. */
@@ -137,7 +130,7 @@ static void arm_deadline(void *arg)
     uint64_t at = driver_deadline(&d->driver);
     if (d->closing || at >= d->armed_us)
         return;
-    uint64_t now = now_us();
+    uint64_t now = clock_boot_us();
     d->armed_us = at;
     uv_timer_start(&d->deadline, on_deadline, at > now ? (at - now + 999) / 1000 : 0, 0);
 }
@@ -147,7 +140,7 @@ static void on_deadline(uv_timer_t *timer)
     struct daemon *d = timer->data;
     struct event e = {.kind = EVENT_TICK};
     d->armed_us = UINT64_MAX;
-    if (driver_deadline(&d->driver) <= now_us())
+    if (driver_deadline(&d->driver) <= clock_boot_us())
         driver_step(&d->driver, &e);
     else
         arm_deadline(d);
@@ -170,7 +163,7 @@ static void count_result(struct daemon *d, const struct msg *m)
         if (node != NULL)
             d->figures.work[node->id] = figures_work_of(node->database.dialect);
     }
-    figures_result(&d->figures, m, floor_us, now_us());
+    figures_result(&d->figures, m, floor_us, clock_boot_us());
 }
 
 static void send_message(void *arg, struct addr to, struct msg *m)
@@ -180,7 +173,7 @@ static void send_message(void *arg, struct addr to, struct msg *m)
     if (m->type == MSG_RESULT && to.node == 0)
         count_result(d, m);
     if (m->type == MSG_VOTE)
-        figures_vote(&d->figures, m, to.node, now_us());
+        figures_vote(&d->figures, m, to.node, clock_boot_us());
     struct msg *older = NULL;
     if (m->type == MSG_MAP_CHOSEN && to.node == 0)
         older = d->role->map_for_client(d->role->arg, m, transport_understood(d->transport, to));
@@ -336,14 +329,14 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
                   version_text, storage_queued(d->storage), net->bytes_in, net->bytes_out,
                   net->refused);
     writer_format(text, "clients_max %u\n", d->room.clients);
-    disk_probe_say(&d->disk, now_us(), text);
+    disk_probe_say(&d->disk, clock_boot_us(), text);
     for (int i = 0; i < d->cluster->nodes; i++) {
         const struct peer *peer = transport_peer(d->transport, d->cluster->node[i].id);
         if (peer != NULL && peer->rtt_us != 0)
             writer_format(text, "peer.%u %u %" PRId64 "\n", (unsigned)peer->node, peer->rtt_us,
                           transport_clock_ahead_ms(d->transport, peer));
     }
-    figures_say(&d->figures, d->role->role, now_us(), text);
+    figures_say(&d->figures, d->role->role, clock_boot_us(), text);
     say_clients(d, text);
     while (text->len > STATUS_TEXT_BYTES_MAX || text->data[text->len - 1] != '\n')
         text->len--;
@@ -360,27 +353,27 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
     storage_stats(d->storage, &stats);
     transport_stats(d->transport, &net);
     getrusage(RUSAGE_SELF, &usage);
-    int n =
-        snprintf(line, sizeof line,
-                 "incarnation %u\nuptime_ms %llu\nstored_rows %llu\nstored_batches %llu\n"
-                 "syncs %llu\nreplayed_rows %llu\nmessages_in %llu\nmessages_out %llu\n"
-                 "writes %llu\nconnections %llu\nrefused %llu\nmemory_kib_max %ld\n"
-                 "disk_full %d\n",
-                 d->start.incarnation, (unsigned long long)((now_us() - d->started_us) / 1000),
-                 (unsigned long long)stats.rows, (unsigned long long)stats.batches,
-                 (unsigned long long)stats.syncs, (unsigned long long)stats.replayed,
-                 (unsigned long long)net.messages_in, (unsigned long long)net.messages_out,
-                 (unsigned long long)net.writes, (unsigned long long)net.connections,
-                 (unsigned long long)net.refused, usage.ru_maxrss, storage_disk_full(d->storage));
+    int n = snprintf(
+        line, sizeof line,
+        "incarnation %u\nuptime_ms %llu\nstored_rows %llu\nstored_batches %llu\n"
+        "syncs %llu\nreplayed_rows %llu\nmessages_in %llu\nmessages_out %llu\n"
+        "writes %llu\nconnections %llu\nrefused %llu\nmemory_kib_max %ld\n"
+        "disk_full %d\n",
+        d->start.incarnation, (unsigned long long)((clock_boot_us() - d->started_us) / 1000),
+        (unsigned long long)stats.rows, (unsigned long long)stats.batches,
+        (unsigned long long)stats.syncs, (unsigned long long)stats.replayed,
+        (unsigned long long)net.messages_in, (unsigned long long)net.messages_out,
+        (unsigned long long)net.writes, (unsigned long long)net.connections,
+        (unsigned long long)net.refused, usage.ru_maxrss, storage_disk_full(d->storage));
     writer_raw(&text, line, (size_t)n);
     writer_format(&text, "database_bytes %llu\n", (unsigned long long)d->disk.database_bytes);
     writer_format(&text, "features %u\n", understands());
     say_clock(d, &text);
-    driver_status(&d->driver, now_us(), &text);
+    driver_status(&d->driver, clock_boot_us(), &text);
     const struct overload reported = overload_reported(ask->status.request);
     if (reported.at != BOTTLENECK_NONE)
-        refusals_count(&d->gateways, reported, &peer->name, now_us());
-    refusals_status(&d->gateways, "gateway_bottleneck", now_us(), &text);
+        refusals_count(&d->gateways, reported, &peer->name, clock_boot_us());
+    refusals_status(&d->gateways, "gateway_bottleneck", clock_boot_us(), &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)
         say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;
@@ -402,7 +395,7 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
     if (!driver_step(&d->driver, &e))
         return;
     if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
-        figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), now_us());
+        figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), clock_boot_us());
     if (m->type == MSG_STATUS)
         answer_status(d, peer, m);
 }
@@ -483,7 +476,7 @@ static void on_beat(uv_timer_t *timer)
         membership_check(&d->membership, d->transport, d->cluster, d->self->id);
     keep_active_file(d);
     if (!d->closing && second)
-        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
+        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, clock_boot_us());
     for (int i = 0; i < d->cluster->coordinators; i++) {
         const struct peer *peer = transport_peer(d->transport, d->cluster->coordinator[i]);
         bool silent = transport_is_silent(d->transport, d->cluster->coordinator[i]);
@@ -533,7 +526,7 @@ static void on_stop_check(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     bool idle = d->role->idle(d->role->arg) && storage_queued(d->storage) == 0;
-    if (d->closing || (!idle && now_us() < d->stop_at_us))
+    if (d->closing || (!idle && clock_boot_us() < d->stop_at_us))
         return;
     d->closing = true;
     d->driver.closing = true;
@@ -554,7 +547,7 @@ static void on_signal(void *arg, int signum)
     if (d->stop_at_us != 0)
         exit_at_once(128 + signum);
     LOG(LOGGER_INFO, "daemon.signal", "stopping on a signal", LOG_NUMBER("signal", signum));
-    d->stop_at_us = now_us() + STOP_WAIT_MS * UINT64_C(1000);
+    d->stop_at_us = clock_boot_us() + STOP_WAIT_MS * UINT64_C(1000);
     if (!d->closing) {
         driver_stop(&d->driver);
         driver_step(&d->driver, &(struct event){.kind = EVENT_TICK});
@@ -779,7 +772,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
     if (rc == 0) {
         d->storage = storage_new(d->start.store, &host);
         storage_start(d->storage);
-        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, now_us());
+        disk_probe_ask(&d->disk, d->storage, d->args.data_dir, clock_boot_us());
         if (d->role->database != NULL)
             connect_database(d);
         driver_start(&d->driver, &d->start);
@@ -803,7 +796,7 @@ static int run(struct daemon *d, const struct noise_keypair *keys)
 
 int daemon_main(const struct node_role *role, int argc, char **argv)
 {
-    struct daemon d = {.role = role, .argv = argv, .started_us = now_us()};
+    struct daemon d = {.role = role, .argv = argv, .started_us = clock_boot_us()};
     d.driver.role = role;
     d.driver.host = (struct driver_host){.arg = &d,
                                          .now_us = host_now_us,

@@ -17,6 +17,17 @@ bool point_is_leased(const struct participant *p, uint64_t now_us, hlc_ts ts)
     return lease_held_at(p, now_us) && ts <= lease_ceiling(p);
 }
 
+uint64_t point_lease_end_us(const struct participant *p)
+{
+    uint64_t end_us = 0;
+    for (int i = 0; i < p->config.coordinators; i++) {
+        const uint64_t until_us = p->leases.from[i].until_us;
+        if (until_us > end_us && lease_held_at(p, until_us - 1))
+            end_us = until_us;
+    }
+    return end_us;
+}
+
 void point_list_preparing(const struct participant *p, struct writer *txids)
 {
     const struct branch *b;

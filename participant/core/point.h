@@ -10,6 +10,8 @@ hlc_ts point_clock(const struct participant *p);
 uint32_t point_incarnation(const struct participant *p);
 /* Returns whether the participant has a lease at this time, with a ceiling that covers `ts`. */
 bool point_is_leased(const struct participant *p, uint64_t now_us, hlc_ts ts);
+/* Returns the monotonic time at which the lease ends. It is 0 if there is none under this map. */
+uint64_t point_lease_end_us(const struct participant *p);
 /* Appends the txids that wait for a guard, or whose PREPARED record is not durable yet. */
 void point_list_preparing(const struct participant *p, struct writer *txids);
 /* Returns false if `ts` is too far ahead. Otherwise the core issues only later timestamps, and

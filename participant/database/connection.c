@@ -5,6 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/system/clock.h"
+
 static enum connection_state state_of(const struct pool_connection *pc)
 {
     return policy_state(pc->policy, pc->worker.index);
@@ -106,7 +108,8 @@ static void opening_ends(struct pool_connection *pc, bool succeeded)
 {
     struct worker *w = &pc->worker;
     if (succeeded) {
-        policy_opened(pc->policy, w->index, w->opening, w->inspects ? &w->facts : NULL);
+        policy_opened(pc->policy, w->index, w->opening, w->inspects ? &w->facts : NULL,
+                      clock_boot_us());
         release(pc);
     } else {
         disconnect(pc, policy_is_lost(pc->policy, w->index));

@@ -33,6 +33,7 @@ enum queue { SCANS, LOOKUPS, FINISHES, CLEANUPS, STATEMENTS, GATHERED, DONE, QUE
 struct member {
     TAILQ_ENTRY(member) link; /* It is in policy->idle while it is IDLE. */
     uint64_t since_us;        /* When it entered its state. */
+    uint64_t opened_us;       /* Its session has existed since this time. */
     uint64_t number;          /* Each connection has a higher one than those opened before. */
     enum connection_state state;
     bool runs, runs_group, runs_batch, lost;
@@ -357,6 +358,21 @@ static void begin_job(const struct policy *p, const struct member *m, struct job
         job_scan(job)->prune_before = (struct journal_key){""};
 }
 
+/* Returns `m` or another idle connection that is old enough for the decision. If there is none, it
+ * fails the job and returns NULL. */
+static struct member *old_enough(struct policy *p, struct member *m, struct job *finish)
+{
+    const uint64_t before_us = finish == NULL ? 0 : job_finish(finish)->opened_before_us;
+    if (before_us == 0 || m->opened_us < before_us)
+        return m;
+    TAILQ_FOREACH (m, &p->idle, link)
+        if (m->opened_us < before_us)
+            return m;
+    job_fail(finish, ASSENT_UNREACHABLE, JOB_UNLEASED);
+    append(p, GATHERED, finish);
+    return NULL;
+}
+
 bool policy_assign(struct policy *p, struct assignment *out)
 {
     struct member *m = next_idle(p);
@@ -364,9 +380,11 @@ bool policy_assign(struct policy *p, struct assignment *out)
         fail_waiting(p, LOOKUPS, &(struct job){.status = ASSENT_UNREACHABLE, .detail = JOB_FENCED});
     if (m == NULL)
         return false;
-    *out = (struct assignment){.index = (uint32_t)(m - p->member)};
-    while (!choose(p, m, out))
-        continue;
+    do {
+        *out = (struct assignment){0};
+        m = next_idle(p);
+    } while (!choose(p, m, out) || (m = old_enough(p, m, out->finish)) == NULL);
+    out->index = (uint32_t)(m - p->member);
     if (out->finish == NULL && out->job == NULL && out->batch.n == 0)
         return false;
     move(p, m, STATE_BUSY);
@@ -476,9 +494,11 @@ bool policy_connected(struct policy *p, uint32_t index)
     return p->opened == 0;
 }
 
-void policy_opened(struct policy *p, uint32_t index, struct job *opening, struct facts *facts)
+void policy_opened(struct policy *p, uint32_t index, struct job *opening, struct facts *facts,
+                   uint64_t now_us)
 {
     assert(p->member[index].state == STATE_OPENING);
+    p->member[index].opened_us = now_us;
     take_facts(p, opening, facts);
     if (!MUTANT(POOL_USES_RESTORED_SERVER))
         p->behind |= job_scan(opening)->mark->behind;

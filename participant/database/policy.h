@@ -53,8 +53,10 @@ bool policy_wants_connection(const struct policy *p, uint32_t *index);
 struct job *policy_opening(struct policy *p, uint32_t index, struct sql_name participant);
 /* Returns whether this connection must end the last start's sessions and inspect the server. */
 bool policy_connected(struct policy *p, uint32_t index);
-/* Call policy_release() or policy_closed() next. `facts` is as for policy_scanned(). */
-void policy_opened(struct policy *p, uint32_t index, struct job *opening, struct facts *facts);
+/* Call policy_release() or policy_closed() next. `facts` is as for policy_scanned(). `now_us` is a
+ * time, by the clock of the leases, at which the server already knew the session. */
+void policy_opened(struct policy *p, uint32_t index, struct job *opening, struct facts *facts,
+                   uint64_t now_us);
 /* Call it after policy_closed(). If no connection is left, all waiting jobs fail. */
 void policy_opening_failed(struct policy *p, const struct job *opening);
 /* Makes a connection IDLE. Returns false instead if it is one too many, and must be closed. */

@@ -2,20 +2,30 @@
 
 #include <sys/param.h>
 
-/* Everything that the owner had prepared at a point was decided after it. */
+static bool is_named_for(const char *name, struct sql_name participant)
+{
+    const size_t len = strlen(participant.text);
+    return strncmp(name, participant.text, len) == 0 &&
+           name[len + strspn(name + len, "0123456789abcdef")] == '\0';
+}
+
+/* Everything that was prepared at a point was decided after it. That includes the branches of other
+ * candidates, which the owner may have adopted. */
 static void discard_prepared(const struct server *server, struct connection *c,
-                             const struct sql_name *owner, struct job *job)
+                             const struct mark_work *work, struct job *job)
 {
     struct job list = {.kind = JOB_SCAN, .as.scan = {.listed = 0}};
-    const size_t len = strlen(owner->text);
     server->scan(c, &list);
     if (list.status != ASSENT_OK)
         job_fail_like(job, 0, &list);
     for (uint32_t i = 0; i < job_scan(&list)->listed && job->status == ASSENT_OK; i++) {
         const char *name = job->name.text;
         job->name = job_scan(&list)->found[i].name;
-        if (job_scan(&list)->found[i].here && strncmp(name, owner->text, len) == 0 &&
-            name[len + strspn(name + len, "0123456789abcdef")] == '\0')
+        bool ours = is_named_for(name, work->owner) ||
+                    (work->others.n > 0 && is_named_for(name, c->setup->participant));
+        for (uint32_t k = 0; k < work->others.n; k++)
+            ours |= is_named_for(name, sql_name_of(c->setup->cluster, work->others.node[k], NULL));
+        if (job_scan(&list)->found[i].here && ours)
             server->discard(c, job);
     }
     free(job_scan(&list)->found);
@@ -33,7 +43,7 @@ static void take_step(const struct server *server, struct connection *c, struct 
     if (work->step == POINT_INSPECT || work->step == POINT_POSITION)
         return;
     if (work->step == POINT_RESUME && work->found == work->wanted)
-        discard_prepared(server, c, &work->owner, job);
+        discard_prepared(server, c, work, job);
     else if (work->step == POINT_RESUME && work->behind)
         job_fail(job, ASSENT_SQL_FAILED, "the database is no longer at the point");
     if (job->status == ASSENT_OK)

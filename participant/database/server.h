@@ -10,6 +10,9 @@
 #include "participant/database/group_tables.h"
 
 #define SERVER_CONNECT_S 5
+/* A scan looks this often whether the sessions that it has ended are gone, with this pause. */
+#define SERVER_END_POLLS   20
+#define SERVER_END_POLL_US 5000
 /* No server sees a deadlock that goes through another one, so nobody waits longer for a lock. */
 #define SERVER_LOCK_WAIT_S     1
 #define SERVER_CONNECTIONS_MAX (SQL_CONNECTIONS_MAX + SQL_CONNECTIONS_SPARE)
@@ -102,8 +105,8 @@ struct server {
     /* Ends the session that had this index in the pool before, or with `all` any index. It waits
      * until they are gone, because they may still run, or hold something. */
     void (*end_sessions)(struct connection *c, uint32_t index, bool all, struct job *job);
-    /* Does a scan's `sessions` for the participant with this prefix. It does not wait for their
-     * end, because that participant may open new ones. */
+    /* Does a scan's `sessions` for the participant with this prefix. It waits briefly for the end of
+     * those that it has found, and ignores any that the participant opens meanwhile. */
     void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
     /* Gives the session its settings, and marks it with its index in the pool. */
     void (*begin_session)(struct connection *c, uint32_t index, struct job *job);

@@ -39,7 +39,7 @@ static const struct txn_part *part_of(const assent_txn *t, const struct cluster_
 static assent_status add(assent_txn *t, const struct cluster_node *node, enum op_kind kind,
                          struct bytes value)
 {
-    const struct txn_part *part = part_of(t, node);
+    const struct txn_part *part = part_of(t, view_owner(t->view, node));
     const struct sql_key key =
         sql_id_attach(sql_key_of(cluster_database_name(node)), part == NULL ? t->caller_id : NULL);
     if (part != NULL && t->op[part->op[0]].op.kind != kind)
@@ -221,6 +221,35 @@ bool sql_has_branch(const assent_txn *t)
         if (t->op[i].op.kind == OP_BRANCH)
             return true;
     return false;
+}
+
+static bool asks_to_adopt(const assent_txn *t, node_id participant)
+{
+    for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
+        if (op->database == participant && txn_is_adopted(t, op))
+            return true;
+    return false;
+}
+
+void sql_explain_abort(assent_txn *t, struct pursuit_call *c)
+{
+    struct pursuit *s = &c->pursuit;
+    char txid[TXID_TEXT_BYTES];
+    const char *why;
+    if (s->status == ASSENT_MALFORMED && asks_to_adopt(t, s->culprit)) {
+        s->status = ASSENT_MAP_CHANGED;
+        why = "a branch dates from before a takeover, and the new owner's version cannot accept it";
+    } else if (s->status == ASSENT_SQL_FAILED && *s->cause.sqlstate == '\0' &&
+               t->first_abort != ASSENT_OK) {
+        s->status = t->first_abort;
+        why = "the cluster changed during the commit, and a branch has been rolled back";
+    } else {
+        return;
+    }
+    s->cause = (struct abort_cause){.kind = ABORT_FINAL};
+    c->call.status = s->status;
+    snprintf(c->call.why, sizeof c->call.why, "%s: %s: repeat the work with a new name",
+             txid_text(&t->txid, txid), why);
 }
 
 /* ---- after the decision ---- */

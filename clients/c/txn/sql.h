@@ -3,7 +3,7 @@
 #define CLIENTS_C_TXN_SQL_H
 
 #include "clients/c/request/clock.h"
-#include "clients/c/request/pursuit.h"
+#include "clients/c/request/engine.h"
 #include "clients/c/txn/txn.h"
 #include "lib/protocol/sql/sql.h"
 
@@ -17,5 +17,7 @@ assent_status sql_name_branch(const struct view *v, const struct host_clock *clo
 assent_status sql_mixed(const assent_txn *t, assent_status status);
 /* Whether the program has prepared some of it itself, so that it cannot simply be tried again. */
 bool sql_has_branch(const assent_txn *t);
+/* Replaces the failure of a commit if it only follows from a takeover or from an earlier abort. */
+void sql_explain_abort(assent_txn *t, struct pursuit_call *c);
 
 #endif

@@ -344,12 +344,8 @@ static assent_status add_checked(assent_txn *t, struct txn_op op)
 /* Returns the participant that now has the operation's database, or 0 if none can take it. */
 static node_id owner_in(const struct view *view, const struct txn_op *op)
 {
-    const node_id owner = view_successor(view, op->database);
-    struct txid id;
-    if (op->op.kind != OP_BRANCH)
-        return owner;
-    memcpy(id.b, op->op.value.data, TXID_BYTES);
-    return owner == op->database && !map_fences_name(view->map, owner, &id) ? owner : 0;
+    const bool is_lost = op->op.kind == OP_BRANCH && cluster_node(view->cluster, op->named) == NULL;
+    return is_lost ? 0 : view_successor(view, op->database);
 }
 
 bool txn_is_outdated(const assent_txn *t, const struct view *view)
@@ -418,7 +414,8 @@ static assent_status add_op(assent_txn *t, const struct op *op, bool seen)
 
 assent_status txn_add_database(assent_txn *t, node_id node, const struct op *op)
 {
-    return add_placed(t, &(struct txn_op){.op = *op, .database = node});
+    const node_id owner = op->kind == OP_BRANCH ? view_successor(t->view, node) : node;
+    return add_placed(t, &(struct txn_op){.op = *op, .database = owner, .named = node});
 }
 
 assent_status txn_add_op(assent_txn *t, const struct op *op)
@@ -643,12 +640,42 @@ static node_id replica_for_value(const assent_txn *t, const struct placement *p)
     return best;
 }
 
+/* The bytes of a branch that depend on the view and on the attempt. */
+struct branch_bytes {
+    struct sql_key key;
+    uint8_t value[SQL_BRANCH_VALUE_BYTES_MAX];
+};
+
+static void encode_branch(const assent_txn *t, const struct txn_op *kept, struct op *op,
+                          struct branch_bytes *bytes)
+{
+    struct txid id;
+    memcpy(id.b, op->value.data, TXID_BYTES);
+    memcpy(bytes->key.text, op->key.data, op->key.len);
+    bytes->key = sql_key_mark(bytes->key, t->repeats ? SQL_MARK_REPEATS : "");
+    op->key = bytes_of_text(bytes->key.text);
+    op->value = sql_branch_value(&id, txn_is_adopted(t, kept) ? kept->named : 0, bytes->value);
+}
+
+bool txn_is_adopted(const assent_txn *t, const struct txn_op *op)
+{
+    struct txid id;
+    if (op->op.kind != OP_BRANCH)
+        return false;
+    memcpy(id.b, op->op.value.data, TXID_BYTES);
+    return op->named != op->database || map_fences_name(t->view->map, op->named, &id);
+}
+
 static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
 {
     struct op *op = xcalloc(part->n, sizeof *op);
+    struct branch_bytes *branch =
+        t->op[part->op[0]].op.kind == OP_BRANCH ? xcalloc(part->n, sizeof *branch) : NULL;
     for (uint32_t k = 0; k < part->n; k++) {
         const struct txn_op *kept = &t->op[part->op[k]];
         op[k] = kept->op;
+        if (branch != NULL && op[k].kind == OP_BRANCH)
+            encode_branch(t, kept, &op[k], &branch[k]);
         op[k].merge.node = kept->placement != NULL && kept->placement->merge ? part->node : 0;
         if (op[k].returns_value)
             op[k].returns_value = replica_for_value(t, kept->placement) == part->node;
@@ -656,6 +683,7 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
                        op[k].kind == OP_SQL || op[k].kind == OP_CALL || op[k].returns_value;
     }
     struct blob *blob = ops_encode(op, part->n);
+    free(branch);
     free(op);
     return blob;
 }

@@ -26,6 +26,7 @@ struct txn_op {
     size_t size;                       /* at most so many bytes when encoded */
     const struct placement *placement; /* of the view's cluster; NULL: it is for databases */
     node_id database; /* then which; 0: a guard, which the seal gives to all that run statements */
+    node_id named;    /* The participant in the name of a branch. */
     bool seen;        /* the check that what was read did not change: no savepoint takes it back */
     bool continues;   /* It is a further piece of a range that spans placements. */
     uint32_t
@@ -72,9 +73,12 @@ struct assent_txn {
     uint32_t group_size;       /* That of its last attempt. */
     enum alone_reason alone;
     const struct sql_id *caller_id; /* See admin_txn_set_id(). It can be NULL. */
+    bool repeats;                   /* See admin_txn_repeats(). */
+    assent_status first_abort;      /* It may have rolled a branch back, or it is ASSENT_OK. */
     bool sealed;
     bool told;          /* the program knows the id */
     bool try_elsewhere; /* the last attempt was refused, and another coordinator can lead it */
+    bool was_led;       /* The last attempt may have reached the participants. */
     bool sent;
     struct txid txid;
     struct txn_context context;
@@ -123,7 +127,8 @@ struct assent_txn {
 assent_txn *txn_new(struct assent *db, const struct view *view);
 /* Adds the check that nothing of [key, end) was written after the snapshot. */
 assent_status txn_see(assent_txn *t, struct bytes key, struct bytes end);
-/* Adds an operation for the database of that node, or with 0 a guard, to an open transaction. */
+/* Adds an operation for the database of that node, or with 0 a guard, to an open transaction. For a
+ * branch, `node` is the participant in its name, and the value is its id. */
 assent_status txn_add_database(assent_txn *t, node_id node, const struct op *op);
 /* ASSENT_SEALED, or ASSENT_INVALID for NULL: whether operations may be added at all. */
 assent_status txn_check_open(const assent_txn *t);
@@ -139,8 +144,10 @@ void txn_append(assent_txn *group, const assent_txn *member);
 /* Undoes the seal, and places all operations by this view. False: they do not fit as they are now
  * placed; the transaction can only be freed. */
 bool txn_place_anew(assent_txn *t, const struct view *view);
-/* Returns whether it has a part that no database participant of this view can take. */
+/* Returns whether it has a part for a participant that this view no longer has. */
 bool txn_is_outdated(const assent_txn *t, const struct view *view);
+/* Returns whether the operation is a branch that the owner of its database has to adopt. */
+bool txn_is_adopted(const assent_txn *t, const struct txn_op *op);
 /* Returns whether a participant of the sealed transaction returns results. */
 bool txn_has_results(const assent_txn *t);
 /* Keeps what the reads gave, by participant; NULL: nothing came from it. Takes over the references.

@@ -9,7 +9,7 @@
 #include "lib/base/invariant.h"
 
 /* All candidates notice the end of a server's outage within this time. */
-#define GIVE_WAY_US    3000000u
+#define GIVE_WAY_US    1500000u
 #define FENCE_AHEAD_MS 1500u
 
 static bool is_fresh(const struct coordinator *c, const struct candidacy *state)

@@ -14,6 +14,7 @@ enum abort_kind {
     ABORT_NEVER_SEEN = 1,   /* A query has aborted a transaction that no node had seen. */
     ABORT_TOO_SLOW = 2,     /* The database was still working at the deadline. */
     ABORT_UNCOMBINABLE = 3, /* The statement's table is not known to be safe for a group. */
+    ABORT_FINAL = 4,        /* The status allows a retry, but a branch should not wait for one. */
     ABORT_KINDS,
 };
 

@@ -87,6 +87,8 @@ struct msg *candidate_report_msg(const struct candidate_report *report)
     writer_u64(&w, report->sent_us);
     writer_u32(&w, report->problems);
     writer_bytes(&w, report->notes);
+    if (report->yields)
+        writer_u32(&w, report->quiet_at);
     m->members.body = writer_blob(&w);
     return m;
 }
@@ -103,5 +105,7 @@ bool candidate_report_decode(struct bytes body, struct candidate_report *out)
     out->sent_us = reader_u64(&r);
     out->problems = reader_u32(&r);
     out->notes = reader_bytes(&r, MEMBERS_BYTES_MAX);
+    out->yields = r.rest.len >= sizeof out->quiet_at;
+    out->quiet_at = out->yields ? reader_u32(&r) : 0;
     return !r.bad;
 }

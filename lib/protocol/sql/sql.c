@@ -204,6 +204,33 @@ uint32_t sql_branch_timeout_ms(const struct txid *id, uint32_t otherwise_ms)
                                                     : otherwise_ms;
 }
 
+/* After a timeout no time is left, and under overload the branches must make room. */
+bool sql_abort_releases(assent_status reason)
+{
+    return reason == ASSENT_WRONG_PLACEMENT ||
+           (assent_retryable(reason) && reason != ASSENT_TIMED_OUT && reason != ASSENT_OVERLOADED &&
+            reason != ASSENT_CHANGED);
+}
+
+struct bytes sql_branch_value(const struct txid *id, node_id node,
+                              uint8_t out[SQL_BRANCH_VALUE_BYTES_MAX])
+{
+    memcpy(out, id->b, TXID_BYTES);
+    out[TXID_BYTES] = (uint8_t)(node >> 8);
+    out[TXID_BYTES + 1] = (uint8_t)node;
+    return bytes_of(out, node == 0 ? TXID_BYTES : SQL_BRANCH_VALUE_BYTES_MAX);
+}
+
+bool sql_branch_value_read(struct bytes value, struct txid *id, node_id *node)
+{
+    if (value.len != TXID_BYTES && value.len != SQL_BRANCH_VALUE_BYTES_MAX)
+        return false;
+    memcpy(id->b, value.data, TXID_BYTES);
+    if (value.len > TXID_BYTES)
+        *node = (node_id)(value.data[TXID_BYTES] << 8 | value.data[TXID_BYTES + 1]);
+    return *node <= NODES_MAX;
+}
+
 struct sql_name sql_name_of(const uint8_t *cluster, node_id node, const struct txid *id)
 {
     struct sql_name name;

@@ -26,7 +26,8 @@ struct sql_key sql_key_of(const char *participant);
 struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 
 /* Marks can end such a key. Released versions ignore them. */
-#define SQL_MARK_GROUP "+g" /* The transaction is a group. */
+#define SQL_MARK_GROUP   "+g" /* The transaction is a group. */
+#define SQL_MARK_REPEATS "+r" /* Its client repeats it after an abort of sql_abort_releases(). */
 struct sql_key sql_key_mark(struct sql_key key, const char *mark);
 bool sql_key_has(struct bytes key, const char *mark);
 
@@ -101,6 +102,18 @@ static inline bool sql_is_branch(const struct txid *id)
 struct txid sql_branch_id(uint64_t unix_ms, uint32_t timeout_ms, uint64_t random);
 /* Returns the branch's own timeout, or `otherwise_ms` if it has none. */
 uint32_t sql_branch_timeout_ms(const struct txid *id, uint32_t otherwise_ms);
+
+/* Returns whether this abort of a transaction with SQL_MARK_REPEATS leaves its branches prepared. */
+bool sql_abort_releases(assent_status reason);
+
+/* The value of OP_BRANCH is the branch's id. If the participant has to adopt the branch, the node
+ * of its name follows as a u16, and released versions refuse the operation as malformed. */
+#define SQL_BRANCH_VALUE_BYTES_MAX (TXID_BYTES + 2)
+/* Returns bytes that point into `out`. With node 0, the value is the id alone. */
+struct bytes sql_branch_value(const struct txid *id, node_id node,
+                              uint8_t out[SQL_BRANCH_VALUE_BYTES_MAX]);
+/* Leaves *node unchanged if the value has none. Returns false if the value is malformed. */
+bool sql_branch_value_read(struct bytes value, struct txid *id, node_id *node);
 
 struct sql_name {
     char text[ASSENT_BRANCH_TEXT];

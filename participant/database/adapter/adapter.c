@@ -142,7 +142,7 @@ static bool on_message(struct adapter *a, const struct event *e)
     switch (e->msg->type) {
     case MSG_DECIDE:
         if (e->msg->decide.outcome.kind == OUTCOME_ABORTED)
-            first_phase_aborted(a, &e->msg->head.txid);
+            first_phase_aborted(a, &e->msg->head.txid, e->msg->decide.outcome.reason);
         return false;
     case MSG_DOUBTS:
         if (orphans_hear(a, e))
@@ -153,6 +153,7 @@ static bool on_message(struct adapter *a, const struct event *e)
         return true;
     case MSG_CANDIDATE:
         standby_health_hear(a, e->msg);
+        successor_release(a);
         return true;
     default:
         return e->msg->type == MSG_READ && on_read(a, e);
@@ -172,8 +173,10 @@ static bool on_stored(struct adapter *a, const struct event *e)
     }
     struct transaction *t = transactions_find(a, &e->stored.txid);
     if (t != NULL && e->stored.kind == RECORD_PREPARED) {
-        if (!voting_stored(a, t, e))
+        if (!voting_stored(a, t, e)) {
+            transaction_note_abort(t, e->stored.status);
             second_phase_unvoted(a, t);
+        }
         return true;
     }
     if (t != NULL && t->state == TXN_FINISHED &&
@@ -194,7 +197,7 @@ static void on_id_result(struct adapter *a, struct id_result result)
 static bool on_loaded(struct adapter *a, const struct event_loaded *loaded)
 {
     const struct sql_name name = context_name(a, &loaded->txid);
-    struct piece *piece = transactions_piece(a, &name);
+    struct piece *piece = transactions_piece_with_id(a, &loaded->txid);
     struct id_result result;
     if (idempotency_loaded(a, loaded, &result))
         on_id_result(a, result);
@@ -209,6 +212,7 @@ static void on_job(struct adapter *a, struct job *job)
 {
     struct piece *piece = transactions_piece(a, &job->name);
     a->ops->job_ended(a, job);
+    ownership_job_ended(a, job);
     if (job->kind == JOB_SCAN) {
         recovery_scan_ended(a, job);
     } else if (job->kind == JOB_LOOKUP && !job->branch) {
@@ -353,7 +357,7 @@ static bool brings_decision(const struct adapter *a, const struct event *e)
     if (e->kind != EVENT_STORED || e->stored.kind != RECORD_PREPARED)
         return e->kind == EVENT_MESSAGE && e->msg->type == MSG_DECIDE;
     const struct transaction *t = transactions_find(a, &e->stored.txid);
-    return t != NULL && transaction_releases(t);
+    return t != NULL && t->group && transaction_releases(t);
 }
 
 void adapter_step(struct adapter *a, const struct event *e, struct effects *effects)

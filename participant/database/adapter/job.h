@@ -49,8 +49,12 @@ struct finish_job {
     bool cleans_up;        /* No transaction waits for this rollback. */
     bool records;          /* The pool has yet to record the branch in the journal. */
     uint64_t recorded;     /* The pool's newest connection when it did so, or 0. */
+    /* Unless it is 0, the job needs a connection that was open before this monotonic time (O10). */
+    uint64_t opened_before_us;
     enum fate fate;
 };
+
+#define JOB_UNLEASED "every connection to the database is newer than the participant's last lease"
 
 /* A commit that the server has confirmed, and that it must therefore still have. */
 struct witness {
@@ -78,7 +82,9 @@ struct id_page {
 struct session_work {
     node_id node; /* With 0, it does nothing. */
     bool ends;    /* It ends them. Otherwise it looks for one. */
-    bool found;   /* One is connected to the same database, as the same user. */
+    /* One is connected to the same database, as the same user. With `ends`, one that existed before
+     * the scan may be left. */
+    bool found;
 };
 
 /* The limits that a scan has found. Each is 0 if it is not known, or if there is none. */

@@ -196,6 +196,21 @@ static void kill_sessions(struct mariadb *m, char *ids)
     writer_free(&all);
 }
 
+/* Returns whether none of these sessions has one of the locks any more. */
+static bool end_peer(struct mariadb *m, const char *locks, char *ids, struct job *job)
+{
+    bool gone = strcmp(ids, "0") == 0;
+    kill_sessions(m, ids);
+    for (int i = 0; i < SERVER_END_POLLS && !gone && job->status == ASSENT_OK; i++) {
+        usleep(SERVER_END_POLL_US);
+        gone = maria_number(maria_query(m, job,
+                                        "SELECT CONCAT_WS(',', %s'') NOT RLIKE CONCAT('(^|,)(', "
+                                        "REPLACE('%s', ',', '|'), '),')",
+                                        locks, ids)) == 1;
+    }
+    return gone;
+}
+
 void maria_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
     struct mariadb *m = maria_of(c);
@@ -211,8 +226,9 @@ void maria_visit_sessions(struct connection *c, const struct sql_name *peer, str
                             "CONNECTION_ID()) "
                             "GROUP BY HEX(USER), HEX(DB) HAVING SUM(ID = CONNECTION_ID()) = 1",
                             ids)) > 1;
-    else if (ids != NULL)
-        kill_sessions(m, ids);
+    else if (job_scan(job)->sessions.ends)
+        job_scan(job)->sessions.found =
+            ids == NULL || !end_peer(m, (const char *)locks.data, ids, job);
     mysql_free_result(rows);
     writer_free(&locks);
 }

@@ -211,11 +211,27 @@ void pg_end_sessions(struct connection *c, uint32_t index, bool all, struct job 
         usleep(10000);
 }
 
+/* Returns whether the peer's sessions are gone. An error must not stop the scan. */
+static bool end_peer(struct postgresql *pg, const struct sql_name *peer)
+{
+    struct job aside = {0};
+    PGresult *ended =
+        pg_query(pg, &aside, "SELECT array_agg(pid), count(pg_terminate_backend(pid)) " SESSIONS,
+                 peer->text);
+    bool gone = ended != NULL && PQgetisnull(ended, 0, 0);
+    for (int i = 0; i < SERVER_END_POLLS && !gone && aside.status == ASSENT_OK; i++) {
+        usleep(SERVER_END_POLL_US);
+        gone = pg_rows(pg, &aside, "SELECT FROM pg_stat_activity WHERE pid = ANY ($1::int[])",
+                       PQgetvalue(ended, 0, 0)) == 0;
+    }
+    PQclear(ended);
+    return gone;
+}
+
 void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
-    struct job aside = {0}; /* A server that forbids the function must not stop the scan. */
     if (job_scan(job)->sessions.ends)
-        pg_rows(pg_of(c), &aside, END_SESSIONS, peer->text);
+        job_scan(job)->sessions.found = !end_peer(pg_of(c), peer);
     else
         job_scan(job)->sessions.found =
             pg_rows(pg_of(c), job, "SELECT " SESSIONS " AND datname = current_database()",

@@ -61,7 +61,7 @@ struct part *application_add(struct attempt *a, enum side side, enum share_kind 
     if (kind != BRANCH)
         return part;
     node_id owner = application_owner(c);
-    if (has(STANDBYS) && fault(has(BOUNCES) ? 2 : 12))
+    if (has(STANDBYS) && (has(CALM) ? one_in(4) : fault(has(BOUNCES) ? 2 : 12)))
         owner = cluster_node_named(client_view(c)->cluster, "ledger")->id;
     name_part(part, owner,
               sql_branch_id(WALL_MS, s->part[1] == part ? BRANCH_MS / 2 : 0, below(UINT64_MAX)));
@@ -79,11 +79,12 @@ void application_prepare(void *part)
     server_prepare(server, p->txn->name.text, writes, writes && p->tagged ? &row : NULL);
 }
 
-static struct blob *encode(const struct share *s, enum side side)
+static struct blob *encode(const struct share *s, enum side side, const struct map *map)
 {
     const bool calls = bed.server[side].flavour == SERVER_SERVICE;
     struct writer sql = {0};
     struct sql_key key[2];
+    uint8_t value[2][SQL_BRANCH_VALUE_BYTES_MAX];
     struct op op[2] = {[1] = {.kind = OP_GUARD, .key = bytes_of_text("g")}};
     uint32_t n = 0;
     sql_statement_write(
@@ -94,9 +95,14 @@ static struct blob *encode(const struct share *s, enum side side)
         key[n] =
             sql_key_mark(testbed_key(side, part->tagged && (n == 0 || s->grouped) ? &id : NULL),
                          s->grouped ? SQL_MARK_GROUP : "");
+        key[n] = sql_key_mark(key[n], s->attempt->marked ? SQL_MARK_REPEATS : "");
+        const bool adopted = s->kind == BRANCH && (part->node != voter_of(s) ||
+                                                   map_fences_name(map, part->node, &part->id));
         op[n].kind = calls ? OP_CALL : s->kind == BRANCH ? OP_BRANCH : OP_SQL;
         op[n].key = bytes_of_text(key[n].text);
-        op[n].value = op[n].kind == OP_SQL ? writer_view(&sql) : bytes_of(part->id.b, TXID_BYTES);
+        op[n].value = op[n].kind == OP_SQL
+                          ? writer_view(&sql)
+                          : sql_branch_value(&part->id, adopted ? part->node : 0, value[n]);
         n++;
     }
     struct blob *ops = ops_encode(op, s->kind == GUARDED ? 2 : n);
@@ -116,8 +122,9 @@ void application_send(struct attempt *a, struct client *c, void (*done)(struct c
         if (s->kind != BRANCH)
             name_part(s->part[0], owner, a->txid);
         sim_say(&rig.sim, "%s has %s", sim_txid(&a->txid).text, s->part[0]->txn->name.text);
-        a->ops[a->participants.n] = encode(s, side);
-        a->participants.id[a->participants.n++] = s->part[0]->node;
+        const bool follows = has(STANDBYS) && side == LEDGER;
+        a->participants.id[a->participants.n++] = follows ? owner : s->part[0]->node;
+        a->ops[a->participants.n - 1] = encode(s, side, client_view(c)->map);
     }
     client_commit_encoded(c,
                           (struct pursuit_config){.head.txid = a->txid,
@@ -128,7 +135,19 @@ void application_send(struct attempt *a, struct client *c, void (*done)(struct c
                           done, arg);
 }
 
-/* The members of an aborted group return alone. */
+static void submit_again(void *branch)
+{
+    struct part *part = branch;
+    if (world.attempts >= ATTEMPTS_MAX - 2 * PAYMENTS - STRIKES * 10 || !fault(1))
+        return;
+    struct attempt *again = application_attempt(part);
+    again->marked = !one_in(3);
+    application_add(again, SHOP, PLAIN, part->caller, has(SABOTAGE));
+    application_commit(again);
+}
+
+/* The members of an aborted group return alone. With standbys, any branch may return, even if an
+ * owner is still trying to roll it back. */
 static void on_result(struct call *call)
 {
     const struct share *s = &((struct attempt *)call->arg)->share[LEDGER];
@@ -136,6 +155,9 @@ static void on_result(struct call *call)
     EACH_PART_OF (part, s) {
         if (has(FLAKY))
             questions_ask(part);
+        if (has(STANDBYS) && s->kind == BRANCH && !s->grouped &&
+            call->pursuit.status != ASSENT_OK && !one_in(4))
+            testbed_after(below(one_in(2) ? 50000 : 3 * SECOND_US), submit_again, part);
         if (!s->grouped || outcome_of(s) != OUTCOME_ABORTED || fault(6))
             continue;
         struct attempt *again = application_attempt(part);
@@ -193,6 +215,7 @@ static void begin(void *unused)
     if (omitted != LEDGER || has(FLAKY))
         application_add(a, LEDGER, has(SERVICE) ? PLAIN : any_kind(), caller, tagged);
     s->grouped = s->kind == BRANCH && tagged && one_in(3);
+    a->marked = has(STANDBYS) && s->kind == BRANCH && one_in(2);
     if (has(FLAKY) && s->kind == BRANCH && (s->grouped || one_in(4)))
         application_add(a, LEDGER, BRANCH, caller + s->grouped, tagged);
     testbed_after(!has(ONE_OWNER) && fault(12) ? below(5 * SECOND_US) : 0, end_block, a);

@@ -28,7 +28,9 @@ static struct request *send_request(struct payment *p, enum id_verb verb, bool a
                             .write = &r->write,
                             .branches = has_branch,
                             .branch = has_branch ? &p->branch->id : NULL};
-    const uint32_t timeout_ms = NOW_US < world.faults_until_us ? 200 + (uint32_t)below(5000) : 1800;
+    const uint32_t timeout_ms = has(CALM)                        ? 10000
+                                : NOW_US < world.faults_until_us ? 200 + (uint32_t)below(7000)
+                                                                 : 1800;
     retry_begin(&r->machine.retry, RETRY_SPARE_END, timeout_ms, NOW_US, WALL_MS, below(UINT64_MAX));
     r->must_know = p->generated && p->told_committed && keys_losses_known(r->gateway);
     if (verb == ID_PUT && !has_branch && fault(aged ? 16 : 4)) {
@@ -43,7 +45,7 @@ static struct request *send_request(struct payment *p, enum id_verb verb, bool a
 void callers_repeat(void *payment)
 {
     struct payment *p = payment;
-    const uint64_t choice = below(8);
+    const uint64_t choice = has(CALM) ? 7 : below(8);
     const bool dated = p->generated || p->branch != NULL;
     const bool is_safe = p->in_ledger && !has(FAILS_OVER | SABOTAGE);
     if (choice < 2) {
@@ -73,12 +75,29 @@ static struct payment *payment_new(void)
     return p;
 }
 
+/* Its id is generated at the commit. A package sends another copy if it has no answer soon. */
+static void end_block(void *payment)
+{
+    struct payment *p = payment;
+    p->made_ms = WALL_MS;
+    application_prepare(p->branch);
+    send_request(p, ID_PUT, false);
+    if (one_in(3))
+        testbed_after(below(SECOND_US / 4), callers_repeat, p);
+}
+
 void callers_begin(void *unused)
 {
     (void)unused;
     if (ids.payments == PAYMENTS - 2 || fault(3))
         return;
     struct payment *p = payment_new();
+    if (has(CALM)) {
+        p->in_ledger = true;
+        p->branch = application_add(application_attempt(NULL), LEDGER, BRANCH, p->id, true);
+        testbed_after(below(one_in(2) ? 30000 : SECOND_US), end_block, p);
+        return;
+    }
     p->fails_until_us = one_in(5) ? NOW_US + below(2 * SECOND_US) : 0;
     if (p->in_ledger && one_in(2)) {
         p->branch = application_add(application_attempt(NULL), LEDGER, BRANCH, p->id, true);
@@ -158,6 +177,11 @@ void callers_hear(const struct request *r)
     require(m->answer != ID_TURNED_AWAY || !r->must_know || !p->in_ledger || p->part_lost ||
                 !keys_losses_known(r->gateway),
             NULL, "a generated id that has committed is refused");
+    require(!has(CALM) || p->branch == NULL ||
+                (m->answer == ID_JUDGED && m->verdict.kind == VERDICT_COMMITTED),
+            p->branch, "a block fails in a planned handover");
+    require(!has(CALM) || m->request.verb != ID_PUT || !m->verdict.unconfirmed, p->branch,
+            "a block succeeds before its commit is confirmed");
     if (m->answer == ID_JUDGED)
         check_verdict(r);
     require(m->answer != ID_REUSED || r->other_body, NULL, "a repeat is refused as another body");

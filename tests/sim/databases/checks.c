@@ -18,6 +18,12 @@ enum outcome_kind outcome_of(const struct share *s)
     return oracle_decision(rig.oracle, &s->attempt->txid);
 }
 
+node_id voter_of(const struct share *s)
+{
+    const struct participants *all = &s->attempt->participants;
+    return all->n == 0 ? 0 : all->id[s->part[0]->side == SHOP ? 0 : all->n - 1];
+}
+
 bool all_parts_are(const struct share *s, enum server_state state)
 {
     return s->part[0]->txn->state == state &&
@@ -28,7 +34,7 @@ bool is_owed(node_id node, bool guarded)
 {
     EACH_PART (p)
         if (p->side == LEDGER && p->txn->state == IS_PREPARED && !p->reused &&
-            (has(STANDBYS) ? p->node != node && !p->restored : p->node < node) &&
+            (has(STANDBYS) ? voter_of(p->share) != node && !p->restored : p->node < node) &&
             outcome_of(p->share) == OUTCOME_COMMITTED &&
             (!guarded || (p->share->kind == GUARDED && !p->listed)))
             return true;
@@ -73,7 +79,6 @@ void checks_submitted(const struct process *p, const struct job *job, struct par
 {
     const struct share *s = part->share;
     require(p->server != &world.copy, part, "a transaction goes to a copy of the ledger");
-    part->condemned |= job->kind == JOB_ROLLBACK && part->node != p->id;
     if (!has(ONE_OWNER)) /* A map can decide, which the oracle learns only later. */
         return;
     if (p->server->flavour == SERVER_SERVICE)
@@ -139,6 +144,7 @@ static void check_vote(struct share *s, const struct machine *m, const struct ms
     const struct part *p = s->part[0];
     s->vote = vote->vote.kind;
     s->voted_us = NOW_US;
+    s->condemned = !has(ONE_OWNER) && connections_roll_back(p);
     if (!has(ONE_OWNER))
         return;
     require(!s->attempt->repeats || !contains(vote->detail, taken, sizeof taken - 1), p,
@@ -180,7 +186,7 @@ static void on_sent(void *oracle, struct machine *m, struct addr to, const struc
         outcome_of(s) == OUTCOME_COMMITTED)
         s->attempt->committed_us = NOW_US;
     EACH_PART_OF (p, s)
-        if (msg->type == MSG_DECIDE && s->vote == VOTE_PREPARED && has(CALM))
+        if (msg->type == MSG_DECIDE && s->vote == VOTE_PREPARED && has(CALM) && !has(STANDBYS))
             p->unlock_by_us = MIN(p->unlock_by_us, NOW_US + DECIDED_US);
 }
 
@@ -207,7 +213,9 @@ static void on_durable(void *oracle, struct machine *m, const struct record *r)
     const struct share *s = ends ? share_of(&r->txid, m->self->id) : NULL;
     oracle_machine_watch(oracle).durable(oracle, m, r);
     take_record(m, r);
-    if (s == NULL || !s->logged || (s->grouped && r->kind == RECORD_ABORTED))
+    const bool releases = s != NULL && r->kind == RECORD_ABORTED && s->kind == BRANCH &&
+                          (s->grouped || s->attempt->marked || has(STANDBYS));
+    if (s == NULL || !s->logged || releases)
         return;
     EACH_PART_OF (p, s)
         require(p->txn->state != IS_PREPARED || (has(SERVICE) && s->diverged), p,
@@ -244,7 +252,10 @@ void checks_stepped(const struct process *p, const struct event *e, const struct
             continue;
         s->storing = true;
         EACH_PART_OF (part, s) {
-            part->share = s;
+            const bool is_superseded = has(STANDBYS) && part->share->storing &&
+                                       (outcome_of(part->share) == OUTCOME_COMMITTED ||
+                                        (p->side == LEDGER && p->machine != operator_owner()));
+            part->share = is_superseded ? part->share : s;
             part->released = false;
         }
         if (has(MEDDLES) && p->side == LEDGER && fault(s->grouped ? 2 : 6))

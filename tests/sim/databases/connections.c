@@ -13,6 +13,7 @@ struct command {
     struct job *job;
     uint64_t start, begin_by_us, waited_us;
     bool executed;
+    bool severed;  /* A new owner has ended its session. */
     bool detached; /* No participant waits for it, and it owns a copy of the job. */
 };
 
@@ -38,7 +39,8 @@ static void detach(struct command *c, bool may_arrive)
     const struct job *job = c->job;
     if (job->kind == JOB_RUN)
         server_cancel(c->process->server, job);
-    if (!may_arrive || job->connection != 0 || c->part == NULL || job->kind == JOB_LOOKUP) {
+    if (!may_arrive || c->severed || job->connection != 0 || c->part == NULL ||
+        job->kind == JOB_LOOKUP) {
         command_free(c);
         return;
     }
@@ -68,6 +70,8 @@ static void lose(struct command *c, bool may_arrive)
 {
     struct job *job = c->job;
     struct part *part = c->part;
+    if (has(STANDBYS) && fault(4))
+        world.connected_us[c->process->id] = 0;
     job_rewind(job);
     job_fail(job, ASSENT_UNREACHABLE, "the connection was lost");
     job->prepared = job->kind == JOB_RUN && (may_arrive || c->executed || one_in(2));
@@ -115,6 +119,37 @@ static bool begin_statements(const struct command *c)
            job_fail(c->job, is_call ? ASSENT_SERVICE_REFUSED : ASSENT_SQL_FAILED, "it is refused");
 }
 
+/* Returns false if the pool has no connection that the job may use. */
+static bool find_connection(struct command *c)
+{
+    const struct job *job = c->job;
+    uint64_t *connected_us = &world.connected_us[c->process->id];
+    const uint64_t before_us = job_finishes(job) ? job_finish(job)->opened_before_us : 0;
+    *connected_us = *connected_us == 0 ? NOW_US : *connected_us;
+    c->severed = before_us != 0 && *connected_us >= before_us;
+    if (!c->severed && job->kind == JOB_ROLLBACK && !has(ONE_OWNER))
+        c->part->share->condemned = true;
+    return !c->severed;
+}
+
+static void end_sessions(node_id node)
+{
+    struct command *c;
+    world.connected_us[node] = 0;
+    LIST_FOREACH (c, &commands, link)
+        c->severed |= c->process->id == node && !c->executed;
+}
+
+bool connections_roll_back(const struct part *part)
+{
+    const struct command *c;
+    LIST_FOREACH (c, &commands, link)
+        if (c->part == part && c->job->kind == JOB_ROLLBACK && !c->severed && !c->executed &&
+            c->start == c->process->machine->starts)
+            return true;
+    return false;
+}
+
 /* Returns false while statements wait for a row. */
 static bool execute(struct command *c)
 {
@@ -132,8 +167,16 @@ static bool execute(struct command *c)
         server_cancel(server, job);
         return !job_server_error(job, ASSENT_CONFLICT, "55P03", "the row is locked", true);
     }
+    struct session_work *work = job->kind == JOB_SCAN ? &job_scan(job)->sessions : NULL;
+    const bool denied = work != NULL && work->ends && fault(8);
+    if (work != NULL && work->ends && !denied)
+        end_sessions(work->node);
+    if (denied)
+        work->ends = false;
     const struct node_set sessions = server->sessions;
     const bool done = server_execute(server, c->process->id, job);
+    if (denied)
+        work->ends = work->found = true;
     if (c->process->machine->end.paused) /* A late command opens no session. */
         server->sessions = sessions;
     world.lacks_proof |= job->kind == JOB_COMMIT && job_finish(job)->fate == FATE_UNKNOWN;
@@ -155,10 +198,12 @@ static void on_timer(void *arg)
 {
     struct command *c = arg;
     if (c->detached) {
-        if (c->start == c->process->machine->starts ||
+        if ((c->start == c->process->machine->starts && !c->severed) ||
             c->process->server->flavour == SERVER_SERVICE)
             execute(c);
         command_free(c);
+    } else if (c->severed && (c->waited_us > 0 || one_in(2) || !find_connection(c))) {
+        lose(c, false); /* Otherwise it was still in the pool's queue. */
     } else if (fails(c)) {
         lose(c, NOW_US >= world.serverless_until_us[c->process->id] && one_in(2));
     } else if (c->executed) {
@@ -190,12 +235,13 @@ void connections_submit(struct job *job)
     if (part != NULL) {
         checks_submitted(p, job, part);
         c->begin_by_us = NOW_US + part->share->attempt->timeout_us / 4 * 3;
-        if (job->kind == JOB_ROLLBACK && part->node != p->id && fault(2))
+        if (job->kind == JOB_ROLLBACK && (part->node != p->id || (has(STANDBYS) && job->branch)) &&
+            fault(2))
             us = below(6 * SECOND_US);
         else if (job->kind == JOB_COMMIT && !has(ONE_OWNER) && fault(4))
             us = below(400000);
     }
-    sim_at(&rig.sim, &c->timer, NOW_US + us);
+    sim_at(&rig.sim, &c->timer, NOW_US + (find_connection(c) ? us : 1));
 }
 
 void connections_cut(struct job *job)
@@ -212,6 +258,7 @@ void connections_end(struct process *p)
     LIST_FOREACH_SAFE (c, &commands, link, next)
         if (c->process == p && !c->detached)
             detach(c, true);
+    world.connected_us[p->id] = 0;
     if (p->side == LEDGER)
         world.order.moves = false; /* A participant starts with the active URL. */
     EACH_PART (part) {

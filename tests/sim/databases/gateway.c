@@ -2,6 +2,7 @@
 #include "tests/sim/databases/payments.h"
 
 #define LOCK_WAIT_US 50000u
+#define PATIENCE_US  (4 * SECOND_US)
 #define ATTEMPTS     8
 
 static void step_after(struct request *r, uint64_t delay_us, assent_status status)
@@ -18,9 +19,7 @@ static uint64_t left_us(const struct request *r)
 static bool is_outdated(const struct request *r)
 {
     const struct part *branch = r->payment->branch;
-    const struct view *view = client_view(r->gateway);
-    return branch != NULL && (branch->node != view_successor(view, FIRST_OWNER) ||
-                              map_fences_name(view->map, branch->node, &branch->id));
+    return branch != NULL && cluster_node(client_view(r->gateway)->cluster, branch->node) == NULL;
 }
 
 static const char *body_of(const struct request *r)
@@ -96,6 +95,10 @@ static void on_result(struct call *call)
     struct request *r = call->arg;
     r->result.ts = call->pursuit.commit_ts;
     r->result.attempt.finished = true;
+    r->result.attempt.is_final = call->pursuit.cause.kind == ABORT_FINAL;
+    r->result.attempt.lacks_branch = call->pursuit.status == ASSENT_SQL_FAILED;
+    r->result.attempt.lacks_quorum =
+        call->pursuit.status == ASSENT_UNREACHABLE && call->pursuit.culprit == 0;
     if (call->pursuit.status == ASSENT_OK)
         ask(r, r->result.databases, r->result.txid);
     else
@@ -108,8 +111,9 @@ static void commit(struct request *r)
     struct payment *p = r->payment;
     application_owner(r->gateway);
     if (is_outdated(r)) {
+        r->result.attempt.is_final = true;
         step_after(r, 0, ASSENT_MAP_CHANGED);
-    } else if (p->attempts >= (r->last ? ATTEMPTS : ATTEMPTS - 3)) {
+    } else if (p->attempts >= (r->last ? ATTEMPTS : ATTEMPTS - 3) && !has(CALM)) {
         step_after(r, SECOND_US / 4, ASSENT_NOT_SENT);
     } else if (p->branch == NULL && fault(8)) {
         r->result.attempt.overload = (struct overload){BOTTLENECK_ROW, 1, 1, one_in(2)};
@@ -118,6 +122,7 @@ static void commit(struct request *r)
         struct attempt *a = application_attempt(p->branch);
         p->attempts++;
         a->payment = p;
+        a->marked = p->branch != NULL;
         a->body = body_of(r);
         a->timeout_us = left_us(r);
         application_add(a, SHOP, PLAIN, p->id, p->in_shop);
@@ -163,6 +168,19 @@ static void act(struct request *r)
     }
 }
 
+static void check_block(struct request *r)
+{
+    const struct id_machine *m = &r->machine;
+    if (!m->request.has_branch || r->result.of != ID_COMMITTING || r->result.status == ASSENT_OK)
+        return;
+    require(r->failed_us == 0 || m->failure != ASSENT_SQL_FAILED, NULL,
+            "a block is told that a branch is missing, and not why");
+    require(r->failed_us == 0 || NOW_US < r->failed_us + PATIENCE_US || m->is_final ||
+                !assent_retryable(m->failure),
+            NULL, "a block that keeps failing is repeated with its rows locked");
+    r->failed_us = r->failed_us == 0 ? NOW_US : r->failed_us;
+}
+
 void gateway_step(void *request)
 {
     struct request *r = request;
@@ -171,9 +189,10 @@ void gateway_step(void *request)
     const struct id_context now = {NOW_US,       WALL_MS,
                                    &ids.cluster, map->number,
                                    map->made_ms, &ids.losses[r->gateway - world.client],
-                                   false,        is_outdated(r)};
+                                   false};
     r->result.of = m->state;
     id_step(m, &now, &r->result);
+    check_block(r);
     require(m->state != ID_DONE || m->overload.at != BOTTLENECK_GATEWAY || ids.disasters > 0 ||
                 m->request.may_have_copies || r->result.status != ASSENT_NOT_FOUND ||
                 (m->answer == ID_TURNED_AWAY && m->retry.overload.at == BOTTLENECK_GATEWAY),

@@ -176,6 +176,6 @@ void keys_plan(void)
     ids.placement[1] = (struct placement){.prefix = bytes_of_text("data/"), .parent = -1};
     ids.cluster = (struct cluster){
         .lease_ms = bed.layout.lease_ms, .placements = 2, .placement = ids.placement};
-    for (uint64_t i = below(DISASTERS + 1); i > 0; i--)
+    for (uint64_t i = has(CALM) ? 0 : below(DISASTERS + 1); i > 0; i--)
         testbed_after(from_us + below(world.faults_until_us - from_us), begin_disaster, NULL);
 }

@@ -2,7 +2,6 @@
 #include "tests/sim/databases/world.h"
 
 #define FOREVER_US (1000 * SECOND_US)
-#define STRIKES    (LAST_NODE - FIRST_OWNER - SEATS)
 
 enum blow { BLOW_CRASH, BLOW_PAUSE, BLOW_ISOLATE, BLOW_STOP, BLOW_NO_SERVER, BLOW_DESTROY, BLOWS };
 

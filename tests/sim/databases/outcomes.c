@@ -53,7 +53,7 @@ static void check_part(const struct part *p)
     /* A former owner may run them, as long as they cannot commit. */
     require(!s->early || (has(STANDBYS) && !committed), p,
             "statements run before an earlier commit with the same guard");
-    require(!p->condemned || !committed, p, "a rollback was sent for a part that commits");
+    require(!s->condemned || !committed, p, "a rollback can arrive for a part that commits");
     require(!p->reused || p->txn->state == IS_PREPARED, p, "a reused name is finished");
     if (has(ONE_OWNER) || !committed || !p->tagged)
         return;

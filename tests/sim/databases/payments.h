@@ -38,6 +38,7 @@ struct request {
     struct client *gateway;
     struct bytes write;
     uint64_t deadline_us; /* That of its present state. */
+    uint64_t failed_us;   /* When the first attempt of its block failed, or 0. */
     int awaited;
     node_id ledger; /* The state machine knows the ledger by this id. */
     bool other_body;

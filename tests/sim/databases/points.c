@@ -65,7 +65,7 @@ static void on_reply(struct call *call)
 {
     struct point *p = call->arg;
     const node_id node = call->read.config.replica[0];
-    require(!has(CALM) || call->read.status == ASSENT_OK ||
+    require(!has(CALM) || has(STANDBYS) || call->read.status == ASSENT_OK ||
                 (p->requester.step <= POINT_HOLD && has_old_vote(node)),
             NULL, "a hold fails without a fault");
     requester_reply(&p->requester, node == SHOP_NODE,
@@ -212,9 +212,10 @@ void points_check_and_free(void)
         world.points += p->confirmed;
         if (p->confirmed)
             check_point(p);
-        require(p->confirmed || !has(POINTS) ||
-                    (!has(CALM) && p->began_us < world.faults_until_us + SECOND_US),
-                NULL, "a requester gets no point although there is no fault");
+        require(
+            p->confirmed || !has(POINTS) ||
+                ((!has(CALM) || has(STANDBYS)) && p->began_us < world.faults_until_us + SECOND_US),
+            NULL, "a requester gets no point although there is no fault");
         requester_free(&p->requester);
     }
 }

@@ -33,7 +33,7 @@ static const struct plan {
     {STANDBYS | ON_COPY | SABOTAGE, 0},
     {STANDBYS | RELEASED, ANY_TAKEOVER},
     {STANDBYS | BOUNCES, ANY_TAKEOVER},
-    {GATEWAYS | STANDBYS, ANY_TAKEOVER | FAILS_OVER | BOUNCES},
+    {GATEWAYS | STANDBYS, ANY_TAKEOVER | FAILS_OVER | BOUNCES | CALM},
     {GATEWAYS | REPLACES, ANY_REPLACEMENT | SABOTAGE | FAILS_OVER},
     {GATEWAYS | REPLACES | FAILS_OVER, SABOTAGE},
     {GATEWAYS, SABOTAGE},
@@ -249,6 +249,8 @@ void database_seed(uint64_t seed, FILE *out, struct run_result *result)
     rig.sim.silent = out == NULL;
     world.features = plan->sometimes & (unsigned)below(UINT32_MAX);
     world.features = plan->always | (world.features & (unsigned)below(UINT32_MAX));
+    if (has(CALM) && has(STANDBYS))
+        world.features = GATEWAYS | STANDBYS | BOUNCES | CALM;
     world.usual = has(OVERLOAD) ? HOT_ROW : has(POINTS) ? PLAIN + (unsigned)below(4) : BRANCH;
     if (has(FLAKY))
         combiner_simulate();

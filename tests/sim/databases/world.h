@@ -11,6 +11,7 @@
 
 #define ATTEMPTS_MAX 256
 #define KEEP_MS      100000u /* The evidence of an id is kept for this long. */
+#define STRIKES      (LAST_NODE - FIRST_OWNER - SEATS) /* This many blows can hit the owners. */
 #define SHARED_IDS   6
 #define FIRST_INTENT 16 /* This DATABASE record and the later ones are a service's intents. */
 #define BODY         "b0d1"
@@ -23,7 +24,7 @@ enum feature {
     POINTS = 1 << 1,   /* Clients take consistent points under a dense load. */
     REPLACES = 1 << 2, /* An operator replaces the ledger's lost participant. */
     STANDBYS = 1 << 3, /* Two standbys take the ledger over. */
-    CALM = 1 << 4,     /* There are no faults. */
+    CALM = 1 << 4,     /* There are no faults, apart from planned handovers. */
     DISKS = 1 << 5,    /* The logs are on simulated disks, and not in memory. */
     OVERLOAD = 1 << 6,
     GATEWAYS = 1 << 7,
@@ -59,14 +60,13 @@ struct part {
     uint64_t jammed_until_us; /* Until then, every answer to a commit is lost. */
     int caller;               /* It stands for the caller's id. */
     enum side side;
-    node_id node;
+    node_id node; /* The participant in its name. */
     bool tagged; /* The participant gets that id. A released gateway sends none. */
     bool by_hand, restored, lost;
     bool reused;   /* After its commit, the application has prepared other work under its name. */
     bool released; /* Its group has aborted, so it is an orphan again. */
     bool commit_lost; /* A commit has failed since the participant's start. */
     bool unconfirmed; /* A job has failed after the decision. */
-    bool condemned;   /* Another participant has sent a rollback, which may arrive at any time. */
     bool witnessed, noted; /* The participant knows of its commit, and so does the log. */
     bool listed;           /* The operator has been told that it stays prepared. */
 };
@@ -83,6 +83,7 @@ struct share {
     bool grouped;
     bool storing, logged, ended; /* PREPARED is due or durable, or the outcome is durable. */
     bool early;    /* Its statements ran before another owner's commit with the same guard. */
+    bool condemned; /* Since its vote, a rollback of its part has been able to arrive. */
     bool diverged; /* The operator has been warned about it. */
 };
 
@@ -97,6 +98,7 @@ struct attempt {
     uint64_t timeout_us, committed_us;
     bool late;    /* Its application waits until a rollback of its branch has been lost. */
     bool repeats; /* It has a member of a group that has aborted. */
+    bool marked;  /* Its branches have SQL_MARK_REPEATS. */
 };
 
 extern struct world {
@@ -106,6 +108,7 @@ extern struct world {
     struct server_model copy;
     uint64_t faults_from_us, faults_until_us;
     uint64_t serverless_until_us[LAST_NODE + 1];
+    uint64_t connected_us[LAST_NODE + 1]; /* When its oldest connection was opened, or 0. */
     uint64_t upgraded_ms; /* When a released first owner was upgraded, or 0. */
     uint64_t drains, takeovers, refusals, points, answers;
     struct blob *note[FIRST_INTENT + ATTEMPTS_MAX]; /* The first owner's DATABASE records. */
@@ -152,6 +155,8 @@ void connections_cut(struct job *job);
 void connections_end(struct process *p);
 /* Fails all jobs of one database, so that none of them has a later effect. */
 void connections_reset(enum side side);
+/* Returns whether a rollback of the part is on its way, on a session that has not ended. */
+bool connections_roll_back(const struct part *part);
 void connections_check(const struct process *p, const struct event *e);
 
 /* application.c */
@@ -172,6 +177,7 @@ void application_burst(uint64_t from_us, uint64_t for_us, uint64_t n);
 /* checks.c */
 struct share *share_of(const struct txid *txid, node_id node);
 enum outcome_kind outcome_of(const struct share *s);
+node_id voter_of(const struct share *s);
 bool all_parts_are(const struct share *s, enum server_state state);
 /* Returns whether the ledger has yet to commit a part for which another owner has voted. */
 bool is_owed(node_id node, bool guarded);

@@ -71,7 +71,7 @@ static struct job *begin_opening(uint32_t index)
 static void open_range(uint32_t from, uint32_t end)
 {
     for (uint32_t i = from; i < end; i++) {
-        policy_opened(p, i, begin_opening(i), NULL);
+        policy_opened(p, i, begin_opening(i), NULL, i + 1);
         policy_release(p, i);
     }
 }
@@ -130,7 +130,7 @@ static int the_first_connection_opens_alone(void)
     EXPECT(open_wanted() == 0);
     submit_many(JOB_RUN, 5);
     EXPECT(open_wanted() == 1 && policy_connected(p, 0));
-    policy_opened(p, 0, make(JOB_SCAN), NULL);
+    policy_opened(p, 0, make(JOB_SCAN), NULL, 1);
     EXPECT(policy_release(p, 0) && assign() == 1);
     EXPECT(open_wanted() == 4 && !policy_connected(p, 1));
     return 0;
@@ -252,7 +252,7 @@ static int only_scans_reach_a_restored_server(void)
     struct job *opening = begin_opening(0);
     EXPECT(job_scan(opening)->mark->known == 7);
     job_scan(opening)->mark->behind = true;
-    policy_opened(p, 0, opening, NULL);
+    policy_opened(p, 0, opening, NULL, 1);
     EXPECT(policy_release(p, 0) && assign() == 1 && commit->status == ASSENT_UNREACHABLE);
     policy_scanned(p, scan, NULL);
     submit(JOB_COMMIT);

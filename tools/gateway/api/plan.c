@@ -279,31 +279,24 @@ bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no)
     return true;
 }
 
-static bool is_outdated(const struct step *s, const struct view *v, bool current)
+node_id step_branch_node(const struct step *s, const struct view *v)
 {
     node_id node;
     struct txid id;
     return s->kind == STEP_BRANCH &&
-           sql_name_read(v->cluster->id, bytes_of_text(s->branch), &node, &id) &&
-           (cluster_node(v->cluster, node) == NULL || map_fences_name(v->map, node, &id) ||
-            (current && map_is_standby(v->map, node)));
+                   sql_name_read(v->cluster->id, bytes_of_text(s->branch), &node, &id)
+               ? node
+               : 0;
 }
 
-bool plan_is_outdated(const struct plan *p, const struct view *v, bool current)
+bool plan_is_outdated(const struct plan *p, const struct view *v)
 {
-    for (const struct step *s = p->step; s < p->step + p->steps; s++)
-        if (is_outdated(s, v, current))
+    for (const struct step *s = p->step; s < p->step + p->steps; s++) {
+        const node_id node = step_branch_node(s, v);
+        if (node != 0 && cluster_node(v->cluster, node) == NULL)
             return true;
+    }
     return false;
-}
-
-bool plan_add_other_branches(const struct plan *p, const struct view *v, assent_txn *t)
-{
-    bool any = false;
-    for (const struct step *s = p->step; s < p->step + p->steps; s++)
-        if (s->kind == STEP_BRANCH && !is_outdated(s, v, true))
-            any |= assent_branch_add(t, s->branch) == ASSENT_OK;
-    return any;
 }
 
 bool step_writes(const struct step *s)

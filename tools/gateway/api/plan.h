@@ -59,12 +59,11 @@ bool plan_parse(struct bytes body, struct bytes reserved, struct plan *out, stru
 void plan_free(struct plan *p);
 /* Adds one operation for each step, in their order. */
 bool plan_build(const struct plan *p, assent_txn *t, struct refusal *no);
-/* Returns whether a branch was named for a participant that no longer has its database. `current`
- * says that the view is no older than the plan's names. */
-bool plan_is_outdated(const struct plan *p, const struct view *v, bool current);
-/* Adds only the branches that are not outdated, and returns whether there were any. */
-bool plan_add_other_branches(const struct plan *p, const struct view *v, assent_txn *t);
+/* Returns whether a branch was named for a participant that is no longer in the cluster. */
+bool plan_is_outdated(const struct plan *p, const struct view *v);
 
+/* Returns the participant in the name of a branch of this cluster, or 0 for any other step. */
+node_id step_branch_node(const struct step *s, const struct view *v);
 bool step_writes(const struct step *s);
 bool step_has_result(const struct step *s);
 

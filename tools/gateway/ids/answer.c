@@ -126,7 +126,7 @@ static const char *state_of_databases(const struct once *o)
     const struct id_machine *m = &o->machine;
     if (m->verdict.node != 0)
         return "mixed";
-    if (m->verdict.unconfirmed || (m->request.has_parts && m->replayed))
+    if (m->verdict.unconfirmed || (m->request.has_parts && m->replayed && m->facts.parts.n == 0))
         return "unconfirmed";
     return m->request.has_parts ? "committed" : NULL;
 }
@@ -243,7 +243,7 @@ static void answer_later(struct once *o)
     answer_error(o, ASSENT_UNREACHABLE, why);
 }
 
-void answer_machine(struct once *o, const struct id_context *now)
+void answer_machine(struct once *o)
 {
     const struct id_machine *m = &o->machine;
     struct refusal no;
@@ -274,7 +274,7 @@ void answer_machine(struct once *o, const struct id_context *now)
         break;
     case ID_UNRESOLVED:
         if (o->machine.finding == INQUIRY_FORGOTTEN)
-            answer_forgotten(o, id_is_refused(&o->machine, now));
+            answer_forgotten(o, id_is_refused(&o->machine));
         else
             answer_later(o);
         break;
@@ -285,6 +285,10 @@ void answer_machine(struct once *o, const struct id_context *now)
         answer(o, 503,
                overload_answer(o->request, o->machine.retry.overload, o->attempt.hot_op,
                                o->attempt.why));
+        break;
+    case ID_NO_QUORUM:
+        refuse(&no, 424, assent_status_name(o->attempt.status), "%s", o->attempt.why);
+        answer_refusal(o, &no);
         break;
     case ID_UNREADABLE:
         if (o->read.status == ASSENT_DENIED || o->read.status == ASSENT_MALFORMED)

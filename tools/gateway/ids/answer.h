@@ -13,6 +13,8 @@ struct once_error {
     assent_txid txid;
     char sqlstate[6];
     uint32_t hot_op;
+    node_id culprit; /* The participant that has refused the attempt, or 0. */
+    bool is_final;   /* See ABORT_FINAL. */
     char why[512];
 };
 
@@ -30,6 +32,7 @@ struct once {
     struct preferences preferences;
     struct commit_trace trace;
     struct once_error attempt, read; /* The last of each that has failed. */
+    struct once_error earlier;       /* The attempt that has failed before the last one. */
     struct loss_text loss;           /* That of the verdict. */
     struct once *fetches_too;        /* The next request that shares its question about losses. */
     int questions;                   /* So many participants have yet to answer. */
@@ -40,7 +43,7 @@ struct once {
 };
 
 /* Each of these four ends the request and frees *o. */
-void answer_machine(struct once *o, const struct id_context *now);
+void answer_machine(struct once *o);
 void answer_refusal(struct once *o, const struct refusal *no);
 void answer_error(struct once *o, assent_status status, const char *why);
 void answer_unusable_receipts(struct once *o, assent_status status, const char *why);

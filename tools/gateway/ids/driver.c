@@ -34,13 +34,18 @@ static void on_attempted(assent_txn *t, assent_status status, const assent_commi
     if (r.of == ID_COMMITTING)
         commit_trace_attempt(&o->trace, status, info);
     if (status != ASSENT_OK) {
+        o->earlier = o->attempt;
         note_error(&o->attempt, status, why);
+        o->attempt.culprit = admin_txn_state(t).culprit;
         o->attempt.txid = info->txid;
         o->attempt.hot_op = admin_txn_hot_op(t, o->plan.steps + RECEIPT_OPS);
         snprintf(o->attempt.sqlstate, sizeof o->attempt.sqlstate, "%s", assent_txn_sqlstate(t));
         r.attempt.overload = admin_txn_cause(t).overload;
         r.attempt.too_slow =
             admin_txn_cause(t).kind == ABORT_TOO_SLOW || *o->attempt.sqlstate != '\0';
+        r.attempt.is_final = o->attempt.is_final = admin_txn_cause(t).kind == ABORT_FINAL;
+        r.attempt.lacks_branch = status == ASSENT_SQL_FAILED && *o->attempt.sqlstate == '\0';
+        r.attempt.lacks_quorum = status == ASSENT_UNREACHABLE && o->attempt.culprit == 0;
     } else if (r.of == ID_COMMITTING) {
         preferences_report(&o->preferences, t, o->request);
         o->results = results_wanted(&o->plan) ? results_of(&o->plan, t) : NULL;
@@ -64,6 +69,7 @@ static void attempt(struct once *o)
         return;
     }
     admin_txn_set_id(t, &o->id);
+    admin_txn_repeats(t);
     if (commits)
         admin_txn_set_context(t, &o->trace.context);
     preferences_apply(&o->preferences, t);
@@ -84,13 +90,14 @@ static void attempt(struct once *o)
 /* A refusal would not stop an earlier request with this id, but a stored abort does. */
 static void commit(struct once *o)
 {
-    if (!plan_is_outdated(&o->plan, admin_view(o->db), false)) {
+    if (!plan_is_outdated(&o->plan, admin_view(o->db))) {
         attempt(o);
         return;
     }
     note_error(&o->attempt, ASSENT_MAP_CHANGED,
                "the participant of a branch has been replaced; repeat the work with a new name");
-    step(o, &(struct id_result){.of = ID_COMMITTING, .status = ASSENT_MAP_CHANGED});
+    step(o, &(struct id_result){
+                .of = ID_COMMITTING, .status = ASSENT_MAP_CHANGED, .attempt.is_final = true});
 }
 
 static void on_rolled_back(assent_txn *t, assent_status status, const assent_commit_info *info,
@@ -103,12 +110,12 @@ static void on_rolled_back(assent_txn *t, assent_status status, const assent_com
     assent_txn_free(t);
 }
 
-/* The other databases have not heard of a plan that is outdated, and would keep its locks until the
- * branches time out. A transaction that cannot commit rolls them back at once. */
-static void roll_back_other_branches(struct once *o)
+/* A transaction that cannot commit rolls a branch back at once. Each branch has its own, because a
+ * coordinator leads nothing that includes an unreachable participant. */
+static void roll_back(struct once *o, const char *branch)
 {
     assent_txn *t = assent_txn_new(o->db);
-    if (t == NULL || !plan_add_other_branches(&o->plan, admin_view(o->db), t) ||
+    if (t == NULL || assent_branch_add(t, branch) != ASSENT_OK ||
         assent_txn_combine(t, false) != ASSENT_OK ||
         assent_check_exists(t, o->key.data, o->key.len) != ASSENT_OK ||
         assent_check_absent(t, o->key.data, o->key.len) != ASSENT_OK ||
@@ -116,14 +123,26 @@ static void roll_back_other_branches(struct once *o)
         assent_txn_free(t);
 }
 
+/* The attempts have released the branches, or have never reached their participants. A participant
+ * whose own refusal was final has done all that it can. */
+static void roll_back_branches(struct once *o)
+{
+    const struct view *v = admin_view(o->db);
+    for (const struct step *s = o->plan.step; s < o->plan.step + o->plan.steps; s++) {
+        const node_id node = step_branch_node(s, v);
+        if (node != 0 && !(o->attempt.is_final && view_successor(v, node) == o->attempt.culprit))
+            roll_back(o, s->branch);
+    }
+}
+
 static void store_abort(struct once *o)
 {
     if (receipt_committed(&o->receipt)) { /* Further attempts keep the first reason. */
         answer_describe_abort(o);
-        if (o->machine.abort == ID_ABORT_REFUSED && o->attempt.status == ASSENT_MAP_CHANGED) {
-            roll_back_other_branches(o);
+        if (o->machine.abort == ID_ABORT_REFUSED && sql_abort_releases(o->attempt.status))
+            roll_back_branches(o);
+        if (o->attempt.status == ASSENT_MAP_CHANGED)
             liveness_check_owners(o->request->gateway->liveness);
-        }
     }
     attempt(o);
 }
@@ -212,10 +231,8 @@ static bool plan_includes(const struct plan *plan, const struct view *v, const c
 {
     for (const struct step *s = plan->step; s < plan->step + plan->steps; s++) {
         const char *name = s->kind == STEP_CALL ? s->service : s->statement.database;
-        node_id at;
-        struct txid id;
-        if (s->kind == STEP_BRANCH &&
-            sql_name_read(v->cluster->id, bytes_of_text(s->branch), &at, &id))
+        const node_id at = step_branch_node(s, v);
+        if (at != 0)
             name = view_database_name(v, at);
         if (name != NULL && strcmp(name, database) == 0)
             return true;
@@ -323,11 +340,10 @@ static void step(struct once *o, const struct id_result *result)
                                    .map = v->map->number,
                                    .map_made_ms = v->map->made_ms,
                                    .losses = &g->losses,
-                                   .stopping = g->stopping,
-                                   .outdated_branch = o->attempt.status == ASSENT_MAP_CHANGED &&
-                                                      o->plan.has_branch &&
-                                                      plan_is_outdated(&o->plan, v, true)};
+                                   .stopping = g->stopping};
     id_step(&o->machine, &now, result);
+    if (result->of == ID_COMMITTING && o->machine.keeps_failure)
+        o->attempt = o->earlier;
     switch (o->machine.state) {
     case ID_COMMITTING:
         commit(o);
@@ -351,7 +367,7 @@ static void step(struct once *o, const struct id_result *result)
         uv_timer_start(&o->pause, on_paused, o->machine.pause_us / 1000, 0);
         break;
     case ID_DONE:
-        answer_machine(o, &now);
+        answer_machine(o);
         break;
     case ID_NEW:
         abort();

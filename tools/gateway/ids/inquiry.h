@@ -23,6 +23,7 @@ struct id_request {
     bool only_if_absent;
     bool has_parts; /* It has a statement, a branch or a call. */
     bool has_branch;
+    bool no_wait;  /* The caller does not want to wait for the databases' confirmations. */
     bool has_work; /* It has a statement or a call. */
     size_t writes, branches;
     struct bytes *write;

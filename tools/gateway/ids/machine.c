@@ -5,9 +5,15 @@
 
 #include "lib/base/mutant.h"
 #include "lib/protocol/sm.h"
+#include "lib/protocol/sql/sql.h"
 
 #define ASK_MS_MAX     2000u /* Databases and coordinators get this long to answer a question. */
 #define LOSSES_KEPT_US 1000000u
+/* A block is repeated for the time of a takeover. It waits for a quorum only for as long as a
+ * restarted coordinator needs to connect. */
+#define BLOCK_PATIENCE_US  4000000u
+#define QUORUM_PATIENCE_US 300000u
+#define BLOCK_DOUBLINGS    4u /* Its pauses stay below 64 ms. */
 
 #define TO_WRITE   (SM_TO(ID_COMMITTING) | SM_TO(ID_ABORTING))
 #define TO_FINDING (TO_WRITE | SM_TO(ID_READING) | SM_TO(ID_PAUSING) | SM_TO(ID_DONE))
@@ -20,8 +26,8 @@ static const struct sm_state states[] = {
     [ID_READING] = {"reading", TO_INQUIRY | SM_TO(ID_CONFIRMING)},
     [ID_FETCHING] = {"fetching", TO_FINDING | SM_TO(ID_INQUIRING) | SM_TO(ID_CONFIRMING)},
     [ID_INQUIRING] = {"inquiring", TO_FINDING},
-    [ID_CONFIRMING] = {"confirming", SM_TO(ID_DONE)},
-    [ID_PAUSING] = {"pausing", TO_WRITE | SM_TO(ID_READING)},
+    [ID_CONFIRMING] = {"confirming", SM_TO(ID_PAUSING) | SM_TO(ID_DONE)},
+    [ID_PAUSING] = {"pausing", TO_WRITE | SM_TO(ID_READING) | SM_TO(ID_CONFIRMING)},
     [ID_DONE] = {"done", 0},
 };
 static const struct sm_table table = {"id", ID_DONE + 1, states};
@@ -82,6 +88,31 @@ void id_hear_part(struct id_machine *m, node_id node, assent_status answer)
     if (node == m->suspect && report != REPORT_MISSING)
         m->suspect = 0;
     verdict_add_report(&m->facts, node, report);
+    m->awaits_part |=
+        answer == ASSENT_PENDING || (assent_retryable(answer) && answer != ASSENT_NOT_SENT);
+}
+
+static bool retry_soon(struct id_machine *m, const struct id_context *now)
+{
+    m->retry.attempt = MIN(m->retry.attempt, BLOCK_DOUBLINGS);
+    return !now->stopping && retry_again(&m->retry, now->now_us, &m->pause_us);
+}
+
+/* A new owner confirms the commits of its predecessor once it has finished them. The repeat of a
+ * block may be the copy for which its application waits. */
+static void on_confirmed(struct id_machine *m, const struct id_context *now)
+{
+    const struct id_request *request = &m->request;
+    bool waits =
+        request->verb == ID_PUT && !request->no_wait && (request->has_branch || !m->replayed);
+    if (MUTANT(BLOCK_NOT_AWAITED))
+        waits = false;
+    for (int i = 0; i < m->facts.parts.n; i++)
+        waits &= m->facts.report[i] == REPORT_MISSING || m->facts.report[i] == REPORT_APPLIED;
+    if (waits && m->awaits_part && retry_soon(m, now))
+        move(m, ID_PAUSING);
+    else
+        judge(m, now);
 }
 
 static void take_receipt(struct id_machine *m, const struct id_result *r, bool committed)
@@ -133,17 +164,15 @@ static bool is_only_copy(const struct id_request *request)
     return !request->may_have_copies;
 }
 
-bool id_is_refused(const struct id_machine *m, const struct id_context *now)
+bool id_is_refused(const struct id_machine *m)
 {
+    if (m->is_final)
+        return true;
     switch (m->failure) {
-    case ASSENT_CONFLICT: /* That abort rolls a branch back. */
-        return m->request.has_branch;
     case ASSENT_OVERLOADED:
         return m->overload.at != BOTTLENECK_NONE &&
                (m->request.has_branch ||
                 (!is_only_copy(&m->request) && m->request.made_ms != UINT64_MAX));
-    case ASSENT_MAP_CHANGED:
-        return now->outdated_branch;
     case ASSENT_TIMED_OUT:
         return m->too_slow;
     case ASSENT_CHECK_FAILED:
@@ -168,6 +197,12 @@ static void attempt(struct id_machine *m)
     move(m, m->abort == ID_ABORT_NONE ? ID_COMMITTING : ID_ABORTING);
 }
 
+static void give_up(struct id_machine *m)
+{
+    m->is_final = true;
+    move(m, ID_READING);
+}
+
 static bool can_turn_away(const struct id_machine *m)
 {
     return m->abort == ID_ABORT_NONE && !m->request.has_branch && is_only_copy(&m->request);
@@ -180,6 +215,9 @@ static bool is_turned_away(const struct id_machine *m)
 
 static void retry_failure(struct id_machine *m, const struct id_context *now)
 {
+    const bool is_block = m->request.has_branch && m->abort == ID_ABORT_NONE;
+    if (is_block)
+        m->retry.attempt = MIN(m->retry.attempt, BLOCK_DOUBLINGS);
     const bool has_time =
         !now->stopping && retry_next(&m->retry, m->failure, now->now_us, &m->pause_us);
     if (!has_time)
@@ -188,6 +226,8 @@ static void retry_failure(struct id_machine *m, const struct id_context *now)
         move(m, ID_PAUSING);
     else if (m->retry.overload.at != BOTTLENECK_NONE && can_turn_away(m))
         answer(m, ID_TURNED_AWAY);
+    else if (is_block && !now->stopping && sql_abort_releases(m->failure))
+        give_up(m);
     else
         answer(m, ID_FAILED);
 }
@@ -202,7 +242,7 @@ static void use_id(struct id_machine *m, const struct id_context *now)
         judge(m, now);
     } else if (m->failure == ASSENT_OK) {
         attempt(m);
-    } else if (m->abort == ID_ABORT_NONE && id_is_refused(m, now)) {
+    } else if (m->abort == ID_ABORT_NONE && id_is_refused(m)) {
         m->abort = ID_ABORT_REFUSED;
         attempt(m);
     } else {
@@ -254,8 +294,7 @@ static void weigh_losses(struct id_machine *m, const struct id_context *now)
 static void inquire(struct id_machine *m, const struct id_context *now)
 {
     const struct id_request *request = &m->request;
-    const bool aborts =
-        m->abort != ID_ABORT_NONE || id_is_refused(m, now) || m->failure == SQL_ID_USED;
+    const bool aborts = m->abort != ID_ABORT_NONE || id_is_refused(m) || m->failure == SQL_ID_USED;
     /* A copy may have committed, and lost its receipt, while this request was waiting. */
     const bool waited = m->inquired_ms + ID_REPEAT_MS < now->wall_ms;
     /* An idle gateway can read a receipt without hearing of the newest map. An overloaded one is
@@ -305,18 +344,43 @@ static void on_new(struct id_machine *m, const struct id_context *now)
         move(m, reads ? ID_READING : ID_COMMITTING);
 }
 
+/* A released participant rolls its branch back after any abort, and so does a branch timeout. */
+static void note_block_failure(struct id_machine *m, const struct id_context *now,
+                               const struct id_result *r)
+{
+    m->keeps_failure = r->attempt.lacks_branch && m->failed_us != 0;
+    if (MUTANT(BLOCK_TOLD_LAST_REASON))
+        m->keeps_failure = false;
+    m->failed_us = m->failed_us == 0 ? now->now_us : m->failed_us;
+    bool is_overdue = now->now_us - m->failed_us >= BLOCK_PATIENCE_US;
+    if (MUTANT(BLOCK_GIVES_UP_LATE))
+        is_overdue = false;
+    m->is_final = r->attempt.is_final || m->keeps_failure || r->status == ASSENT_TIMED_OUT ||
+                  r->status == ASSENT_DISK_FULL || (is_overdue && assent_retryable(r->status));
+}
+
 static void on_failed(struct id_machine *m, const struct id_context *now, const struct id_result *r)
 {
-    m->failure = r->status;
+    const bool of_block = m->state == ID_COMMITTING && m->request.has_branch;
+    m->keeps_failure = m->is_final = false;
+    if (of_block)
+        note_block_failure(m, now, r);
+    m->failure = m->keeps_failure ? m->failure : r->status;
     m->too_slow = r->attempt.too_slow;
     m->overload = r->attempt.overload;
+    /* A read of the receipt would only prolong the locks, or fail like the attempt. */
+    const bool is_quick = of_block && is_new_block(&m->request) && sql_abort_releases(r->status);
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
     else if (m->has_read && is_turned_away(m))
         retry_failure(m, now); /* It stores nothing, so it needs no second inquiry. */
-    else if (is_new_block(&m->request) &&
-             (r->status == ASSENT_MAP_CHANGED || r->status == ASSENT_STOPPING))
-        inquire(m, now); /* During a takeover, the read would wait for about half a second. */
+    else if (is_quick && r->attempt.lacks_quorum && is_only_copy(&m->request) &&
+             now->now_us - m->failed_us >= QUORUM_PATIENCE_US)
+        answer(m, ID_NO_QUORUM);
+    else if (is_quick && !m->is_final && now->wall_ms <= m->inquired_ms + ID_REPEAT_MS)
+        retry_failure(m, now); /* This attempt is as safe as the first one. */
+    else if (is_quick)
+        inquire(m, now);
     else
         move(m, ID_READING);
 }
@@ -327,13 +391,15 @@ static void on_written(struct id_machine *m, const struct id_context *now,
 {
     retry_earn(&m->retry, now->now_us);
     take_receipt(m, r, m->state == ID_COMMITTING);
-    if (r->attempt.undone == 0) {
+    if (r->attempt.undone == 0 &&
+        (r->attempt.finished || m->request.no_wait || r->databases.n == 0 ||
+         retry_left_ms(&m->retry, now->now_us) <= 1)) {
         judge(m, now);
         return;
     }
     if (r->attempt.grouped)
         m->suspect = r->attempt.undone;
-    else
+    else if (r->attempt.undone != 0)
         verdict_add_report(&m->facts, r->attempt.undone, REPORT_UNDONE);
     confirm(m, now);
 }
@@ -350,7 +416,7 @@ static void on_read(struct id_machine *m, const struct id_context *now, const st
     } else if (r->status == ASSENT_NOT_FOUND) {
         inquire(m, now);
     } else if (r->status != ASSENT_DENIED && r->status != ASSENT_MALFORMED &&
-               assent_retryable(m->failure) && !id_is_refused(m, now)) {
+               assent_retryable(m->failure) && !id_is_refused(m)) {
         answer(m, ID_FAILED); /* The first cause says more. */
     } else {
         answer(m, ID_UNREADABLE);
@@ -410,12 +476,15 @@ void id_step(struct id_machine *m, const struct id_context *now, const struct id
         conclude(m, now);
         break;
     case ID_CONFIRMING:
-        m->facts.forced = result->forced;
-        judge(m, now);
+        m->facts.forced |= result->forced;
+        on_confirmed(m, now);
         break;
     case ID_PAUSING:
         m->has_read = false;
-        if (m->finding == INQUIRY_UNUSED)
+        if (m->awaits_part) {
+            m->awaits_part = false;
+            move(m, ID_CONFIRMING);
+        } else if (m->finding == INQUIRY_UNUSED)
             attempt(m);
         else
             move(m, ID_READING);

@@ -10,6 +10,10 @@
  * 3. A loss can discard a receipt, so an inquiry decides what a missing one means.
  * 4. Under overload, a request that can have no earlier copy is turned away without an outcome.
  *    For any other one, an abort is stored, unless that would use up an id that the caller chose.
+ *    Without a quorum, the only copy of a block is turned away too, because nothing can be stored.
+ * 5. A temporary failure leaves a block's branches prepared, and their rows locked. The block is
+ *    repeated for a few seconds at most, and then aborts with the first reason.
+ * 6. A commit is answered when its databases have confirmed it, or when its time has run out.
  *
  *     COMMITTING, ABORTING --success--> (CONFIRMING) --> DONE
  *       ^    | failure                        ^
@@ -51,6 +55,7 @@ enum id_answer {
     ID_UNRESOLVED,  /* The receipt is missing, and `finding` says why nothing follows from that. */
     ID_FAILED,      /* The last attempt has failed with `failure`, and no outcome is stored. */
     ID_TURNED_AWAY, /* The same, but nothing was done, and retry.overload says why (rule 4). */
+    ID_NO_QUORUM,   /* The same, for a block. */
     ID_UNREADABLE,  /* The receipt could not be read. */
 };
 
@@ -76,7 +81,6 @@ struct id_context {
     uint64_t map_made_ms;
     struct known_losses *losses;
     bool stopping;
-    bool outdated_branch; /* The request has a branch of a participant that has been replaced. */
 };
 
 struct id_result {
@@ -87,6 +91,9 @@ struct id_result {
     struct participants databases; /* These databases and services have a part in that commit. */
     struct {
         bool too_slow; /* A statement or a call itself has caused ASSENT_TIMED_OUT. */
+        bool is_final; /* See ABORT_FINAL. */
+        bool lacks_branch; /* ASSENT_SQL_FAILED did not come from the server. */
+        bool lacks_quorum; /* No coordinator could lead it. */
         bool finished; /* All of `databases` have applied their parts. */
         node_id undone;
         bool grouped;
@@ -109,6 +116,10 @@ struct id_machine {
     enum id_abort abort;
     assent_status failure; /* That of the last attempt, or of the gateway's own refusal. */
     bool too_slow;
+    bool is_final;      /* The branches cannot wait for another attempt. */
+    bool keeps_failure; /* The last attempt has failed only because of the one before it. */
+    uint64_t failed_us; /* When the first attempt failed, or 0. */
+    bool awaits_part;   /* A participant has not confirmed its part, but may still do so. */
     struct overload overload;
     bool has_read;        /* It has looked for the receipt since its last pause. */
     uint64_t inquired_ms; /* The Unix time of the last inquiry. At first, that of the request. */
@@ -132,6 +143,6 @@ void id_hear_part(struct id_machine *m, node_id node, assent_status answer);
 /* Returns how long the host may take for the present state. It is at least 1 ms. */
 uint32_t id_timeout_ms(const struct id_machine *m, uint64_t now_us);
 /* Returns whether `failure` is a refusal of the transaction itself, which no retry would change. */
-bool id_is_refused(const struct id_machine *m, const struct id_context *now);
+bool id_is_refused(const struct id_machine *m);
 
 #endif

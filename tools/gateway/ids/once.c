@@ -129,7 +129,8 @@ static void start(struct once *o, enum id_verb verb)
                             .keep_ms = o->receipt.keep_ms,
                             .only_if_absent = verb != ID_GET && request_only_if_absent(o->request),
                             .has_parts = o->plan.has_sql,
-                            .has_branch = o->plan.has_branch};
+                            .has_branch = o->plan.has_branch,
+                            .no_wait = o->plan.no_wait};
     list_steps(&o->plan, request);
     date(o->request, request);
     once_drive(o);

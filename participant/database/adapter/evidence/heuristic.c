@@ -138,7 +138,7 @@ void heuristic_add(struct adapter *a, const struct piece *piece, enum fate fate)
 {
     const struct transaction *t = piece->transaction;
     const struct heuristic_outcome d = {t->head.txid, t->outcome.kind, fate,
-                                        transaction_releases(t), t->participants};
+                                        t->group && transaction_releases(t), t->participants};
     char txid[TXID_TEXT_BYTES];
     if (d.partial)
         context_log(a, "database.branch_diverged", "'%s' has not ended as its group %s was decided",

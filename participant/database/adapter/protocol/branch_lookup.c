@@ -1,6 +1,7 @@
 #include "participant/database/adapter/protocol/branch_lookup.h"
 
 #include "participant/database/adapter/evidence/idempotency.h"
+#include "participant/database/adapter/queues/breaker.h"
 #include "participant/database/adapter/state/journal.h"
 #include "participant/database/adapter/state/log_batch.h"
 
@@ -51,7 +52,7 @@ bool branch_lookup_begin(struct adapter *a, struct transaction *t)
         if (piece->claim != NULL) {
             job_lookup(job)->id = piece->claim->id;
             job_lookup(job)->now_ms = txid_ms(&t->head.txid);
-            job_lookup(job)->row = sql_id_row(&job_lookup(job)->id, a->config.self, &piece->id);
+            job_lookup(job)->row = sql_id_row(&job_lookup(job)->id, piece->node, &piece->id);
         }
         if (is_new(a, piece))
             continue;
@@ -66,6 +67,7 @@ bool branch_lookup_run(struct adapter *a, struct transaction *t)
 {
     transaction_move(t, TXN_RUNNING);
     timer_set(&a->timers, &t->timer, t->record->deadline_us);
+    breaker_expects_answer(a);
     EACH_PIECE (piece, t)
         if (piece->job != NULL && piece->job->status == ASSENT_OK)
             piece_submit(a, piece);

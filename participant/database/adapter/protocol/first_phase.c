@@ -13,8 +13,10 @@
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
 #include "participant/database/adapter/queues/voting.h"
+#include "participant/database/adapter/recovery/adoption.h"
 #include "participant/database/adapter/recovery/drain.h"
 #include "participant/database/adapter/recovery/orphans.h"
+#include "participant/database/adapter/recovery/standby_health.h"
 #include "participant/database/adapter/recovery/successor.h"
 #include "participant/database/adapter/state/ownership.h"
 
@@ -47,16 +49,33 @@ bool first_phase_restore(struct adapter *a, const struct record *prepared)
 
 /* ---- the vote ---- */
 
+/* One lost connection, or a failure that a standby does not share, is worth another attempt. */
+static bool is_unavailable(const struct adapter *a)
+{
+    const bool works =
+        !breaker_is_open(a) && (!a->traits->has_pool || restore_point_server_is_usable(a));
+    return context_is_draining(a) || (!works && !standby_health_has_fit_standby(a));
+}
+
+static void vote_abort(struct adapter *a, struct transaction *t)
+{
+    if (t->job->status == ASSENT_UNREACHABLE && is_unavailable(a))
+        t->job->cause.kind = ABORT_FINAL;
+    t->is_final |= t->job->cause.kind == ABORT_FINAL;
+    transaction_note_abort(t, t->job->status);
+    voting_refuse(a, t);
+}
+
 /* This is for a transaction that cannot have reached the server. */
 static void refuse(struct adapter *a, struct transaction *t)
 {
-    voting_refuse(a, t);
+    vote_abort(a, t);
     lifecycle_end(a, t);
 }
 
 static void refuse_and_roll_back(struct adapter *a, struct transaction *t)
 {
-    voting_refuse(a, t);
+    vote_abort(a, t);
     second_phase_unvoted(a, t);
 }
 
@@ -95,7 +114,7 @@ static bool admit(struct adapter *a, struct transaction *t)
         return job_fail(job, ASSENT_MALFORMED,
                         "a database participant supports only two-phase commit");
     if (!ownership_admits(a, t) || !restore_point_admits(a, job) || !successor_admits(a, job) ||
-        !slot_queue_admits(a, t))
+        !adoption_admits(a, t) || !slot_queue_admits(a, t))
         return false;
     for (uint32_t i = 0; i < EARLY_ABORTS && t->group; i++)
         if (txid_equal(&a->first_phase->early_abort[i], &t->head.txid))
@@ -103,8 +122,9 @@ static bool admit(struct adapter *a, struct transaction *t)
     a->ops->admit(a, t);
     EACH_PIECE (piece, t) {
         const char *name = piece->name.text;
-        if (transactions_piece(a, &piece->name) != NULL)
-            return job_fail(job, ASSENT_SQL_FAILED, "another transaction is deciding %s", name);
+        if (transactions_piece_with_id(a, &piece->id) != NULL)
+            return job_fail(job, t->repeats ? ASSENT_CONFLICT : ASSENT_SQL_FAILED,
+                            "another transaction is deciding %s", name);
         if (job->status == ASSENT_OK && !orphans_yield(a, &piece->name))
             return !drain_refuses(a, t) &&
                    job_fail(job, ASSENT_SQL_FAILED, "%s has waited for longer than its timeout",
@@ -121,10 +141,10 @@ static void assert_admissible(const struct adapter *a, struct transaction *t)
 {
     INVARIANT(O1, ownership_is_owner(a));
     successor_assert_ready(a);
+    INVARIANT(O4, adoption_of(a, t) <= ADOPTION_READY);
     EACH_PIECE (piece, t) {
-        INVARIANT(O4, !map_fences_name(context_map(a), a->config.self, &piece->id));
         INVARIANT(D5, !orphans_include(a, &piece->name));
-        INVARIANT(D9, transactions_piece(a, &piece->name) == NULL);
+        INVARIANT(D9, transactions_piece_with_id(a, &piece->id) == NULL);
     }
 }
 
@@ -136,7 +156,7 @@ void first_phase_prepare(struct adapter *a, struct effect *prepare)
     prepared_record_decode(blob_bytes(prepare->record.body), &r); /* The core has just made it. */
     struct transaction *t = transaction_new(a, &r, prepare->record.ts);
     a->ops->read(a, t);
-    if (lifecycle_defers(a, t, prepare)) {
+    if (lifecycle_defers(a, t, prepare) || successor_defers_adoption(a, t, prepare)) {
         transaction_free(t);
         return;
     }
@@ -145,7 +165,7 @@ void first_phase_prepare(struct adapter *a, struct effect *prepare)
                                    !a->traits->has_pool && t->participants.n > 1};
     slot_queue_arrives(a, t);
     if (!admit(a, t) || !breaker_admits(a, t)) {
-        voting_refuse(a, t);
+        vote_abort(a, t);
         transaction_free(t);
         return;
     }
@@ -233,7 +253,7 @@ void first_phase_timer(struct adapter *a, struct transaction *t)
     }
 }
 
-void first_phase_aborted(struct adapter *a, const struct txid *txid)
+void first_phase_aborted(struct adapter *a, const struct txid *txid, assent_status reason)
 {
     struct transaction *t = transactions_find(a, txid);
     if (t == NULL) {
@@ -241,6 +261,8 @@ void first_phase_aborted(struct adapter *a, const struct txid *txid)
         return;
     }
     t->aborted = true;
+    if (t->state <= TXN_PREPARED)
+        transaction_note_abort(t, reason);
     if (t->group) { /* Its members come back at once, so their ids have to be free. */
         idempotency_release(a, t);
         row_queue_set_undoing(a, t, t->state != TXN_FINISHED);

@@ -11,7 +11,7 @@ bool first_phase_restore(struct adapter *a, const struct record *prepared);
 /* Takes over the effect. */
 void first_phase_prepare(struct adapter *a, struct effect *prepare);
 /* Takes note of a coordinator's abort, whatever the state of the transaction. */
-void first_phase_aborted(struct adapter *a, const struct txid *txid);
+void first_phase_aborted(struct adapter *a, const struct txid *txid, assent_status reason);
 
 /* Each of these continues a transaction after one kind of wait. */
 void first_phase_intent_stored(struct adapter *a, uint32_t id, assent_status status);

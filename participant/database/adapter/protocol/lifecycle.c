@@ -35,7 +35,9 @@ bool lifecycle_defers(struct adapter *a, struct transaction *t, struct effect *p
         return false;
     EACH_PIECE (piece, t) {
         const struct piece *held = transactions_piece(a, &piece->name);
-        if (held != NULL && transaction_releases(held->transaction)) {
+        /* Two copies of a request must not wait for each other in two databases. */
+        if (held != NULL && transaction_releases(held->transaction) &&
+            (held->transaction->group || held->transaction->aborted)) {
             TAILQ_INSERT_TAIL(&held->transaction->lifecycle.followers, prepare, link);
             return true;
         }

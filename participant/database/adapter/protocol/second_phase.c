@@ -12,6 +12,7 @@
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/state/journal.h"
 #include "participant/database/adapter/state/log_batch.h"
 #include "participant/database/adapter/state/ownership.h"
 
@@ -151,7 +152,12 @@ static void submit(struct adapter *a, struct piece *piece, enum job_kind kind)
     const struct transaction *t = piece->transaction;
     struct job *job = piece->job = job_new(kind, piece->name);
     job->branch = sql_is_branch(&piece->id);
+    if (piece->proof.kind == PROOF_JOURNAL_ROW && ownership_has_passed(a, t) &&
+        journal_peer_may_prune(a, piece))
+        piece->proof = (struct proof){.kind = PROOF_NONE};
     job->proof = piece->proof;
+    if (job->branch && kind == JOB_ROLLBACK)
+        ownership_guard_rollback(a, job, &piece->id);
     if (t->outcome.kind == OUTCOME_COMMITTED && piece->claim != NULL && !piece->has_id_row)
         job_finish(job)->row = sql_id_row(&piece->claim->id, a->config.self, &t->head.txid);
     job_finish(job)->detached = piece->has_id_row;
@@ -161,6 +167,15 @@ static void submit(struct adapter *a, struct piece *piece, enum job_kind kind)
     job->call.payload = blob_ref(t->payload);
     job->call.retried = t->second_phase->failures > 0 || t->restored;
     piece_submit(a, piece);
+}
+
+/* A later owner may have adopted the branches of an aborted transaction (O10). */
+static bool passes_on(const struct adapter *a, const struct transaction *t)
+{
+    if (MUTANT(STANDBY_ROLLS_BACK))
+        return false;
+    return t->outcome.kind != OUTCOME_COMMITTED && sql_is_branch(&t->piece[0].id) &&
+           ownership_has_ended(a, t);
 }
 
 static void tell(struct adapter *a, struct transaction *t)
@@ -182,7 +197,9 @@ static void tell(struct adapter *a, struct transaction *t)
     if (MUTANT(SQL_FIRST_BRANCH_FINISHES) && t->pieces > 1)
         t->piece[1].prepared = false;
     EACH_PIECE (piece, t)
-        if (piece->prepared)
+        if (piece->prepared && passes_on(a, t))
+            piece->prepared = false;
+        else if (piece->prepared)
             submit(a, piece, t->outcome.kind == OUTCOME_COMMITTED ? JOB_COMMIT : JOB_ROLLBACK);
     row_queue_leave(a, t); /* The next statements for its rows can follow in the same message. */
     if (t->awaited == 0)
@@ -265,15 +282,20 @@ void second_phase_decided(struct adapter *a, struct transaction *t, struct effec
         t->outcome = (struct outcome){OUTCOME_ABORTED, 0,
                                       aborted_record_decode(blob_bytes(record->record.body))};
     TAILQ_INSERT_HEAD(&a->second_phase->decided, d, link);
-    if (t->outcome.kind == OUTCOME_ABORTED)
+    if (t->outcome.kind == OUTCOME_ABORTED) {
         idempotency_release(a, t);
+        transaction_note_abort(t, t->outcome.reason);
+        t->aborted = true;
+        /* The next attempt needs the branches, however this participant has learned of the abort. */
+        heard = d->heard = heard || (!t->group && transaction_releases(t));
+    }
     d->sent = lost_commits_confirmations(a);
     if (!heard && t->outcome.kind == OUTCOME_COMMITTED)
         vote_barrier_expire(a,
                             UINT64_MAX); /* A forced commit has not waited for the other votes. */
     if (!heard)
         note_first(a, t);
-    else if (t->outcome.kind == OUTCOME_ABORTED && transaction_releases(t))
+    else if (t->outcome.kind == OUTCOME_ABORTED && transaction_releases(t) && !passes_on(a, t))
         branch_lookup_release(a, t);
     else
         tell(a, t);

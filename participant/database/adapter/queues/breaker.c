@@ -27,11 +27,14 @@ static void init(struct adapter *a)
     a->breaker->timer.kind = TIMER_BREAKER;
 }
 
+uint64_t breaker_silence_us(const struct adapter *a)
+{
+    return a->breaker->unanswered_us == 0 ? 0 : a->now_us - a->breaker->unanswered_us;
+}
+
 bool breaker_is_open(const struct adapter *a)
 {
-    const struct breaker *b = a->breaker;
-    return b->failures >= FAILURES_TO_OPEN ||
-           (b->unanswered_us != 0 && a->now_us - b->unanswered_us >= SILENCE_US);
+    return a->breaker->failures >= FAILURES_TO_OPEN || breaker_silence_us(a) >= SILENCE_US;
 }
 
 /* If the server has recovered, a burst of transactions must not fail because one is the trial. */
@@ -110,6 +113,11 @@ void breaker_forget(struct adapter *a, const struct transaction *t)
 void breaker_scan_begins(struct adapter *a)
 {
     a->breaker->scan_us = a->now_us;
+    breaker_expects_answer(a);
+}
+
+void breaker_expects_answer(struct adapter *a)
+{
     if (a->breaker->unanswered_us == 0)
         a->breaker->unanswered_us = a->now_us;
 }

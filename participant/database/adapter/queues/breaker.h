@@ -13,6 +13,10 @@
     "the database has stopped answering, so its transactions are refused until it answers again"
 
 bool breaker_is_open(const struct adapter *a);
+/* Returns for how long the database has owed an answer, without giving any other. */
+uint64_t breaker_silence_us(const struct adapter *a);
+/* Takes note of a job that waits for no lock. */
+void breaker_expects_answer(struct adapter *a);
 /* Returns true if it takes over the effect, which comes back when the trial ends or is slow. */
 bool breaker_defers(struct adapter *a, struct effect *prepare);
 void breaker_release(struct adapter *a);

@@ -1,8 +1,11 @@
 #include "participant/database/adapter/recovery/name_query.h"
 
+#include "participant/database/adapter/state/ownership.h"
+
 struct name_query {
     uint64_t named_ms;        /* The Unix time of the youngest name that a transaction has had. */
     struct node_set released; /* These coordinators take no NAME_ASK. */
+    struct node_set unaware;  /* These do not know that an owner can adopt a branch. */
 };
 
 void name_query_track(struct adapter *a, const struct transaction *t)
@@ -29,8 +32,12 @@ static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
                      piece->proof.kind == PROOF_JOURNAL_ROW ? 0
                                                             : (int)strcspn(piece->proof.text, "/"),
                      piece->proof.text, sql_id_attach((struct sql_key){"/"}, id).text);
-        manifest_write(&w, &(struct manifest_entry){t->head.txid, a->config.self, piece->id,
-                                                    bytes_of_text(detail)});
+        struct manifest_entry entry = {t->head.txid, a->config.self, piece->id,
+                                       bytes_of_text(detail)};
+        manifest_write(&w, &entry);
+        entry.node = piece->node;
+        if (piece->node != a->config.self && !MUTANT(ADOPTED_NOT_IN_MANIFEST))
+            manifest_write(&w, &entry); /* N6 */
     }
     return writer_blob(&w);
 }
@@ -79,6 +86,17 @@ void name_query_peer_up(struct adapter *a, const struct event_peer *peer)
 {
     node_set_put(&a->name_query->released, peer->node,
                  (peer->understands & UNDERSTANDS_NAMES) == 0);
+    node_set_put(&a->name_query->unaware, peer->node,
+                 (peer->understands & UNDERSTANDS_ADOPTION) == 0);
+}
+
+bool name_query_allows_adoption(const struct adapter *a)
+{
+    const struct participant_config *config = participant_config_of(context_core(a));
+    for (int i = 0; i < config->coordinators; i++)
+        if (node_set_has(&a->name_query->unaware, config->coordinator[i]))
+            return false;
+    return true;
 }
 
 void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
@@ -86,6 +104,7 @@ void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
     const struct participant_config *config = participant_config_of(context_core(a));
     for (int i = 0; i < config->coordinators; i++) {
         struct msg *m = msg_new(MSG_NAME_ASK, NULL);
+        m->doubt_ask.request = ownership_get(a).term;
         m->doubt_ask.body = name_ask_encode(node, id);
         effect_send(a->effects, addr_node(config->coordinator[i]), m);
     }

@@ -2,6 +2,7 @@
 
 #include "lib/base/invariant.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/recovery/adoption.h"
 #include "participant/database/adapter/recovery/name_query.h"
 #include "participant/database/adapter/state/ownership.h"
 #include "participant/database/adapter/state/scan_schedule.h"
@@ -16,6 +17,7 @@ enum orphan_state { ORPHAN_WAITING, ORPHAN_LOOKING, ORPHAN_JUDGED, ORPHAN_LISTED
 struct orphan {
     UT_hash_handle hh;
     uint64_t since_us;
+    uint32_t term;   /* The term in which it was first seen. */
     uint64_t scan;   /* The number of the last scan that has found it. */
     struct job *job; /* The running one, or NULL. */
     struct timer timer;
@@ -31,6 +33,7 @@ struct orphan {
 
     bool inherited; /* Only the coordinators know its fate. The remaining fields are for that. */
     struct node_set heard, unused_at; /* These coordinators have answered, or have said UNUSED. */
+    bool unused;                      /* A quorum has said so. It waits for its adoption. */
     struct txid txid;                 /* The transaction that has it, if one is known. */
     struct inherited_commit commit;
     struct proof proof;
@@ -46,6 +49,12 @@ static struct orphan *find(const struct adapter *a, const struct sql_name *name)
     struct orphan *o;
     HASH_FIND(hh, a->orphans->by_name, name->text, (unsigned)strlen(name->text), o);
     return o;
+}
+
+/* Another owner may have adopted and committed it since then. */
+static bool is_of_other_term(const struct adapter *a, const struct orphan *o)
+{
+    return sql_is_branch(&o->id) && o->term != ownership_get(a).term;
 }
 
 static void drop(struct adapter *a, struct orphan *o)
@@ -110,6 +119,8 @@ static void carry_out(struct adapter *a, struct orphan *o, enum job_kind verdict
     o->job->branch = o->inherited && verdict != JOB_ROLLBACK && sql_is_branch(&o->id);
     if (verdict == JOB_ROLLBACK)
         job_finish(o->job)->cleans_up = o->inherited;
+    if (verdict == JOB_ROLLBACK && sql_is_branch(&o->id))
+        ownership_guard_rollback(a, o->job, &o->id);
     if (verdict == JOB_COMMIT) {
         vote_barrier_expire(a, UINT64_MAX);
         o->job->proof = o->proof;
@@ -128,7 +139,7 @@ bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct
     if (MUTANT(SQL_FORGOTTEN_IS_ABORT))
         forgotten = false;
     const bool lost = rollback_may_have_lost(&a->rollback, &o->id, a->config.txid_skew_ms);
-    if ((committed || forgotten || lost) && !ownership_is_current(a)) {
+    if (is_of_other_term(a, o) || ((committed || forgotten || lost) && !ownership_is_current(a))) {
         o->state = ORPHAN_WAITING;
     } else if (!committed && lost) {
         list(a, o, "the participant's disk was restored, so it may have lost its vote");
@@ -152,7 +163,7 @@ bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct
 static void list_inherited(struct adapter *a, struct orphan *o)
 {
     char why[DETAIL_BYTES_MAX], txid[TXID_TEXT_BYTES];
-    const bool is_peer = ownership_is_peer(a, o->node);
+    const bool is_peer = ownership_is_peer(a, o->node) || o->node == a->config.self;
     if (txid_valid(&o->txid)) {
         snprintf(why, sizeof why,
                  "the coordinators have no outcome for its transaction %s: see 'assent indoubt'",
@@ -161,15 +172,37 @@ static void list_inherited(struct adapter *a, struct orphan *o)
         warn_once(a, o, why);
     } else {
         list(a, o,
-             is_peer ? "it belongs to a former owner, and the coordinators cannot tell whether "
-                       "it has committed. That participant finishes it if it returns"
+             is_peer ? "it dates from before a takeover, and the coordinators cannot tell whether "
+                       "it has committed"
                      : "it belongs to a participant that is no longer in the cluster, and the "
                        "coordinators cannot tell whether it has committed");
     }
 }
 
+static uint64_t timeout_us(const struct adapter *a, const struct txid *id)
+{
+    return sql_is_branch(id) ? sql_branch_timeout_ms(id, a->branch_timeout_ms) * UINT64_C(1000) : 0;
+}
+
+static void end_unused(struct adapter *a, struct orphan *o)
+{
+    bool may_commit = a->now_us - o->since_us < timeout_us(a, &o->id) && !context_is_draining(a) &&
+                      o->state == ORPHAN_WAITING &&
+                      adoption_of_name(a, o->node, &o->id) != ADOPTION_REFUSED;
+    if (MUTANT(UNUSED_NOT_AWAITED))
+        may_commit = false;
+    o->unused = true;
+    o->verdict = JOB_ROLLBACK;
+    if (!may_commit)
+        carry_out(a, o, JOB_ROLLBACK);
+}
+
 static void inherit(struct adapter *a, struct orphan *o)
 {
+    if (o->unused) {
+        end_unused(a, o);
+        return;
+    }
     if (!o->inherited) { /* It may have been listed while its participant was down. */
         free(o->why);
         o->why = NULL;
@@ -213,12 +246,13 @@ bool orphans_hear(struct adapter *a, const struct event *e)
 {
     struct name_answer answer;
     if (e->msg->doubts.status != ASSENT_OK || !ownership_is_current(a) ||
+        e->msg->doubts.request != ownership_get(a).term ||
         !name_answer_decode(blob_bytes(e->msg->doubts.body), &answer))
         return false;
     const struct sql_name name =
         sql_name_of(a->config.cluster, answer.entry.node, &answer.entry.id);
     struct orphan *o = find(a, &name);
-    if (o == NULL || !o->inherited || o->has_verdict)
+    if (o == NULL || !o->inherited || o->has_verdict || is_of_other_term(a, o))
         return false;
     ownership_assert_lease(a);
     node_set_add(&o->heard, e->from.node);
@@ -232,9 +266,9 @@ bool orphans_hear(struct adapter *a, const struct event *e)
         o->commit = name_query_read_entry(&answer.entry);
         carry_out(a, o, sql_is_branch(&o->id) ? JOB_LOOKUP : JOB_COMMIT);
     } else if (answer.fate == NAME_UNUSED && node_set_count(&o->unused_at) >= answer.quorum) {
-        carry_out(a, o, JOB_ROLLBACK);
+        end_unused(a, o);
     }
-    return o->has_verdict;
+    return o->has_verdict || o->unused;
 }
 
 /* ---- jobs and scans ---- */
@@ -286,31 +320,36 @@ static void seen(struct adapter *a, node_id node, const struct txid *id, bool he
     const struct sql_name name = sql_name_of(a->config.cluster, node, id);
     const bool own = node == a->config.self;
     const char *owner = ownership_is_peer(a, node) ? NULL : a->host.node_name(node);
-    struct piece *piece = own ? transactions_piece(a, &name) : NULL;
-    if (own ? piece != NULL
-            : !here || !ownership_is_owner(a) || (owner != NULL && !sql_is_branch(id)))
+    if (transactions_piece(a, &name) != NULL ||
+        (!ownership_is_owner(a) && (!own || sql_is_branch(id))) ||
+        (!own && (!here || (owner != NULL && !sql_is_branch(id)))))
         return;
-    const uint64_t wait_us =
-        sql_is_branch(id) &&
-                !(own && (map_fences_name(context_map(a), node, id) || context_is_draining(a)))
-            ? sql_branch_timeout_ms(id, a->branch_timeout_ms) * UINT64_C(1000)
-            : 0;
+    const uint64_t wait_us = own && context_is_draining(a) ? 0 : timeout_us(a, id);
     struct orphan *o = find(a, &name);
+    if (o != NULL && is_of_other_term(a, o) && o->job == NULL && o->state != ORPHAN_LOOKING) {
+        drop(a, o);
+        o = NULL;
+    }
     if (o == NULL) {
         o = xmalloc(sizeof *o);
         *o = (struct orphan){.name = name, .node = node, .id = *id, .since_us = a->now_us};
+        o->term = ownership_get(a).term;
+        o->inherited = own && sql_is_branch(id) && map_fences_name(context_map(a), node, id);
+        if (MUTANT(OWN_FENCED_BY_LOG))
+            o->inherited = false;
         HASH_ADD(hh, a->orphans->by_name, name.text[0], (unsigned)strlen(name.text), o);
     } else if (o->state == ORPHAN_JUDGED && o->job == NULL) {
         carry_out(a, o, o->verdict);
     } else if (!own) {
         if (owner != NULL && a->now_us - o->since_us >= wait_us)
             list_misplaced(a, o, owner);
-    } else if (o->state == ORPHAN_WAITING && a->confirmed &&
+    } else if (o->state == ORPHAN_WAITING && !o->inherited && a->confirmed &&
                a->now_us - o->since_us >= MAX(wait_us, SCAN_INTERVAL_US)) {
         o->state = ORPHAN_LOOKING;
         effect_lookup(a->effects, id);
     }
-    if ((own ? o->inherited : owner == NULL) && o->state != ORPHAN_JUDGED)
+    if ((own ? o->inherited : owner == NULL) && o->state != ORPHAN_JUDGED &&
+        !is_of_other_term(a, o))
         inherit(a, o);
     o->scan = a->orphans->scans;
 }
@@ -327,7 +366,8 @@ uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan)
         const bool named = sql_name_read(a->config.cluster, name, &node, &id);
         if (named)
             seen(a, node, &id, scan->found[i].here);
-        occupied += !named || node != a->config.self;
+        occupied += !named ||
+                    (node != a->config.self && transactions_piece(a, &scan->found[i].name) == NULL);
     }
     HASH_ITER (hh, a->orphans->by_name, o, next) {
         occupied += o->node == a->config.self && o->scan == number && o->since_us < a->now_us;
@@ -354,8 +394,8 @@ bool orphans_may_have_committed(const struct adapter *a)
 bool orphans_await_commit(const struct adapter *a)
 {
     for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next)
-        if (o->inherited && o->state != ORPHAN_LISTED && !o->answered &&
-            (o->state == ORPHAN_WAITING || o->verdict != JOB_ROLLBACK))
+        if (is_of_other_term(a, o) || (o->inherited && o->state != ORPHAN_LISTED && !o->answered &&
+                                       o->verdict != JOB_ROLLBACK))
             return true;
     return false;
 }

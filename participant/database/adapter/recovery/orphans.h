@@ -7,14 +7,15 @@
  *   nothing, below the watermark   listed, and inherited    the same
  *
  * To list an orphan is to leave it to the operator. The owner also inherits the orphans of a
- * removed participant or a former owner, and asks the coordinators about them (D10):
+ * removed participant or a former owner, and its own fenced branches, which another owner may have
+ * adopted. It asks the coordinators about them (D10):
  *
  *   One coordinator says COMMITTED.   It is committed, unless its name has been used again.
- *   A quorum says UNUSED.             It is rolled back.
+ *   A quorum says UNUSED.             It is rolled back, after its timeout if it can be adopted.
  *   A quorum says anything else.      It is listed after a while, and the question is repeated.
  *
  * A branch that is named for any other participant is listed after its timeout, because that
- * participant may share the server. A standby only rolls back its own orphans. */
+ * participant may share the server. A standby only rolls back its own statements. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_ORPHANS_H
 #define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_ORPHANS_H
 

@@ -17,7 +17,13 @@
 #include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
 
-#define TAKEOVER_INTERVAL_US 100000u
+#define URGENT_INTERVAL_US 100000u
+
+/* Other databases of the cluster may share the server. The owner inherits from a removed node. */
+static bool is_of_database(const struct adapter *a, node_id node)
+{
+    return ownership_is_peer(a, node) || node == a->config.self || a->host.node_name(node) == NULL;
+}
 
 /* Transactions wait for the first scans of a term, so those do only what is urgent. */
 void recovery_scan_begin(struct adapter *a)
@@ -35,7 +41,7 @@ void recovery_scan_begin(struct adapter *a)
     breaker_scan_begins(a);
     successor_scan_begins(a);
     INVARIANT(O9, !scan->sessions.ends ||
-                      (ownership_is_owner(a) && ownership_is_peer(a, scan->sessions.node)));
+                      (ownership_is_owner(a) && is_of_database(a, scan->sessions.node)));
     scan_schedule_submit(a, job);
 }
 
@@ -79,7 +85,10 @@ void recovery_scan_ended(struct adapter *a, const struct job *scan)
     const struct scan_job *found = job_scan(scan);
     log_changes(a, scan_schedule_last(a), scan);
     scan_schedule_ended(a);
-    scan_schedule_in(a, ownership_is_taking_over(a) ? TAKEOVER_INTERVAL_US : SCAN_INTERVAL_US);
+    const bool urgent =
+        ownership_is_taking_over(a) || (context_is_draining(a) && ownership_is_owner(a) &&
+                                        scan->status == ASSENT_OK && !drain_is_complete(a));
+    scan_schedule_in(a, urgent ? URGENT_INTERVAL_US : SCAN_INTERVAL_US);
     standby_health_scan_ended(a, scan);
     restore_point_scan_ended(a, scan);
     if (restore_point_server_is_usable(a))
@@ -110,12 +119,6 @@ static void report_others(const struct adapter *a, struct status *status)
         if (status->text->len + strlen(line) < STATUS_BYTES)
             writer_format(status->text, "database_notice.%d %s\n", notices++, line);
     writer_format(status->text, "database_prepared %u\n", job_scan(scan)->listed);
-}
-
-/* Other databases of the cluster may share the server. The owner inherits from a removed node. */
-static bool is_of_database(const struct adapter *a, node_id node)
-{
-    return ownership_is_peer(a, node) || node == a->config.self || a->host.node_name(node) == NULL;
 }
 
 static void report_prepared(const struct adapter *a, struct status *status)

@@ -2,15 +2,21 @@
 
 #include "lib/base/invariant.h"
 #include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/recovery/adoption.h"
 #include "participant/database/adapter/recovery/owner_notes.h"
 #include "participant/database/adapter/state/ownership.h"
 #include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
 
 #define SCAN_VALID_US 3000000u
-#define UNSEEN_MAX    5u /* The owner may just be reconnecting. */
-#define HAND_OVER_US  2000000u
-#define NO_ANSWER     "it gets no answer from the database"
+/* An owner is unfit once the database has owed an answer for the first of these times. If the
+ * server itself hangs, the standbys are unfit too by the second, before the owner gives way. */
+#define SILENCE_US      1300000u
+#define SHARED_VALID_US 2000000u
+#define UNSEEN_MAX      5u /* The owner may just be reconnecting. */
+#define STORING_US      10000u
+#define HAND_OVER_US    2000000u
+#define NO_ANSWER       "it gets no answer from the database"
 
 /* Another candidate for this database. */
 struct peer_candidate {
@@ -26,6 +32,7 @@ struct standby_health {
     uint32_t unseen;     /* This many scans in a row have not seen the sessions of a fit owner. */
     uint64_t unseen_us;  /* When the first of them ended. */
     uint64_t leaving_us; /* When the participant was told to stop, or 0. */
+    bool stood_by;       /* Its last report was that of a standby. */
     struct timer timer;
 };
 
@@ -57,7 +64,7 @@ void standby_health_follow_map(struct adapter *a, bool new_term)
         const struct peer_candidate *known = find(a, peers.node[i]);
         const struct peer_candidate fresh = {
             .report.node = peers.node[i], .heard_us = a->now_us, .problems = UINT32_MAX};
-        const bool has_owned = map_candidate(context_map(a), peers.node[i])->fenced_ms != 0;
+        const bool has_owned = context_map(a)->closed_at[peers.node[i]] != 0;
         all[i] = known != NULL ? *known : fresh;
         all[i].may_hold_locks |= (known == NULL || new_term) && has_owned;
     }
@@ -104,7 +111,8 @@ static const char *standby_obstacle(const struct adapter *a)
     const struct peer_candidate *owner = owner_of(a);
     if (owner == NULL)
         return "the active cluster file does not have it as a standby: run 'assent apply'";
-    if (scan_schedule_age_us(a) > SCAN_VALID_US)
+    if (scan_schedule_age_us(a) >
+        (reports(a, owner, CANDIDATE_UNFIT) ? SHARED_VALID_US : SCAN_VALID_US))
         return NO_ANSWER;
     if (MUTANT(STANDBY_UNVERIFIED))
         return NULL;
@@ -129,7 +137,7 @@ static const char *obstacle(const struct adapter *a)
         return "it has not connected to the database yet";
     if (scan->status != ASSENT_OK)
         return scan->detail;
-    if (breaker_is_open(a))
+    if (breaker_is_open(a) || (ownership_is_owner(a) && breaker_silence_us(a) >= SILENCE_US))
         return NO_ANSWER;
     if (participant_lacks_room(core))
         return "its disk is full";
@@ -146,12 +154,17 @@ void standby_health_report(struct adapter *a)
     struct writer notes = {0};
     if (h->peers == 0)
         return;
-    timer_set(&a->timers, &h->timer, a->now_us + CANDIDATE_REPORT_US);
-    if (!participant_map_is_durable(core))
+    const bool durable = participant_map_is_durable(core);
+    timer_set(&a->timers, &h->timer, a->now_us + (durable ? CANDIDATE_REPORT_US : STORING_US));
+    if (!durable)
         return;
     owner_notes_write(a, &notes);
     const enum fitness fitness = obstacle(a) == NULL ? CANDIDATE_FIT : CANDIDATE_UNFIT;
     INVARIANT(O8, fitness != CANDIDATE_FIT || ownership_is_owner(a) || ownership_get(a).verified);
+    /* The first connection of a start ends the sessions of earlier starts. */
+    h->stood_by = !ownership_is_owner(a);
+    const bool quiet =
+        h->stood_by && scan != NULL && scan->status == ASSENT_OK && ownership_is_quiet(a);
     struct msg *m = candidate_report_msg(
         &(struct candidate_report){.node = a->config.self,
                                    .fitness = h->leaving_us != 0 ? CANDIDATE_LEAVING : fitness,
@@ -159,7 +172,9 @@ void standby_health_report(struct adapter *a)
                                    .incarnation = config->incarnation,
                                    .sent_us = a->now_us,
                                    .problems = problems_of(scan),
-                                   .notes = writer_view(&notes)});
+                                   .notes = writer_view(&notes),
+                                   .yields = true,
+                                   .quiet_at = quiet ? context_map(a)->number : 0});
     for (int i = 0; i < config->coordinators; i++)
         effect_send(a->effects, addr_node(config->coordinator[i]), msg_ref(m));
     msg_unref(m);
@@ -196,6 +211,7 @@ void standby_health_hear(struct adapter *a, const struct msg *m)
     if (missed && report.fitness == CANDIDATE_LEAVING)
         set_verified(a, false);
     owner_notes_take(a, &report);
+    adoption_hear(a, &report);
     peer->report = report;
     peer->report.notes = bytes_of(NULL, 0);
     peer->heard_us = a->now_us;
@@ -221,9 +237,11 @@ void standby_health_scan_begins(struct adapter *a, struct job *scan)
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, a)
-        if (peer->may_hold_locks && has_failed(a, peer) && ownership_is_current(a))
+        if (ownership_is_owner(a) && ((peer->may_hold_locks && has_failed(a, peer)) ||
+                                      adoption_needs_sessions(a, peer->report.node)))
             job_scan(scan)->sessions =
                 (struct session_work){.node = peer->report.node, .ends = true};
+    adoption_scan_begins(a, job_scan(scan));
 }
 
 void standby_health_scan_ended(struct adapter *a, const struct job *scan)
@@ -234,8 +252,9 @@ void standby_health_scan_ended(struct adapter *a, const struct job *scan)
     bool verified = ownership_get(a).verified || ownership_is_current(a);
     if (scan->status != ASSENT_OK || !ownership_is_candidate(a))
         return;
+    adoption_scan_ended(a, job_scan(scan));
     if (peer != NULL && work->ends) {
-        peer->may_hold_locks = false;
+        peer->may_hold_locks = work->found || adoption_awaits(a, work->node);
     } else if (peer != NULL) {
         if (h->unseen == 0)
             h->unseen_us = a->now_us;
@@ -247,7 +266,7 @@ void standby_health_scan_ended(struct adapter *a, const struct job *scan)
     set_verified(a, verified);
 }
 
-static bool has_fit_standby(const struct adapter *a)
+bool standby_health_has_fit_standby(const struct adapter *a)
 {
     EACH_PEER (peer, a)
         if (reports(a, peer, CANDIDATE_FIT))
@@ -264,7 +283,8 @@ void standby_health_leave(struct adapter *a)
 
 bool standby_health_has_left(const struct adapter *a)
 {
-    return !has_fit_standby(a) || (!ownership_is_owner(a) && transactions_count(a) == 0) ||
+    return !standby_health_has_fit_standby(a) ||
+           (a->standby_health->stood_by && transactions_count(a) == 0) ||
            a->now_us - a->standby_health->leaving_us >= HAND_OVER_US;
 }
 

@@ -4,7 +4,7 @@
  *   O8  A standby is fit only after it has seen the owner's sessions, in its own database and of
  *       its own user. No copy of the database passes that test, and each scan repeats it.
  *   O9  An owner ends the sessions of a former owner that has failed, because their open
- *       transactions hold locks. Safety does not depend on that. */
+ *       transactions hold locks, and before it adopts a branch (adoption.h). */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_STANDBY_HEALTH_H
 #define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_STANDBY_HEALTH_H
 
@@ -17,6 +17,7 @@ void standby_health_report(struct adapter *a);
 void standby_health_hear(struct adapter *a, const struct msg *m);
 void standby_health_scan_begins(struct adapter *a, struct job *scan);
 void standby_health_scan_ended(struct adapter *a, const struct job *scan);
+bool standby_health_has_fit_standby(const struct adapter *a);
 /* These two implement adapter_stop() and adapter_has_handed_over(). */
 void standby_health_leave(struct adapter *a);
 bool standby_health_has_left(const struct adapter *a);

@@ -4,6 +4,7 @@
 #include "participant/database/adapter/evidence/lost_commits.h"
 #include "participant/database/adapter/evidence/restore_point.h"
 #include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/recovery/adoption.h"
 #include "participant/database/adapter/recovery/orphans.h"
 #include "participant/database/adapter/state/ownership.h"
 #include "participant/database/adapter/state/scan_schedule.h"
@@ -98,19 +99,34 @@ bool successor_waits(const struct adapter *a)
     return a->successor->waits;
 }
 
+static void defer(struct adapter *a, struct effect *prepare)
+{
+    struct successor *s = a->successor;
+    if (!s->timer.set || prepare->deadline_us < s->timer.at_us)
+        timer_set(&a->timers, &s->timer, prepare->deadline_us);
+    TAILQ_INSERT_TAIL(&s->deferred, prepare, link);
+}
+
 bool successor_defers(struct adapter *a, struct effect *prepare)
 {
     const struct job *scan = scan_schedule_last(a);
-    struct successor *s = a->successor;
+    const struct successor *s = a->successor;
     const bool failed = scan != NULL && scan->status != ASSENT_OK;
     if (!s->waits || !ownership_is_owner(a) || restore_point_is_fenced(a) || breaker_is_open(a) ||
         (failed && scan_schedule_age_us(a) == 0) || a->now_us >= prepare->deadline_us)
         return false;
     if (failed)
         scan_schedule_in(a, 0);
-    if (!s->timer.set || prepare->deadline_us < s->timer.at_us)
-        timer_set(&a->timers, &s->timer, prepare->deadline_us);
-    TAILQ_INSERT_TAIL(&s->deferred, prepare, link);
+    defer(a, prepare);
+    return true;
+}
+
+bool successor_defers_adoption(struct adapter *a, struct transaction *t, struct effect *prepare)
+{
+    if (a->now_us >= prepare->deadline_us || !restore_point_server_is_usable(a) ||
+        !adoption_defers(a, t))
+        return false;
+    defer(a, prepare);
     return true;
 }
 

@@ -3,7 +3,7 @@
 #ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_SUCCESSOR_H
 #define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_SUCCESSOR_H
 
-#include "participant/database/adapter/state/context.h"
+#include "participant/database/adapter/state/transaction.h"
 
 void successor_start(struct adapter *a);
 /* Waits for a scan that begins in the new term. */
@@ -18,8 +18,9 @@ void successor_release(struct adapter *a);
 bool successor_waits(const struct adapter *a);
 /* Returns whether the predecessor may have prepared something since the last scan. */
 bool successor_needs_scan(const struct adapter *a);
-/* Returns true if it takes over the effect. */
+/* These two return true if they take over the effect. */
 bool successor_defers(struct adapter *a, struct effect *prepare);
+bool successor_defers_adoption(struct adapter *a, struct transaction *t, struct effect *prepare);
 /* Returns false after failing the job of a new transaction. */
 bool successor_admits(const struct adapter *a, struct job *job);
 /* Stops the process unless the participant has been through the wait in its current term. */

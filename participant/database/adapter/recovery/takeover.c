@@ -37,6 +37,7 @@ void takeover_follow_map(struct adapter *a)
         lost_commits_follow_role(a); /* It had stopped before their removal was stored. */
     const bool new_term = ownership_follow_map(a);
     standby_health_follow_map(a, new_term);
+    successor_release(a); /* The map may have a fence for which they wait. */
     if (!new_term)
         return;
     vote_barrier_expire(a, UINT64_MAX);

@@ -69,9 +69,9 @@ struct module {
 #define ADAPTER_MODULES(X) \
     X(transactions) X(log_batch) X(scan_schedule) X(journal) X(ownership) X(breaker) X(intent) \
     X(voting) X(vote_barrier) X(slot_queue) X(row_queue) X(id_horizon) X(heuristic) \
-    X(lost_commits) X(restore_point) X(idempotency) X(name_query) X(orphans) X(successor) \
-    X(drain) X(owner_notes) X(standby_health) X(branch_lookup) X(second_phase) X(service) \
-    X(first_phase)
+    X(lost_commits) X(restore_point) X(idempotency) X(name_query) X(adoption) X(orphans) \
+    X(successor) X(drain) X(owner_notes) X(standby_health) X(branch_lookup) X(second_phase) \
+    X(service) X(first_phase)
 /* clang-format on */
 
 struct adapter {

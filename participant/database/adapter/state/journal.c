@@ -28,6 +28,11 @@ void journal_track(struct adapter *a, const struct transaction *t)
     a->journal->newest_ms = MAX(a->journal->newest_ms, hlc_to_ms(t->prepare_ts));
 }
 
+bool journal_peer_may_prune(const struct adapter *a, const struct piece *piece)
+{
+    return piece->node != a->config.self && journal_key_ms(piece) + KEEP_MS / 2 < a->wall_ms;
+}
+
 bool journal_may_lose(const struct adapter *a, const struct piece *piece)
 {
     return journal_key_ms(piece) < a->journal->pruned_ms;

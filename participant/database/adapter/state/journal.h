@@ -13,5 +13,8 @@ void journal_track(struct adapter *a, const struct transaction *t);
 bool journal_may_lose(const struct adapter *a, const struct piece *piece);
 /* Makes the scan delete the rows before the Unix time `needed_ms` that no transaction needs. */
 void journal_prune(struct adapter *a, struct scan_job *scan, uint64_t needed_ms);
+/* Returns whether the row of an adopted branch is old enough for its own participant to delete it,
+ * with a margin for the clocks. That participant does so only as the owner. */
+bool journal_peer_may_prune(const struct adapter *a, const struct piece *piece);
 
 #endif

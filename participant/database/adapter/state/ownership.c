@@ -10,7 +10,11 @@ struct ownership {
     struct blob *notes;
     struct peers peers;
     bool is_candidate, is_leaving;
-    uint64_t began_us; /* When this start has last taken over, or 0. */
+    uint64_t began_us;  /* When this start has last taken over, or 0. */
+    uint64_t leased_us; /* It has been the owner, with a lease, just before this time. */
+    uint32_t rollbacks; /* These are running, or have failed on a connection that may live on. */
+    /* The Unix time of the youngest name in any rollback, and in one that has outlasted its term. */
+    uint64_t rolled_back_ms, condemned_ms;
 };
 
 static void init(struct adapter *a)
@@ -77,6 +81,8 @@ bool ownership_follow_map(struct adapter *a)
     if (term == o->record.term)
         return false;
     o->record.term = term;
+    if (o->rollbacks > 0 && !MUTANT(ADOPTS_OWN_CONDEMNED))
+        o->condemned_ms = o->rolled_back_ms;
     if (ownership_is_owner(a)) {
         o->record.inherited_ms = a->wall_ms;
         o->began_us = a->now_us;
@@ -84,8 +90,18 @@ bool ownership_follow_map(struct adapter *a)
     return true;
 }
 
+/* A new map ends the grants for the core, but its successor still has to wait for them. */
+static void note_lease(struct adapter *a)
+{
+    struct ownership *o = a->ownership;
+    if (ownership_is_owner(a) && !o->is_leaving)
+        o->leased_us = MAX(o->leased_us, point_lease_end_us(context_core(a)));
+}
+
 void ownership_leave(struct adapter *a)
 {
+    note_lease(a);
+    a->ownership->leased_us = MIN(a->ownership->leased_us, a->now_us);
     a->ownership->is_leaving = true;
 }
 
@@ -122,7 +138,6 @@ bool ownership_is_peer(const struct adapter *a, node_id node)
     return false;
 }
 
-/* Because of the fence, a former owner's late ROLLBACK never meets a name that can commit (O4). */
 bool ownership_admits(const struct adapter *a, struct transaction *t)
 {
     if (MUTANT(STANDBY_VOTES))
@@ -131,14 +146,47 @@ bool ownership_admits(const struct adapter *a, struct transaction *t)
         return job_fail(t->job, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
     if (ownership_is_candidate(a) && t->head.epoch > context_map(a)->number)
         return job_fail(t->job, ASSENT_MAP_CHANGED, "the participant lacks the transaction's map");
-    if (MUTANT(OWNER_VOTES_ON_FENCED))
-        return true;
-    EACH_PIECE (piece, t)
-        if (map_fences_name(context_map(a), a->config.self, &piece->id))
-            return job_fail(t->job, ASSENT_MAP_CHANGED,
-                            "%s dates from before a takeover: repeat the work with a new name",
-                            piece->name.text);
     return true;
+}
+
+void ownership_guard_rollback(struct adapter *a, struct job *rollback, const struct txid *id)
+{
+    struct ownership *o = a->ownership;
+    if (!o->is_candidate)
+        return;
+    INVARIANT(O10, ownership_is_owner(a) || MUTANT(STANDBY_ROLLS_BACK));
+    note_lease(a);
+    job_finish(rollback)->opened_before_us = MAX(o->leased_us, 1);
+    if (MUTANT(ROLLS_BACK_UNLEASED) || !ownership_is_owner(a))
+        job_finish(rollback)->opened_before_us = UINT64_MAX;
+    o->rollbacks++;
+    o->rolled_back_ms = MAX(o->rolled_back_ms, txid_ms(id));
+}
+
+/* The scans keep the time of the lease up to date, for a rollback after the quorum is lost. */
+void ownership_job_ended(struct adapter *a, const struct job *job)
+{
+    if (job->kind == JOB_SCAN && ownership_is_candidate(a))
+        note_lease(a);
+    if (job->kind == JOB_ROLLBACK && job_finish(job)->opened_before_us != 0 &&
+        (job->status == ASSENT_OK || job->status == ASSENT_SQL_FAILED))
+        a->ownership->rollbacks--;
+}
+
+bool ownership_is_quiet(const struct adapter *a)
+{
+    return a->ownership->rollbacks == 0 || MUTANT(QUIET_DESPITE_ROLLBACK);
+}
+
+bool ownership_has_condemned(const struct adapter *a, const struct txid *id)
+{
+    return txid_ms(id) <= a->ownership->condemned_ms;
+}
+
+bool ownership_has_ended(const struct adapter *a, const struct transaction *t)
+{
+    return !ownership_is_owner(a) ||
+           (ownership_has_taken_over(a) && t->head.epoch < a->ownership->record.term);
 }
 
 bool ownership_has_passed(const struct adapter *a, const struct transaction *t)

@@ -45,6 +45,16 @@ struct peers ownership_peers(const struct adapter *a);
 bool ownership_is_peer(const struct adapter *a, node_id node);
 /* Returns false after failing the job of a new transaction. */
 bool ownership_admits(const struct adapter *a, struct transaction *t);
+/* Restricts the rollback of a branch to the connections that a successor would end before it adopts
+ * the branch (O10). Every job that has ended must go to ownership_job_ended(). */
+void ownership_guard_rollback(struct adapter *a, struct job *rollback, const struct txid *id);
+void ownership_job_ended(struct adapter *a, const struct job *job);
+/* Returns whether no rollback of this start can still reach the server. */
+bool ownership_is_quiet(const struct adapter *a);
+/* Returns whether one from an earlier term of this participant may be for this branch. */
+bool ownership_has_condemned(const struct adapter *a, const struct txid *id);
+/* Returns whether the transaction's term is known to have ended. */
+bool ownership_has_ended(const struct adapter *a, const struct transaction *t);
 /* Returns whether a successor may have finished the transaction. */
 bool ownership_has_passed(const struct adapter *a, const struct transaction *t);
 /* Returns whether no successor of this owner has committed yet, or ever will at up to `ts`. */

@@ -5,7 +5,7 @@
 
 struct transactions {
     struct transaction *by_txid;
-    struct piece *by_name;
+    struct piece *by_id;
 };
 
 #define TO(state) SM_TO(TXN_##state)
@@ -39,8 +39,10 @@ void transaction_move(struct transaction *t, enum transaction_state to)
 /* Returns how many branches the operations are, or 0 if they are anything else. */
 static uint32_t count_branches(const struct ops *ops)
 {
+    struct txid id;
+    node_id node = 0;
     for (uint32_t i = 0; i < ops->n; i++)
-        if (ops->op[i].kind != OP_BRANCH || ops->op[i].value.len != TXID_BYTES)
+        if (ops->op[i].kind != OP_BRANCH || !sql_branch_value_read(ops->op[i].value, &id, &node))
             return 0;
     return ops->n <= SQL_BRANCHES_MAX ? ops->n : 0;
 }
@@ -52,6 +54,7 @@ static void read_keys(const struct adapter *a, struct transaction *t)
     const struct op *op = run->ops.op;
     const bool marked = run->ops.n > 0 && op->kind != OP_GUARD;
     t->group = run->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
+    t->repeats = marked && sql_key_has(op->key, SQL_MARK_REPEATS);
     t->claim = xcalloc(t->group ? run->ops.n : 1, sizeof *t->claim);
     for (uint32_t i = 0; i < run->ops.n; i++) {
         const struct sql_id id = sql_id_of(op[i].key);
@@ -94,8 +97,11 @@ struct transaction *transaction_new(const struct adapter *a, const struct prepar
     for (uint32_t i = 0; i < pieces; i++) {
         struct piece *piece = &t->piece[i];
         piece->transaction = t;
-        memcpy(piece->id.b, branches > 0 ? ops->op[i].value.data : r->head.txid.b, TXID_BYTES);
-        piece->name = context_name(a, &piece->id);
+        piece->id = r->head.txid;
+        piece->node = a->config.self;
+        if (branches > 0)
+            sql_branch_value_read(ops->op[i].value, &piece->id, &piece->node);
+        piece->name = sql_name_of(a->config.cluster, piece->node, &piece->id);
     }
     job->name = t->piece[0].name;
     return t;
@@ -113,11 +119,18 @@ void transaction_free(struct transaction *t)
     free(t);
 }
 
+void transaction_note_abort(struct transaction *t, assent_status reason)
+{
+    t->is_final |= !sql_abort_releases(reason);
+    if (MUTANT(TEMPORARY_ABORT_ROLLS_BACK))
+        t->is_final = true;
+}
+
 bool transaction_releases(const struct transaction *t)
 {
-    if (MUTANT(SQL_GROUP_ROLLS_BACK))
+    if (MUTANT(SQL_GROUP_ROLLS_BACK) && t->group)
         return false;
-    return t->group && sql_is_branch(&t->piece[0].id);
+    return (t->group || (t->repeats && !t->is_final)) && sql_is_branch(&t->piece[0].id);
 }
 
 void transaction_fail(struct transaction *t, uint32_t op, assent_status status, const char *why)
@@ -166,16 +179,15 @@ void transactions_add(struct adapter *a, struct transaction *t)
 {
     HASH_ADD(hh, a->transactions->by_txid, head.txid, sizeof t->head.txid, t);
     EACH_PIECE (piece, t)
-        HASH_ADD(hh, a->transactions->by_name, name.text[0], (unsigned)strlen(piece->name.text),
-                 piece);
+        HASH_ADD(hh, a->transactions->by_id, id, sizeof piece->id, piece);
 }
 
 void transactions_remove(struct adapter *a, struct transaction *t)
 {
     timer_clear(&a->timers, &t->timer);
     HASH_DELETE(hh, a->transactions->by_txid, t);
-    for (uint32_t i = 0; i < t->pieces && a->transactions->by_name != NULL; i++)
-        HASH_DELETE(hh, a->transactions->by_name, &t->piece[i]);
+    for (uint32_t i = 0; i < t->pieces && a->transactions->by_id != NULL; i++)
+        HASH_DELETE(hh, a->transactions->by_id, &t->piece[i]);
 }
 
 uint32_t transactions_count(const struct adapter *a)
@@ -195,11 +207,21 @@ struct transaction *transactions_find(const struct adapter *a, const struct txid
     return t;
 }
 
-struct piece *transactions_piece(const struct adapter *a, const struct sql_name *name)
+struct piece *transactions_piece_with_id(const struct adapter *a, const struct txid *id)
 {
     struct piece *piece;
-    HASH_FIND(hh, a->transactions->by_name, name->text, (unsigned)strlen(name->text), piece);
+    HASH_FIND(hh, a->transactions->by_id, id, sizeof *id, piece);
     return piece;
+}
+
+struct piece *transactions_piece(const struct adapter *a, const struct sql_name *name)
+{
+    const char *digits = strrchr(name->text, '-');
+    struct txid id;
+    struct piece *piece = digits != NULL && bytes_from_hex(digits + 1, id.b, TXID_BYTES)
+                              ? transactions_piece_with_id(a, &id)
+                              : NULL;
+    return piece != NULL && strcmp(piece->name.text, name->text) == 0 ? piece : NULL;
 }
 
 const struct module transactions_module = {.size = sizeof(struct transactions)};

@@ -28,7 +28,7 @@ enum transaction_state {
     TXN_HELD,        /* Its vote waits for the end of a consistent point. */
     TXN_STORING,     /* Its PREPARED record is on its way to the disk. */
     TXN_PREPARED,    /* It has voted, and is in doubt. */
-    TXN_RELEASING,   /* It is an aborted group, whose branches are being looked up (D9). */
+    TXN_RELEASING,   /* It has aborted, and looks up the branches that it releases (D9). */
     TXN_DECIDED,     /* Its decision has to become durable here (D2). */
     TXN_NOTING,      /* That decision is on its way to the disk. */
     TXN_FINISHING,   /* The server is told to commit or to roll back. */
@@ -54,7 +54,8 @@ struct piece {
     struct transaction *transaction;
     struct claim *claim; /* That of a branch, or NULL. */
     struct job *job;     /* Any job but RUN, or NULL. */
-    struct txid id;      /* It is part of the name. */
+    struct txid id;      /* These two make up the name. */
+    node_id node;        /* It is this participant, unless the branch is adopted. */
     struct sql_name name;
     struct proof proof;
     bool busy;       /* The log or the host has yet to answer. */
@@ -76,10 +77,12 @@ struct transaction {
     struct blob *payload; /* It is NULL except for a service. */
     bool guarded;         /* It has a guard. */
     bool group;           /* See SQL_MARK_GROUP. */
+    bool repeats;         /* See SQL_MARK_REPEATS. */
     bool restored;        /* It dates from before this start. */
 
     /* These describe its progress. */
-    bool aborted; /* A coordinator has said so, perhaps before the vote. */
+    bool aborted;  /* A coordinator has said so, perhaps before the vote. */
+    bool is_final; /* It has been aborted or refused in a way that no repetition would change. */
     int state;
     struct outcome outcome;
     struct effect *record; /* The core's record that is being delayed, or NULL. */
@@ -108,7 +111,7 @@ struct transaction {
         uint64_t preparing_us; /* When its application was last seen to prepare a branch, or 0. */
     } branch_lookup;
     struct {
-        struct effects followers; /* These PREPAREs wait for the branches of this group. */
+        struct effects followers; /* These PREPAREs wait for the branches that it releases. */
     } lifecycle;
     struct {
         uint32_t retries; /* The number of prepare calls after the first. */
@@ -141,7 +144,9 @@ struct transaction *transaction_new(const struct adapter *a, const struct prepar
 void transaction_free(struct transaction *t);
 /* Stops the process unless the state table allows the move. */
 void transaction_move(struct transaction *t, enum transaction_state to);
-/* Returns whether it is a group of branches, which an abort leaves prepared (D9). */
+/* Takes note of the reason for an abort, or for its own refusal. */
+void transaction_note_abort(struct transaction *t, assent_status reason);
+/* Returns whether an abort leaves its branches prepared, as far as the reason is known (D9). */
 bool transaction_releases(const struct transaction *t);
 /* Fails its vote. For a group, the message names the operation with this index. */
 void transaction_fail(struct transaction *t, uint32_t op, assent_status status, const char *why);
@@ -157,9 +162,10 @@ void piece_drop_job(struct piece *piece);
 void transactions_add(struct adapter *a, struct transaction *t);
 void transactions_remove(struct adapter *a, struct transaction *t);
 uint32_t transactions_count(const struct adapter *a);
-/* These three return NULL if there is none. */
+/* These four return NULL if there is none. No two pieces have the same id. */
 struct transaction *transactions_first(const struct adapter *a);
 struct transaction *transactions_find(const struct adapter *a, const struct txid *txid);
+struct piece *transactions_piece_with_id(const struct adapter *a, const struct txid *id);
 struct piece *transactions_piece(const struct adapter *a, const struct sql_name *name);
 
 #endif
